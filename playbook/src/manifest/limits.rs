@@ -1,0 +1,65 @@
+//! Limits of a whole run: time, hosts, concurrency and locks.
+
+use serde::{Deserialize, Serialize};
+
+use super::Template;
+
+/// Bounds of the whole run.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Limits {
+    /// The run is cancelled when it takes longer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timeout_ms: Option<u64>,
+    /// A plan with more hosts than this is refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_targets: Option<u32>,
+    /// How many runs of the playbook there may be at once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub concurrency: Option<Concurrency>,
+    /// What no other active run may hold.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lock: Option<Lock>,
+}
+
+/// How many runs of one playbook there may be at once.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Concurrency {
+    /// Runs with another key do not count; None: all runs of the playbook do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<Template>,
+    /// At least 1.
+    pub max: u32,
+    /// What happens to one too many.
+    pub on_conflict: OnConflict,
+}
+
+/// What happens to a run that one too many would be.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum OnConflict {
+    /// It is refused, with the run that is in its way.
+    #[default]
+    Refuse,
+    /// A triggered one is left out, and counted; one that a person starts is refused.
+    Drop,
+}
+
+/// Values that no two active runs of any playbook may hold at once.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Lock {
+    /// Gives a list; each of its values is locked.
+    pub each: Template,
+    /// What happens to one that is locked already.
+    pub on_conflict: OnLocked,
+}
+
+/// What happens to a run that would lock what another one holds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum OnLocked {
+    /// It is refused, with the run that is in its way.
+    #[default]
+    Refuse,
+    /// The value is left out of the inputs that name it, and of the targets; with nothing left, the run is refused.
+    DropItem,
+}

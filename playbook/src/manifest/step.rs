@@ -1,0 +1,182 @@
+//! A step: its dependencies, its fan-out, and its handling of failure.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Expression, Gate, Kind, Retry, Strategy, Template, Timeout};
+
+/// One step.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Step {
+    /// `[a-z][a-z0-9_]{0,62}`, unique in the playbook, `finally` included.
+    pub name: String,
+    /// What it does.
+    pub kind: Kind,
+    /// All must hold before it starts. Empty: starts at once.
+    #[serde(default)]
+    pub needs: Vec<Need>,
+    /// False: the step is skipped. One that reads `target` or the item's name (see `when_per_task`) is
+    /// asked per task, and skips that task.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub when: Option<Expression>,
+    /// `when` reads `target`, `steps.*.here` or the item's name.
+    #[serde(default)]
+    pub when_per_task: bool,
+    /// Over what its tasks go.
+    pub over: Over,
+    /// How its tasks are let go.
+    pub strategy: Strategy,
+    /// Per task.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retry: Option<Retry>,
+    /// Per task.
+    pub timeout: Timeout,
+    /// Waited after the needs hold, before the first task.
+    #[serde(default)]
+    pub delay_ms: u64,
+    /// False on a task's output: the task failed, with the code `expectation`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expect: Option<Expression>,
+    /// What the step's failure means for the run.
+    pub on_failure: OnFailure,
+    /// Which tasks wait for people.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub gate: Option<Gate>,
+    /// What undoes a task that succeeded. None: what the catalogue says.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compensate: Option<Compensate>,
+    /// What says whether a task was done of which nobody knows. None: people do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub probe: Option<Probe>,
+}
+
+impl Step {
+    /// It follows other steps host by host.
+    pub fn follows(&self) -> bool {
+        self.needs.iter().any(|need| need.by_host)
+    }
+
+    /// It follows other steps on the hosts that they let go on, once they have ended on all.
+    pub fn follows_together(&self) -> bool {
+        self.strategy.barrier && self.follows()
+    }
+
+    /// One that runs once, at once, and fails the run if it fails.
+    pub fn plain(name: String, kind: Kind) -> Step {
+        Step {
+            name,
+            kind,
+            needs: Vec::new(),
+            when: None,
+            when_per_task: false,
+            over: Over::Once,
+            strategy: Strategy::default(),
+            retry: None,
+            timeout: Timeout::default(),
+            delay_ms: 0,
+            expect: None,
+            on_failure: OnFailure::Fail,
+            gate: None,
+            compensate: None,
+            probe: None,
+        }
+    }
+}
+
+/// What undoes a task.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Compensate {
+    /// An action of the catalogue.
+    pub action: String,
+    /// Its parameters; what the task saw is in scope, and its `output`.
+    pub with: BTreeMap<String, Template>,
+}
+
+/// What finds out whether a task was done that may have been. It only looks.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Probe {
+    /// An action of the catalogue.
+    pub action: String,
+    /// Its parameters; what the task saw is in scope.
+    pub with: BTreeMap<String, Template>,
+    /// On the probe's `output`: the task was done. False: it was not.
+    pub expect: Expression,
+}
+
+/// A condition on another step.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Need {
+    /// Position in [`Manifest::steps`].
+    pub step: u16,
+    /// What must be true of it.
+    pub state: NeedState,
+    /// It must be true of the other step's task on the same host, not of the step: both go over the same set, and the
+    /// one follows the other host by host.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_host: bool,
+}
+
+/// What a need asks of the other step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum NeedState {
+    /// `a`: it succeeded. If it was skipped, the step that needs it is skipped too.
+    Succeeded,
+    /// `a.done`: it ended, in whatever way.
+    Done,
+    /// `a.failed`: it failed.
+    Failed,
+}
+
+/// Over what a step's tasks go.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Over {
+    /// One task, on the coordinator (or none, for a `decide`).
+    Once,
+    /// One task per host of the named set, on that host's agent.
+    Targets(String),
+    /// One task per item of a list.
+    ForEach {
+        /// The list.
+        list: Expression,
+        /// The name that an item has in scope.
+        name: String,
+        /// Duplicates are removed, the first kept.
+        distinct: bool,
+        /// The host on whose agent an item's task runs, and the frozen set that it must be in.
+        /// None: the items run on the coordinator.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        host: Option<ItemHost>,
+    },
+}
+
+/// Where an item of a `foreach` runs.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ItemHost {
+    /// Gives an agent id, with the item in scope.
+    pub id: Expression,
+    /// The target set that must hold it: a fan-out never leaves what was frozen.
+    pub within: String,
+}
+
+/// What a step's failure means for the run.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum OnFailure {
+    /// The run fails: no further step starts, `finally` runs.
+    #[default]
+    Fail,
+    /// The run goes on.
+    Continue,
+    /// The run fails, and before its `finally` these are undone and those are told.
+    Then {
+        /// Numbers of steps that came before, in the order in which they are undone.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        compensate: Vec<u16>,
+        /// `KIND:ADDRESS`, each.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        notify: Vec<Template>,
+    },
+}

@@ -1,0 +1,85 @@
+//! Scheduling of tasks: parallelism, waves, retries and timeouts.
+
+use serde::{Deserialize, Serialize};
+
+use super::Expression;
+
+/// How a step's tasks are let go.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Strategy {
+    /// None: all at once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_parallel: Option<u32>,
+    /// None: `failed > 0`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fail_when: Option<Expression>,
+    /// So many first: the others only if each of them succeeds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub canary: Option<u32>,
+    /// The tasks in groups, one group after the other; those that are left are the last group.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub waves: Vec<Wave>,
+    /// The pause behind each group, the last one left out.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub soak_ms: u64,
+    /// The step waits for all tasks of what it needs, also where both go over the same hosts. (The compiler sets it where
+    /// the step has something to say of all these hosts together.)
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub barrier: bool,
+}
+
+impl Strategy {
+    /// The tasks go in groups, one after the other.
+    pub fn has_groups(&self) -> bool {
+        self.canary.is_some() || !self.waves.is_empty()
+    }
+}
+
+/// How large a group of tasks is.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Wave {
+    /// So many, at least 1.
+    Count(u32),
+    /// That share of all, rounded up; over 0, up to 100.
+    Percent(f64),
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
+}
+
+/// When a failed task is tried again. A task that ended `unknown` never is.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Retry {
+    /// Retries behind the first attempt.
+    pub max: u32,
+    /// The first pause.
+    pub initial_ms: u64,
+    /// Each pause is this times the one before.
+    pub factor: f64,
+    /// No pause is longer.
+    pub delay_ms_max: u64,
+    /// Spread each pause over its upper half.
+    pub jitter: bool,
+    /// Only errors for which this holds; `error` is in scope.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub when: Option<Expression>,
+}
+
+/// Bounds of one task. Every one of them ends it in a named state.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Timeout {
+    /// How long to wait for a host that is offline: then `expired`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queue_ms: Option<u64>,
+    /// How long one attempt may run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub attempt_ms: Option<u64>,
+    /// How long the task may take, retries and pauses included.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub total_ms: Option<u64>,
+    /// How long a running attempt may go without a sign of life of its agent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub heartbeat_ms: Option<u64>,
+}
