@@ -1,5 +1,9 @@
 //! Carries out what the machine decides: one task owns the machine, the connection and the journal.
 
+mod identity;
+mod journal;
+mod messages;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -8,7 +12,6 @@ use std::time::{Duration, Instant};
 use certs::tls::ClientTls;
 use proto::v1;
 use proto::v1::agent_message::Body;
-use proto::v1::coordinator_message::Body as Told;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::AbortHandle;
 use tokio_util::sync::CancellationToken;
@@ -17,39 +20,29 @@ use crate::actions::{AttemptKey, Environment, IsolationMode};
 use crate::addresses::Addresses;
 use crate::cluster::Cluster;
 use crate::evidence::Uploads;
-use crate::facts::{self, Facts};
+use crate::facts::Facts;
 use crate::guard::Policy;
 use crate::journal::{Journal, JournalError, Record};
 use crate::killpoint::KillPoint;
 use crate::probe::Probe;
 use crate::renew::Renewal;
-use crate::room;
 use crate::runner::{self, Executor, wall_ms};
 use crate::status::HostStatus;
 use crate::threads::Worker;
 
-use super::connection::{self, Event};
+use super::connection::Event;
 use super::current::Current;
-use super::event::{Input, Notice, Now, Output, Sent, Written};
-use super::lapsed::Lapsed;
+use super::event::{Input, Notice, Now, Output, Written};
 use super::last::LastCoordinator;
 use super::machine::{Machine, Settings};
 use super::wire::{self, Incoming};
 
-/// The version of the protocol that this agent speaks.
-const PROTOCOL: u32 = 1;
 /// What happened and was not looked at yet; whoever has more waits.
 const EVENTS_MAX: usize = 64;
-/// Notes for the journal that wait for a write to go with.
-const NOTES_MAX: usize = 64;
-/// After this a write is tried again that found no room on the disk.
-const FULL_RETRY: Duration = Duration::from_secs(1);
 /// How often it is looked whether there is room.
 const ROOM_EVERY: Duration = Duration::from_secs(10);
 /// How often it is asked whether the certificate is due, whatever the clocks said before.
 const CLOCK_EVERY: Duration = Duration::from_secs(30);
-/// How often the host's facts are read again.
-const FACTS_EVERY: Duration = Duration::from_secs(600);
 
 /// Everything that makes an agent. A swarm has thousands of these in one process and one runtime.
 pub struct Parts {
@@ -360,92 +353,6 @@ impl Driver {
         }
     }
 
-    fn lost(&mut self, connection: u64, reason: String) {
-        if self
-            .connection
-            .as_ref()
-            .is_some_and(|own| own.number == connection)
-        {
-            self.disconnect();
-        }
-        self.input(Input::Lost { connection, reason });
-    }
-
-    fn disconnect(&mut self) {
-        if let Some(connection) = self.connection.take() {
-            connection.task.abort();
-        }
-        self.current.set(None);
-    }
-
-    fn renewed(&mut self, reply: v1::RenewReply) {
-        let Some(renewal) = &mut self.renewal else { return };
-        match renewal.accept(reply, self.cluster.clock.now()) {
-            Ok(identity) => {
-                self.tls.replace(&identity);
-                tracing::info!("the certificate is renewed");
-            }
-            Err(error) => tracing::error!(%error, "the certificate is not renewed"),
-        }
-    }
-
-    fn renewed_without_session(&mut self, reply: v1::EnrollReply) -> Result<(), String> {
-        let Some(renewal) = &mut self.renewal else {
-            return Err("this agent's identity is renewed by others".to_owned());
-        };
-        let identity = renewal
-            .accept_without_session(&reply)
-            .map_err(|error| error.to_string())?;
-        self.cluster.enrolment.told(reply.enroll_endpoints);
-        self.is_identity_refused = false;
-        self.tls.replace(&identity);
-        let id = identity.spiffe().id();
-        if self.agent_id != id {
-            tracing::warn!(
-                before = self.agent_id,
-                now = id,
-                "an administrator gave this machine an identity of its own"
-            );
-            id.clone_into(&mut self.agent_id);
-        }
-        tracing::info!("the certificate is renewed, without a session");
-        Ok(())
-    }
-
-    /// What has to be done before a session: nothing, unless the identity is not taken as it is.
-    fn lapsed(&mut self, connection: u64) -> Option<Lapsed> {
-        let renewal = self.renewal.as_mut()?;
-        let has_ended = renewal.identity().not_after() <= self.cluster.clock.now();
-        if !has_ended && !self.is_identity_refused {
-            return None;
-        }
-        let mut endpoints = self.cluster.enrolment.list();
-        // Another one first each time, so that a dead one delays only some tries.
-        let first = connection as usize % endpoints.len().max(1);
-        endpoints.rotate_left(first);
-        match renewal.request_without_session(self.cluster.machine.to_wire()) {
-            Ok(request) => Some(Lapsed { endpoints, request }),
-            Err(error) => {
-                tracing::error!(%error, "the certificate is not renewed");
-                None
-            }
-        }
-    }
-
-    /// Keeps what a coordinator tells of the cluster.
-    fn learn(&mut self, message: &v1::CoordinatorMessage) {
-        match &message.body {
-            Some(Told::Welcome(welcome)) => {
-                self.is_identity_refused = false;
-                self.cluster.enrolment.told(welcome.enroll_endpoints.clone());
-                let clock = &self.cluster.clock;
-                clock.told(&welcome.node_id, welcome.server_time_ms, &self.status);
-            }
-            Some(Told::Mark(mark)) => self.cluster.machine.marked(mark.mark.clone()),
-            _ => {}
-        }
-    }
-
     /// Does everything that the machine has asked for.
     fn carry_out(&mut self) -> Result<(), AgentError> {
         loop {
@@ -523,107 +430,6 @@ impl Driver {
         }
     }
 
-    fn connect(&mut self, connection: u64, endpoint: usize) {
-        self.disconnect();
-        let Some(endpoint) = self.endpoints.get(endpoint).cloned() else {
-            return;
-        };
-        let (tls, events, within) = (self.tls.clone(), self.events_in.clone(), self.connect_within);
-        let (addresses, lapsed) = (self.addresses.clone(), self.lapsed(connection));
-        let task = tokio::spawn(Box::pin(async move {
-            let ended =
-                connection::converse(connection, &endpoint, within, &addresses, &tls, lapsed, &events).await;
-            // As above: without a listener there is nothing to tell.
-            let _ = events.send(Event::Lost { connection, ended }).await;
-        }));
-        self.connection = Some(Connection {
-            number: connection,
-            outgoing: None,
-            task: task.abort_handle(),
-        });
-    }
-
-    fn send(&mut self, message: Sent) {
-        let body = match message {
-            Sent::Hello { running } => {
-                self.facts_sent = self.facts.read();
-                self.facts_read = Instant::now();
-                // Read before the status: a change in between is sent again with the next heartbeat.
-                self.status_sent = self.status.version();
-                Body::Hello(v1::Hello {
-                    agent_id: self.agent_id.clone(),
-                    trust_domain: self.trust_domain.clone(),
-                    agent_version: env!("CARGO_PKG_VERSION").to_owned(),
-                    boot_id: facts::boot_id(),
-                    facts_json: self.facts_sent.clone(),
-                    running: running.iter().map(wire::wire_key).collect(),
-                    protocol: PROTOCOL,
-                    status: Some(self.status.to_wire()),
-                    machine: Some(self.cluster.machine.to_wire()),
-                })
-            }
-            Sent::Heartbeat { sequence } => {
-                self.cluster.clock.check(&self.status);
-                let facts_json = self.changed_facts();
-                Body::Heartbeat(v1::Heartbeat {
-                    sequence,
-                    facts_json,
-                    status: self.changed_status(),
-                })
-            }
-            Sent::Reports(reports) => {
-                // Who reads that a host was isolated or released must not see the state from before.
-                if let Some(status) = self.changed_status() {
-                    self.say(Body::Heartbeat(v1::Heartbeat {
-                        sequence: 0,
-                        facts_json: String::new(),
-                        status: Some(status),
-                    }));
-                }
-                Body::Reports(wire::wire_reports(reports))
-            }
-        };
-        self.say(body);
-    }
-
-    fn say(&mut self, body: Body) {
-        let Some(connection) = &self.connection else {
-            return;
-        };
-        let Some(outgoing) = &connection.outgoing else {
-            return;
-        };
-        if outgoing.try_send(v1::AgentMessage { body: Some(body) }).is_err() {
-            let reason = "the coordinator does not take what the agent says".to_owned();
-            self.lost(connection.number, reason);
-        }
-    }
-
-    /// The facts, when they are others than those that were sent; else nothing.
-    fn changed_facts(&mut self) -> String {
-        if self.facts_read.elapsed() < FACTS_EVERY {
-            return String::new();
-        }
-        self.facts_read = Instant::now();
-        self.addresses.refresh(&self.endpoints);
-        let facts = self.facts.read();
-        if facts == self.facts_sent {
-            return String::new();
-        }
-        self.facts_sent.clone_from(&facts);
-        facts
-    }
-
-    /// The status of the host, when it changed since it was sent.
-    fn changed_status(&mut self) -> Option<v1::HostStatus> {
-        let version = self.status.version();
-        if version == self.status_sent {
-            return None;
-        }
-        self.status_sent = version;
-        Some(self.status.to_wire())
-    }
-
     fn notice(&mut self, notice: Notice) {
         match notice {
             Notice::Attached { endpoint } => {
@@ -645,106 +451,6 @@ impl Driver {
                 );
             }
         }
-    }
-
-    /// Begins to write what waits. True when it is done already.
-    fn write(&mut self) -> Result<bool, AgentError> {
-        let pressing = !self.to_confirm.is_empty() || self.to_write.len() >= NOTES_MAX || self.stopped;
-        if self.to_write.is_empty() || !pressing || self.write_from.is_some_and(|from| from > Instant::now())
-        {
-            return Ok(false);
-        }
-        self.write_from = None;
-        let Some(mut journal) = self.journal.take() else {
-            return Ok(false);
-        };
-        let records = std::mem::take(&mut self.to_write);
-        self.confirming = std::mem::take(&mut self.to_confirm);
-        if let Some(point) = &mut self.kill_point {
-            point.before(&records);
-        }
-        if let Some(writer) = &self.writer {
-            let state_dir = self.environment.state_dir.clone();
-            self.writing = Some(writer.run(move || {
-                let result = room::with_room(&state_dir, || journal.append(&records));
-                (journal, records, result)
-            }));
-            return Ok(false);
-        }
-        let result = journal.append(&records);
-        self.written(Ok((journal, records, result)))?;
-        Ok(true)
-    }
-
-    fn written(&mut self, written: Result<Batch, oneshot::error::RecvError>) -> Result<(), AgentError> {
-        self.writing = None;
-        let (journal, records, result) =
-            written.map_err(|error| AgentError::JournalThread(error.to_string()))?;
-        self.journal = Some(journal);
-        if let Err(error) = result {
-            return self.not_written(records, error);
-        }
-        if let Some(point) = &self.kill_point {
-            point.after(&records);
-        }
-        for written in std::mem::take(&mut self.confirming) {
-            self.input(Input::Written(written));
-        }
-        Ok(())
-    }
-
-    /// On a full disk the records wait, and with them what they are about: nothing is done that is not written down.
-    fn not_written(&mut self, mut records: Vec<Record>, error: JournalError) -> Result<(), AgentError> {
-        // One that is to end does not wait for others to make room.
-        if self.stopped || !room::is_full(&error) {
-            return Err(error.into());
-        }
-        tracing::error!(%error, "the journal waits for room on the disk");
-        records.append(&mut self.to_write);
-        self.to_write = records;
-        let mut confirming = std::mem::take(&mut self.confirming);
-        confirming.append(&mut self.to_confirm);
-        self.to_confirm = confirming;
-        self.write_from = Some(Instant::now() + FULL_RETRY);
-        Ok(())
-    }
-
-    /// Has the journal's thread look for room on the disk, now and then.
-    fn look_for_room(&mut self) {
-        let Some(writer) = &self.writer else { return };
-        if self
-            .room_looked
-            .is_some_and(|looked| looked.elapsed() < ROOM_EVERY)
-        {
-            return;
-        }
-        self.room_looked = Some(Instant::now());
-        // One that hangs is not asked again.
-        if let Some(looking) = &mut self.looking
-            && matches!(looking.try_recv(), Err(oneshot::error::TryRecvError::Empty))
-        {
-            return;
-        }
-        let (state_dir, status) = (self.environment.state_dir.clone(), self.status.clone());
-        self.looking = Some(writer.run(move || room::look(&state_dir, &status)));
-    }
-
-    fn recall(&mut self) -> Result<(), AgentError> {
-        if self.to_recall.is_empty() {
-            return Ok(());
-        }
-        let Some(mut journal) = self.journal.take() else {
-            return Ok(());
-        };
-        for key in std::mem::take(&mut self.to_recall) {
-            let outcome = journal.recall(&key)?;
-            self.input(Input::Recalled { key, outcome });
-        }
-        self.journal = Some(journal);
-        while let Some(output) = self.machine.poll_output() {
-            self.output(output);
-        }
-        Ok(())
     }
 }
 

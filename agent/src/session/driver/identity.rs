@@ -1,0 +1,62 @@
+//! Renews the agent's certificate, with or without a session.
+
+use proto::v1;
+
+use super::Driver;
+use crate::session::lapsed::Lapsed;
+
+impl Driver {
+    pub(super) fn renewed(&mut self, reply: v1::RenewReply) {
+        let Some(renewal) = &mut self.renewal else { return };
+        match renewal.accept(reply, self.cluster.clock.now()) {
+            Ok(identity) => {
+                self.tls.replace(&identity);
+                tracing::info!("the certificate is renewed");
+            }
+            Err(error) => tracing::error!(%error, "the certificate is not renewed"),
+        }
+    }
+
+    pub(super) fn renewed_without_session(&mut self, reply: v1::EnrollReply) -> Result<(), String> {
+        let Some(renewal) = &mut self.renewal else {
+            return Err("this agent's identity is renewed by others".to_owned());
+        };
+        let identity = renewal
+            .accept_without_session(&reply)
+            .map_err(|error| error.to_string())?;
+        self.cluster.enrolment.told(reply.enroll_endpoints);
+        self.is_identity_refused = false;
+        self.tls.replace(&identity);
+        let id = identity.spiffe().id();
+        if self.agent_id != id {
+            tracing::warn!(
+                before = self.agent_id,
+                now = id,
+                "an administrator gave this machine an identity of its own"
+            );
+            id.clone_into(&mut self.agent_id);
+        }
+        tracing::info!("the certificate is renewed, without a session");
+        Ok(())
+    }
+
+    /// What has to be done before a session: nothing, unless the identity is not taken as it is.
+    pub(super) fn lapsed(&mut self, connection: u64) -> Option<Lapsed> {
+        let renewal = self.renewal.as_mut()?;
+        let has_ended = renewal.identity().not_after() <= self.cluster.clock.now();
+        if !has_ended && !self.is_identity_refused {
+            return None;
+        }
+        let mut endpoints = self.cluster.enrolment.list();
+        // Another one first each time, so that a dead one delays only some tries.
+        let first = connection as usize % endpoints.len().max(1);
+        endpoints.rotate_left(first);
+        match renewal.request_without_session(self.cluster.machine.to_wire()) {
+            Ok(request) => Some(Lapsed { endpoints, request }),
+            Err(error) => {
+                tracing::error!(%error, "the certificate is not renewed");
+                None
+            }
+        }
+    }
+}

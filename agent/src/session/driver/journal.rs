@@ -1,0 +1,120 @@
+//! Writes and reads the journal, and watches the free space on its disk.
+
+use std::time::{Duration, Instant};
+
+use tokio::sync::oneshot;
+
+use super::{AgentError, Batch, Driver, ROOM_EVERY};
+use crate::journal::{JournalError, Record};
+use crate::room;
+use crate::session::event::Input;
+
+/// Notes for the journal that wait for a write to go with.
+const NOTES_MAX: usize = 64;
+/// After this a write is tried again that found no room on the disk.
+const FULL_RETRY: Duration = Duration::from_secs(1);
+
+impl Driver {
+    /// Begins to write what waits. True when it is done already.
+    pub(super) fn write(&mut self) -> Result<bool, AgentError> {
+        let pressing = !self.to_confirm.is_empty() || self.to_write.len() >= NOTES_MAX || self.stopped;
+        if self.to_write.is_empty() || !pressing || self.write_from.is_some_and(|from| from > Instant::now())
+        {
+            return Ok(false);
+        }
+        self.write_from = None;
+        let Some(mut journal) = self.journal.take() else {
+            return Ok(false);
+        };
+        let records = std::mem::take(&mut self.to_write);
+        self.confirming = std::mem::take(&mut self.to_confirm);
+        if let Some(point) = &mut self.kill_point {
+            point.before(&records);
+        }
+        if let Some(writer) = &self.writer {
+            let state_dir = self.environment.state_dir.clone();
+            self.writing = Some(writer.run(move || {
+                let result = room::with_room(&state_dir, || journal.append(&records));
+                (journal, records, result)
+            }));
+            return Ok(false);
+        }
+        let result = journal.append(&records);
+        self.written(Ok((journal, records, result)))?;
+        Ok(true)
+    }
+
+    pub(super) fn written(
+        &mut self,
+        written: Result<Batch, oneshot::error::RecvError>,
+    ) -> Result<(), AgentError> {
+        self.writing = None;
+        let (journal, records, result) =
+            written.map_err(|error| AgentError::JournalThread(error.to_string()))?;
+        self.journal = Some(journal);
+        if let Err(error) = result {
+            return self.not_written(records, error);
+        }
+        if let Some(point) = &self.kill_point {
+            point.after(&records);
+        }
+        for written in std::mem::take(&mut self.confirming) {
+            self.input(Input::Written(written));
+        }
+        Ok(())
+    }
+
+    /// On a full disk the records wait, and with them what they are about: nothing is done that is not written down.
+    fn not_written(&mut self, mut records: Vec<Record>, error: JournalError) -> Result<(), AgentError> {
+        // One that is to end does not wait for others to make room.
+        if self.stopped || !room::is_full(&error) {
+            return Err(error.into());
+        }
+        tracing::error!(%error, "the journal waits for room on the disk");
+        records.append(&mut self.to_write);
+        self.to_write = records;
+        let mut confirming = std::mem::take(&mut self.confirming);
+        confirming.append(&mut self.to_confirm);
+        self.to_confirm = confirming;
+        self.write_from = Some(Instant::now() + FULL_RETRY);
+        Ok(())
+    }
+
+    /// Has the journal's thread look for room on the disk, now and then.
+    pub(super) fn look_for_room(&mut self) {
+        let Some(writer) = &self.writer else { return };
+        if self
+            .room_looked
+            .is_some_and(|looked| looked.elapsed() < ROOM_EVERY)
+        {
+            return;
+        }
+        self.room_looked = Some(Instant::now());
+        // One that hangs is not asked again.
+        if let Some(looking) = &mut self.looking
+            && matches!(looking.try_recv(), Err(oneshot::error::TryRecvError::Empty))
+        {
+            return;
+        }
+        let (state_dir, status) = (self.environment.state_dir.clone(), self.status.clone());
+        self.looking = Some(writer.run(move || room::look(&state_dir, &status)));
+    }
+
+    pub(super) fn recall(&mut self) -> Result<(), AgentError> {
+        if self.to_recall.is_empty() {
+            return Ok(());
+        }
+        let Some(mut journal) = self.journal.take() else {
+            return Ok(());
+        };
+        for key in std::mem::take(&mut self.to_recall) {
+            let outcome = journal.recall(&key)?;
+            self.input(Input::Recalled { key, outcome });
+        }
+        self.journal = Some(journal);
+        while let Some(output) = self.machine.poll_output() {
+            self.output(output);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,153 @@
+//! Opens and closes the connection to a coordinator, and builds the messages for it.
+
+use std::time::{Duration, Instant};
+
+use proto::v1;
+use proto::v1::agent_message::Body;
+use proto::v1::coordinator_message::Body as Told;
+
+use super::{Connection, Driver};
+use crate::facts;
+use crate::session::connection::{self, Event};
+use crate::session::event::{Input, Sent};
+use crate::session::wire;
+
+/// The version of the protocol that this agent speaks.
+const PROTOCOL: u32 = 1;
+/// How often the host's facts are read again.
+const FACTS_EVERY: Duration = Duration::from_secs(600);
+
+impl Driver {
+    pub(super) fn connect(&mut self, connection: u64, endpoint: usize) {
+        self.disconnect();
+        let Some(endpoint) = self.endpoints.get(endpoint).cloned() else {
+            return;
+        };
+        let (tls, events, within) = (self.tls.clone(), self.events_in.clone(), self.connect_within);
+        let (addresses, lapsed) = (self.addresses.clone(), self.lapsed(connection));
+        let task = tokio::spawn(Box::pin(async move {
+            let ended =
+                connection::converse(connection, &endpoint, within, &addresses, &tls, lapsed, &events).await;
+            // As above: without a listener there is nothing to tell.
+            let _ = events.send(Event::Lost { connection, ended }).await;
+        }));
+        self.connection = Some(Connection {
+            number: connection,
+            outgoing: None,
+            task: task.abort_handle(),
+        });
+    }
+
+    pub(super) fn lost(&mut self, connection: u64, reason: String) {
+        if self
+            .connection
+            .as_ref()
+            .is_some_and(|own| own.number == connection)
+        {
+            self.disconnect();
+        }
+        self.input(Input::Lost { connection, reason });
+    }
+
+    pub(super) fn disconnect(&mut self) {
+        if let Some(connection) = self.connection.take() {
+            connection.task.abort();
+        }
+        self.current.set(None);
+    }
+
+    /// Keeps what a coordinator tells of the cluster.
+    pub(super) fn learn(&mut self, message: &v1::CoordinatorMessage) {
+        match &message.body {
+            Some(Told::Welcome(welcome)) => {
+                self.is_identity_refused = false;
+                self.cluster.enrolment.told(welcome.enroll_endpoints.clone());
+                let clock = &self.cluster.clock;
+                clock.told(&welcome.node_id, welcome.server_time_ms, &self.status);
+            }
+            Some(Told::Mark(mark)) => self.cluster.machine.marked(mark.mark.clone()),
+            _ => {}
+        }
+    }
+
+    pub(super) fn send(&mut self, message: Sent) {
+        let body = match message {
+            Sent::Hello { running } => {
+                self.facts_sent = self.facts.read();
+                self.facts_read = Instant::now();
+                // Read before the status: a change in between is sent again with the next heartbeat.
+                self.status_sent = self.status.version();
+                Body::Hello(v1::Hello {
+                    agent_id: self.agent_id.clone(),
+                    trust_domain: self.trust_domain.clone(),
+                    agent_version: env!("CARGO_PKG_VERSION").to_owned(),
+                    boot_id: facts::boot_id(),
+                    facts_json: self.facts_sent.clone(),
+                    running: running.iter().map(wire::wire_key).collect(),
+                    protocol: PROTOCOL,
+                    status: Some(self.status.to_wire()),
+                    machine: Some(self.cluster.machine.to_wire()),
+                })
+            }
+            Sent::Heartbeat { sequence } => {
+                self.cluster.clock.check(&self.status);
+                let facts_json = self.changed_facts();
+                Body::Heartbeat(v1::Heartbeat {
+                    sequence,
+                    facts_json,
+                    status: self.changed_status(),
+                })
+            }
+            Sent::Reports(reports) => {
+                // Who reads that a host was isolated or released must not see the state from before.
+                if let Some(status) = self.changed_status() {
+                    self.say(Body::Heartbeat(v1::Heartbeat {
+                        sequence: 0,
+                        facts_json: String::new(),
+                        status: Some(status),
+                    }));
+                }
+                Body::Reports(wire::wire_reports(reports))
+            }
+        };
+        self.say(body);
+    }
+
+    pub(super) fn say(&mut self, body: Body) {
+        let Some(connection) = &self.connection else {
+            return;
+        };
+        let Some(outgoing) = &connection.outgoing else {
+            return;
+        };
+        if outgoing.try_send(v1::AgentMessage { body: Some(body) }).is_err() {
+            let reason = "the coordinator does not take what the agent says".to_owned();
+            self.lost(connection.number, reason);
+        }
+    }
+
+    /// The facts, when they are others than those that were sent; else nothing.
+    fn changed_facts(&mut self) -> String {
+        if self.facts_read.elapsed() < FACTS_EVERY {
+            return String::new();
+        }
+        self.facts_read = Instant::now();
+        self.addresses.refresh(&self.endpoints);
+        let facts = self.facts.read();
+        if facts == self.facts_sent {
+            return String::new();
+        }
+        self.facts_sent.clone_from(&facts);
+        facts
+    }
+
+    /// The status of the host, when it changed since it was sent.
+    fn changed_status(&mut self) -> Option<v1::HostStatus> {
+        let version = self.status.version();
+        if version == self.status_sent {
+            return None;
+        }
+        self.status_sent = version;
+        Some(self.status.to_wire())
+    }
+}
