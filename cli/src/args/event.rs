@@ -1,0 +1,63 @@
+//! The arguments of `event` and `trigger`.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+
+#[derive(Debug, Subcommand)]
+pub enum Event {
+    /// Send OCSF events: one JSON object, a list, or a stream of objects. The exit code is 7 when some were refused.
+    Send(SendEvents),
+}
+
+#[derive(Debug, Default, Args)]
+pub struct SendEvents {
+    /// Where they are; `-` is standard input.
+    #[arg(default_value = "-")]
+    pub file: PathBuf,
+    /// The OCSF class, by name or number, of events that name none.
+    #[arg(long, conflicts_with = "webhook")]
+    pub class: Option<String>,
+    /// They are requests for this webhook, and need not be OCSF.
+    #[arg(long, value_name = "NAME")]
+    pub webhook: Option<String>,
+    /// Hand in one file under this name, as evidence, instead of events.
+    #[arg(long, value_name = "NAME", requires = "handed_in", conflicts_with_all = ["class", "webhook", "file"])]
+    pub submission: Option<String>,
+    /// The file, of at most 100 MiB.
+    #[arg(long = "file", value_name = "FILE", requires = "submission")]
+    pub handed_in: Option<PathBuf>,
+    /// Its media type. Without it, a name that ends in .eml is a message/rfc822, whose headers are read.
+    #[arg(long, value_name = "TYPE", requires = "submission")]
+    pub media: Option<String>,
+    /// A JSON object with further fields of the event, such as `reporter`; `-` is standard input.
+    #[arg(long, value_name = "FILE", requires = "submission")]
+    pub json: Option<PathBuf>,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum Trigger {
+    /// List those of the newest version of each published playbook.
+    List {
+        /// Only those of this playbook.
+        playbook: Option<String>,
+    },
+    /// Show one, with what came of it.
+    Show {
+        /// As `trigger list` names it: PLAYBOOK/NUMBER.
+        id: String,
+    },
+    /// Hold one back: nothing that it waits for starts a run, nor what it had set off and is no run yet.
+    Disable {
+        /// As `trigger list` names it: PLAYBOOK/NUMBER.
+        id: String,
+        /// Why, for the audit and for who finds it held back.
+        #[arg(long)]
+        reason: String,
+    },
+    /// Let one that is held back fire again.
+    Enable {
+        /// As `trigger list` names it: PLAYBOOK/NUMBER.
+        id: String,
+    },
+}

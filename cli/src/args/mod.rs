@@ -1,0 +1,110 @@
+//! The command line, with a file for each noun.
+
+mod agent;
+mod approval;
+mod audit;
+mod certificate;
+mod cluster;
+mod event;
+mod evidence;
+mod playbook;
+mod run;
+mod user;
+
+use std::path::PathBuf;
+
+use clap::{Args, Parser, Subcommand};
+
+pub use self::{
+    agent::*, approval::*, audit::*, certificate::*, cluster::*, event::*, evidence::*, playbook::*, run::*,
+    user::*,
+};
+use crate::output::Format;
+
+/// Fleet-wide incident response that survives the loss of a coordinator.
+#[derive(Debug, Parser)]
+#[command(
+    name = "cordon",
+    version,
+    propagate_version = true,
+    after_help = "Exit codes: 0 done, 1 the run or a check failed, 2 usage, 3 not found, 4 no coordinator, 5 denied, 6 refused, 7 invalid input, 8 answer not written, 70 internal. See docs/cli.md."
+)]
+pub struct Cli {
+    #[command(flatten)]
+    pub global: Global,
+    #[command(subcommand)]
+    pub command: Command,
+}
+
+#[derive(Debug, Args)]
+pub struct Global {
+    /// The form of the answer.
+    #[arg(short, long, global = true, value_enum, default_value = "table")]
+    pub output: Format,
+    /// The context of the configuration file to use.
+    #[arg(long, global = true, env = "CORDON_CONTEXT", value_name = "NAME")]
+    pub context: Option<String>,
+    /// The configuration file [default: $CORDON_CONFIG, then ~/.config/cordon/config.toml]
+    #[arg(long, global = true, value_name = "FILE")]
+    pub config: Option<PathBuf>,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum Command {
+    /// Make a new cluster's keys and folders, offline, in an empty folder.
+    Init(Init),
+    /// Issue or renew an operator's certificate, offline.
+    #[command(subcommand)]
+    Operator(Operator),
+    /// Issue or renew a coordinator's certificate, offline.
+    #[command(subcommand)]
+    Coordinator(Coordinator),
+    /// Show how the cluster is.
+    Status,
+    /// List agents and look after them.
+    #[command(subcommand)]
+    Agent(Agent),
+    /// Make the tokens that let agents join.
+    #[command(subcommand)]
+    EnrollToken(EnrollToken),
+    /// Check playbooks, plan and draw them, and bring them in and out.
+    #[command(subcommand)]
+    Playbook(Playbook),
+    /// Say what a problem's code means, such as E0301, offline; without a code, list all.
+    Explain { code: Option<String> },
+    /// See what Cordon can do, on hosts and from the coordinators, offline.
+    #[command(subcommand)]
+    Action(Action),
+    /// Start runs and follow them.
+    #[command(subcommand)]
+    Run(Run),
+    /// Send events of other systems, which start playbooks or resume waiting ones.
+    #[command(subcommand)]
+    Event(Event),
+    /// See what starts playbooks by itself, and disable it.
+    #[command(subcommand)]
+    Trigger(Trigger),
+    /// Read the evidence that runs collected.
+    #[command(subcommand)]
+    Evidence(Evidence),
+    /// See and change the cluster's members.
+    #[command(subcommand)]
+    Cluster(Cluster),
+    /// Read the audit record.
+    #[command(subcommand)]
+    Audit(Audit),
+    /// See what waits for people, and answer it.
+    #[command(subcommand)]
+    Approval(Approval),
+    /// See and change who may approve and answer what.
+    #[command(subcommand)]
+    Role(Role),
+    /// See and change the cluster's constants, which playbooks read as `config.NAME`.
+    #[command(subcommand)]
+    Constant(Constant),
+    /// Show a whole cluster on this computer, and a ransomware response through it.
+    #[cfg(feature = "demo")]
+    Demo(crate::demo::Args),
+    /// Print a completion script for a shell.
+    Completions { shell: clap_complete::Shell },
+}
