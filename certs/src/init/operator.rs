@@ -1,0 +1,47 @@
+//! The certificates of operators.
+
+use std::path::{Path, PathBuf};
+
+use super::{Cluster, InitError, issue, load_roots};
+use crate::{
+    files::{self, SECRET_MODE},
+    identity::Identity,
+    spiffe::Role,
+};
+
+/// Issues an operator's identity (12 h) with a new key, and returns the folder to use or copy. This is also the
+/// renewal: an existing folder keeps its configuration.
+///
+/// # Errors
+/// When the CA cannot be read or the folder cannot be written.
+pub fn issue_operator(
+    folder: &Path,
+    cluster: &Cluster,
+    name: &str,
+) -> Result<(PathBuf, Identity), InitError> {
+    let home = folder.join("operators").join(name);
+    let identity = issue(folder, &cluster.trust_domain, Role::Operator, name)?;
+    files::make_private_folder(&home)?;
+    identity.save(&home.join("identity"))?;
+    files::make_private_folder(&home.join("roots"))?;
+    load_roots(folder, Role::Coordinator)?.save(&home.join("roots/coordinator.pem"))?;
+    let config = home.join("config.toml");
+    if !config.exists() {
+        files::create_new(&config, operator_config(cluster).as_bytes(), SECRET_MODE)?;
+    }
+    Ok((home, identity))
+}
+
+fn operator_config(cluster: &Cluster) -> String {
+    let endpoints: Vec<String> = cluster
+        .members
+        .iter()
+        .map(|member| format!("\"{}\"", member.endpoint(member.operator_port)))
+        .collect();
+    format!(
+        "# Made by `cordon init`. Paths are relative to this file.\ncurrent = \"default\"\n\n\
+         [context.default]\nendpoints = [{}]\nidentity = \"identity\"\nroots = \"roots/coordinator.pem\"\ntrust_domain = \"{}\"\n",
+        endpoints.join(", "),
+        cluster.trust_domain
+    )
+}
