@@ -43,10 +43,19 @@ impl Clone for PrivateKey {
 /// When the system's random source or the library fails.
 pub fn new_key_and_csr() -> Result<(PrivateKey, Vec<u8>), CsrError> {
     let key = rcgen::KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(CsrError::Make)?;
+    Ok((PrivateKey::from_der(key.serialize_der()), request(&key)?))
+}
+
+/// Creates such a request for a key that exists.
+pub(crate) fn csr_for(key: &PrivateKey) -> Result<Vec<u8>, CsrError> {
+    request(&rcgen::KeyPair::try_from(key.secret_der()).map_err(CsrError::Make)?)
+}
+
+fn request(key: &rcgen::KeyPair) -> Result<Vec<u8>, CsrError> {
     let mut params = CertificateParams::default();
     params.distinguished_name = DistinguishedName::new();
-    let csr = params.serialize_request(&key).map_err(CsrError::Make)?;
-    Ok((PrivateKey::from_der(key.serialize_der()), csr.der().to_vec()))
+    let csr = params.serialize_request(key).map_err(CsrError::Make)?;
+    Ok(csr.der().to_vec())
 }
 
 /// The SHA-256 of a request's key (its DER SubjectPublicKeyInfo), after checking the proof of possession.

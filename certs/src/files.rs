@@ -228,7 +228,7 @@ pub enum FileError {
 }
 
 impl FileError {
-    fn io(verb: &'static str, path: &Path, source: io::Error) -> FileError {
+    pub(crate) fn io(verb: &'static str, path: &Path, source: io::Error) -> FileError {
         FileError::Io {
             verb,
             path: path.to_owned(),

@@ -97,6 +97,11 @@ impl Identity {
         files::move_aside_into_place(&key_path)
     }
 
+    /// The contents of its certificate.
+    pub fn leaf(&self) -> &Leaf {
+        &self.inner.leaf
+    }
+
     pub fn spiffe(&self) -> &SpiffeId {
         &self.inner.leaf.spiffe
     }

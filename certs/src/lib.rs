@@ -12,13 +12,14 @@
 //! | `document` | signatures of documents by foreign keys |
 //! | `files` | key files with mode 0600 in folders with mode 0700, replaced in one step |
 //! | `init` | creates a cluster's keys offline, which is the only way to make the first operator |
+//! | `person` | an operator's key, which stays on that person's machine: its request, and the signer's answer |
 //! | `tls` | TLS 1.3, both sides |
 //!
-//! Invariants: every key is ECDSA P-256. A certificate has exactly one name, a URI of a strict grammar. Its common
-//! name is never read. Nobody is trusted on first use. No setting makes the checks weaker.
+//! Invariants: every key is ECDSA P-256. A certificate identifies by exactly one URI of a strict grammar. Its other
+//! names are never read. Nobody is trusted on first use. No setting makes the checks weaker.
 //!
 //! Deliberately absent: CRLs and OCSP (the cluster replicates a list of revoked identities, checked through
-//! [`tls::DenialHook`]); session resumption; DNS names in certificates; other key types; an RPC or a default that
+//! [`tls::DenialHook`]); session resumption; other key types; an RPC or a default that
 //! creates an operator.
 
 pub mod csr;
@@ -29,6 +30,7 @@ pub mod init;
 pub mod issue;
 pub mod lapsed;
 pub mod leaf;
+pub mod person;
 pub mod roots;
 pub mod spiffe;
 pub mod tls;

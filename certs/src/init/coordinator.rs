@@ -50,7 +50,7 @@ pub fn add_coordinator(
     check_members(&all)?;
     refuse_if_there(&coordinator_home(folder, &member.name))?;
     cluster.members = all;
-    let home = make_coordinator_folder(folder, cluster, &member, true)?;
+    let home = make_coordinator_folder(folder, cluster, &member, FirstStart::Join)?;
     save_cluster(folder, cluster)?;
     Ok((home, member))
 }
@@ -113,7 +113,7 @@ pub fn replace_coordinator(
             .into());
         }
     };
-    let home = make_coordinator_folder(folder, cluster, &member, true)?;
+    let home = make_coordinator_folder(folder, cluster, &member, FirstStart::Join)?;
     Ok(Replacement {
         home,
         member,
@@ -140,11 +140,20 @@ fn refuse_if_there(home: &Path) -> Result<(), InitError> {
     }
 }
 
+/// What a member does at its first start.
+#[derive(Clone, Copy)]
+pub(super) enum FirstStart<'a> {
+    /// It founds the cluster, with this operator as the first admin.
+    Found { admin: &'a str },
+    /// It waits to be added, and learns the roles from the others.
+    Join,
+}
+
 pub(super) fn make_coordinator_folder(
     folder: &Path,
     cluster: &Cluster,
     member: &Member,
-    join: bool,
+    start: FirstStart<'_>,
 ) -> Result<PathBuf, InitError> {
     let home = coordinator_home(folder, &member.name);
     for part in ["roots", "issuers", "data"] {
@@ -160,7 +169,7 @@ pub(super) fn make_coordinator_folder(
     }
     files::create_new(
         &home.join("coordinator.toml"),
-        coordinator_config(cluster, member, join).as_bytes(),
+        coordinator_config(cluster, member, start).as_bytes(),
         PUBLIC_MODE,
     )?;
     files::create_new(
@@ -172,13 +181,13 @@ pub(super) fn make_coordinator_folder(
 }
 
 /// No value can contain quotes or backslashes, so none needs to be escaped.
-fn coordinator_config(cluster: &Cluster, me: &Member, join: bool) -> String {
+fn coordinator_config(cluster: &Cluster, me: &Member, start: FirstStart<'_>) -> String {
     let mut text = format!(
         "# Made by `cordon init`. Paths are relative to this file.\ndata = \"data\"\n\n\
          [node]\nname = \"{}\"\nraft_id = {}\n",
         me.name, me.raft_id
     );
-    if join {
+    if matches!(start, FirstStart::Join) {
         text.push_str("# Starts empty and waits for `cordon cluster add`.\njoin = true\n");
     }
     // Writing into a String cannot fail.
@@ -187,6 +196,12 @@ fn coordinator_config(cluster: &Cluster, me: &Member, join: bool) -> String {
         "\n[cluster]\nid = \"{}\"\ntrust_domain = \"{}\"\n",
         cluster.id, cluster.trust_domain
     );
+    if let FirstStart::Found { admin } = start {
+        let _ = writeln!(
+            text,
+            "# The first admin. Read only when the cluster is founded.\nadmin = \"{admin}\""
+        );
+    }
     for member in &cluster.members {
         let _ = write!(
             text,

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::MEMBERS_MAX;
-use crate::{CsrError, FileError, IdentityError, IssueError, RootsError, SpiffeError};
+use crate::{CsrError, FileError, IdentityError, IssueError, RootsError, SpiffeError, person::PersonError};
 
 /// Why a cluster was not created, or a certificate not issued.
 #[derive(Debug, thiserror::Error)]
@@ -44,4 +44,6 @@ pub enum InitError {
     Roots(#[from] RootsError),
     #[error(transparent)]
     Identity(#[from] IdentityError),
+    #[error(transparent)]
+    Person(#[from] PersonError),
 }

@@ -8,7 +8,7 @@
 //! ca/{operator,agent,coordinator}.{key,crt}      keep offline
 //! coordinators/<name>/             copy to that member; everything but the operator CA's key
 //!     coordinator.toml  identity/  roots/  issuers/  data/
-//! operators/<name>/                copy to that person's machine
+//! operators/<name>/                the first admin's: move to that person's machine
 //!     config.toml  identity/  roots/coordinator.pem
 //! ```
 
@@ -21,12 +21,15 @@ use std::{fs, io, path::Path};
 
 use serde::{Deserialize, Serialize};
 
-use self::{coordinator::make_coordinator_folder, member::check_members};
+use self::{
+    coordinator::{FirstStart, make_coordinator_folder},
+    member::check_members,
+};
 pub use self::{
     coordinator::{Replacement, add_coordinator, renew_coordinator, replace_coordinator},
     error::InitError,
     member::Member,
-    operator::issue_operator,
+    operator::{issue_operator, sign_operator},
 };
 use crate::{
     csr,
@@ -57,7 +60,8 @@ pub struct Cluster {
     pub members: Vec<Member>,
 }
 
-/// Creates the keys and folders of a whole cluster. Members get raft ids from 1 on, in this order.
+/// Creates the keys and folders of a whole cluster. Members get raft ids from 1 on, in this order. The operator
+/// becomes the first admin.
 ///
 /// # Errors
 /// When the folder is not empty, a name is not valid, or a file cannot be written. Remove a partly written folder by
@@ -86,7 +90,7 @@ pub fn create(
         IssuingCa::create(role, trust_domain, CA_VALIDITY)?.save_new(&folder.join("ca"))?;
     }
     for member in &cluster.members {
-        make_coordinator_folder(folder, &cluster, member, false)?;
+        make_coordinator_folder(folder, &cluster, member, FirstStart::Found { admin: operator })?;
     }
     issue_operator(folder, &cluster, operator)?;
     // This file comes last, because the other commands look for it: a partly written cluster must not be used.

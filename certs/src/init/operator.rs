@@ -5,9 +5,38 @@ use std::path::{Path, PathBuf};
 use super::{Cluster, InitError, issue, load_roots};
 use crate::{
     files::{self, SECRET_MODE},
-    identity::Identity,
-    spiffe::Role,
+    identity::{Identity, IdentityError},
+    issue::{IssuingCa, OPERATOR_VALIDITY},
+    person::{Request, Signed},
+    spiffe::{Role, SpiffeId},
 };
+
+/// Issues a certificate (12 h) for a key that stays with its owner. The signer states the name. Nothing is written.
+///
+/// # Errors
+/// When the name is not valid, or the CA cannot be read.
+pub fn sign_operator(
+    folder: &Path,
+    cluster: &Cluster,
+    name: &str,
+    request: &Request,
+) -> Result<Signed, InitError> {
+    let name = SpiffeId::new(&cluster.trust_domain, Role::Operator, name)?;
+    let ca = IssuingCa::load(&folder.join("ca"), Role::Operator)?;
+    let chain = ca.issue_from_csr(request.der(), &name, OPERATOR_VALIDITY)?;
+    let certificate = chain.into_iter().next().ok_or(IdentityError::NoCertificate)?;
+    let endpoints = cluster
+        .members
+        .iter()
+        .map(|member| member.endpoint(member.operator_port));
+    let roots = load_roots(folder, Role::Coordinator)?;
+    Ok(Signed::new(
+        certificate.into(),
+        ca.roots()?,
+        roots,
+        endpoints.collect(),
+    )?)
+}
 
 /// Issues an operator's identity (12 h) with a new key, and returns the folder to use or copy. This is also the
 /// renewal: an existing folder keeps its configuration.

@@ -1,4 +1,3 @@
-
 use std::os::unix::fs::PermissionsExt;
 
 use super::*;
@@ -26,6 +25,7 @@ fn a_cluster_is_born_complete_and_only_once() {
     assert!(!home.join("issuers/operator.key").exists());
     let config = fs::read_to_string(home.join("coordinator.toml")).unwrap();
     let config: toml::Table = config.parse().unwrap();
+    assert_eq!(config["cluster"]["admin"].as_str(), Some("ada"));
     assert_eq!(config["listen"]["operator"].as_str(), Some("[::]:7500"));
     assert_eq!(
         config["cluster"]["member"][1]["enroll"].as_str(),
@@ -84,7 +84,10 @@ fn a_lost_member_gives_its_place_to_a_new_one() {
         assert_eq!(same, replaced.old);
         assert_eq!(load(&folder).unwrap(), cluster);
         let config = fs::read_to_string(replaced.home.join("coordinator.toml")).unwrap();
-        assert!(config.contains("join = true"), "{config}");
+        assert!(
+            config.contains("join = true") && !config.contains("admin"),
+            "{config}"
+        );
         assert!(replaced.home.join(FIRST_START_FILE).exists());
         let listed = config.parse::<toml::Table>().unwrap()["cluster"]["member"].clone();
         assert_eq!(listed.as_array().unwrap().len(), 3, "{config}");
