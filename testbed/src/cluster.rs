@@ -24,6 +24,15 @@ pub struct Cluster {
     pub nodes: Vec<Node>,
 }
 
+/// Whether a cluster is founded with roles.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Roles {
+    /// As `cordon init` makes it: the first operator is admin and responder, and the policy holds.
+    On,
+    /// No admin is named: every operator may do everything, alone.
+    Off,
+}
+
 /// One coordinator.
 pub struct Node {
     pub member: certs::init::Member,
@@ -32,7 +41,7 @@ pub struct Node {
 }
 
 impl Cluster {
-    /// Gives birth to a cluster of this size and starts it.
+    /// Gives birth to a cluster of this size, with roles off, and starts it.
     pub async fn start(world: &mut World, size: usize) -> Result<Cluster, WorldError> {
         let cluster = Cluster::prepare(world, size).await?;
         cluster.launch().await?;
@@ -51,8 +60,13 @@ impl Cluster {
         Ok(())
     }
 
-    /// Makes machines, keys and folders, and starts nothing.
+    /// Makes machines, keys and folders, with roles off, and starts nothing.
     pub async fn prepare(world: &mut World, size: usize) -> Result<Cluster, WorldError> {
+        Cluster::prepare_with(world, size, Roles::Off).await
+    }
+
+    /// The same, with roles on or off.
+    pub async fn prepare_with(world: &mut World, size: usize, roles: Roles) -> Result<Cluster, WorldError> {
         let birth = world.folder().join("cluster");
         let mut machines = Vec::new();
         for number in 1..=size {
@@ -77,6 +91,9 @@ impl Cluster {
             .collect::<Vec<_>>();
         for node in &nodes {
             allow_full_disk(&node.config)?;
+            if roles == Roles::Off {
+                remove_admin(&node.config)?;
+            }
         }
         Ok(Cluster { birth, info, nodes })
     }
@@ -122,6 +139,18 @@ impl Cluster {
             .and_then(|cluster| certs::init::issue_operator(&self.birth, &cluster, name));
         let (home, _) = issued.map_err(|error| WorldError::Certificates(error.to_string()))?;
         OperatorClient::new(&home, &self.info.trust_domain, vec![node.operator_endpoint()])
+    }
+
+    /// A person who asks any node, with a key in a folder of their own: requested, signed and installed.
+    pub fn person(&self, name: &str) -> Result<OperatorClient, WorldError> {
+        let home = self.birth.with_file_name("people").join(name);
+        let (identity, roots) = (home.join("identity"), home.join("roots/coordinator.pem"));
+        let say = |error: &dyn std::fmt::Display| WorldError::Certificates(error.to_string());
+        let request = certs::person::request(&identity).map_err(|error| say(&error))?;
+        let signed = certs::init::sign_operator(&self.birth, &self.info, name, &request)
+            .map_err(|error| say(&error))?;
+        certs::person::install(&signed, &identity, &roots, None).map_err(|error| say(&error))?;
+        OperatorClient::new(&home, &self.info.trust_domain, signed.endpoints)
     }
 
     /// An operator who asks this node only.
@@ -226,6 +255,15 @@ fn member(machine: &Machine) -> certs::init::Member {
         enroll_port: 7403,
         listen: Some(machine.address()),
     }
+}
+
+fn remove_admin(config: &Path) -> Result<(), WorldError> {
+    std::fs::read_to_string(config)
+        .and_then(|text| std::fs::write(config, text.replace(&format!("admin = \"{OPERATOR}\"\n"), "")))
+        .map_err(|source| WorldError::File {
+            path: config.to_owned(),
+            source,
+        })
 }
 
 /// Lets a coordinator work on an almost full disk too: a computer on which somebody tries Cordon out often

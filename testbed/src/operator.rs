@@ -182,6 +182,36 @@ impl OperatorClient {
         .await
     }
 
+    /// Gives roles to a person, whom the cluster need not have seen yet.
+    pub async fn grant(&self, person: &str, roles: &[&str]) -> Result<(), WorldError> {
+        let request = v1::GrantUserRequest {
+            id: person.to_owned(),
+            roles: roles.iter().map(|role| (*role).to_owned()).collect(),
+            new: true,
+            request_id: request_id(),
+            ..Default::default()
+        };
+        self.call("GrantUser", async |mut api| api.grant_user(request.clone()).await)
+            .await
+            .map(drop)
+    }
+
+    /// Approves a request as it was seen, and returns it as it is afterwards.
+    pub async fn approve(&self, seen: &v1::Approval, reason: &str) -> Result<v1::Approval, WorldError> {
+        let request = v1::AnswerApprovalRequest {
+            id: seen.id,
+            binding: seen.binding.clone(),
+            verdict: "approve".to_owned(),
+            reason: reason.to_owned(),
+            output_json: String::new(),
+            request_id: request_id(),
+        };
+        self.call("AnswerApproval", async |mut api| {
+            api.answer_approval(request.clone()).await
+        })
+        .await
+    }
+
     /// Starts a run.
     pub async fn start_run(
         &self,
@@ -294,7 +324,7 @@ impl OperatorClient {
                 after_sequence,
                 limit: PAGE,
                 run_id: run_id.to_owned(),
-                before_sequence: 0,
+                ..Default::default()
             };
             let page = self
                 .call("ListAudit", async |mut api| api.list_audit(request.clone()).await)

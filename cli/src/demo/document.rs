@@ -11,6 +11,15 @@ pub struct Document {
     pub isolation: Isolation,
     pub evidence: Vec<Evidence>,
     pub chaos: Chaos,
+    pub approvals: Vec<Approval>,
+}
+
+#[derive(Debug, Serialize)]
+pub struct Approval {
+    pub step: String,
+    pub action: String,
+    pub tasks: u32,
+    pub approved_by: Vec<String>,
 }
 
 #[derive(Debug, Default, Serialize)]

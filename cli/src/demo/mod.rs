@@ -6,11 +6,13 @@
 //! | `plant` | the harmless look-alikes on the hosts, and what is known of them |
 //! | `probe` | connections from the hosts, before, during and after |
 //! | `scenario` | the story from the first certificate to the last probe |
+//! | `approvers` | the two people who agree where the cluster's policy asks for them |
 //! | `chaos` | the death of the leader in the middle, and the proof that nothing was lost or done twice |
 //! | `check` | what must hold in the end |
 //! | `document` | the JSON document |
 //! | `story` | what people read |
 
+mod approvers;
 mod chaos;
 mod check;
 mod document;

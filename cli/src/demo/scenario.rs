@@ -7,13 +7,16 @@ use proto::v1;
 use serde_json::json;
 
 use super::Args;
+use super::approvers::{self, Approvers};
 use super::chaos::{self, Killed, Proof};
 use super::check::{self, Check};
 use super::document::{Document, Evidence, Isolation, Probe, Run, Tasks};
 use super::plant::{self, Part, PlantedHost};
 use super::probe::{self, OTHER_PORT, Targets};
 use super::story::Story;
-use testbed::{self, AgentProcess, Cluster, Machine, OperatorClient, Reality, World, WorldError, has_ended};
+use testbed::{
+    self, AgentProcess, Cluster, Machine, OperatorClient, Reality, Roles, World, WorldError, has_ended,
+};
 
 /// How many coordinators.
 const COORDINATORS: usize = 3;
@@ -138,7 +141,7 @@ async fn set_up(args: &Args, story: &Story, mut world: World) -> Result<Stage, W
     story.step("Fresh certificates, and three coordinators that elect a leader");
     let other = world.machine("other").await?;
     other.listen(OTHER_PORT).await?;
-    let cluster = Cluster::prepare(&mut world, COORDINATORS).await?;
+    let cluster = Cluster::prepare_with(&mut world, COORDINATORS, Roles::On).await?;
     cluster.launch().await?;
     story.detail(&format!("leader: {}", cluster.leader(None).await?.name()));
 
@@ -168,6 +171,12 @@ async fn act(
     real: bool,
 ) -> Result<(Document, Vec<Check>), WorldError> {
     let operator = stage.cluster.operator()?;
+    story.step("Two approvers make their own keys, and get their role");
+    let approvers = Approvers::appoint(&stage.cluster, &operator).await?;
+    story.detail(&format!(
+        "{}: the demo answers for them",
+        approvers::NAMES.join(" and ")
+    ));
     story.step("Harmless look-alikes are planted");
     let planted = stage
         .agents
@@ -198,7 +207,10 @@ async fn act(
     })?;
     let started = operator.start_run(playbook, &inputs(&hosts, real)).await?;
     story.detail(&format!("run {}", started.run_id));
-    let watched = watch(args, story, stage, &operator, &started.run_id, &targets).await?;
+    let watched = tokio::select! {
+        watched = Box::pin(watch(args, story, stage, &operator, &started.run_id, &targets)) => watched?,
+        Err(error) = Box::pin(approvers.attend(story, &started.run_id)) => return Err(error),
+    };
     probes.extend(watched.during);
     if let Some(killed) = &watched.killed {
         story.step(&format!("{} comes back and catches up", killed.name));
@@ -214,6 +226,7 @@ async fn act(
     let tasks = operator.tasks(&watched.run).await?;
     let evidence = read_evidence(&operator, &watched.run.id).await?;
     let proof = Proof::collect(&operator, &stage.agents, &watched.run.id, &tasks).await?;
+    let approvals = approvers::approved(&operator, &watched.run.id).await?;
     show(story, &hosts, &tasks, &probes, &evidence);
 
     let mut checks = vec![
@@ -244,6 +257,10 @@ async fn act(
         Check::new(
             "the notes are evidence, on two nodes, byte for byte",
             check::evidence(&evidence, &hosts),
+        ),
+        Check::new(
+            "two people approved every kill",
+            approvers::check(&approvals, &tasks),
         ),
         Check::new("the hash led to the third host", check::sweep(&tasks, &hosts)),
         Check::new(
@@ -294,6 +311,7 @@ async fn act(
         isolation: Isolation { real, probes },
         evidence,
         chaos: proof.figures(watched.killed.as_ref()),
+        approvals,
     };
     Ok((document, checks))
 }
