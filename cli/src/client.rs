@@ -45,17 +45,16 @@ impl Client {
     /// When a file does not hold, or the certificate has expired.
     pub fn new(context: &Context) -> Result<Client> {
         let identity = Identity::load(&context.identity).map_err(|error| {
-            CliError::invalid(error.to_string())
-                .with_hint("`cordon operator issue DIR NAME` makes a new identity")
+            CliError::invalid(error.to_string()).with_hint(
+                "`cordon auth request` begins a new identity, and `cordon auth install` completes it",
+            )
         })?;
         if identity.not_after() < std::time::SystemTime::now() {
             return Err(CliError::new(
                 exit_codes::DENIED,
                 format!("the certificate in {} has expired", context.identity.display()),
             )
-            .with_hint(
-                "an operator's lasts 12 hours; renew it offline with `cordon operator issue DIR NAME`",
-            ));
+            .with_hint("an operator's lasts 12 hours; `cordon auth request` begins its renewal"));
         }
         let roots = Roots::load(&context.roots).map_err(|error| CliError::invalid(error.to_string()))?;
         let tls = ClientTls::new(Some(identity), &roots, &context.trust_domain)

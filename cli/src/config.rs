@@ -22,6 +22,8 @@ use crate::error::{CliError, Result};
 
 /// Most endpoints of one context.
 const ENDPOINTS_MAX: usize = 32;
+/// The name of a new context, unless one is given.
+const CONTEXT_DEFAULT: &str = "default";
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -48,16 +50,109 @@ pub struct Context {
 /// # Errors
 /// When the file is missing or not understood, with its place, or the context is not in it.
 pub fn load(config: Option<&Path>, context: Option<&str>) -> Result<Context> {
-    let path = match config {
-        Some(path) => path.to_owned(),
-        None => default_path()?,
-    };
-    let text = fs::read_to_string(&path).map_err(|error| {
-        CliError::file("read the configuration", &path, &error).with_hint(
-            "name one with --config or $CORDON_CONFIG; `cordon init` makes one in operators/NAME/config.toml",
+    let path = path_of(config)?;
+    pick(parse(&read(&path)?, &path)?, &path, context)
+}
+
+/// Where a person's identity is, or will be once the context exists.
+pub struct Home {
+    pub config: PathBuf,
+    pub identity: PathBuf,
+    pub roots: PathBuf,
+    /// The context's endpoints; empty for a new one.
+    pub endpoints: Vec<String>,
+    /// For a new context: the file's next text, without the keys that the signer's answer provides.
+    draft: Option<String>,
+}
+
+impl Home {
+    /// Finds the context as [`load`] does, but the file and the context may be missing.
+    ///
+    /// # Errors
+    /// When the file is not understood, or the name of a new context is not valid.
+    pub fn find(config: Option<&Path>, context: Option<&str>) -> Result<Home> {
+        let config = path_of(config)?;
+        let mut text = if config.exists() {
+            read(&config)?
+        } else {
+            String::new()
+        };
+        let file = parse(&text, &config)?;
+        if context.map_or(!file.context.is_empty(), |name| file.context.contains_key(name)) {
+            let Context {
+                identity,
+                roots,
+                endpoints,
+                ..
+            } = pick(file, &config, context)?;
+            return Ok(Home {
+                config,
+                identity,
+                roots,
+                endpoints,
+                draft: None,
+            });
+        }
+        let name = context.or(file.current.as_deref()).unwrap_or(CONTEXT_DEFAULT);
+        certs::spiffe::check_id(name)
+            .map_err(|error| CliError::invalid(format!("cannot make this context: {error}")))?;
+        // A single context is current without being named, and must stay so beside a new one.
+        if file.current.is_none() && file.context.len() <= 1 {
+            let current = file.context.keys().next().map_or(name, String::as_str);
+            text.insert_str(0, &format!("current = {}\n", toml::Value::from(current)));
+        }
+        let below = if name == CONTEXT_DEFAULT {
+            String::new()
+        } else {
+            format!("contexts/{name}/")
+        };
+        let (identity, roots) = (
+            format!("{below}identity"),
+            format!("{below}roots/coordinator.pem"),
+        );
+        Ok(Home {
+            draft: Some(format!(
+                "{text}\n[context.{name}]\nidentity = \"{identity}\"\nroots = \"{roots}\"\n"
+            )),
+            identity: config.with_file_name(identity),
+            roots: config.with_file_name(roots),
+            endpoints: Vec::new(),
+            config,
+        })
+    }
+
+    /// Adds the context to the file, if it is new. What the file had stays as it is.
+    ///
+    /// # Errors
+    /// When the file cannot be written.
+    pub fn complete(&mut self, endpoints: &[String], trust_domain: &str) -> Result<()> {
+        let Some(draft) = self.draft.take() else {
+            return Ok(());
+        };
+        self.endpoints = endpoints.to_vec();
+        let endpoints = toml::Value::from(endpoints.to_vec());
+        let text = format!("{draft}endpoints = {endpoints}\ntrust_domain = \"{trust_domain}\"\n");
+        parse(&text, &self.config)?;
+        certs::files::replace(&self.config, text.as_bytes(), certs::files::SECRET_MODE)
+            .map_err(|error| CliError::invalid(error.to_string()))
+    }
+}
+
+fn path_of(config: Option<&Path>) -> Result<PathBuf> {
+    config.map_or_else(default_path, |path| Ok(path.to_owned()))
+}
+
+fn read(path: &Path) -> Result<String> {
+    fs::read_to_string(path).map_err(|error| {
+        CliError::file("read the configuration", path, &error).with_hint(
+            "name one with --config or $CORDON_CONFIG; `cordon init` makes one in operators/NAME/config.toml, \
+             and other people begin with `cordon auth request`",
         )
-    })?;
-    let file: File = toml::from_str(&text).map_err(|error| {
+    })
+}
+
+fn parse(text: &str, path: &Path) -> Result<File> {
+    toml::from_str(text).map_err(|error| {
         let error = error.to_string();
         CliError::invalid(format!(
             "{} is not understood: {}",
@@ -65,8 +160,7 @@ pub fn load(config: Option<&Path>, context: Option<&str>) -> Result<Context> {
             error.trim_end()
         ))
         .with_hint("correct the line shown; docs/cli.md lists the keys")
-    })?;
-    pick(file, &path, context)
+    })
 }
 
 fn pick(file: File, path: &Path, wanted: Option<&str>) -> Result<Context> {

@@ -6,7 +6,7 @@ use std::{
     path::Path,
 };
 
-use certs::tls::ConnectError;
+use certs::{person::PersonError, tls::ConnectError};
 use tonic::{Code, Status};
 
 use crate::{exit_codes, output::clean};
@@ -18,8 +18,13 @@ pub struct CliError {
     pub hint: Option<String>,
     /// The server's stable word for it, for programs.
     pub server_code: Option<String>,
+    /// The approval that the requested change waits for, if any.
+    pub approval_id: Option<u64>,
     pub exit_code: u8,
 }
+
+/// The server's code for a revoked certificate.
+const REVOKED: &str = "revoked";
 
 /// Of a file that is read whole: more than any coordinator takes.
 const TEXT_BYTES_MAX: u64 = 8 << 20;
@@ -32,6 +37,7 @@ impl CliError {
             what: what.into(),
             hint: None,
             server_code: None,
+            approval_id: None,
             exit_code,
         }
     }
@@ -42,9 +48,20 @@ impl CliError {
 
     /// The server refuses this operator's certificate.
     pub fn denied(why: impl Into<String>) -> CliError {
-        CliError::new(exit_codes::DENIED, why).with_hint(
-            "look at the certificate in your identity folder; `cordon operator issue` makes a new one",
+        let mut error = CliError::new(exit_codes::DENIED, why);
+        // A TLS alert has no metadata. Scripts get the same code as from a refused call.
+        if error.what.ends_with("this certificate has been revoked") {
+            error.server_code = Some(REVOKED.to_owned());
+            return error.with_hint("ask an admin: `cordon auth revocations` shows who revoked it, and why");
+        }
+        error.with_hint(
+            "look at the certificate in your identity folder; `cordon auth request` asks for a new one",
         )
+    }
+
+    /// Whether the server says that this operator's certificate is revoked.
+    pub fn is_revoked(&self) -> bool {
+        self.server_code.as_deref() == Some(REVOKED)
     }
 
     pub fn with_hint(mut self, hint: impl Into<String>) -> CliError {
@@ -138,6 +155,7 @@ impl From<Status> for CliError {
             what,
             hint: text("cordon-hint"),
             server_code: text("cordon-code"),
+            approval_id: text("cordon-approval").and_then(|id| id.parse().ok()),
             exit_code,
         }
     }
@@ -172,6 +190,31 @@ impl From<certs::init::InitError> for CliError {
             Some(hint) => error.with_hint(hint),
             None => error,
         }
+    }
+}
+
+impl From<PersonError> for CliError {
+    fn from(error: PersonError) -> CliError {
+        let (exit_code, hint) = match error {
+            PersonError::OtherPerson { .. } | PersonError::OtherCluster { .. } => (
+                exit_codes::REFUSED,
+                "ask the signer; for a second identity, give a new --context to `auth request` and `auth install`",
+            ),
+            PersonError::OtherKey { .. } => (
+                exit_codes::REFUSED,
+                "use the machine, --config and --context of `cordon auth request`, or name the key with --key-file",
+            ),
+            PersonError::Expired => (
+                exit_codes::DENIED,
+                "have the request signed again, or check the clocks",
+            ),
+            PersonError::Blocks { .. } => (
+                exit_codes::INVALID,
+                "`operator sign` takes the whole output of `auth request`, and `auth install` that of `operator sign`",
+            ),
+            _ => return CliError::invalid(error.to_string()),
+        };
+        CliError::new(exit_code, error.to_string()).with_hint(hint)
     }
 }
 

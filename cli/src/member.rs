@@ -78,6 +78,8 @@ pub async fn find(endpoints: &[String], first: usize, tls: &ClientTls) -> Result
             Ok(Some(Ok(member))) => {
                 second_best.get_or_insert(member);
             }
+            // Revocations are replicated and final, so no other member is worth waiting for.
+            Ok(Some(Err(found))) if found.error.is_revoked() => return Err(found),
             Ok(Some(Err(found))) => {
                 let passes = found.passes || unusable.as_ref().is_some_and(|before| before.passes);
                 let error = match unusable.take() {

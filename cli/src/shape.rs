@@ -21,7 +21,8 @@ pub fn status(status: &v1::StatusReply, problems: &[String]) -> Value {
         "leader_id": status.leader_id, "term": status.term, "applied_index": status.applied_index,
         "agents_total": status.agents_total, "agents_online": status.agents_online,
         "runs_active": status.runs_active, "version": status.version, "operator_id": status.operator_id,
-        "problems": problems, "time_ahead_ms": status.time_ahead_ms,
+        "problems": problems, "time_ahead_ms": status.time_ahead_ms, "roles_off": status.roles_off,
+        "stop": status.stop.as_ref().map(stop), "tasks_stopping": status.tasks_stopping,
     })
 }
 
@@ -145,6 +146,7 @@ fn planned_step(step: &v1::PlannedStep) -> Value {
         "each": step.each.as_ref().map(|each| json!({"name": each.name, "of": parsed(&each.list_json)})),
         "when": step.when, "parameters": parsed(&step.parameters_json),
         "gate": step.gate.as_ref().map(planned_gate), "undo": step.undo, "undo_action": step.undo_action,
+        "policy_gate": step.policy_gate.as_ref().map(planned_gate),
         "starts": step.starts.as_ref().map(|starts| json!({
             "playbook": starts.playbook, "version": starts.version, "found": starts.found, "wait": starts.wait,
         })),
@@ -223,6 +225,7 @@ pub fn audit(record: &v1::AuditRecord) -> Value {
     json!({
         "sequence": record.sequence, "index": record.index, "at_ms": record.at_ms, "actor": record.actor,
         "verb": record.verb, "subject": record.subject, "detail": parsed(&record.detail_json), "hash": record.hash,
+        "person": record.person, "action": record.action, "hosts": record.hosts, "hosts_total": record.hosts_total,
     })
 }
 
@@ -254,9 +257,45 @@ pub fn approval(approval: &v1::Approval) -> Value {
         "text": approval.text, "form": approval.form.iter().map(field).collect::<Vec<_>>(),
         "output": parsed(&approval.output_json), "now_ms": approval.now_ms, "paused_at_ms": approval.paused_at_ms,
         "on_hosts": approval.on_hosts,
+        "needs": approval.needs.iter().map(|need| json!({
+            "source": need.source, "roles": need.roles, "quorum": need.quorum, "missing": need.missing,
+        })).collect::<Vec<_>>(),
     })
 }
 
 pub fn role(binding: &v1::RoleBinding) -> Value {
     json!({ "operator_id": binding.operator_id, "role": binding.role })
+}
+
+pub fn user(user: &v1::User) -> Value {
+    json!({ "id": user.id, "roles": user.roles, "scope": user.scope, "revoked": user.revoked })
+}
+
+pub fn stop(stop: &v1::EmergencyStop) -> Value {
+    json!({ "by": stop.by, "reason": stop.reason, "at_ms": stop.at_ms })
+}
+
+pub fn policy(reply: &v1::GetPolicyReply) -> Value {
+    let policy = reply.policy.clone().unwrap_or_default();
+    json!({
+        "approver_roles": policy.approver_roles, "fleet_percent": policy.fleet_percent, "expires_ms": policy.expires_ms,
+        "hosts_per_run": policy.hosts_per_run, "hosts_per_hour": policy.hosts_per_hour,
+        "hosts_isolated": policy.hosts_isolated, "roles_off": reply.roles_off, "approvers": reply.approvers,
+        "used": { "hosts_per_hour": reply.hosts_last_hour, "hosts_isolated": reply.hosts_isolated },
+    })
+}
+
+/// What a revocation covers, and why.
+pub fn revocation(revocation: &v1::Revocation) -> Value {
+    use v1::revocation::Only;
+    let (key, serial, before_ms) = match &revocation.only {
+        None => (None, None, None),
+        Some(Only::KeySha256(key)) => (Some(key), None, None),
+        Some(Only::Serial(serial)) => (None, Some(serial), None),
+        Some(Only::IssuedBeforeMs(ms)) => (None, None, Some(ms)),
+    };
+    json!({
+        "party": revocation.party, "id": revocation.id, "key_sha256": key, "serial": serial,
+        "issued_before_ms": before_ms, "reason": revocation.reason,
+    })
 }

@@ -1,11 +1,15 @@
 //! The command against coordinators that answer as they are told: failures, moves, hostile text, exit codes.
 
+#[path = "online/access.rs"]
+mod access;
 #[path = "online/approvals.rs"]
 mod approvals;
 #[path = "online/events.rs"]
 mod events;
 #[path = "online/explain.rs"]
 mod explain;
+#[path = "online/keys.rs"]
+mod keys;
 #[path = "online/plans.rs"]
 mod plans;
 #[path = "online/rollback.rs"]
@@ -61,6 +65,12 @@ struct Script {
     /// The audit, all of it of the one run.
     audit: Vec<AuditRecord>,
     tasks: Vec<Task>,
+    /// Its status, apart from its name and its leader.
+    status: StatusReply,
+    /// It refuses every certificate in the handshake, as revoked.
+    revokes: bool,
+    /// Ends the watch of an active run with this, instead of breaking off.
+    watch_end: Option<Status>,
 }
 
 /// What a coordinator was asked.
@@ -78,6 +88,8 @@ struct Asked {
     settled: Vec<SettleTaskRequest>,
     events: Vec<SendEventsRequest>,
     submissions: Vec<SubmitHeader>,
+    tests: Vec<TestPolicyRequest>,
+    audits: Vec<ListAuditRequest>,
 }
 
 #[derive(Clone)]
@@ -105,7 +117,7 @@ macro_rules! unasked {
                     return Err(refusal);
                 }
                 let leader_id = if self.script.leaderless { "" } else { "c1" };
-                Ok(Response::new(StatusReply { node_id: "c1".into(), leader_id: leader_id.into(), ..StatusReply::default() }))
+                Ok(Response::new(StatusReply { node_id: "c1".into(), leader_id: leader_id.into(), ..self.script.status.clone() }))
             }
 
             async fn list_agents(&self, _: Request<ListAgentsRequest>) -> Result<Response<ListAgentsReply>, Status> {
@@ -142,7 +154,7 @@ macro_rules! unasked {
                 self.refuse()?;
                 let over = self.script.runs.last().is_some_and(|run| run.ended_at_ms > 0);
                 let events = self.script.runs.clone().into_iter().map(|run| Ok(RunEvent { run: Some(run) }));
-                let end = (!over).then(|| Err(Status::unavailable("stopping")));
+                let end = (!over).then(|| Err(self.script.watch_end.clone().unwrap_or_else(|| Status::unavailable("stopping"))));
                 Ok(Response::new(Box::pin(tokio_stream::iter(events.chain(end)))))
             }
 
@@ -174,6 +186,7 @@ macro_rules! unasked {
 
             async fn list_audit(&self, request: Request<ListAuditRequest>) -> Result<Response<ListAuditReply>, Status> {
                 let asked = request.into_inner();
+                self.asked.lock().unwrap().audits.push(asked.clone());
                 if asked.before_sequence > 0 {
                     let before = self.script.audit.iter().filter(|record| record.sequence < asked.before_sequence);
                     let mut records: Vec<_> = before.rev().take(asked.limit as usize).cloned().collect();
@@ -271,6 +284,28 @@ macro_rules! unasked {
                 Ok(Response::new(Box::pin(tokio_stream::iter([Ok(self.script.approval.clone()), Err(end)]))))
             }
 
+            /// Only ada may do anything.
+            async fn test_policy(&self, request: Request<TestPolicyRequest>) -> Result<Response<TestPolicyReply>, Status> {
+                let allowed = request.get_ref().operator_id == "ada";
+                self.asked.lock().unwrap().tests.push(request.into_inner());
+                Ok(Response::new(TestPolicyReply { allowed, why: "by role".into(), notes: Vec::new() }))
+            }
+
+            async fn set_policy(&self, request: Request<SetPolicyRequest>) -> Result<Response<GetPolicyReply>, Status> {
+                self.refuse()?;
+                Ok(Response::new(GetPolicyReply { policy: request.into_inner().change, ..GetPolicyReply::default() }))
+            }
+
+            async fn grant_user(&self, request: Request<GrantUserRequest>) -> Result<Response<ChangeUserReply>, Status> {
+                let GrantUserRequest { id, roles, scope, .. } = request.into_inner();
+                Ok(Response::new(ChangeUserReply { user: Some(User { id, roles, scope, revoked: false }), warnings: Vec::new() }))
+            }
+
+            async fn stop_all(&self, request: Request<StopAllRequest>) -> Result<Response<StopAllReply>, Status> {
+                let stop = EmergencyStop { reason: request.into_inner().reason, ..EmergencyStop::default() };
+                Ok(Response::new(StopAllReply { stop: Some(stop), runs: 1, tasks: 5 }))
+            }
+
             $(async fn $name(&self, _: Request<$request>) -> Result<Response<$reply>, Status> {
                 Err(Status::unimplemented(stringify!($name)))
             })*
@@ -306,6 +341,14 @@ unasked! {
     revoke_role(RevokeRoleRequest) -> RevokeRoleReply;
     list_constants(ListConstantsRequest) -> ListConstantsReply;
     set_constant(SetConstantRequest) -> SetConstantReply;
+    who_am_i(WhoAmIRequest) -> WhoAmIReply;
+    list_users(ListUsersRequest) -> ListUsersReply;
+    revoke_user(RevokeUserRequest) -> ChangeUserReply;
+    set_user_scope(SetUserScopeRequest) -> ChangeUserReply;
+    get_policy(GetPolicyRequest) -> GetPolicyReply;
+    revoke_certificates(RevokeCertificatesRequest) -> RevokeCertificatesReply;
+    list_revocations(ListRevocationsRequest) -> ListRevocationsReply;
+    lift_stop(LiftStopRequest) -> LiftStopReply;
 }
 
 /// A cluster of scripted coordinators with the files of `cordon init`.
@@ -342,7 +385,15 @@ impl Cluster {
         for ((script, listener), n) in scripts.into_iter().zip(listeners).zip(1..) {
             let identity = Identity::load(&home.join(format!("coordinators/c{n}/identity"))).unwrap();
             let roots = Roots::load(&home.join("ca/operator.crt")).unwrap();
-            let tls = ServerTls::new(identity, Some(roots), Some(Role::Operator), "cordon.test").unwrap();
+            let revokes = script.revokes;
+            let tls = ServerTls::with_denial(
+                identity,
+                Some(roots),
+                Some(Role::Operator),
+                "cordon.test",
+                Some(Arc::new(move |_| revokes)),
+            )
+            .unwrap();
             let fake = Fake {
                 script,
                 asked: Arc::default(),
@@ -355,10 +406,15 @@ impl Cluster {
     }
 
     async fn cordon(&self, command: &str) -> Output {
+        self.cordon_with("fleet/operators/ada/config.toml", command.split(' '))
+            .await
+    }
+
+    async fn cordon_with(&self, config: &str, words: impl IntoIterator<Item = &str>) -> Output {
         tokio::process::Command::new(env!("CARGO_BIN_EXE_cordon"))
-            .args(command.split(' '))
+            .args(words)
             .arg("--config")
-            .arg(self.folder.path().join("fleet/operators/ada/config.toml"))
+            .arg(self.path(config))
             .current_dir(self.folder.path())
             .env_clear()
             .output()
@@ -377,6 +433,14 @@ fn out(output: &Output) -> String {
 
 fn err(output: &Output) -> String {
     String::from_utf8(output.stderr.clone()).unwrap()
+}
+
+/// Checks the exit code, and that standard output or standard error has this text.
+#[track_caller]
+fn check(output: &Output, exit: i32, says: &str) {
+    let text = out(output) + &err(output);
+    assert_eq!(output.status.code(), Some(exit), "{text}");
+    assert!(text.contains(says), "{says:?} is not in:\n{text}");
 }
 
 fn at(revision: u64, status: &str, step: &str) -> Run {

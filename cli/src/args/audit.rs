@@ -1,6 +1,8 @@
 //! The arguments of `audit`.
 
-use clap::Subcommand;
+use clap::{Subcommand, builder::NonEmptyStringValueParser};
+
+use super::time::moment_ms;
 
 #[derive(Debug, Subcommand)]
 pub enum Audit {
@@ -16,5 +18,20 @@ pub enum Audit {
         limit: u32,
         #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
         run: String,
+        /// Only what this person did, what was done for this person's runs, and changes to this person.
+        #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+        person: Option<String>,
+        /// Only what concerns this host.
+        #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+        host: Option<String>,
+        /// Only this action (host.isolate), verb (run.start), or noun of either (run).
+        #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+        action: Option<String>,
+        /// Only from this time on: RFC 3339, a date (00:00 UTC), or how long ago, such as `2h`.
+        #[arg(long, value_name = "TIME", value_parser = moment_ms)]
+        since: Option<u64>,
+        /// Only before this time.
+        #[arg(long, value_name = "TIME", value_parser = moment_ms)]
+        until: Option<u64>,
     },
 }

@@ -1,4 +1,4 @@
-//! The arguments of `init`, `operator` and `coordinator`.
+//! The arguments of `init`, `auth`, `operator` and `coordinator`.
 
 use std::path::PathBuf;
 
@@ -13,14 +13,18 @@ pub struct Init {
     /// A coordinator: NAME=HOST, NAME=HOST:PORT or NAME=HOST,operator=PORT,agent=PORT,... [default: c1=127.0.0.1]
     #[arg(long = "member", value_name = "NAME=HOST")]
     pub members: Vec<String>,
-    /// The first operator's id.
+    /// The first operator's id. That person becomes admin and responder.
     #[arg(long, default_value = "admin", value_name = "NAME")]
     pub operator: String,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum Operator {
-    /// Issue a certificate for 12 hours, with a new key.
+    /// Sign the request of `cordon auth request` for 12 hours, offline.
+    Sign(Sign),
+    /// Refuse a person's certificates, and end that person's streams.
+    Revoke(Revoke),
+    /// Issue a certificate for 12 hours, with a new key. Prefer `sign`, with which the key stays with its owner.
     Issue {
         /// The folder of `cordon init`.
         dir: PathBuf,
@@ -45,4 +49,85 @@ pub enum Coordinator {
         #[arg(long, value_name = "NAME", conflicts_with = "name")]
         replace: Option<String>,
     },
+    /// Refuse a coordinator's certificates, and end its connections.
+    Revoke(Revoke),
+}
+
+#[derive(Debug, Subcommand)]
+pub enum Auth {
+    /// Make a key on this machine, and a request to have it signed. Your present certificate goes on working.
+    Request {
+        /// A file for the request [default: standard output]
+        #[arg(long, value_name = "FILE")]
+        to: Option<PathBuf>,
+    },
+    /// Use the certificate that `cordon operator sign` made, and write the configuration if there is none.
+    Install {
+        /// The signer's answer; `-` is standard input.
+        file: PathBuf,
+        /// The key, if another program made it and the request.
+        #[arg(long, value_name = "FILE")]
+        key_file: Option<PathBuf>,
+    },
+    /// Show your name, roles, scope and certificate.
+    Whoami,
+    /// List the revoked certificates of operators and coordinators.
+    Revocations,
+}
+
+#[derive(Debug, Args)]
+pub struct Sign {
+    /// The folder of `cordon init`.
+    pub dir: PathBuf,
+    /// Who the person is. A name in the request is ignored.
+    pub name: String,
+    /// The request; `-` is standard input.
+    pub request: PathBuf,
+    /// Sign only if the key has this fingerprint, which the person told you.
+    #[arg(long, value_name = "SHA256", value_parser = fingerprint)]
+    pub key: Option<String>,
+    /// A file for the answer [default: standard output]
+    #[arg(long, value_name = "FILE")]
+    pub to: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+pub struct Revoke {
+    /// Whose certificates. Without --key, --serial or --issued-before, this name is refused for good.
+    pub name: String,
+    /// Why. It is kept, with your name.
+    #[arg(long)]
+    pub reason: String,
+    /// Only those for the key with this fingerprint.
+    #[arg(long, group = "only", value_name = "SHA256", value_parser = fingerprint)]
+    pub key: Option<String>,
+    /// Only the one with this serial number.
+    #[arg(long, group = "only", value_name = "HEX", value_parser = serial)]
+    pub serial: Option<String>,
+    /// Only those issued before this time: `now`, RFC 3339, a date, or how long ago, such as `2h`.
+    #[arg(long, group = "only", value_name = "TIME", value_parser = super::time::moment_ms)]
+    pub issued_before: Option<u64>,
+    /// Accept a name that the cluster has not seen yet.
+    #[arg(long)]
+    pub new: bool,
+}
+
+fn fingerprint(text: &str) -> Result<String, String> {
+    let bytes = hex_bytes(text).filter(|bytes| bytes.len() == 32);
+    bytes
+        .map(hex::encode)
+        .ok_or_else(|| "a key's fingerprint is 64 hex digits".to_owned())
+}
+
+fn serial(text: &str) -> Result<String, String> {
+    hex_bytes(text)
+        .and_then(|bytes| certs::Serial::from_bytes(&bytes))
+        .filter(|serial| !serial.as_bytes().is_empty())
+        .map(|serial| serial.to_string())
+        .ok_or_else(|| "a serial number is up to 20 pairs of hex digits".to_owned())
+}
+
+/// Also reads the capitals and colons that openssl prints.
+fn hex_bytes(text: &str) -> Option<Vec<u8>> {
+    hex::decode(text.trim().replace(':', "")).ok()
 }

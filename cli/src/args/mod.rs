@@ -8,7 +8,9 @@ mod cluster;
 mod event;
 mod evidence;
 mod playbook;
+mod policy;
 mod run;
+mod time;
 mod user;
 
 use std::path::PathBuf;
@@ -16,8 +18,8 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 
 pub use self::{
-    agent::*, approval::*, audit::*, certificate::*, cluster::*, event::*, evidence::*, playbook::*, run::*,
-    user::*,
+    agent::*, approval::*, audit::*, certificate::*, cluster::*, event::*, evidence::*, playbook::*,
+    policy::*, run::*, user::*,
 };
 use crate::output::Format;
 
@@ -53,12 +55,23 @@ pub struct Global {
 pub enum Command {
     /// Make a new cluster's keys and folders, offline, in an empty folder.
     Init(Init),
-    /// Issue or renew an operator's certificate, offline.
+    /// Sign an operator's certificate, offline, or revoke it.
     #[command(subcommand)]
     Operator(Operator),
-    /// Issue or renew a coordinator's certificate, offline.
+    /// Issue or renew a coordinator's certificate, offline, or revoke it.
     #[command(subcommand)]
     Coordinator(Coordinator),
+    /// Get a certificate for your own key, and see who you are.
+    #[command(subcommand)]
+    Auth(Auth),
+    /// See and change people's roles and scopes.
+    #[command(subcommand)]
+    User(User),
+    /// See and change when two people must agree, and test what a person may do.
+    #[command(subcommand)]
+    Policy(Policy),
+    /// Halt all runs at once, or let them go on.
+    Stop(Stop),
     /// Show how the cluster is.
     Status,
     /// List agents and look after them.

@@ -7,13 +7,13 @@ use proto::v1::{
 use serde_json::json;
 
 use super::confirm::{ask, can_ask};
-use super::{labels_text, yes};
+use super::{labels_text, warn, yes};
 use crate::{
     args::{Agent, PlanArgs, Start},
     client::{Client, request_id},
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, moment, tell},
+    output::{Output, clean, moment},
     shape,
 };
 
@@ -34,9 +34,7 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
         Agent::Label { id, labels } => {
             let agent = label(client, id, &labels).await?;
             show(out, &agent, &[])?;
-            for warning in &agent.warnings {
-                tell(format_args!("warning: {}", clean(warning)));
-            }
+            warn(&agent.warnings);
         }
         Agent::Isolate {
             hosts,
@@ -45,16 +43,13 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
             allow,
             confirm,
         } => {
-            let ttl = ttl.map(|ttl| format!("ttl={ttl}"));
-            let allow = allow.iter().map(|address| format!("allow={address}"));
-            let more = allow.chain(ttl).collect();
-            return start(out, client, "isolate", &hosts, &reason, more, confirm).await;
+            return start(out, client, isolation(&hosts, &reason, ttl, &allow), confirm).await;
         }
         Agent::Release {
             hosts,
             reason,
             confirm,
-        } => return start(out, client, "un-isolate", &hosts, &reason, Vec::new(), confirm).await,
+        } => return start(out, client, release(&hosts, &reason), confirm).await,
         Agent::Confirm { ids, all, confirm } => {
             let ids = match all {
                 true => unconfirmed(client, confirm).await?,
@@ -89,23 +84,32 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
     Ok(exit_codes::OK)
 }
 
-/// Starts a playbook of the library for these hosts, as `run start` does, and follows it.
-async fn start(
-    out: Output,
-    client: &mut Client,
-    playbook: &str,
-    hosts: &[String],
-    reason: &str,
-    more: Vec<String>,
-    confirm: bool,
-) -> Result<u8> {
+/// The run that `agent isolate` is short for.
+pub fn isolation(hosts: &[String], reason: &str, ttl: Option<String>, allow: &[String]) -> PlanArgs {
+    let mut asked = library_run("isolate", hosts, reason);
+    asked
+        .inputs
+        .extend(allow.iter().map(|address| format!("allow={address}")));
+    asked.inputs.extend(ttl.map(|ttl| format!("ttl={ttl}")));
+    asked
+}
+
+/// The run that `agent release` is short for.
+pub fn release(hosts: &[String], reason: &str) -> PlanArgs {
+    library_run("un-isolate", hosts, reason)
+}
+
+fn library_run(playbook: &str, hosts: &[String], reason: &str) -> PlanArgs {
     let hosts = hosts.iter().map(|host| format!("hosts={host}"));
-    let inputs = hosts.chain([format!("reason={reason}")]).chain(more);
-    let asked = PlanArgs {
+    PlanArgs {
         playbook: format!("library:{playbook}"),
-        inputs: inputs.collect(),
+        inputs: hosts.chain([format!("reason={reason}")]).collect(),
         inputs_file: None,
-    };
+    }
+}
+
+/// Starts a run as `run start` does, and follows it.
+async fn start(out: Output, client: &mut Client, asked: PlanArgs, confirm: bool) -> Result<u8> {
     let start = Start {
         asked,
         plan: None,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use proto::v1::{
     self, AnswerApprovalRequest, GetApprovalRequest, ListApprovalsRequest, WatchApprovalsRequest,
 };
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
@@ -38,6 +38,17 @@ pub async fn run(out: Output, client: &mut Client, command: Approval) -> Result<
         Approval::Watch => watch(out, client).await?,
     }
     Ok(exit_codes::OK)
+}
+
+/// Passes an error on. If it means that a change waits for approvers, programs first get the approval's id as JSON.
+pub fn report_waiting(out: Output, mut error: CliError) -> Result<u8> {
+    if let Some(id) = error.approval_id {
+        out.one("", &json!({ "done": false, "approval_id": id }))?;
+        error.hint = Some(format!(
+            "not done yet: it happens by itself once two approvers have run `cordon approval approve {id} --reason ...`"
+        ));
+    }
+    Err(error)
 }
 
 /// An approval with those of its tasks, from this item on, that one answer holds.
@@ -95,7 +106,7 @@ async fn list(out: Output, client: &mut Client, all: bool, run_id: &str, limit: 
                 approval.run_id.clone(),
                 approval.step.clone(),
                 what(approval),
-                approval.roles.join(" or "),
+                asks(approval),
                 format!("{} of {}", approval.missing, approval.quorum),
                 format!("{}{}", left(approval), paused(approval)),
             ]
@@ -237,23 +248,28 @@ async fn open(client: &mut Client) -> Result<tonic::Streaming<v1::Approval>> {
 
 /// An approval in a line. Not escaped yet.
 pub fn line(approval: &v1::Approval) -> String {
+    let subject = match is_change(approval) {
+        true => format!("a change by {}", approval.requester),
+        false => format!("step {}", approval.step),
+    };
     match approval.status.as_str() {
         "waiting" => format!(
-            "approval {}  step {} waits: {}; {} more of {}, {} left{}",
+            "approval {}  {subject} waits: {}; {}, {} left{}",
             approval.id,
-            approval.step,
             what(approval),
-            approval.missing,
-            approval.roles.join(" or "),
+            missing(approval),
             left(approval),
             paused(approval)
         ),
-        status => format!("approval {}  step {}: {status}", approval.id, approval.step),
+        status => format!("approval {}  {subject}: {status}", approval.id),
     }
 }
 
 /// The same where approvals of other runs stand beside it.
 pub fn line_of_run(approval: &v1::Approval) -> String {
+    if is_change(approval) {
+        return line(approval);
+    }
     format!(
         "{}  ({} v{}, run {})",
         line(approval),
@@ -266,6 +282,7 @@ pub fn line_of_run(approval: &v1::Approval) -> String {
 /// What it is for, in few words.
 fn what(approval: &v1::Approval) -> String {
     match approval.kind.as_str() {
+        "change" => approval.text.clone(),
         "question" => match approval.text.as_str() {
             "" => "a question".to_owned(),
             text => text.chars().take(60).collect(),
@@ -315,39 +332,12 @@ fn in_words(approval: &v1::Approval) -> String {
         text.push_str(&clean(&line));
         text.push('\n');
     };
-    say(format!(
-        "Approval {} ({}) for step {} of {} v{}",
-        approval.id, approval.status, approval.step, approval.playbook, approval.version
-    ));
-    say(format!(
-        "Run {}, started by {}",
-        approval.run_id, approval.requester
-    ));
-    if !approval.plan_sha256.is_empty() {
-        say(format!("Plan {}", approval.plan_sha256));
+    match is_change(approval) {
+        true => change(approval, &mut say),
+        false => step(approval, &mut say),
     }
     say(String::new());
-    if approval.kind == "question" {
-        question(approval, &mut say);
-    } else {
-        effect(approval, &mut say);
-    }
-    say(String::new());
-    let people = match approval.quorum {
-        1 => "One person".to_owned(),
-        many => format!("{many} different people"),
-    };
-    // A coordinator that does not say who is barred knows the requester only.
-    let but = match (approval.not_requester, approval.barred.as_str()) {
-        (false, _) => String::new(),
-        (true, "") => format!(", but not {}, who started the run", approval.requester),
-        (true, barred) if barred == approval.requester => format!(", but not {barred}, who started the run"),
-        (true, barred) => format!(", but not {barred}, who asked for the rollback"),
-    };
-    say(format!(
-        "{people} with the role {} must answer{but}.",
-        approval.roles.join(" or ")
-    ));
+    who_must_answer(approval, &mut say);
     if !approval.note.is_empty() {
         say(format!("Note: {}.", approval.note));
     }
@@ -385,6 +375,103 @@ fn in_words(approval: &v1::Approval) -> String {
     ));
     say(format!("Bound to {}", approval.binding));
     text
+}
+
+/// A change of labels or of the policy belongs to no run.
+fn is_change(approval: &v1::Approval) -> bool {
+    approval.kind == "change"
+}
+
+fn change(approval: &v1::Approval, say: &mut impl FnMut(String)) {
+    say(format!(
+        "Approval {} ({}) for a change that {} asked for",
+        approval.id, approval.status, approval.requester
+    ));
+    say(String::new());
+    say(approval.text.clone());
+}
+
+fn step(approval: &v1::Approval, say: &mut impl FnMut(String)) {
+    say(format!(
+        "Approval {} ({}) for step {} of {} v{}",
+        approval.id, approval.status, approval.step, approval.playbook, approval.version
+    ));
+    say(format!(
+        "Run {}, started by {}",
+        approval.run_id, approval.requester
+    ));
+    if !approval.plan_sha256.is_empty() {
+        say(format!("Plan {}", approval.plan_sha256));
+    }
+    say(String::new());
+    if approval.kind == "question" {
+        question(approval, say);
+    } else {
+        effect(approval, say);
+    }
+}
+
+fn who_must_answer(approval: &v1::Approval, say: &mut impl FnMut(String)) {
+    let people = |quorum: u32, roles: &[String]| match quorum {
+        1 => format!("One person with the role {}", roles.join(" or ")),
+        many => format!("{many} different people with the role {}", roles.join(" or ")),
+    };
+    // A coordinator that does not say who is barred knows the requester only.
+    let but = match (approval.not_requester, approval.barred.as_str()) {
+        (false, _) => String::new(),
+        (true, _) if is_change(approval) => format!(", but not {}, who asked for it", approval.requester),
+        (true, "") => format!(", but not {}, who started the run", approval.requester),
+        (true, barred) if barred == approval.requester => format!(", but not {barred}, who started the run"),
+        (true, barred) => format!(", but not {barred}, who asked for the rollback"),
+    };
+    if approval.needs.is_empty() {
+        say(format!(
+            "{} must answer{but}.",
+            people(approval.quorum, &approval.roles)
+        ));
+    }
+    for need in &approval.needs {
+        say(format!(
+            "{} must answer for the {} ({} missing){but}.",
+            people(need.quorum, &need.roles),
+            need.source,
+            need.missing
+        ));
+    }
+    if approval.needs.len() > 1 {
+        say("A person whose roles fit both counts for both.".to_owned());
+    }
+}
+
+/// Whose answers are still needed.
+fn missing(approval: &v1::Approval) -> String {
+    let open = approval.needs.iter().filter(|need| need.missing > 0);
+    let open: Vec<String> = open
+        .map(|need| {
+            format!(
+                "{} more of {} ({})",
+                need.missing,
+                need.roles.join(" or "),
+                need.source
+            )
+        })
+        .collect();
+    match open.is_empty() {
+        true => format!("{} more of {}", approval.missing, approval.roles.join(" or ")),
+        false => open.join(" and "),
+    }
+}
+
+/// The roles that are asked, for a table's cell.
+fn asks(approval: &v1::Approval) -> String {
+    let needs = approval
+        .needs
+        .iter()
+        .map(|need| format!("{} ({})", need.roles.join(" or "), need.source));
+    match approval.needs.is_empty() {
+        true => approval.roles.join(" or "),
+        false => needs.collect::<Vec<_>>().join(" and "),
+    }
 }
 
 fn effect(approval: &v1::Approval, say: &mut impl FnMut(String)) {

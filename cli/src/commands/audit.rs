@@ -1,11 +1,11 @@
 //! `audit list`.
 
-use proto::v1::{AuditRecord, ListAuditRequest};
+use proto::v1::{AuditRecord, ListAuditReply, ListAuditRequest};
 
 use crate::{
     args::Audit,
     client::Client,
-    error::Result,
+    error::{CliError, Result},
     exit_codes,
     output::{Format, Output, moment, tell},
     shape,
@@ -13,6 +13,8 @@ use crate::{
 
 /// Records in one answer.
 const PAGE: u32 = 500;
+/// Hosts that a row names; `-o json` has more.
+const HOSTS_SHOWN: usize = 3;
 
 pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8> {
     let Audit::List {
@@ -20,82 +22,119 @@ pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8>
         newest,
         limit,
         run,
+        person,
+        host,
+        action,
+        since,
+        until,
     } = command;
+    if since.zip(until).is_some_and(|(since, until)| since >= until) {
+        return Err(CliError::new(exit_codes::USAGE, "--since is not before --until")
+            .with_hint("a date means 00:00 UTC: for one whole day, give the next day as --until"));
+    }
+    let is_filtered = person.is_some() || host.is_some() || action.is_some() || since.or(until).is_some();
+    let filter = ListAuditRequest {
+        run_id: run,
+        person: person.unwrap_or_default(),
+        host: host.unwrap_or_default(),
+        action: action.unwrap_or_default(),
+        since_ms: since.unwrap_or(0),
+        until_ms: until.unwrap_or(0),
+        ..ListAuditRequest::default()
+    };
     // Programs go on from what they had last, which began with the oldest.
     let newest = newest || (after.is_none() && out.format == Format::Table);
-    let records = match newest {
-        true => newest_of(client, limit, &run).await?,
-        false => records_after(client, after.unwrap_or(0), limit, &run).await?.0,
+    let found = match newest {
+        true => newest_of(client, limit, &filter).await?,
+        false => records_after(client, after.unwrap_or(0), limit, &filter).await?,
     };
-    let rows: Vec<Vec<String>> = records
+    // A coordinator that does not say where the audit begins ignores these filters.
+    if is_filtered && found.first_sequence == 0 && !found.records.is_empty() {
+        let what = format!("{} can filter the audit only by --run", client.endpoint());
+        return Err(CliError::new(exit_codes::REFUSED, what).with_hint("upgrade that coordinator"));
+    }
+    let rows: Vec<_> = found
+        .records
         .iter()
-        .map(|record| {
-            vec![
-                record.sequence.to_string(),
-                moment(record.at_ms),
-                record.actor.clone(),
-                record.verb.clone(),
-                record.subject.clone(),
-                record.detail_json.clone(),
-            ]
-        })
+        .map(|record| row(record, &filter.host))
         .collect();
-    let items: Vec<_> = records.iter().map(shape::audit).collect();
+    let items: Vec<_> = found.records.iter().map(shape::audit).collect();
     out.list(
-        &["sequence", "at", "who", "what", "whom", "detail"],
+        &[
+            "sequence", "at", "who", "what", "action", "hosts", "whom", "detail",
+        ],
         &rows,
         &items,
     )?;
-    if newest && records.len() as u32 == limit {
+    if newest && found.records.len() as u32 == limit {
         tell(format_args!(
             "these are the newest {limit}; --limit shows more, --after 0 begins with the oldest"
         ));
+    } else if is_filtered && found.next_after > 0 {
+        tell(format_args!(
+            "there may be more: go on with --after {}",
+            found.next_after
+        ));
+    }
+    let begins = format!(
+        "the audit begins with record {} at {}",
+        found.first_sequence,
+        moment(found.first_at_ms)
+    );
+    match found.first_sequence {
+        1 if out.format == Format::Table => tell(begins),
+        0 | 1 => {}
+        _ => tell(format_args!("{begins}; the cluster no longer has older ones")),
     }
     Ok(exit_codes::OK)
 }
 
-/// Up to so many records, the oldest first, and behind which to go on; 0: those are all.
+/// Up to so many records that pass the filter, the oldest first, as one page.
 pub async fn records_after(
     client: &mut Client,
     mut after: u64,
     limit: u32,
-    run: &str,
-) -> Result<(Vec<AuditRecord>, u64)> {
-    let mut records = Vec::new();
-    while (records.len() as u32) < limit {
+    filter: &ListAuditRequest,
+) -> Result<ListAuditReply> {
+    let mut found = ListAuditReply::default();
+    while (found.records.len() as u32) < limit {
         let request = ListAuditRequest {
             after_sequence: after,
-            limit: PAGE.min(limit - records.len() as u32),
-            run_id: run.to_owned(),
-            before_sequence: 0,
+            limit: PAGE.min(limit - found.records.len() as u32),
+            ..filter.clone()
         };
-        let page = client
+        let mut page = client
             .call(async |mut api| api.list_audit(request.clone()).await)
             .await?;
-        records.extend(page.records);
-        // A page may be empty and yet not be the last, where records are filtered by run.
-        if page.next_after <= after {
-            return Ok((records, 0));
+        found.records.append(&mut page.records);
+        found = ListAuditReply {
+            records: found.records,
+            ..page
+        };
+        // A page may be empty and yet not be the last, where records are filtered.
+        if found.next_after <= after {
+            found.next_after = 0;
+            break;
         }
-        after = page.next_after;
+        after = found.next_after;
     }
-    Ok((records, after))
+    Ok(found)
 }
 
-/// The newest records, in their order.
-async fn newest_of(client: &mut Client, limit: u32, run: &str) -> Result<Vec<AuditRecord>> {
-    let mut records: Vec<AuditRecord> = Vec::new();
-    while (records.len() as u32) < limit {
-        let before_sequence = records.first().map_or(u64::MAX, |oldest| oldest.sequence);
+/// The newest records that pass the filter, in their order, as one page.
+async fn newest_of(client: &mut Client, limit: u32, filter: &ListAuditRequest) -> Result<ListAuditReply> {
+    let mut found = ListAuditReply::default();
+    while (found.records.len() as u32) < limit {
+        let before_sequence = found.records.first().map_or(u64::MAX, |oldest| oldest.sequence);
         let request = ListAuditRequest {
-            after_sequence: 0,
-            limit: PAGE.min(limit - records.len() as u32),
-            run_id: run.to_owned(),
+            limit: PAGE.min(limit - found.records.len() as u32),
             before_sequence,
+            ..filter.clone()
         };
         let page = client
             .call(async |mut api| api.list_audit(request.clone()).await)
             .await?;
+        (found.first_sequence, found.first_at_ms) = (page.first_sequence, page.first_at_ms);
         // A coordinator of before this could be asked begins with the oldest each time.
         if page
             .records
@@ -104,7 +143,32 @@ async fn newest_of(client: &mut Client, limit: u32, run: &str) -> Result<Vec<Aud
         {
             break;
         }
-        records.splice(0..0, page.records);
+        found.records.splice(0..0, page.records);
     }
-    Ok(records)
+    Ok(found)
+}
+
+fn row(record: &AuditRecord, wanted_host: &str) -> Vec<String> {
+    let (actor, person) = (&record.actor, record.person.as_str());
+    let who = match person.is_empty() || actor.strip_prefix("operator/") == Some(person) {
+        true => actor.clone(),
+        false => format!("{actor} for {person}"),
+    };
+    let mut named: Vec<&str> = record.hosts.iter().map(String::as_str).collect();
+    named.sort_by_key(|host| !host.eq_ignore_ascii_case(wanted_host));
+    named.truncate(HOSTS_SHOWN);
+    let hosts = match (record.hosts_total as usize).saturating_sub(named.len()) {
+        0 => named.join(", "),
+        more => format!("{} and {more} more", named.join(", ")),
+    };
+    vec![
+        record.sequence.to_string(),
+        moment(record.at_ms),
+        who,
+        record.verb.clone(),
+        record.action.clone(),
+        hosts,
+        record.subject.clone(),
+        record.detail_json.clone(),
+    ]
 }

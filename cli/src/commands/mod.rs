@@ -13,32 +13,39 @@ mod enroll_token;
 mod event;
 mod evidence;
 mod explain;
+mod keys;
 mod offline;
 mod plan;
 mod playbook;
 mod playbook_test;
+mod policy;
+mod policy_test;
 mod published;
+mod revocation;
 mod role;
 mod rollback;
 mod run;
 mod status;
+mod stop;
 mod submission;
 mod timeline;
 mod trigger;
+mod user;
 mod watch;
 mod why;
 
 use std::collections::HashMap;
 
+use certs::Role;
 use clap::CommandFactory;
 
 use crate::{
-    args::{self, Cli, Command, Global, Playbook},
+    args::{self, Auth, Cli, Command, Coordinator, Global, Operator, Playbook, Policy},
     client::Client,
     config,
     error::{CliError, Result},
     exit_codes,
-    output::Output,
+    output::{Output, clean, tell},
 };
 
 /// Runs one command; the answer is the exit code.
@@ -50,8 +57,41 @@ pub fn run(cli: Cli) -> Result<u8> {
     let global = &cli.global;
     match cli.command {
         Command::Init(args) => offline::init(out, &args),
-        Command::Operator(command) => offline::operator(out, &command),
-        Command::Coordinator(command) => offline::coordinator(out, &command),
+        Command::Operator(Operator::Issue { dir, name }) => offline::operator(out, &dir, &name),
+        Command::Operator(Operator::Sign(args)) => keys::sign(out, &args),
+        Command::Operator(Operator::Revoke(args)) => online(global, async |mut client| {
+            revocation::revoke(out, &mut client, Role::Operator, args).await
+        }),
+        Command::Coordinator(Coordinator::Issue {
+            dir,
+            name,
+            add,
+            replace,
+        }) => offline::coordinator(out, &dir, name.as_deref(), add.as_deref(), replace.as_deref()),
+        Command::Coordinator(Coordinator::Revoke(args)) => online(global, async |mut client| {
+            revocation::revoke(out, &mut client, Role::Coordinator, args).await
+        }),
+        Command::Auth(Auth::Request { to }) => keys::request(out, global, to.as_deref()),
+        Command::Auth(Auth::Install { file, key_file }) => {
+            keys::install(out, global, &file, key_file.as_deref())
+        }
+        Command::Auth(Auth::Whoami) => {
+            online(global, async |mut client| user::whoami(out, &mut client).await)
+        }
+        Command::Auth(Auth::Revocations) => online(global, async |mut client| {
+            revocation::list(out, &mut client).await
+        }),
+        Command::User(command) => online(global, async |mut client| {
+            user::run(out, &mut client, command).await
+        }),
+        Command::Policy(Policy::Show) => {
+            online(global, async |mut client| policy::show(out, &mut client).await)
+        }
+        Command::Policy(Policy::Set(args)) => online(global, async |mut client| {
+            policy::set(out, &mut client, args).await
+        }),
+        Command::Policy(Policy::Test { person, command }) => policy_test::run(global, &person, &command),
+        Command::Stop(args) => online(global, async |mut client| stop::run(out, &mut client, args).await),
         Command::Playbook(Playbook::Validate { playbooks }) => playbook::validate(out, &playbooks),
         Command::Playbook(Playbook::Import(args)) => cacao::import(out, &args),
         Command::Playbook(Playbook::Export(args)) => cacao::export(out, &args),
@@ -169,6 +209,13 @@ fn online(global: &Global, command: impl AsyncFnOnce(Client) -> Result<u8>) -> R
         .build()
         .map_err(|error| CliError::new(exit_codes::INTERNAL, format!("cannot start: {error}")))?
         .block_on(command(client))
+        .or_else(|error| approval::report_waiting(Output::new(global.output), error))
+}
+
+fn warn(warnings: &[String]) {
+    for warning in warnings {
+        tell(format_args!("warning: {}", clean(warning)));
+    }
 }
 
 /// `KEY=VALUE` arguments as a map; a key given twice is an error.

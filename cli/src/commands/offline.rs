@@ -1,13 +1,15 @@
 //! `init`, `operator issue` and `coordinator issue`: what needs the CAs' keys and no cluster.
 
+use std::path::Path;
+
 use certs::init::{self, InitError, Member};
 use serde_json::json;
 
 use crate::{
-    args::{Coordinator, Init, Operator},
+    args::Init,
     error::{CliError, Result},
     exit_codes,
-    output::{Output, moment},
+    output::{Output, moment, tell},
 };
 
 pub fn init(out: Output, args: &Init) -> Result<u8> {
@@ -29,12 +31,18 @@ pub fn init(out: Output, args: &Init) -> Result<u8> {
     let operator = &args.operator;
     let text = format!(
         "Made cluster {id} ({domain}) in {dir}: {members}.\n\
+         {operator} is its first admin, and a responder.\n\
          Next:\n\
          1. Copy {dir}/coordinators/NAME to each coordinator (keep the modes: `cp -a`, `rsync -a`) and start\n   \
             `cordon-coordinator --config NAME/coordinator.toml` there.\n\
          2. Use `--config {dir}/operators/{operator}/config.toml`, or `export CORDON_CONFIG=` it: `cordon status`.\n   \
-            The certificate holds 12 hours; renew it with `cordon operator issue {dir} {operator}`.\n\
-         3. Keep {dir}/ca offline. The operator CA's key is nowhere else.\n",
+            The certificate holds 12 hours; renew it with the first three commands below.\n\
+         3. Appoint two approvers besides {operator}: nothing that destroys can run before. For each person:\n     \
+              cordon auth request --to request.pem  (on that person's machine)\n     \
+              cordon operator sign {dir} NAME request.pem --to signed.pem  (here)\n     \
+              cordon auth install signed.pem  (on that person's machine)\n     \
+              cordon user grant NAME approver incident-commander --new  (as {operator})\n\
+         4. Keep {dir}/ca offline. The operator CA's key is nowhere else.\n",
         id = cluster.id,
         domain = cluster.trust_domain,
         members = names.join(", "),
@@ -42,14 +50,13 @@ pub fn init(out: Output, args: &Init) -> Result<u8> {
     let value = json!({
         "cluster_id": cluster.id, "trust_domain": cluster.trust_domain, "dir": args.dir.to_string_lossy(),
         "members": cluster.members.iter().map(|member| json!({ "name": member.name, "raft_id": member.raft_id })).collect::<Vec<_>>(),
-        "operator": operator,
+        "operator": operator, "admin": operator,
     });
     out.one(&text, &value)?;
     Ok(exit_codes::OK)
 }
 
-pub fn operator(out: Output, command: &Operator) -> Result<u8> {
-    let Operator::Issue { dir, name } = command;
+pub fn operator(out: Output, dir: &Path, name: &str) -> Result<u8> {
     let cluster = init::load(dir)?;
     let (home, identity) = init::issue_operator(dir, &cluster, name)?;
     let until = unix_ms(identity.not_after())?;
@@ -64,18 +71,21 @@ pub fn operator(out: Output, command: &Operator) -> Result<u8> {
         "key_sha256": hex::encode(identity.key_sha256()),
     });
     out.one(&text, &value)?;
+    tell(
+        "note: the key was made here. With `cordon auth request` and `cordon operator sign`, only its owner ever has it",
+    );
     Ok(exit_codes::OK)
 }
 
-pub fn coordinator(out: Output, command: &Coordinator) -> Result<u8> {
-    let Coordinator::Issue {
-        dir,
-        name,
-        add,
-        replace,
-    } = command;
+pub fn coordinator(
+    out: Output,
+    dir: &Path,
+    name: Option<&str>,
+    add: Option<&str>,
+    replace: Option<&str>,
+) -> Result<u8> {
     let mut cluster = init::load(dir)?;
-    let add: Option<Member> = add.as_deref().map(str::parse).transpose()?;
+    let add: Option<Member> = add.map(str::parse).transpose()?;
     let (text, value) = match (name, replace, add) {
         (Some(name), _, _) => {
             let (home, identity) = init::renew_coordinator(dir, &cluster, name)?;
@@ -166,7 +176,7 @@ fn cluster_add(member: &Member) -> String {
     )
 }
 
-fn unix_ms(at: std::time::SystemTime) -> Result<u64> {
+pub fn unix_ms(at: std::time::SystemTime) -> Result<u64> {
     at.duration_since(std::time::UNIX_EPOCH)
         .map(|since| since.as_millis() as u64)
         .map_err(|_| CliError::new(exit_codes::INTERNAL, "the certificate ends before 1970"))

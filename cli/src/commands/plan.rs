@@ -61,6 +61,16 @@ pub async fn asked(client: &mut Client, args: &PlanArgs) -> Result<Asked> {
     })
 }
 
+/// The text and the inputs as JSON, like [`asked`], but nothing is stored in the cluster.
+///
+/// # Errors
+/// All problems of the text; inputs that are not understood.
+pub async fn read_only(client: &mut Client, args: &PlanArgs) -> Result<(String, String)> {
+    let yaml = super::published::text(client, &args.playbook).await?;
+    let inputs = inputs(args, &check(&args.playbook, &yaml)?)?;
+    Ok((yaml, Value::Object(inputs).to_string()))
+}
+
 /// Rules that are too long for the inputs of a run become evidence, which the input names instead.
 async fn hand_in_long_rules(client: &mut Client, name: &str, inputs: &mut Map<String, Value>) -> Result<()> {
     let Some(value @ Value::String(_)) = inputs.get_mut(name) else {
@@ -226,6 +236,7 @@ fn in_words(out: Output, plan: &v1::Plan) -> String {
     };
     parameters(plan, &mut say);
     people(plan, &mut say);
+    policy(plan, &mut say);
     undo(plan, &mut say);
     for step in plan.steps.iter().filter(|step| !step.left_out.is_empty()) {
         say(String::new());
@@ -317,10 +328,14 @@ fn place(step: &v1::PlannedStep) -> String {
 }
 
 fn gate_in_brief(step: &v1::PlannedStep) -> String {
-    match &step.gate {
-        None => String::new(),
-        Some(gate) if gate.waits == Some(0) => "nobody, as things are".to_owned(),
-        Some(gate) => format!("{} of {}", gate.quorum, gate.roles.join(" or ")),
+    let who = |gate: &v1::PlannedGate| format!("{} of {}", gate.quorum, gate.roles.join(" or "));
+    let own = step.gate.as_ref().filter(|gate| gate.waits != Some(0));
+    match (own, &step.policy_gate) {
+        (Some(own), Some(policy)) => format!("{}, and {} (policy)", who(own), who(policy)),
+        (Some(own), None) => who(own),
+        (None, Some(policy)) => format!("{} (policy)", who(policy)),
+        (None, None) if step.gate.is_some() => "nobody, as things are".to_owned(),
+        (None, None) => String::new(),
     }
 }
 
@@ -363,6 +378,9 @@ fn parameters(plan: &v1::Plan, say: &mut impl FnMut(String)) {
 fn people(plan: &v1::Plan, say: &mut impl FnMut(String)) {
     for step in &plan.steps {
         let Some(gate) = &step.gate else { continue };
+        if gate.waits == Some(0) && step.policy_gate.is_some() {
+            continue;
+        }
         say(String::new());
         if gate.waits == Some(0) {
             let which = match gate.when.as_str() {
@@ -405,15 +423,41 @@ fn people(plan: &v1::Plan, say: &mut impl FnMut(String)) {
         if !gate.why.is_empty() {
             say(format!("  More than the playbook asks for: {}.", gate.why));
         }
-        let can = match gate.people.is_empty() {
-            true => "nobody".to_owned(),
-            false => gate.people.join(", "),
-        };
+        let can = who_can(gate);
         let later = match gate.people_later.is_empty() {
             true => String::new(),
             false => format!("; later also {}", gate.people_later.join(", ")),
         };
         say(format!("  Who can: {can}{later}."));
+    }
+}
+
+fn policy(plan: &v1::Plan, say: &mut impl FnMut(String)) {
+    for step in &plan.steps {
+        let Some(gate) = &step.policy_gate else { continue };
+        let tasks = match gate.waits {
+            Some(waits) => format!("holds back {}", plural(waits, "task")),
+            None => "may hold back its tasks".to_owned(),
+        };
+        say(String::new());
+        say(format!(
+            "{}: the cluster's policy {tasks}: {}.",
+            step.name, gate.why
+        ));
+        say(format!(
+            "  {} different people with the role {} must approve within {}, but not who starts the run.",
+            gate.quorum,
+            gate.roles.join(" or "),
+            catalogue::format_duration(gate.expires_ms)
+        ));
+        say(format!("  Who can: {}.", who_can(gate)));
+    }
+}
+
+fn who_can(gate: &v1::PlannedGate) -> String {
+    match gate.people.is_empty() {
+        true => "nobody".to_owned(),
+        false => gate.people.join(", "),
     }
 }
 

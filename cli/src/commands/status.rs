@@ -2,8 +2,14 @@
 
 use proto::v1::ClusterStatusRequest;
 
-use super::cluster;
-use crate::{client::Client, error::Result, exit_codes, output::Output, shape};
+use super::{cluster, stop, user::ROLES_OFF};
+use crate::{
+    client::Client,
+    error::Result,
+    exit_codes,
+    output::{Output, plural},
+    shape,
+};
 
 pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
     let status = client.status().await?;
@@ -25,7 +31,16 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
         "" => "none known".to_owned(),
         leader => format!("{leader} (term {})", status.term),
     };
+    let stopped = status.stop.as_ref().map(|stop| {
+        format!(
+            "{}; `cordon stop --lift` lets the runs go on",
+            stop::in_words(stop)
+        )
+    });
+    let stopping = (status.tasks_stopping > 0).then(|| plural(status.tasks_stopping, "task"));
     let text = out.fields(&[
+        ("STOPPED", stopped.unwrap_or_default()),
+        ("still running", stopping.unwrap_or_default()),
         ("cluster", status.cluster_id.clone()),
         ("trust domain", status.trust_domain.clone()),
         (
@@ -46,6 +61,7 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
         ),
         ("active runs", status.runs_active.to_string()),
         ("you are", status.operator_id.clone()),
+        ("roles", if status.roles_off { ROLES_OFF } else { "" }.to_owned()),
     ]);
     out.one(&text, &shape::status(&status, &problems))?;
     Ok(exit_codes::OK)

@@ -123,7 +123,7 @@ fn chunks(header: &SubmitHeader, bytes: &Bytes) -> Vec<SubmitChunk> {
 }
 
 /// All of it, if it is not too much.
-fn bounded(source: impl io::Read, path: &Path, most: u64) -> Result<Vec<u8>> {
+pub fn bounded(source: impl io::Read, path: &Path, most: u64) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let read = source.take(most + 1).read_to_end(&mut bytes);
     read.map_err(|error| CliError::file("read", path, &error))?;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use proto::v1::{AuditRecord, ListTasksRequest};
+use proto::v1::{AuditRecord, ListAuditReply, ListAuditRequest, ListTasksRequest};
 use serde_json::{Value, json};
 
 use super::audit::records_after;
@@ -31,7 +31,13 @@ type Places = BTreeMap<(String, u64), String>;
 pub async fn timeline(out: Output, client: &mut Client, id: String, after: u64, limit: u32) -> Result<u8> {
     // Says that there is no such run, and in which words its name is in the audit.
     let run = get(client, id).await?;
-    let (records, next_after) = records_after(client, after, limit, &run.id).await?;
+    let filter = ListAuditRequest {
+        run_id: run.id.clone(),
+        ..ListAuditRequest::default()
+    };
+    let ListAuditReply {
+        records, next_after, ..
+    } = records_after(client, after, limit, &filter).await?;
     if after == 0 && records.first().is_none_or(|first| first.verb != "run.start") {
         tell(
             "note: the cluster no longer has the oldest records of this run; it keeps the newest of all runs",

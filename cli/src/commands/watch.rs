@@ -125,7 +125,7 @@ impl View {
 
     fn show(&mut self, run: &Run) -> Result<()> {
         if self.out.format == Format::Jsonl {
-            return self.out.one("", &shape::run(run));
+            self.out.one("", &shape::run(run))?;
         }
         let is_paused = run.status == "paused";
         // No step has a space in its name.
@@ -133,7 +133,8 @@ impl View {
         let was_paused = before.is_some_and(|status| status == "paused");
         if is_paused && !was_paused {
             self.line(&format!(
-                "run {id} is paused: nothing more is started until `cordon run resume {id}`",
+                "run {id} is paused: nothing more is started until `cordon run resume {id}`, \
+                 or `cordon stop --lift` if the cluster is stopped",
                 id = run.id
             ))?;
         } else if was_paused && !is_paused && !is_over(&run.status) {
@@ -169,20 +170,47 @@ impl View {
             let key = format!("approval {}", approval.id);
             let mark = format!("{} {}", approval.missing, approval.roles.join(" "));
             if self.shown.get(&key) != Some(&mark) {
-                self.shown.insert(key, mark);
+                let is_new = self.shown.insert(key, mark).is_none();
                 self.line(&format!(
                     "{}  {}",
                     moment(approval.created_at_ms),
                     super::run::line_within(run, approval)
                 ))?;
+                if is_new {
+                    self.policy_waits(approval)?;
+                }
             }
         }
         self.bar.set_length(total.into());
         self.bar.set_position((total - open.min(total)).into());
         self.bar.set_message(match is_paused {
             true => "paused".to_owned(),
+            false if !run.waits.is_empty() => "waiting for people".to_owned(),
             false => running.join(", "),
         });
+        Ok(())
+    }
+
+    /// The playbook does not show that the policy will ask, so this is said in every format: beside JSON on standard error.
+    fn policy_waits(&self, approval: &proto::v1::Approval) -> Result<()> {
+        if approval.needs.iter().all(|need| need.source != "policy") {
+            return Ok(());
+        }
+        let id = approval.id;
+        for text in [
+            format!(
+                "  NOT DONE YET: the cluster's policy holds back step {}: {}",
+                approval.step, approval.note
+            ),
+            format!(
+                "  Ask the approvers to run `cordon approval show {id}`, then `cordon approval approve {id} --reason ...`"
+            ),
+        ] {
+            match self.out.format {
+                Format::Table => self.line(&text)?,
+                Format::Json | Format::Jsonl => tell(clean(&text)),
+            }
+        }
         Ok(())
     }
 

@@ -1,0 +1,56 @@
+//! The arguments of `policy` and `stop`.
+
+use clap::{Args, Subcommand};
+
+#[derive(Debug, Subcommand)]
+pub enum Policy {
+    /// Show when two people must agree, who they are, and how much of the caps is used.
+    Show,
+    /// Change it. Lower caps hold at once; every other change waits for two approvers, with exit code 6.
+    Set(SetPolicy),
+    /// Say whether a person may use a command, and why. Nothing is done. The exit code is 5 for no.
+    Test {
+        person: String,
+        /// A command of `cordon`, whole or only its name, as words or in quotes.
+        #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
+        command: Vec<String>,
+    },
+}
+
+#[derive(Debug, Args)]
+pub struct SetPolicy {
+    /// The roles whose holders approve. They replace the present ones.
+    #[arg(long, value_name = "ROLE,...", value_delimiter = ',')]
+    pub approver_roles: Vec<String>,
+    /// The share of the fleet that one person may change with one run.
+    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u32).range(0..=100))]
+    pub fleet_percent: Option<u32>,
+    /// How long approvers have.
+    #[arg(long, value_name = "DURATION", value_parser = catalogue::parse_duration)]
+    pub expires: Option<u64>,
+    /// Cap on the hosts that a run and its sub-playbooks change.
+    #[arg(long, value_name = "N")]
+    pub hosts_per_run: Option<u32>,
+    /// Cap on the hosts that all runs change within an hour.
+    #[arg(long, value_name = "N")]
+    pub hosts_per_hour: Option<u32>,
+    /// Cap on the hosts that are isolated at once.
+    #[arg(long, value_name = "N")]
+    pub hosts_isolated: Option<u32>,
+    /// Why, for the approvers and the audit.
+    #[arg(long)]
+    pub reason: String,
+}
+
+#[derive(Debug, Args)]
+pub struct Stop {
+    /// Halt all runs, interrupt their tasks, and start nothing more. Does not ask.
+    #[arg(long, required_unless_present = "lift")]
+    pub all: bool,
+    /// End the stop: the runs go on.
+    #[arg(long, conflicts_with = "all")]
+    pub lift: bool,
+    /// Why. Everybody sees it in `cordon status`.
+    #[arg(long, required_unless_present = "lift")]
+    pub reason: Option<String>,
+}

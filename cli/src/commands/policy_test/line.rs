@@ -1,0 +1,121 @@
+//! The command line that is tested. It is read by the real grammar, but every argument may be missing.
+
+use clap::{ArgMatches, Command, builder::Resettable, error::ErrorKind, parser::ValueSource};
+
+use crate::{
+    args::Global,
+    error::{CliError, Result},
+    exit_codes,
+};
+
+pub struct Line {
+    /// Such as `run cancel`.
+    pub name: String,
+    arguments: ArgMatches,
+}
+
+impl Line {
+    /// Reads words, of which the first may be a whole command in quotes.
+    pub fn parse(given: &[String]) -> Result<Line> {
+        let mut words = split(given.first().map_or("", String::as_str))?;
+        words.extend(given.iter().skip(1).cloned());
+        if words.first().is_none_or(|first| first != "cordon") {
+            words.insert(0, "cordon".to_owned());
+        }
+        let mut arguments = relaxed(crate::command())
+            .try_get_matches_from(words)
+            .map_err(|error| not_understood(&error))?;
+        let mut names = Vec::new();
+        while let Some((name, inner)) = arguments.remove_subcommand() {
+            names.push(name);
+            arguments = inner;
+        }
+        Ok(Line {
+            name: names.join(" "),
+            arguments,
+        })
+    }
+
+    /// Flags for all commands, such as `-o json`, belong to `policy test` also when they come last.
+    pub fn global(&self, outer: &Global) -> Global {
+        Global {
+            output: self.one("output").unwrap_or(outer.output),
+            context: self.one("context").or_else(|| outer.context.clone()),
+            config: self.one("config").or_else(|| outer.config.clone()),
+        }
+    }
+
+    /// The values that were typed for an argument. Empty also if this command has no such argument.
+    pub fn all<T: Clone + Send + Sync + 'static>(&self, id: &str) -> Vec<T> {
+        match self.arguments.try_get_many::<T>(id) {
+            Ok(Some(values)) if self.arguments.value_source(id) == Some(ValueSource::CommandLine) => {
+                values.cloned().collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    pub fn one<T: Clone + Send + Sync + 'static>(&self, id: &str) -> Option<T> {
+        self.all(id).pop()
+    }
+
+    pub fn text(&self, id: &str) -> Option<String> {
+        self.one(id)
+    }
+}
+
+fn relaxed(command: Command) -> Command {
+    command
+        .arg_required_else_help(false)
+        .mut_args(|argument| {
+            argument
+                .required(false)
+                .required_unless_present(Resettable::<clap::Id>::Reset)
+        })
+        .mut_subcommands(relaxed)
+}
+
+/// Keeps clap's problem and its nearest name, without the usage of the relaxed grammar.
+fn not_understood(error: &clap::Error) -> CliError {
+    let text = error.to_string();
+    let problem = match error.kind() {
+        ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => "it only asks for help or the version",
+        _ => text
+            .split("\n\n")
+            .next()
+            .unwrap_or_default()
+            .trim_start_matches("error: "),
+    };
+    let tip = text.lines().find_map(|line| line.trim().strip_prefix("tip: "));
+    CliError::new(exit_codes::USAGE, format!("cannot test this command: {problem}"))
+        .with_hint(tip.unwrap_or("`cordon --help` lists the commands"))
+}
+
+/// Splits at blanks, with quotes and backslashes as in a shell. Nothing is expanded.
+fn split(text: &str) -> Result<Vec<String>> {
+    let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
+    let mut characters = text.chars().peekable();
+    while let Some(character) = characters.next() {
+        match (quote, character) {
+            (None, '\'' | '"') => {
+                quote = Some(character);
+                word.get_or_insert_default();
+            }
+            (Some(open), _) if open == character => quote = None,
+            (None | Some('"'), '\\') => {
+                let escaped = characters.next_if(|next| quote.is_none() || "\"\\$`".contains(*next));
+                word.get_or_insert_default().push(escaped.unwrap_or('\\'));
+            }
+            (None, _) if character.is_whitespace() => words.extend(word.take()),
+            _ => word.get_or_insert_default().push(character),
+        }
+    }
+    if let Some(open) = quote {
+        return Err(CliError::new(
+            exit_codes::USAGE,
+            format!("cannot test this command: a {open} is not closed"),
+        ));
+    }
+    words.extend(word);
+    Ok(words)
+}

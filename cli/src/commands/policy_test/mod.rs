@@ -1,0 +1,123 @@
+//! `policy test`: whether a person may use a command. This side finds the command's RPC and objects; the cluster decides.
+
+mod line;
+mod rpcs;
+
+use proto::v1::{TestPolicyReply, TestPolicyRequest};
+use serde_json::json;
+
+use self::{line::Line, rpcs::RPCS};
+use super::{agent, online, plan, playbook::LIBRARY, published::is_published};
+use crate::{
+    args::{Global, PlanArgs},
+    error::{CliError, Result},
+    exit_codes,
+    output::{Output, clean},
+};
+
+/// Stands in for a `--reason` that a playbook needs and the tested command lacks.
+const REASON: &str = "a test of the policy";
+
+pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
+    let line = Line::parse(words)?;
+    let global = line.global(global);
+    let rpc = rpc(&line)?;
+    let print = |reply: TestPolicyReply| {
+        let mut text = format!("{}: {}\n", super::yes(reply.allowed), clean(&reply.why));
+        text.extend(reply.notes.iter().map(|note| format!("note: {}\n", clean(note))));
+        let value = json!({
+            "person": person, "command": line.name, "rpc": rpc, "allowed": reply.allowed, "why": reply.why,
+            "notes": reply.notes,
+        });
+        Output::new(global.output).one(&text, &value)?;
+        Ok(if reply.allowed {
+            exit_codes::OK
+        } else {
+            exit_codes::DENIED
+        })
+    };
+    let Some(rpc) = rpc else {
+        let why = format!(
+            "`cordon {}` works without the cluster, so it needs no role",
+            line.name
+        );
+        return print(TestPolicyReply {
+            allowed: true,
+            why,
+            notes: Vec::new(),
+        });
+    };
+    online(&global, async |mut client| {
+        let mut request = request(person, rpc, &line);
+        if let Some(args) = planned(&line) {
+            (request.playbook_yaml, request.inputs_json) = plan::read_only(&mut client, &args).await?;
+        }
+        print(
+            client
+                .call(async |mut api| api.test_policy(request.clone()).await)
+                .await?,
+        )
+    })
+}
+
+/// The RPC of a command; None: it works offline. For a few commands the arguments decide.
+fn rpc(line: &Line) -> Result<Option<&'static str>> {
+    let is_local = |id| line.text(id).is_some_and(|playbook| !is_published(&playbook));
+    Ok(match line.name.as_str() {
+        "stop" if line.one("lift") == Some(true) => Some("LiftStop"),
+        "event send" if line.text("submission").is_some() => Some("Submit"),
+        "playbook graph" if line.text("run").is_some() => Some("GetRun"),
+        "playbook graph" if is_local("playbook") => None,
+        "playbook diff" if is_local("from") && is_local("to") => None,
+        "playbook show" if line.text("name").is_some_and(|name| name.starts_with(LIBRARY)) => None,
+        name => {
+            let unknown = || CliError::new(exit_codes::INTERNAL, format!("the RPC of `{name}` is not known"));
+            RPCS.iter()
+                .find(|(known, _)| *known == name)
+                .ok_or_else(unknown)?
+                .1
+        }
+    })
+}
+
+fn request(person: &str, rpc: &str, line: &Line) -> TestPolicyRequest {
+    let mut request = TestPolicyRequest {
+        operator_id: person.to_owned(),
+        rpc: rpc.to_owned(),
+        hosts: ["hosts", "host", "ids", "agent"]
+            .iter()
+            .flat_map(|id| line.all::<String>(id))
+            .collect(),
+        run_id: line.text("run").unwrap_or_default(),
+        evidence_sha256: line.text("sha256").unwrap_or_default(),
+        ..TestPolicyRequest::default()
+    };
+    match line.name.split(' ').next() {
+        Some("agent") => request.hosts.extend(line.text("id")),
+        Some("run") => request.run_id = line.text("id").unwrap_or_default(),
+        Some("approval") => request.approval_id = line.one("id").unwrap_or_default(),
+        _ => {}
+    }
+    request
+}
+
+/// The run that the command would plan, if it names one.
+fn planned(line: &Line) -> Option<PlanArgs> {
+    let hosts: Vec<String> = line.all("hosts");
+    let reason = line.text("reason").unwrap_or_else(|| REASON.to_owned());
+    match line.name.as_str() {
+        "run start" | "playbook plan" => Some(PlanArgs {
+            playbook: line.text("playbook")?,
+            inputs: line.all("inputs"),
+            inputs_file: line.one("inputs_file"),
+        }),
+        "agent isolate" if !hosts.is_empty() => Some(agent::isolation(
+            &hosts,
+            &reason,
+            line.text("ttl"),
+            &line.all::<String>("allow"),
+        )),
+        "agent release" if !hosts.is_empty() => Some(agent::release(&hosts, &reason)),
+        _ => None,
+    }
+}

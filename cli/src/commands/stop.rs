@@ -1,0 +1,94 @@
+//! `stop --all` and `stop --lift`: the emergency stop.
+
+use std::time::Duration;
+
+use proto::v1::{EmergencyStop, LiftStopRequest, StopAllRequest};
+use serde_json::json;
+use tokio::time::{sleep, timeout};
+
+use crate::{
+    args::Stop,
+    client::{Client, request_id},
+    error::Result,
+    exit_codes,
+    output::{Output, clean, moment, plural, tell},
+    shape,
+};
+
+/// How long the command waits for tasks to stop.
+const PATIENCE: Duration = Duration::from_secs(2);
+const PAUSE: Duration = Duration::from_millis(50);
+
+pub async fn run(out: Output, client: &mut Client, args: Stop) -> Result<u8> {
+    let reason = args.reason.unwrap_or_default();
+    match args.all {
+        true => stop(out, client, reason).await?,
+        false => lift(out, client, reason).await?,
+    }
+    Ok(exit_codes::OK)
+}
+
+/// Who stopped the cluster, when and why. Not escaped yet.
+pub fn in_words(stop: &EmergencyStop) -> String {
+    format!("by {} at {}: {}", stop.by, moment(stop.at_ms), stop.reason)
+}
+
+async fn stop(out: Output, client: &mut Client, reason: String) -> Result<()> {
+    let request = StopAllRequest {
+        reason,
+        request_id: request_id(),
+    };
+    let reply = client
+        .call(async |mut api| api.stop_all(request.clone()).await)
+        .await?;
+    let mut stopping = reply.tasks;
+    // The stop holds whatever happens here. When the time is over, the last count is reported.
+    if let Ok(Err(error)) = timeout(PATIENCE, count_down(client, &mut stopping)).await {
+        tell(format_args!(
+            "warning: cannot follow the tasks: {}",
+            clean(&error.what)
+        ));
+    }
+    let tasks = match stopping {
+        0 => "No task is left to stop.".to_owned(),
+        left => format!(
+            "NOT stopped yet: {}. A host may be offline, or in an action that cannot be interrupted.\n\
+             `cordon status` counts what is left, and `cordon run list --active` shows the runs.",
+            plural(left, "task")
+        ),
+    };
+    let stop = reply.stop.unwrap_or_default();
+    let text = format!(
+        "The cluster is stopped, {}\n{} halted. {tasks}\nNothing was undone. `cordon stop --lift` lets the runs go on.\n",
+        clean(&in_words(&stop)),
+        plural(reply.runs, "run"),
+    );
+    let value = json!({
+        "stopped": true, "stop": shape::stop(&stop), "runs": reply.runs, "tasks": reply.tasks, "tasks_stopping": stopping,
+    });
+    out.one(&text, &value)
+}
+
+async fn count_down(client: &mut Client, stopping: &mut u32) -> Result<()> {
+    while *stopping > 0 {
+        sleep(PAUSE).await;
+        let status = client.status().await?;
+        // A member that has not applied the stop yet counts no tasks.
+        if status.stop.is_some() {
+            *stopping = status.tasks_stopping;
+        }
+    }
+    Ok(())
+}
+
+async fn lift(out: Output, client: &mut Client, reason: String) -> Result<()> {
+    let request = LiftStopRequest {
+        reason,
+        request_id: request_id(),
+    };
+    let reply = client
+        .call(async |mut api| api.lift_stop(request.clone()).await)
+        .await?;
+    let text = format!("The stop is lifted: {} can go on.\n", plural(reply.runs, "run"));
+    out.one(&text, &json!({ "stopped": false, "runs": reply.runs }))
+}

@@ -1,0 +1,144 @@
+//! `user list|grant|revoke|scope` and `auth whoami`.
+
+use proto::v1::{
+    self, GrantUserRequest, ListUsersRequest, RevokeUserRequest, SetUserScopeRequest, WhoAmIRequest,
+};
+use serde_json::json;
+
+use super::{key_values, labels_text, warn, yes};
+use crate::{
+    args::User,
+    client::{Client, request_id},
+    error::Result,
+    exit_codes,
+    output::{Output, clean, moment, tell},
+    shape,
+};
+
+/// What is said about the roles of a cluster without an admin.
+pub const ROLES_OFF: &str =
+    "off: every operator may do everything, and no policy holds; `cordon user grant` turns them on";
+
+pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> {
+    let request_id = request_id();
+    let reply = match command {
+        User::List => return list(out, client).await,
+        User::Grant {
+            person,
+            roles,
+            scope,
+            new,
+        } => {
+            let request = GrantUserRequest {
+                id: person,
+                roles,
+                new,
+                scope: key_values(&scope)?,
+                request_id,
+            };
+            client
+                .call(async |mut api| api.grant_user(request.clone()).await)
+                .await?
+        }
+        User::Revoke { person, roles } => {
+            let request = RevokeUserRequest {
+                id: person,
+                roles,
+                request_id,
+            };
+            client
+                .call(async |mut api| api.revoke_user(request.clone()).await)
+                .await?
+        }
+        User::Scope { person, labels, .. } => {
+            let request = SetUserScopeRequest {
+                id: person,
+                scope: key_values(&labels)?,
+                request_id,
+            };
+            client
+                .call(async |mut api| api.set_user_scope(request.clone()).await)
+                .await?
+        }
+    };
+    let user = reply.user.unwrap_or_default();
+    let text = match (user.roles.is_empty(), user.scope.is_empty()) {
+        (true, true) => format!("{} now holds no role.", user.id),
+        _ => format!(
+            "{} now holds {}, for {}.",
+            user.id,
+            roles_text(&user),
+            scope_text(&user)
+        ),
+    };
+    let mut value = shape::user(&user);
+    value["warnings"] = json!(reply.warnings);
+    out.one(&(clean(&text) + "\n"), &value)?;
+    warn(&reply.warnings);
+    Ok(exit_codes::OK)
+}
+
+pub async fn whoami(out: Output, client: &mut Client) -> Result<u8> {
+    let reply = client
+        .call(async |mut api| api.who_am_i(WhoAmIRequest {}).await)
+        .await?;
+    let user = reply.user.unwrap_or_default();
+    let mut value = shape::user(&user);
+    value["roles_off"] = json!(reply.roles_off);
+    value["admins"] = json!(reply.admins);
+    value["key_sha256"] = json!(reply.key_sha256);
+    value["serial"] = json!(reply.serial);
+    value["expires_at_ms"] = json!(reply.expires_at_ms);
+    let note = match (reply.roles_off, user.roles.is_empty()) {
+        (true, _) => format!("roles are {ROLES_OFF}"),
+        (false, true) => format!("ask an admin for `cordon user grant {} ROLE`", user.id),
+        (false, false) => String::new(),
+    };
+    let text = out.fields(&[
+        ("you are", user.id.clone()),
+        ("roles", roles_text(&user)),
+        ("scope", scope_text(&user)),
+        ("key", reply.key_sha256),
+        ("serial", reply.serial),
+        ("expires", moment(reply.expires_at_ms)),
+        ("admins", reply.admins.join(", ")),
+        ("note", note),
+    ]);
+    out.one(&text, &value)?;
+    Ok(exit_codes::OK)
+}
+
+async fn list(out: Output, client: &mut Client) -> Result<u8> {
+    let reply = client
+        .call(async |mut api| api.list_users(ListUsersRequest {}).await)
+        .await?;
+    let row = |user: &v1::User| {
+        vec![
+            user.id.clone(),
+            roles_text(user),
+            scope_text(user),
+            yes(user.revoked),
+        ]
+    };
+    let rows: Vec<_> = reply.users.iter().map(row).collect();
+    let items: Vec<_> = reply.users.iter().map(shape::user).collect();
+    out.list(&["person", "roles", "scope", "revoked"], &rows, &items)?;
+    if reply.roles_off {
+        tell(format_args!("note: roles are {ROLES_OFF}"));
+    }
+    Ok(exit_codes::OK)
+}
+
+fn roles_text(user: &v1::User) -> String {
+    match user.roles.is_empty() {
+        true => "no role".to_owned(),
+        false => user.roles.join(", "),
+    }
+}
+
+fn scope_text(user: &v1::User) -> String {
+    match user.scope.is_empty() {
+        true => "the whole fleet".to_owned(),
+        false => format!("hosts with {}", labels_text(&user.scope)),
+    }
+}
