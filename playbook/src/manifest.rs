@@ -29,8 +29,8 @@ pub use self::trigger::{Dedupe, Trigger, TriggerOn};
 
 /// The newest version of this format. A reader refuses a manifest with a greater one.
 ///
-/// The number is in the manifest's hash, by which runs and published playbooks name it: so a text always compiles to the number
-/// that it had first, which is the least that has all of its features.
+/// The number is in the manifest's hash, by which runs and published playbooks name it: to keep that hash stable, a playbook
+/// compiles to the lowest format that has all of its features.
 pub const FORMAT: u32 = 6;
 /// Without a `notify` that goes over items.
 pub const FORMAT_COUNTED: u32 = 5;
@@ -44,7 +44,7 @@ pub const FORMAT_WHOLE: u32 = 2;
 
 /// Steps of one run, `finally` included.
 pub const STEPS_MAX: usize = 1_000;
-/// How deep runs may begin runs, at most: so many are above one another beside the first.
+/// The deepest nesting of child runs, not counting the root run.
 pub const DEPTH_MAX: u32 = 16;
 
 /// A compiled playbook.
@@ -58,7 +58,7 @@ pub struct Manifest {
     pub version: u32,
     /// Descriptive only; never decides anything.
     pub info: serde_json::Value,
-    /// What starts it by itself.
+    /// The triggers that start the playbook.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub triggers: Vec<Trigger>,
     /// By name.
@@ -98,8 +98,8 @@ impl Manifest {
         (self.steps.len() + self.finally.len()) as u16
     }
 
-    /// Tasks count as what became of them: one that was skipped fills no place of a canary or a wave, and one that failed
-    /// and whose retry is called off has failed. The entries of a run with a smaller number were applied otherwise, and still are.
+    /// Whether tasks are counted by their result: a skipped task takes no place in a canary or a wave, and a failed task stays
+    /// failed when its retry is cancelled. Older formats keep their rules, so that their logs replay to the same state.
     pub fn counts_what_ran(&self) -> bool {
         self.format > FORMAT_PROBED
     }

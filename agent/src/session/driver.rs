@@ -37,11 +37,11 @@ use super::last::LastCoordinator;
 use super::machine::{Machine, Settings};
 use super::wire::{self, Incoming};
 
-/// What happened and was not looked at yet; whoever has more waits.
+/// The capacity of the event queue. Senders wait when it is full.
 const EVENTS_MAX: usize = 64;
-/// How often it is looked whether there is room.
+/// How often free disk space is checked.
 const ROOM_EVERY: Duration = Duration::from_secs(10);
-/// How often it is asked whether the certificate is due, whatever the clocks said before.
+/// How often the renewal time is checked, in case the clock was set.
 const CLOCK_EVERY: Duration = Duration::from_secs(30);
 
 /// Everything that makes an agent. A swarm has thousands of these in one process and one runtime.
@@ -52,7 +52,7 @@ pub struct Parts {
     pub trust_domain: String,
     /// host:port of the coordinators' agent listeners.
     pub endpoints: Vec<String>,
-    /// What connections show and believe.
+    /// The certificate and the trusted roots for connections.
     pub tls: ClientTls,
     /// The identity; None when `tls` is kept fresh by someone else.
     pub renewal: Option<Renewal>,
@@ -139,14 +139,14 @@ struct Driver {
     /// Writes the journal; None: that is in memory. Nothing else waits for this thread, or makes it wait.
     writer: Option<Worker>,
     writing: Option<oneshot::Receiver<Batch>>,
-    /// The disk was full: not before this.
+    /// When to retry a write that failed on a full disk.
     write_from: Option<Instant>,
     to_write: Vec<Record>,
     /// Of the records in `to_write`, and of the batch that is being written.
     to_confirm: Vec<Written>,
     confirming: Vec<Written>,
     to_recall: Vec<AttemptKey>,
-    /// When it was last looked whether there is room on the disk, and that look while it lasts.
+    /// When free space was last checked, and the check that is in progress.
     room_looked: Option<Instant>,
     looking: Option<oneshot::Receiver<()>>,
     kill_point: Option<KillPoint>,

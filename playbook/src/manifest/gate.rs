@@ -19,12 +19,12 @@ pub struct Gate {
     pub quorum: u32,
     /// How long the gate waits, at most [`GATE_MS_MAX`].
     pub expires_ms: u64,
-    /// What then.
+    /// What happens when the request expires.
     pub on_expiry: OnExpiry,
     /// The roles that are asked next, where it escalates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub escalate_to: Vec<String>,
-    /// Who asked for the run may not approve.
+    /// The requester of the run may not approve.
     #[serde(default)]
     pub not_requester: bool,
 }

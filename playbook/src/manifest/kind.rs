@@ -22,7 +22,7 @@ pub enum Kind {
         /// In order; the last is the `else`, without a condition.
         rules: Vec<Rule>,
     },
-    /// Adds up the rules that hold; which did is kept.
+    /// Adds up the rules that hold, and records them.
     Score {
         /// In order.
         rules: Vec<ScoreRule>,
@@ -39,14 +39,14 @@ pub enum Kind {
         /// What is asked for, by name.
         form: BTreeMap<String, Field>,
     },
-    /// Tells people: a task for each of them, and of a `foreach` for each item as many.
+    /// Sends a message: one task per recipient, and per item of a `foreach`.
     Notify {
         /// `KIND:ADDRESS`, each.
         to: Vec<Template>,
-        /// In the words of whom it is sent to.
+        /// The severity, in the terms of the receiving system.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         severity: Option<Template>,
-        /// What.
+        /// The message.
         text: Template,
     },
     /// Waits for an event; it is the step's output.

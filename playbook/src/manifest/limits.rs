@@ -16,7 +16,7 @@ pub struct Limits {
     /// How many runs of the playbook there may be at once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub concurrency: Option<Concurrency>,
-    /// What no other active run may hold.
+    /// The values that the run locks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lock: Option<Lock>,
 }
@@ -29,11 +29,11 @@ pub struct Concurrency {
     pub key: Option<Template>,
     /// At least 1.
     pub max: u32,
-    /// What happens to one too many.
+    /// How a run above the limit is handled.
     pub on_conflict: OnConflict,
 }
 
-/// What happens to a run that one too many would be.
+/// How a run is handled that would exceed the concurrency limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OnConflict {
@@ -49,7 +49,7 @@ pub enum OnConflict {
 pub struct Lock {
     /// Gives a list; each of its values is locked.
     pub each: Template,
-    /// What happens to one that is locked already.
+    /// How a value is handled that another run has locked.
     pub on_conflict: OnLocked,
 }
 

@@ -23,9 +23,9 @@ pub struct Step {
     /// `when` reads `target`, `steps.*.here` or the item's name.
     #[serde(default)]
     pub when_per_task: bool,
-    /// Over what its tasks go.
+    /// The hosts or items that get a task each.
     pub over: Over,
-    /// How its tasks are let go.
+    /// How its tasks are scheduled.
     pub strategy: Strategy,
     /// Per task.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -46,7 +46,7 @@ pub struct Step {
     /// What undoes a task that succeeded. None: what the catalogue says.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compensate: Option<Compensate>,
-    /// What says whether a task was done of which nobody knows. None: people do.
+    /// Checks a task whose outcome is unknown. None: a person settles the task.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub probe: Option<Probe>,
 }
@@ -57,7 +57,7 @@ impl Step {
         self.needs.iter().any(|need| need.by_host)
     }
 
-    /// It follows other steps on the hosts that they let go on, once they have ended on all.
+    /// Whether the step follows other steps host by host, but starts only when they have ended on all hosts.
     pub fn follows_together(&self) -> bool {
         self.strategy.barrier && self.follows()
     }
@@ -93,7 +93,7 @@ pub struct Compensate {
     pub with: BTreeMap<String, Template>,
 }
 
-/// What finds out whether a task was done that may have been. It only looks.
+/// A read-only action that checks whether a task with an unknown outcome was done.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Probe {
     /// An action of the catalogue.
@@ -129,7 +129,7 @@ pub enum NeedState {
     Failed,
 }
 
-/// Over what a step's tasks go.
+/// The hosts or items for which a step makes tasks.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Over {
@@ -170,7 +170,7 @@ pub enum OnFailure {
     Fail,
     /// The run goes on.
     Continue,
-    /// The run fails, and before its `finally` these are undone and those are told.
+    /// The run fails. Before `finally`, recipients are notified and steps are undone.
     Then {
         /// Numbers of steps that came before, in the order in which they are undone.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]

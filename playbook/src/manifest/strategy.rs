@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Expression;
 
-/// How a step's tasks are let go.
+/// How a step's tasks are scheduled.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Strategy {
     /// None: all at once.
@@ -13,13 +13,13 @@ pub struct Strategy {
     /// None: `failed > 0`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fail_when: Option<Expression>,
-    /// So many first: the others only if each of them succeeds.
+    /// The number of tasks that must succeed before the others start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub canary: Option<u32>,
     /// The tasks in groups, one group after the other; those that are left are the last group.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub waves: Vec<Wave>,
-    /// The pause behind each group, the last one left out.
+    /// The pause between two groups.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub soak_ms: u64,
     /// The step waits for all tasks of what it needs, also where both go over the same hosts. (The compiler sets it where

@@ -61,7 +61,7 @@ pub enum TriggerOn {
     },
 }
 
-/// What makes two triggers one.
+/// Suppresses repeated firings with the same key.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Dedupe {
     /// `event` and `group` are in scope.

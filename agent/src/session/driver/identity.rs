@@ -40,7 +40,7 @@ impl Driver {
         Ok(())
     }
 
-    /// What has to be done before a session: nothing, unless the identity is not taken as it is.
+    /// The renewal to make before connecting, if the certificate has expired or was refused.
     pub(super) fn lapsed(&mut self, connection: u64) -> Option<Lapsed> {
         let renewal = self.renewal.as_mut()?;
         let has_ended = renewal.identity().not_after() <= self.cluster.clock.now();

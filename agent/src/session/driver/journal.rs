@@ -9,7 +9,7 @@ use crate::journal::{JournalError, Record};
 use crate::room;
 use crate::session::event::Input;
 
-/// Notes for the journal that wait for a write to go with.
+/// The most records that wait for the next write because they are not urgent.
 const NOTES_MAX: usize = 64;
 /// After this a write is tried again that found no room on the disk.
 const FULL_RETRY: Duration = Duration::from_secs(1);
@@ -64,9 +64,9 @@ impl Driver {
         Ok(())
     }
 
-    /// On a full disk the records wait, and with them what they are about: nothing is done that is not written down.
+    /// Queues the records again if the disk is full. Their attempts wait too: no action runs without its record.
     fn not_written(&mut self, mut records: Vec<Record>, error: JournalError) -> Result<(), AgentError> {
-        // One that is to end does not wait for others to make room.
+        // An agent that is stopping does not wait for free space.
         if self.stopped || !room::is_full(&error) {
             return Err(error.into());
         }
@@ -90,7 +90,7 @@ impl Driver {
             return;
         }
         self.room_looked = Some(Instant::now());
-        // One that hangs is not asked again.
+        // No new check starts while the last one hangs.
         if let Some(looking) = &mut self.looking
             && matches!(looking.try_recv(), Err(oneshot::error::TryRecvError::Empty))
         {

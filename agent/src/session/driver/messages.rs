@@ -28,7 +28,7 @@ impl Driver {
         let task = tokio::spawn(Box::pin(async move {
             let ended =
                 connection::converse(connection, &endpoint, within, &addresses, &tls, lapsed, &events).await;
-            // As above: without a listener there is nothing to tell.
+            // The receiver is gone only when the agent has ended.
             let _ = events.send(Event::Lost { connection, ended }).await;
         }));
         self.connection = Some(Connection {
@@ -99,7 +99,7 @@ impl Driver {
                 })
             }
             Sent::Reports(reports) => {
-                // Who reads that a host was isolated or released must not see the state from before.
+                // The status goes first, so that it is current when an isolation or a release is reported.
                 if let Some(status) = self.changed_status() {
                     self.say(Body::Heartbeat(v1::Heartbeat {
                         sequence: 0,
