@@ -37,6 +37,7 @@ cases:
         isolate_others: skipped
         look: skipped
         page: succeeded
+        tell_result: skipped
         release: {hosts: {a1: succeeded, b2: skipped}}
       asked:
         - {action: host.isolate, host: a1, times: 1, with: {mode: network, allow: [coordinator], ttl: 24h}}
@@ -203,6 +204,7 @@ cases:
       outputs: {isolated: [a1, b2, c3], still_isolated: [a1]}
 
   a critical host waits for two people, who are asked while others are still scanned:
+    inputs: {webhook: pager}
     fleet: &critical {a1: {labels: {criticality: critical}}}
     fakes: {scan: [{host: b2, after: 25m, output: *nothing}, {output: {matches: *notes}}]}
     people: &both
@@ -212,6 +214,9 @@ cases:
       run: succeeded
       approvals: {isolate_critical: {status: approved, hosts: [a1], quorum: 2, times: 1}, kill_asked: {status: approved, hosts: [a1], quorum: 2}}
       order: [isolate, isolate_critical, verdict]
+      notified:
+        - {to: "log:soc", times: 1, text: &result "after approvals, infected 2 of 3 host(s), isolated 2, NOT isolated 0, processes ended on 2"}
+        - {to: "webhook:pager", times: 1, text: *result}
       asked: [{step: isolate, host: c3, times: 1}, {step: isolate, host: a1, times: 0}]
       outputs: {isolated: [c3, a1], killed: [c3, a1], not_isolated: []}
 
@@ -227,14 +232,18 @@ cases:
         kill_asked: {status: failed, hosts: {a1: {status: failed, error: approval_expired}}}
       approvals: {isolate_critical: {status: expired, escalated: true}, kill_asked: expired}
       outputs: {infected: [a1], isolated: [], not_isolated: [a1], killed: [], not_killed: [a1]}
+      notified: [{to: "log:soc", text: "after approvals, infected 1 of 1 host(s), isolated 0, NOT isolated 1"}]
       took: {at_least: 1h}
 
   somebody says that they are needed:
+    inputs: {webhook: pager}
+    fakes: {page_result: {error: io}}
     fleet: *critical
     people: {isolate_critical: {by: cho, deny: it is the payment gateway}, kill_asked: {by: cho, deny: it is the disk encryption}}
     expect:
       run: succeeded
       approvals: {isolate_critical: denied, kill_asked: denied}
+      notified: [{to: "log:soc", text: "isolated 0, NOT isolated 1, processes ended on 0"}]
       asked: [{action: process.kill, times: 0}, {action: host.isolate, times: 0}]
       outputs: {isolated: [], not_isolated: [a1], killed: [], not_killed: [a1]}
 

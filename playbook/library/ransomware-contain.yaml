@@ -207,6 +207,13 @@ steps:
       - else: {text: "ransomware-contain ${run.id}: ${steps.verdict.output.verdict}, on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), not wholly scanned ${size(inputs.hosts) - size(steps.scan.ok) - size(steps.scan_critical.ok)}, isolated ${size(steps.isolate.ok)}, NOT isolated ${size(steps.verdict.output.hosts) - size(steps.isolate.ok)}${size(steps.verdict.output.hosts) > size(steps.isolate.ok) ? ', people are asked where they must be' : ''}${size(steps.nowhere.output.roots) > 0 ? ', looked at nowhere: ' + steps.nowhere.output.roots.join(' ') : ''}"}
   tell: {needs: [told, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.told.output.text}"}}
   page: {needs: [told, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.told.output.text}"}, on_failure: continue}
+  result:                                   # after people have answered, or their time is over: the first message is out of date
+    needs: [verdict, tell.done, page.done, isolate.done, isolate_critical.done, isolate_others.done, kill.done, kill_asked.done]
+    when: steps.isolate_critical.status != "skipped" || steps.isolate_others.status != "skipped" || steps.kill_asked.status != "skipped"
+    decide:
+      - else: {text: "ransomware-contain ${run.id}: after approvals, infected ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), isolated ${size((steps.isolate.ok + steps.isolate_critical.ok + steps.isolate_others.ok).filter(i, i.output.isolated))}, NOT isolated ${size(steps.verdict.output.hosts) - size((steps.isolate.ok + steps.isolate_critical.ok + steps.isolate_others.ok).filter(i, i.output.isolated))}, processes ended on ${size((steps.kill.ok + steps.kill_asked.ok).filter(i, size(i.output.killed) > 0 && size(i.output.refused) == 0))}"}
+  tell_result: {needs: [result, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.result.output.text}"}}
+  page_result: {needs: [result, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.result.output.text}"}, on_failure: continue}
   dropper:                                  # what ran on the infected hosts
     needs: [processes.done]
     decide:
