@@ -71,7 +71,7 @@ pub(super) fn decided_by(state: &State, run: &Run, step: u16) -> Option<usize> {
 /// What the run needs next.
 pub(super) fn plan_run(state: &State, run: &Run) -> Vec<Decision> {
     let mut plan = RunPlanner::new(state, run);
-    if run.paused_at.is_some() {
+    if run.is_halted(&state.access) {
         // What comes in is judged, so that it is known; what it means for the run waits.
         for step in 0..run.steps.len() as u16 {
             if plan.has_taken_enough() {
@@ -160,12 +160,29 @@ impl<'a> RunPlanner<'a> {
                     return false;
                 }
             }
-            let finally = self.run.manifest().step_count();
-            let mut last = (finally..self.statuses.len() as u16).chain(steps..finally);
-            let next = last.find(|&step| !self.status(step).is_end());
-            ended |= next.is_some_and(|step| self.look(step));
+            return self.look_at_last_steps();
         }
         ended
+    }
+
+    /// Looks at the undo steps and then at `finally`, in order; true: one ended.
+    fn look_at_last_steps(&mut self) -> bool {
+        let manifest = self.run.manifest();
+        let (finally, undo) = (manifest.steps.len() as u16, manifest.step_count());
+        let mut open = Vec::new();
+        for step in (undo..self.statuses.len() as u16).chain(finally..undo) {
+            if self.status(step).is_end() {
+                continue;
+            }
+            if !open.iter().all(|&earlier| self.run.may_overtake(step, earlier)) {
+                break;
+            }
+            if self.look(step) {
+                return true;
+            }
+            open.push(step);
+        }
+        false
     }
 
     /// Decides what can be decided about a step; true: it ended.

@@ -70,17 +70,18 @@ impl Run {
         })
     }
 
-    /// The tasks of a step that are ready, but for those before which something goes on again: they had begun when people had that
-    /// tried again, and come after it all the same.
+    /// The tasks of a step that can be assigned. A task is left out while an earlier step is retried, or while its host has an
+    /// open task in an earlier undo step.
     pub(crate) fn ready(&self, step: u16) -> impl Iterator<Item = u32> + '_ {
         let state = &self.steps[usize::from(step)];
         let before = match state.ready.is_empty() {
             true => BTreeSet::new(),
             false => self.before(step),
         };
+        let held = self.held_undo_items(step);
         let may_begin = move |item: &u32| {
             let host = state.tasks[*item as usize].host;
-            before.iter().all(|&other| self.is_through(other, host))
+            !held.contains(item) && before.iter().all(|&other| self.is_through(other, host))
         };
         state.ready.iter().copied().filter(may_begin)
     }
@@ -106,13 +107,14 @@ impl Run {
         }
     }
 
-    /// What a ready task waits for: something before it that goes on again.
+    /// The step for which a ready task waits: a retried step, or an earlier undo step.
     pub(crate) fn held_up_by(&self, step: u16, item: u32) -> Option<u16> {
         let host = self.task(step, item).host;
         let mut before = self.before(step).into_iter();
         before
             .find(|&other| !self.is_through(other, host))
             .map(|(other, _)| other)
+            .or_else(|| self.earlier_undo(step, item))
     }
 
     /// No further host will come: all that the step follows has ended, or the run has failed. (One that waited for all hosts

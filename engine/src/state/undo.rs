@@ -3,11 +3,13 @@
 //! What undoes a step is a step too: [`UndoStep`]s are the run's own, numbered behind those of the manifest, so that
 //! everything that holds for tasks (keys, fencing, gates, deadlines, retries, the audit, resuming on another leader)
 //! holds for theirs. The leader decides which there are, for `apply` looks into no catalogue; `apply` says which tasks
-//! each of them is for. They run when no step is left, one after another, before `finally`; nothing undoes them, so no
+//! each of them is for. They run when no step is left, in order on each host, before `finally`; nothing undoes them, so no
 //! rollback is rolled back.
 //!
 //! An older coordinator halts at the entries that make any of this ([`crate::codec`]), and refuses a snapshot that has
 //! it ([`crate::snapshot`]); what was written before it knew nothing of undo is read as a run of which nothing is undone.
+
+mod order;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,7 +36,7 @@ use crate::state::{ApplyContext, State};
 /// What is undone of a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Undo {
-    /// People asked that all of it be undone, and the leader has not said yet what that is.
+    /// A rollback was requested, and the leader has not yet planned its steps.
     pub wanted: bool,
     /// Who asked for that last; None: nobody.
     pub asked_by: Option<String>,
@@ -63,7 +65,7 @@ impl Undo {
 }
 
 impl UndoStep {
-    /// It undoes something; otherwise it tells.
+    /// Whether the step undoes tasks. Otherwise it sends a notification.
     pub(crate) fn undoes(&self) -> bool {
         matches!(self.declared.kind, Kind::Do { .. } | Kind::Playbook { .. })
     }
@@ -122,7 +124,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// The same, if no step has begun that people were not shown when they were shown what is undone.
+    /// Cancels and rolls back a run, unless a step has begun that the rollback plan did not show.
     pub(super) fn cancel_as_shown(
         &mut self,
         id: RunId,
@@ -168,7 +170,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// The audit's word on what the leader found to undo, and on what nothing undoes.
+    /// Audits the planned undo steps, and the steps that cannot be undone.
     pub(super) fn record_undo(&mut self, id: RunId, new: &[NewUndo], ctx: &ApplyContext<'_>) {
         let Some(run) = self.runs.get(&id) else { return };
         let first = run.steps.len() - new.len();
@@ -197,7 +199,7 @@ impl Run {
         self.undo_step(step).map(|undo| undo.of)
     }
 
-    /// Something of it was undone, or is.
+    /// Whether the run has an undo step.
     pub(crate) fn undoes_something(&self) -> bool {
         self.undo.steps.iter().any(UndoStep::undoes)
     }
@@ -216,7 +218,7 @@ impl Run {
         })
     }
 
-    /// Who asked for what a step does: people who must agree to it are others.
+    /// The requester of a step, whom its gate may exclude from approving.
     pub(crate) fn asked_by(&self, step: u16) -> &str {
         let by = self.undo.asked_by.as_ref();
         by.filter(|_| self.undoes(step).is_some())
@@ -293,7 +295,7 @@ impl Run {
             .collect()
     }
 
-    /// A step that undoes another has ended, and something is as it was, which no later one has taken up.
+    /// Whether an undo step has ended and left a task that no later undo step covers.
     pub(crate) fn has_failed_to_undo(&self, step: u16) -> bool {
         let Some(undo) = self.undo_step(step).filter(|undo| undo.undoes()) else {
             return false;
@@ -432,7 +434,7 @@ impl Run {
         self.touch(ctx);
     }
 
-    /// The leader has said what undoes the run, and who is told; false: it is stale.
+    /// Appends the undo and notification steps that the leader planned. Returns false if the decision is stale.
     pub(super) fn append_undo(&mut self, new: &[NewUndo]) -> bool {
         let main = &self.steps[..self.manifest.steps.len()];
         if main.iter().any(|step| !step.status.is_end()) || self.steps.len() + new.len() > RUN_STEPS_MAX {
@@ -483,7 +485,7 @@ pub(crate) enum Did {
     Surely,
 }
 
-/// What an attempt did that ended so. One whose output was not liked did all: it counts as failed, and is to be undone.
+/// The effect of an attempt with this end. An attempt that failed only its `expect` had its full effect.
 pub(super) fn did(status: TaskStatus, code: &str) -> Did {
     match (status, code) {
         (TaskStatus::Succeeded, _) | (TaskStatus::Failed, EXPECTATION) => Did::Surely,
