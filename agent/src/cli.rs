@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 use crate::abilities::Abilities;
 use crate::addresses::Addresses;
 use crate::cluster::Cluster;
+use crate::cluster::machine::Machine;
 use crate::config::Config;
 use crate::enroll::{self, EnrollError, Enrolment};
 use crate::facts::Facts;
@@ -167,6 +168,15 @@ fn run(config: Config, status: HostStatus) -> Result<(), Failed> {
             EXIT_CONFIG,
             "no coordinators: name them in agent.toml, coordinators = [\"host:7401\"]",
         ));
+    }
+    if !FileJournal::exists(&config.journal_dir()).map_err(|error| Failed::new(EXIT_JOURNAL, error))? {
+        Machine::forget_mark(&config.state_dir).map_err(|error| {
+            let folder = config.state_dir.display();
+            Failed::new(
+                EXIT_JOURNAL,
+                format!("cannot remove the session mark in {folder}: {error}"),
+            )
+        })?;
     }
     let journal =
         FileJournal::open(&config.journal_dir()).map_err(|error| Failed::new(EXIT_JOURNAL, error))?;

@@ -145,6 +145,7 @@ mod tests {
             timeout_ms: 1_000,
             start_within_ms: 0,
             is_undo: false,
+            first_attempt: Some(1),
             refusal: None,
         };
         policy.refusal(&assignment).map(|failure| failure.code)

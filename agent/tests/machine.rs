@@ -31,6 +31,7 @@ fn assignment(key: AttemptKey, impact: Impact) -> Assignment {
         timeout_ms: 1_000,
         start_within_ms: 0,
         is_undo: false,
+        first_attempt: Some(1),
         refusal: None,
     }
 }
@@ -411,6 +412,48 @@ fn an_attempt_that_was_under_way_in_a_crash_is_named() {
     }
 }
 
+/// A host on which attempt 1 has succeeded, perhaps before a restart.
+fn after_a_success(impact: Impact, restarts: bool) -> World {
+    let mut world = World::attached();
+    world.assign(assignment(key(0, 1, 10), impact));
+    world.settle();
+    world.end(&key(0, 1, 10), succeeded());
+    world.settle();
+    world.commit_reported();
+    if restarts {
+        world.crash();
+        world.attach();
+    }
+    world
+}
+
+#[test]
+fn a_retry_reports_the_earlier_success_and_runs_nothing() {
+    for restarts in [false, true] {
+        let mut world = after_a_success(Impact::Contain, restarts);
+        world.assign(assignment(key(0, 2, 11), Impact::Contain));
+        world.settle();
+        world.commit_reported();
+        assert_eq!(world.committed[&key(0, 2, 11)], succeeded());
+        assert_eq!(world.runs, [key(0, 1, 10)]);
+    }
+}
+
+#[test]
+fn the_success_of_a_probe_or_of_an_earlier_task_does_not_count() {
+    for restarts in [false, true] {
+        for (impact, first_attempt) in [(Impact::Observe, Some(1)), (Impact::Contain, Some(2))] {
+            let mut world = after_a_success(impact, restarts);
+            world.assign(Assignment {
+                first_attempt,
+                ..assignment(key(0, 2, 11), Impact::Contain)
+            });
+            world.settle();
+            assert_eq!(world.runs, [key(0, 1, 10), key(0, 2, 11)]);
+        }
+    }
+}
+
 #[test]
 fn what_is_urgent_does_not_wait_for_what_is_not() {
     let mut world = World::attached();
@@ -645,6 +688,12 @@ fn what_was_forgotten_is_refused_for_good() {
     assert_eq!(world.runs.len(), runs);
     assert_eq!(world.ends_sent(&key(0, 1, 10)), [Status::Failed]);
     assert_eq!(world.ends_sent(&key(29, 1, 39)), [Status::Succeeded]);
+    world.say(Received::Cancel {
+        key: key(1, 1, 11),
+        reason: "never begun".into(),
+    });
+    world.settle();
+    assert_eq!(world.ends_sent(&key(1, 1, 11)), [Status::Unknown]);
 }
 
 #[derive(Clone, Debug)]

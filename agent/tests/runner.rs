@@ -72,6 +72,7 @@ async fn run(action: &str, impact: Impact, timeout_ms: u64, cancel: &Cancellatio
         timeout_ms,
         start_within_ms: 0,
         is_undo: false,
+        first_attempt: Some(1),
         refusal: None,
     };
     let environment = Environment {

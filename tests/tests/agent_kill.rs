@@ -3,6 +3,7 @@
 
 mod support;
 
+use std::path::Path;
 use std::time::Duration;
 
 use proto::v1;
@@ -12,6 +13,18 @@ use testbed::{JournalLine, Launch, level};
 
 /// How long an agent may take to reach the point at which it dies.
 const DEATH_MAX: Duration = Duration::from_secs(60);
+
+const KILL_SOON: &str = r#"playbook: kill-soon
+version: 1
+targets:
+  all: {select: "agent.id != ''", max: 10}
+steps:
+  kill:
+    targets: all
+    do: process.kill
+    with: {processes: [{pid: 999999, start_ticks: 1}], signal: KILL}
+    timeout: {queue: 5s}
+"#;
 
 /// What the cluster and the agent say in the end.
 struct End {
@@ -150,6 +163,96 @@ fn in_the_middle_the_task_comes_to_a_named_end() {
             "{:?}",
             end.task
         );
+        deployment.end().await
+    });
+}
+
+/// What happens to the agent's state folder while it is away.
+#[derive(Clone, Copy, Debug)]
+enum Meanwhile {
+    Nothing,
+    JournalLost,
+    /// The folder is from the session before, as on a copied or restored machine.
+    OlderMark,
+}
+
+/// A task is handed out, its agent dies before the intent, and comes back after the task has ended `unknown`.
+fn check_never_begun(meanwhile: Meanwhile, status: &'static str) {
+    if !needs_kill_points() {
+        return;
+    }
+    in_world(async move |world| {
+        let deployment = Deployment::start(world, 1, 1).await?;
+        let (agent, operator) = (&deployment.agents[0], &deployment.operator);
+        let state = agent.config().with_file_name("state");
+        let mark = state.join("session-mark");
+        let older = next_mark(&mark, "").await?;
+        agent.kill().await?;
+        agent
+            .start_with(|launch: Launch| launch.with_env("CORDON_KILL_AT", "before-intent"))
+            .await?;
+        next_mark(&mark, &older).await?;
+        let run = operator.start_run(KILL_SOON, &json!({})).await?.run_id;
+        agent.exited(DEATH_MAX).await?;
+        assert_eq!(end(&deployment, &run).await?.task.status, "unknown");
+        match meanwhile {
+            Meanwhile::Nothing => {}
+            Meanwhile::JournalLost => std::fs::remove_dir_all(state.join("journal"))?,
+            Meanwhile::OlderMark => std::fs::write(&mark, older)?,
+        }
+        agent.start().await?;
+        // The agent answers in order: after two later tasks, it has answered any question about the first.
+        for _ in 0..2 {
+            let later = operator
+                .start_run(&one_step("info", "host.info", json!({})), &json!({}))
+                .await?;
+            operator.ended(&later.run_id, RUN_MAX).await?;
+        }
+        let end = end(&deployment, &run).await?;
+        assert_eq!(end.task.status, status, "{:?}", end.task);
+        assert_eq!(end.count("intent"), 0);
+        deployment.end().await
+    });
+}
+
+/// Waits until the agent has stored another mark than `before`.
+async fn next_mark(file: &Path, before: &str) -> anyhow::Result<String> {
+    let mark = level("a new session mark", DEATH_MAX, async || {
+        Ok(match std::fs::read_to_string(file) {
+            Ok(mark) if mark != before => Ok(mark),
+            other => Err(format!("{other:?}")),
+        })
+    });
+    Ok(mark.await?)
+}
+
+#[test]
+fn a_task_that_never_began_is_cancelled_when_its_host_is_back() {
+    check_never_begun(Meanwhile::Nothing, "cancelled");
+}
+
+#[test]
+fn a_new_journal_does_not_prove_that_a_task_never_began() {
+    check_never_begun(Meanwhile::JournalLost, "unknown");
+}
+
+#[test]
+fn a_copy_does_not_prove_that_a_task_never_began() {
+    check_never_begun(Meanwhile::OlderMark, "unknown");
+}
+
+#[test]
+fn a_probe_on_the_host_finds_out_what_an_interrupted_task_did() {
+    if !needs_kill_points() {
+        return;
+    }
+    in_world(async |world| {
+        let deployment = Deployment::start(world, 1, 1).await?;
+        let probe =
+            "probe: {do: process.list, with: {exe: /no/such/program}, expect: size(output.processes) == 0}";
+        let playbook = KILL_SOON.replace("timeout: {queue: 5s}", probe);
+        let end = killed_at(&deployment, "after-intent", &playbook).await?;
+        assert_eq!(end.task.status, "succeeded", "{:?}", end.task);
         deployment.end().await
     });
 }

@@ -39,6 +39,19 @@ impl Machine {
         }
     }
 
+    /// Removes the stored mark. Call it before a new journal is begun: a mark tells the cluster that the journal holds
+    /// every attempt that earlier sessions began.
+    ///
+    /// # Errors
+    /// When the disk refuses.
+    pub fn forget_mark(state_dir: &Path) -> std::io::Result<()> {
+        match std::fs::remove_file(state_dir.join(FILE)) {
+            Ok(()) => std::fs::File::open(state_dir)?.sync_all(),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+
     /// Forgotten with this process.
     pub fn in_memory() -> Machine {
         Machine {

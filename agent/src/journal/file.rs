@@ -101,6 +101,27 @@ struct Attempt {
 }
 
 impl FileJournal {
+    /// Whether the folder holds a journal. If not, [`FileJournal::open`] begins an empty one.
+    ///
+    /// # Errors
+    /// When the folder cannot be read.
+    pub fn exists(folder: &Path) -> Result<bool, JournalError> {
+        if !folder.is_dir() {
+            return Ok(false);
+        }
+        let Some(path) = numbers(folder)?.last().map(|number| path_of(folder, *number)) else {
+            return Ok(false);
+        };
+        match fs::metadata(&path) {
+            Ok(file) => Ok(file.len() >= MAGIC.len() as u64),
+            Err(source) => Err(JournalError::Io {
+                doing: "read",
+                path,
+                source,
+            }),
+        }
+    }
+
     /// Opens or makes the journal; cuts a torn end off.
     ///
     /// # Errors

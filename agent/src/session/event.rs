@@ -117,6 +117,8 @@ pub struct Assignment {
     pub start_within_ms: u64,
     /// It undoes what its run did.
     pub is_undo: bool,
+    /// Attempts below this number belong to an earlier task with the same key. None: the coordinator does not say.
+    pub first_attempt: Option<u32>,
     /// The guard's refusal: it will not be run, and this is its outcome.
     pub refusal: Option<Failure>,
 }

@@ -25,11 +25,12 @@
 //! # What it promises
 //!
 //! - `Run` is said at most once for an attempt, over all crashes; and for contain and above at most once for
-//!   a *task* whose effect happened or may have happened: a later attempt of it ends `unknown`, with the code
-//!   `already_done`. An attempt that was under way in a crash ends `failed`/`interrupted` when it only
+//!   a *task* whose effect happened or may have happened: a later attempt reports the earlier success, or
+//!   ends `unknown`/`already_done` if the earlier outcome is unknown.
+//! - An attempt that was under way in a crash ends `failed`/`interrupted` when it only
 //!   observes or collects, `unknown`/`interrupted` otherwise.
 //! - An assignment older than the newest seen of its task is dropped; one that lies below what the journal
-//!   remembers ends `failed`/`stale_assignment`.
+//!   remembers ends `failed`/`stale_assignment`. A cancel of such an attempt is answered with `unknown`.
 //! - Every outcome is reported until the cluster has committed or refused it, on whatever node.
 //! - What is urgent never waits for what is not.
 
@@ -160,7 +161,7 @@ impl Machine {
             }
             Input::Written(Written::Intent(key)) => self.intent_written(now, &key),
             Input::Written(Written::Outcome(key)) => self.outcome_written(now, &key),
-            Input::Recalled { key, outcome } => self.recalled(key, outcome),
+            Input::Recalled { key, outcome } => self.recalled(now, key, outcome),
             Input::Ended { key, outcome } => self.ended(key, outcome),
             Input::Shutdown => self.shutdown(now),
             Input::Wake => {}
@@ -208,6 +209,7 @@ impl Machine {
         for record in recovered.records {
             let key = record.key;
             let begun = record.intent.is_some();
+            let impact = record.intent.as_ref().map(|intent| intent.impact);
             match (record.outcome, record.intent) {
                 (Some(outcome), _) => {
                     self.tasks.set(
@@ -220,7 +222,10 @@ impl Machine {
                     if record.acknowledged {
                         self.tasks.committed(&key, outcome.size_bytes());
                     } else {
-                        self.outbox.push(Report::Ended { key, outcome });
+                        self.outbox.push(Report::Ended {
+                            key: key.clone(),
+                            outcome,
+                        });
                     }
                 }
                 (None, Some(intent)) => {
@@ -242,10 +247,13 @@ impl Machine {
                         key: key.clone(),
                         status,
                     }));
-                    self.end(key, outcome, true);
+                    self.end(key.clone(), outcome, true);
                 }
                 // Neither: the record says nothing, and nothing was done.
                 (None, None) => {}
+            }
+            if let Some(impact) = impact {
+                self.tasks.note_impact(&key, impact);
             }
         }
     }
@@ -351,7 +359,7 @@ impl Machine {
                     .push_back(Output::Notice(Notice::Fenced { key, newest }));
                 return;
             }
-            Judgement::Forgotten { floor } => return self.end_forgotten(now, key, floor),
+            Judgement::Forgotten { floor } => return self.end_forgotten(now, key, floor, Status::Failed),
         }
         if let Some(Failure { code, message }) = &assignment.refusal {
             let outcome = Outcome::not_run(Status::Failed, code, message.clone(), now.wall_ms);
@@ -368,21 +376,23 @@ impl Machine {
         }
     }
 
-    /// Into its lane, unless the task's effect has happened already.
+    /// Queues the attempt in its lane, unless the task has already had its effect.
     fn admit(&mut self, now: Now, assignment: Box<Assignment>, received_ms: u64) {
         let key = assignment.key.clone();
         let earlier = if Fault::SkipFencing.is_planted() || assignment.impact < Impact::Contain {
             None
         } else {
-            self.tasks.earlier_effect(&key)
+            self.tasks
+                .earlier_effect(&key, assignment.first_attempt.unwrap_or(1))
         };
-        if let Some((attempt, status)) = earlier {
-            let message = format!(
-                "attempt {attempt} of this task ended {}: its effect is never repeated",
-                status.as_str()
-            );
-            let outcome = Outcome::not_run(Status::Unknown, "already_done", message, now.wall_ms);
-            return self.end(key, outcome, false);
+        match earlier {
+            // Without `first_attempt`, the success may be that of an earlier task with the same key.
+            Some((earlier, Status::Succeeded)) if assignment.first_attempt.is_some() => {
+                self.tasks.set(&key, Standing::Recalling(earlier.attempt));
+                return self.outputs.push_back(Output::Recall(earlier));
+            }
+            Some((earlier, status)) => return self.end(key, already_done(now, &earlier, status), false),
+            None => {}
         }
         self.tasks.set(&key, Standing::Waiting);
         if let Err(refused) = self.lanes.push(Waiting {
@@ -415,7 +425,14 @@ impl Machine {
         }
     }
 
-    fn recalled(&mut self, key: AttemptKey, outcome: Option<Outcome>) {
+    fn recalled(&mut self, now: Now, key: AttemptKey, outcome: Option<Outcome>) {
+        let retry = self.tasks.others_under_way(&key).into_iter().find(|other| {
+            matches!(self.tasks.get(other), Some(Standing::Recalling(attempt)) if *attempt == key.attempt)
+        });
+        if let Some(retry) = retry {
+            let outcome = outcome.unwrap_or_else(|| already_done(now, &key, Status::Succeeded));
+            return self.end(retry, outcome, false);
+        }
         if let Some(outcome) = outcome
             && self.link.is_live()
         {
@@ -433,7 +450,7 @@ impl Machine {
                 let outcome = Outcome::not_run(Status::Cancelled, "cancelled", reason, now.wall_ms);
                 self.end(key, outcome, false);
             }
-            Judgement::Forgotten { floor } => self.end_forgotten(now, key, floor),
+            Judgement::Forgotten { floor } => self.end_forgotten(now, key, floor, Status::Unknown),
             Judgement::Fenced { newest } => {
                 self.outputs
                     .push_back(Output::Notice(Notice::Fenced { key, newest }));
@@ -442,12 +459,12 @@ impl Machine {
     }
 
     /// What lies below the floor may have been done and forgotten: it is never run.
-    fn end_forgotten(&mut self, now: Now, key: AttemptKey, floor: u64) {
+    fn end_forgotten(&mut self, now: Now, key: AttemptKey, floor: u64, status: Status) {
         let message = format!(
             "the assignment's token {} is not above {floor}, below which this agent's journal was compacted",
             key.token
         );
-        let outcome = Outcome::not_run(Status::Failed, "stale_assignment", message, now.wall_ms);
+        let outcome = Outcome::not_run(status, "stale_assignment", message, now.wall_ms);
         self.end(key, outcome, false);
     }
 
@@ -470,7 +487,7 @@ impl Machine {
                     });
                 }
             }
-            Some(Standing::Ending { .. } | Standing::Ended { .. }) | None => {}
+            Some(Standing::Recalling(_) | Standing::Ending { .. } | Standing::Ended { .. }) | None => {}
         }
     }
 
@@ -517,6 +534,7 @@ impl Machine {
                 cancelled: false,
             },
         );
+        self.tasks.note_impact(key, impact);
         self.running += 1;
         self.outbox.push(Report::Started {
             key: key.clone(),
@@ -537,7 +555,7 @@ impl Machine {
         let (urgent, impact, cancelled) = (*urgent, *impact, *cancelled);
         self.running = self.running.saturating_sub(1);
         self.lanes.end(urgent);
-        // Cut short by our own end, not by the cluster's wish: to be tried again where that is harmless.
+        // The agent's shutdown stopped the action, not a cancel. A harmless action fails, so that it can be retried.
         let cut_short = self.stopping_by_ms.is_some() && !cancelled && outcome.status == Status::Cancelled;
         if cut_short && impact < Impact::Contain {
             outcome.status = Status::Failed;
@@ -707,6 +725,15 @@ impl Machine {
         let connection = self.link.connection();
         self.outputs.push_back(Output::Send { connection, message });
     }
+}
+
+fn already_done(now: Now, earlier: &AttemptKey, status: Status) -> Outcome {
+    let message = format!(
+        "attempt {} of this task ended {}, and a task never has its effect twice: start a new run to do it again",
+        earlier.attempt,
+        status.as_str()
+    );
+    Outcome::not_run(Status::Unknown, "already_done", message, now.wall_ms)
 }
 
 fn too_late(now: Now) -> Outcome {

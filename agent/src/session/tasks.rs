@@ -33,6 +33,8 @@ impl TaskId {
 pub enum Standing {
     /// An older attempt of the task has not ended yet.
     Held(Box<Assignment>, u64),
+    /// The attempt with this number has succeeded. Its outcome is being read, and becomes the outcome of this attempt.
+    Recalling(u32),
     /// In its lane.
     Waiting,
     /// The intent is being written. `stop`: why it is not to be begun after all.
@@ -89,6 +91,8 @@ struct Task {
 struct Attempt {
     token: u64,
     committed: bool,
+    /// It was begun with the impact `contain` or above.
+    changes_host: bool,
     standing: Standing,
 }
 
@@ -172,6 +176,10 @@ impl Tasks {
         let attempt = Attempt {
             token: key.token,
             committed: false,
+            changes_host: task
+                .attempts
+                .get(&key.attempt)
+                .is_some_and(|known| known.changes_host),
             standing,
         };
         task.attempts.insert(key.attempt, attempt);
@@ -189,14 +197,30 @@ impl Tasks {
             .collect()
     }
 
-    /// Another attempt of the same task that had, or may have had, its effect.
-    pub fn earlier_effect(&self, key: &AttemptKey) -> Option<(u32, Status)> {
+    /// Notes the impact of an attempt that was begun. A probe is an attempt too, but has no effect.
+    pub fn note_impact(&mut self, key: &AttemptKey, impact: Impact) {
+        let task = self.by_id.get_mut(&TaskId::of(key));
+        if let Some(attempt) = task.and_then(|task| task.attempts.get_mut(&key.attempt)) {
+            attempt.changes_host = impact >= Impact::Contain;
+        }
+    }
+
+    /// Another attempt of the same task, from `first_attempt` on, that had or may have had its effect.
+    pub fn earlier_effect(&self, key: &AttemptKey, first_attempt: u32) -> Option<(AttemptKey, Status)> {
         self.others(key)
+            .filter(|(number, attempt)| *number >= first_attempt && attempt.changes_host)
             .find_map(|(number, attempt)| match attempt.standing {
                 Standing::Ended {
                     status: status @ (Status::Succeeded | Status::Unknown),
                     begun: true,
-                } => Some((number, status)),
+                } => {
+                    let earlier = AttemptKey {
+                        attempt: number,
+                        token: attempt.token,
+                        ..key.clone()
+                    };
+                    Some((earlier, status))
+                }
                 _ => None,
             })
     }
@@ -223,7 +247,10 @@ impl Tasks {
                 let begun = match attempt.standing {
                     Standing::Running { .. } => true,
                     Standing::Ending { begun, .. } | Standing::Ended { begun, .. } => begun,
-                    Standing::Held(..) | Standing::Waiting | Standing::Intending { .. } => false,
+                    Standing::Held(..)
+                    | Standing::Recalling(_)
+                    | Standing::Waiting
+                    | Standing::Intending { .. } => false,
                 };
                 if begun && !attempt.committed {
                     let is_running = matches!(attempt.standing, Standing::Running { .. });

@@ -138,6 +138,7 @@ fn assignment(assign: v1::Assign, policy: &Policy) -> Option<Assignment> {
         },
         start_within_ms: assign.start_within_ms,
         is_undo: assign.undo,
+        first_attempt: (assign.first_attempt > 0).then_some(assign.first_attempt),
         refusal: None,
     };
     assignment.refusal = policy.refusal(&assignment);

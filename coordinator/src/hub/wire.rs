@@ -129,6 +129,7 @@ pub fn assign(assignment: &Assignment, now: Timestamp) -> v1::CoordinatorMessage
         start_within_ms,
         heartbeat_timeout_ms: assignment.heartbeat_timeout_ms,
         undo: assignment.is_undo,
+        first_attempt: assignment.first_attempt,
     }))
 }
 

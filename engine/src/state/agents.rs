@@ -10,6 +10,7 @@ use crate::id::{AgentId, Digest, NodeId, TaskKey};
 use crate::limits::{ALLOWED_MAX, KEYS_MAX, MESSAGE_BYTES_MAX, PROBLEMS_MAX};
 use crate::state::former_keys::FormerKey;
 use crate::state::machines::Machines;
+use crate::state::sessions::continuity::Continuity;
 use crate::time::Timestamp;
 
 /// Of a machine that took the place of an isolated one.
@@ -72,6 +73,9 @@ pub struct Agent {
     /// The machine that this one replaced was isolated, and would be until then. This one has not been isolated since.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) lost_isolation_until: Option<Timestamp>,
+    /// The newest sessions that used one journal. None: the agent keeps no marks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) continuity: Option<Continuity>,
     /// Derived: its tasks that have not ended.
     #[serde(skip)]
     pub(crate) open: BTreeSet<TaskKey>,
@@ -183,6 +187,7 @@ impl Agent {
             other_keys: Vec::new(),
             denied_keys: Vec::new(),
             lost_isolation_until: None,
+            continuity: None,
             open: BTreeSet::new(),
         }
     }
@@ -228,6 +233,8 @@ pub struct Agents {
     by_key: BTreeMap<Digest, AgentId>,
     /// Derived.
     online: usize,
+    /// Derived.
+    revoked: usize,
 }
 
 impl Agents {
@@ -274,12 +281,26 @@ impl Agents {
         self.online
     }
 
+    /// How many are not revoked.
+    pub(crate) fn fleet(&self) -> usize {
+        self.by_id.len() - self.revoked
+    }
+
+    /// Revokes an agent that is not revoked yet.
+    pub(crate) fn revoke(&mut self, id: &AgentId, reason: &str) {
+        if let Some(agent) = self.by_id.get_mut(id) {
+            agent.revoked = Some(reason.to_owned());
+            self.revoked += 1;
+        }
+    }
+
     /// Adds an agent, its key unused.
     pub(crate) fn insert(&mut self, agent: Agent) {
         for key in agent.good_keys().chain(agent.denied_keys.iter().copied()) {
             self.by_key.insert(key, agent.id.clone());
         }
         self.online += usize::from(agent.session.is_some());
+        self.revoked += usize::from(agent.revoked.is_some());
         self.by_id.insert(agent.id.clone(), agent);
     }
 

@@ -31,6 +31,8 @@ pub struct Assignment {
     pub is_undo: bool,
     /// So many attempts of the task were probes, this one included.
     pub probes: u32,
+    /// The number of the task's first attempt. It is above 1 in a step that runs again, such as `finally` after a retry.
+    pub first_attempt: u32,
     /// From the catalogue.
     pub impact: catalogue::Impact,
     /// Goes before collection and scans.
@@ -72,7 +74,7 @@ impl Assignment {
         self.without_answer(OutcomeStatus::Failed, "timeout", message)
     }
 
-    /// How a call ends that was broken off, or is to stop before it was made: what it had done already nobody knows.
+    /// The outcome of a call that was aborted. The call may already have had an effect.
     pub fn broken_off(&self) -> Outcome {
         self.without_answer(OutcomeStatus::Cancelled, "cancelled", "it was broken off".into())
     }
@@ -147,7 +149,7 @@ impl State {
         let Some(run) = self.runs.get(run) else {
             return Vec::new();
         };
-        // What begins runs ([`State::children_wanted`]), or has them rolled back, is no call to others.
+        // Steps that start child runs ([`State::children_wanted`]) or roll them back call no other system.
         let to_others = |step: u16| !run.begins_run(step) && !run.undoes_runs(step);
         let steps = (0u16..).zip(&run.steps).filter(|(step, _)| to_others(*step));
         steps
@@ -190,6 +192,7 @@ pub(crate) fn assignment_of(run: &Run, key: TaskKey, task: &Task) -> Option<Assi
         is_probe: look.is_some(),
         is_undo: run.undoes(key.step).is_some(),
         probes: run.probes_made(key.step, key.item),
+        first_attempt: run.steps[usize::from(key.step)].attempts_before + 1,
         impact: look.map_or(shared.impact, |(_, look)| look.impact),
         urgent: shared.urgent,
         cancel: task.stop.map(|stop: Stop| match stop {

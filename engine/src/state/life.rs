@@ -195,6 +195,7 @@ impl Run {
                     let why = said.unwrap_or_else(|| error("timeout", stop.map_or("", Stop::reason)));
                     self.fail(step, item, why, None, ctx);
                 }
+                Some(Stop::Emergency) => self.end_interrupted(step, item, TaskStatus::Failed, ctx),
                 Some(Stop::Cancelled) | None => {
                     self.end(step, item, TaskStatus::Cancelled, said, ctx);
                 }
@@ -260,7 +261,7 @@ impl Run {
             && !cancelled
             && !state.stopped
             && !denied
-            && matches!(task.stop, None | Some(Stop::AttemptTimeout))
+            && matches!(task.stop, None | Some(Stop::AttemptTimeout | Stop::Emergency))
     }
 
     pub(super) fn judge_later(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
@@ -311,6 +312,7 @@ impl Run {
         self.host_has_moved(step, host);
         self.wake_at(step, item, None, ctx);
         if token > 0 && !reported {
+            self.note_unanswered(step, item, ctx);
             self.tell_agent(step, item, ctx);
         }
         ctx.events.push(

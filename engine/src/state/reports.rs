@@ -14,7 +14,7 @@ use crate::state::steps::StepStatus;
 use crate::state::tasks::{Task, TaskStatus};
 use crate::state::{ApplyContext, State};
 
-/// Of a step whose tasks were given up, and that have all been heard of since.
+/// The reason of an `unknown` step whose tasks have all been reported since.
 const ALL_KNOWN: &str = "what its tasks did is known by now: `cordon run retry` goes on from there";
 
 impl State {
@@ -47,7 +47,7 @@ impl State {
         taken
     }
 
-    /// The same of calls, from the leader only.
+    /// Records the outcomes of calls. Only the leader may report them.
     pub(super) fn calls_ended(
         &mut self,
         ended: &[CallEnded],
@@ -121,7 +121,7 @@ impl Run {
                 self.touch(ctx);
                 Ok(())
             }
-            (ReportBody::EndedLate(outcome), TaskStatus::Unknown) if self.can_learn(step, item, outcome) => {
+            (ReportBody::EndedLate(outcome), _) if self.can_learn(step, item, outcome.status) => {
                 self.learn(step, item, outcome, ctx);
                 Ok(())
             }
@@ -149,16 +149,31 @@ impl Run {
         }
     }
 
-    /// Whether an outcome that came after the task was given up says how it ended.
-    fn can_learn(&self, step: u16, item: u32, outcome: &Outcome) -> bool {
-        let task = self.task(step, item);
-        let judged = self.declared(step).expect.is_some() && outcome.status == OutcomeStatus::Succeeded;
-        // What is undone was chosen by what was known then; how the undoing itself went can be learnt at any time.
-        let chosen = self.undoes(step).is_none() && self.rollback_word() == "running";
-        !task.reported && outcome.status != OutcomeStatus::Unknown && !judged && !chosen
+    /// Whether an outcome that arrives after the task was given up replaces the task's status.
+    pub(super) fn can_learn(&self, step: u16, item: u32, outcome: OutcomeStatus) -> bool {
+        let (state, task) = (&self.steps[usize::from(step)], self.task(step, item));
+        let is_unknown = task.status == TaskStatus::Unknown;
+        let is_conclusive = match outcome {
+            OutcomeStatus::Succeeded => {
+                let settled_as_failed = task.status == TaskStatus::Failed
+                    && task.error.as_ref().is_some_and(|error| error.code == "settled");
+                // `apply` cannot evaluate `expect`.
+                (is_unknown || settled_as_failed) && self.declared(step).expect.is_none()
+            }
+            OutcomeStatus::Failed | OutcomeStatus::Cancelled => {
+                let earlier_may_be_done = task.attempt > state.attempts_before + 1
+                    && state.probes.get(&item).is_some_and(|probes| probes.done_before);
+                is_unknown && !earlier_may_be_done
+            }
+            OutcomeStatus::Unknown => false,
+        };
+        let may_be_probe = self.probes_made(step, item) > 0;
+        // A running rollback has chosen its tasks by their status. Only the undo tasks may still change.
+        let is_frozen = self.undoes(step).is_none() && self.rollback_word() == "running";
+        is_conclusive && !task.reported && !may_be_probe && !is_frozen
     }
 
-    /// Takes the outcome of a task that was given up as `unknown`.
+    /// Records a late outcome that [`Run::can_learn`] accepts.
     fn learn(&mut self, step: u16, item: u32, outcome: &Outcome, ctx: &mut RunContext<'_>) {
         let (output, said) = kept(outcome);
         let (status, why) = match outcome.status {

@@ -3,6 +3,8 @@
 //! The newest session of an agent is the one that counts, on whatever node. One that replaces a live one
 //! closes it. `machines` tells whether both are of one machine.
 
+pub(super) mod continuity;
+
 use serde_json::json;
 
 use crate::command::{HostStatus, SessionClosed, SessionOpened};
@@ -152,12 +154,15 @@ impl State {
         if let Some(status) = &opened.status {
             self.observe_host(&opened.agent, status, ctx);
         }
+        if self.continue_series(&opened.agent, shown, self.applied_index()) {
+            ctx.out.agents.insert(opened.agent.clone());
+        }
         self.presence_changed(&opened.agent, true, ctx);
         self.note_running(opened, ctx);
         Ok(())
     }
 
-    /// What the agent says it has begun counts as reported so.
+    /// Marks the attempts that Hello lists as started.
     fn note_running(&mut self, opened: &SessionOpened, ctx: &mut ApplyContext<'_>) {
         for key in &opened.running {
             self.with_run(key.task.run, ctx, |run, ctx| {

@@ -495,7 +495,7 @@ impl World {
         let task = (key.run_id.clone(), key.step.clone(), key.item);
         self.invariants
             .at_most_once
-            .effect(task, running.assignment.impact)
+            .effect(task, running.assignment.first_attempt, running.assignment.impact)
     }
 
     pub(super) fn agent_ends(&mut self, number: usize, life: u64, run: u64) {

@@ -8,6 +8,8 @@ use engine::id::AttemptKey;
 #[derive(Clone, Debug, Default)]
 pub struct Outbox {
     sent: Vec<Sent>,
+    /// The unanswered attempts that this session has asked about.
+    asked: Vec<AttemptKey>,
 }
 
 #[derive(Clone, Debug)]
@@ -36,7 +38,7 @@ pub enum Order {
 }
 
 impl Outbox {
-    /// Counts an attempt as sent: the agent said that it is at it.
+    /// Counts an attempt as sent: the agent has reported that it is running.
     pub fn note_running(&mut self, key: AttemptKey, step: String) {
         self.sent.push(Sent {
             key,
@@ -97,6 +99,19 @@ impl Outbox {
         }
         orders
     }
+
+    /// Asks once about each attempt that ended `unknown` without a report. A cancel is the question: the agent answers with
+    /// the outcome in its journal, or records that the attempt never began and never will.
+    pub fn inquiries(&mut self, unanswered: Vec<(AttemptKey, String)>) -> Vec<Order> {
+        let asked = std::mem::replace(&mut self.asked, unanswered.iter().map(|(key, _)| *key).collect());
+        let new = unanswered.into_iter().filter(|(key, _)| !asked.contains(key));
+        new.map(|(key, step)| Order::Cancel {
+            key,
+            step,
+            reason: "it was handed out, and its host never began it".into(),
+        })
+        .collect()
+    }
 }
 
 #[cfg(test)]
@@ -122,6 +137,7 @@ mod tests {
             is_probe: false,
             is_undo: false,
             probes: 0,
+            first_attempt: 1,
             impact,
             urgent: false,
             cancel: None,

@@ -42,9 +42,17 @@ pub(super) fn find(node: &impl Node, report: &v1::Report) -> Result<Option<Found
     let attempt = wire::attempt(report.key.as_ref().ok_or("it names no attempt")?)?;
     Ok(node.local(|state| {
         let key = attempt.resolve(state)?;
-        let step = state.run(&key.task.run)?.declared(key.task.step);
-        let action = match &step.kind {
-            playbook::manifest::Kind::Do { action, .. } => catalogue::find(action),
+        let run = state.run(&key.task.run)?;
+        let step = run.declared(key.task.step);
+        // A probe has the output of its own action.
+        let probe = step.probe.as_ref().filter(|_| {
+            let agent = run.agent_of(key.task.step, key.task.item);
+            let assignment = agent.and_then(|agent| state.assignment(agent, &key));
+            assignment.is_some_and(|assignment| assignment.is_probe)
+        });
+        let action = match (probe, &step.kind) {
+            (Some(probe), _) => catalogue::find(&probe.action),
+            (None, playbook::manifest::Kind::Do { action, .. }) => catalogue::find(action),
             _ => None,
         };
         Some(Found {

@@ -80,6 +80,8 @@ pub struct Session {
     caller: Caller,
     /// Drawn at random: what the agent shows in its next session.
     next_mark: String,
+    /// The hash of that mark, by which the state knows this session. None: the agent keeps no marks.
+    mark_hash: Option<Digest>,
     stage: Stage,
     outputs: VecDeque<Output>,
     /// Reports that are not looked at yet.
@@ -108,6 +110,7 @@ impl Session {
         Session {
             caller,
             next_mark,
+            mark_hash: None,
             stage: Stage::Silent,
             outputs: VecDeque::new(),
             reports: VecDeque::new(),
@@ -285,6 +288,7 @@ impl Session {
             outbox.note_running(*key, step.clone());
         }
         self.stage = Stage::Attached(outbox);
+        self.mark_hash = machine.next_mark;
         self.heard(node);
         let opened = SessionOpened {
             agent: self.caller.agent.clone(),
@@ -394,7 +398,11 @@ impl Session {
         let is_served = node.has_lease() && self.is_recorded || Fault::IgnoreLease.is_planted();
         let may_act = is_served && !is_copied;
         let now = node.now().wall;
-        for order in outbox.orders(assignments, may_act) {
+        let mut orders = outbox.orders(assignments, may_act);
+        if let Some(mark) = self.mark_hash.filter(|_| may_act) {
+            orders.extend(outbox.inquiries(node.local(|state| state.unanswered(agent, &mark))));
+        }
+        for order in orders {
             self.outputs.push_back(Output::Send(match order {
                 Order::Assign(assignment) => wire::assign(&assignment, now),
                 Order::Cancel { key, step, reason } => wire::cancel(&key, &step, reason),

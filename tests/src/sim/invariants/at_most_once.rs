@@ -15,13 +15,19 @@ pub type Task = (String, String, u32);
 /// What happened on hosts.
 #[derive(Debug, Default)]
 pub struct AtMostOnce {
-    effects: BTreeMap<Task, u32>,
+    /// By key and first attempt: a step that runs again, such as `finally`, makes new tasks under the old keys.
+    effects: BTreeMap<Task, BTreeMap<Option<u32>, u32>>,
 }
 
 impl AtMostOnce {
     /// The effect of a task happened on its host.
-    pub fn effect(&mut self, task: Task, impact: Impact) -> Check {
-        let times = self.effects.entry(task.clone()).or_default();
+    pub fn effect(&mut self, task: Task, first_attempt: Option<u32>, impact: Impact) -> Check {
+        let times = self
+            .effects
+            .entry(task.clone())
+            .or_default()
+            .entry(first_attempt)
+            .or_default();
         *times += 1;
         if impact >= Impact::Contain && *times > 1 {
             return Err((
@@ -48,7 +54,11 @@ impl AtMostOnce {
 
     /// How many effects there were.
     pub fn count(&self) -> u64 {
-        self.effects.values().map(|&n| u64::from(n)).sum()
+        self.effects
+            .values()
+            .flat_map(BTreeMap::values)
+            .map(|&n| u64::from(n))
+            .sum()
     }
 }
 
@@ -60,11 +70,11 @@ mod tests {
     fn a_second_effect_is_told_from_contain_up() {
         let task = |item| ("run".to_owned(), "step".to_owned(), item);
         let mut seen = AtMostOnce::default();
-        assert_eq!(seen.effect(task(1), Impact::Contain), Ok(()));
-        assert_eq!(seen.effect(task(2), Impact::Contain), Ok(()));
-        assert!(seen.effect(task(1), Impact::Contain).is_err());
-        assert_eq!(seen.effect(task(3), Impact::Observe), Ok(()));
-        assert_eq!(seen.effect(task(3), Impact::Observe), Ok(()));
+        assert_eq!(seen.effect(task(1), Some(1), Impact::Contain), Ok(()));
+        assert_eq!(seen.effect(task(2), Some(1), Impact::Contain), Ok(()));
+        assert!(seen.effect(task(1), Some(1), Impact::Contain).is_err());
+        assert_eq!(seen.effect(task(3), Some(1), Impact::Observe), Ok(()));
+        assert_eq!(seen.effect(task(3), Some(1), Impact::Observe), Ok(()));
         assert_eq!(seen.count(), 5);
     }
 
