@@ -189,6 +189,21 @@ impl IssuingCa {
         name: &SpiffeId,
         validity: impl Into<Validity>,
     ) -> Result<Vec<Vec<u8>>, IssueError> {
+        self.issue_for_hosts(csr_der, name, &[], validity.into())
+    }
+
+    /// As [`IssuingCa::issue_from_csr`], with DNS names and IP addresses beside the SPIFFE name. Ordinary TLS clients
+    /// look for these in a coordinator's certificate.
+    ///
+    /// # Errors
+    /// As there, and when a host is not ASCII.
+    pub fn issue_for_hosts(
+        &self,
+        csr_der: &[u8],
+        name: &SpiffeId,
+        hosts: &[String],
+        validity: Validity,
+    ) -> Result<Vec<Vec<u8>>, IssueError> {
         if name.role() != self.role || name.trust_domain() != self.trust_domain {
             return Err(IssueError::ForeignName {
                 name: name.clone(),
@@ -196,10 +211,16 @@ impl IssuingCa {
             });
         }
         let key = csr::proven_key(csr_der)?;
-        let mut params = params_for(validity.into())?;
+        let mut params = params_for(validity)?;
         // Only for people who read certificates.
         params.distinguished_name.push(DnType::CommonName, name.id());
         params.subject_alt_names = vec![uri(&name.to_string())?];
+        for host in hosts {
+            params.subject_alt_names.push(match host.parse() {
+                Ok(address) => SanType::IpAddress(address),
+                Err(_) => SanType::DnsName(host.as_str().try_into().map_err(IssueError::Make)?),
+            });
+        }
         params.is_ca = IsCa::ExplicitNoCa;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = match self.role {

@@ -1,8 +1,8 @@
 //! The contents of an end-entity certificate, with all our rules checked.
 //!
-//! webpki verifies the chain, the dates and the signatures. The rules here are additional: exactly one subject
-//! alternative name, a URI that is a valid [`SpiffeId`]; no CA certificate; an extended key usage that fits. The
-//! common name is never read.
+//! webpki verifies the chain, the dates and the signatures. The rules here are additional: exactly one URI as
+//! subject alternative name, a valid [`SpiffeId`]; no CA certificate; an extended key usage that fits. Only a
+//! coordinator may have DNS names and addresses besides. They and the common name are never read.
 
 use std::{
     fmt,
@@ -13,7 +13,7 @@ use rustls_pki_types::CertificateDer;
 use sha2::{Digest, Sha256};
 use x509_parser::{certificate::X509Certificate, extensions::GeneralName, prelude::FromDer};
 
-use crate::spiffe::{SpiffeError, SpiffeId};
+use crate::spiffe::{Role, SpiffeError, SpiffeId};
 
 /// Longest serial number of a certificate, in bytes (RFC 5280, 4.1.2.2).
 pub const SERIAL_LENGTH_MAX: usize = 20;
@@ -168,8 +168,19 @@ fn only_name(certificate: &X509Certificate<'_>) -> Result<SpiffeId, LeafError> {
     match names.value.general_names.as_slice() {
         [GeneralName::URI(uri)] => Ok(uri.parse()?),
         [_] => Err(LeafError::NotUri),
+        [GeneralName::URI(uri), hosts @ ..] if hosts.iter().all(is_host) => {
+            let name: SpiffeId = uri.parse()?;
+            match name.role() {
+                Role::Coordinator => Ok(name),
+                Role::Operator | Role::Agent => Err(LeafError::Names(1 + hosts.len())),
+            }
+        }
         many => Err(LeafError::Names(many.len())),
     }
+}
+
+fn is_host(name: &GeneralName<'_>) -> bool {
+    matches!(name, GeneralName::DNSName(_) | GeneralName::IPAddress(_))
 }
 
 fn from_unix(seconds: i64) -> SystemTime {

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use certs::tls::ServerTls;
+use engine::access;
 use engine::command::NodeInfo;
+use futures::TryStreamExt;
 use proto::v1::agent_service_server::AgentServiceServer;
 use proto::v1::enroll_service_server::EnrollServiceServer;
 use proto::v1::operator_service_server::OperatorServiceServer;
@@ -18,7 +20,7 @@ use tonic::transport::server::Router;
 use tower::layer::util::{Identity, Stack};
 
 use crate::api::agents::Agents;
-use crate::api::auth::AuthLayer;
+use crate::api::auth::Authorizer;
 use crate::api::enroll::Enroll;
 use crate::api::limits::{self, Party};
 use crate::api::operator::{About, Operators};
@@ -120,6 +122,7 @@ impl Listeners {
 
 /// A node that runs.
 pub struct App {
+    name: String,
     addresses: [SocketAddr; 4],
     hub: Hub,
     raft: RaftHandle,
@@ -155,6 +158,10 @@ impl App {
             &config.members,
         );
         let control = Control::new(config.node, raft.clone(), peers.clone());
+        let authorizer = Authorizer::new(control.clone());
+        credentials.deny_by(authorizer.denial_hook());
+        let (standard, health) = crate::api::standard::services(raft.clone())
+            .map_err(|error| StartError::Internal(error.to_string()))?;
         let store = Store::open(&config.data.join("evidence"), config.disk)
             .map_err(|error| StartError::Data(error.to_string()))?;
         let evidence = Evidence::new(
@@ -188,6 +195,7 @@ impl App {
             evidence.clone(),
             peers.clone(),
             connections.clone(),
+            authorizer.clone(),
             about,
         ))
         .max_decoding_message_size(protocol::PLAYBOOK_MESSAGE_BYTES_MAX);
@@ -211,26 +219,36 @@ impl App {
         )?)
         .max_decoding_message_size(64 << 10);
         let mut serve = |name, router: AuthRouter, listener, tls: &ServerTls| {
-            tasks.spawn(serve(name, router, listener, tls.clone(), closing.clone()));
+            tasks.spawn(serve(
+                name,
+                router,
+                listener,
+                tls.clone(),
+                authorizer.clone(),
+                closing.clone(),
+            ));
         };
         serve(
             "the operators' server",
             limits::server(Party::Operator)
-                .layer(AuthLayer)
+                .layer(authorizer.clone())
+                .add_routes(standard)
                 .add_service(operator),
             listeners.operator,
             &credentials.operator,
         );
         serve(
             "the agents' server",
-            limits::server(Party::Agent).layer(AuthLayer).add_service(agent),
+            limits::server(Party::Agent)
+                .layer(authorizer.clone())
+                .add_service(agent),
             listeners.agent,
             &credentials.agent,
         );
         serve(
             "the peers' server",
             limits::server(Party::Peer)
-                .layer(AuthLayer)
+                .layer(authorizer.clone())
                 .add_service(peer)
                 .add_service(replication),
             listeners.peer,
@@ -238,7 +256,9 @@ impl App {
         );
         serve(
             "the enrolment server",
-            limits::server(Party::Enroll).layer(AuthLayer).add_service(enroll),
+            limits::server(Party::Enroll)
+                .layer(authorizer.clone())
+                .add_service(enroll),
             listeners.enroll,
             &credentials.enroll,
         );
@@ -249,6 +269,8 @@ impl App {
             presence::run(presence_queue, control.clone()),
         );
         spawn(&mut tasks, "reports", reports::run(report_queue, control.clone()));
+        spawn(&mut tasks, "authorisation", authorizer.run());
+        spawn(&mut tasks, "the health service", health);
         spawn(&mut tasks, "the hub", hub.clone().run());
         spawn(
             &mut tasks,
@@ -267,6 +289,7 @@ impl App {
             keep_book(control, peers, directory),
         );
         Ok(App {
+            name: config.name.clone(),
             addresses,
             hub,
             raft,
@@ -287,6 +310,7 @@ impl App {
         let outcome = tokio::select! {
             () = stop => Ok(()),
             why = halted.halted() => Err(halt(why)),
+            () = revoked(&halted, &self.name) => Err(CredentialsError::Revoked(self.name.clone()).into()),
             ended = self.tasks.join_next() => Err(StartError::Internal(match ended {
                 Some(Ok(name)) => format!("{name} ended by itself"),
                 Some(Err(error)) => format!("a task failed: {error}"),
@@ -358,16 +382,17 @@ pub fn stop_signal() -> Result<impl Future<Output = ()>, String> {
     })
 }
 
-type AuthRouter = Router<Stack<AuthLayer, Identity>>;
+type AuthRouter = Router<Stack<Authorizer, Identity>>;
 
 async fn serve(
     name: &'static str,
     router: AuthRouter,
     listener: TcpListener,
     tls: ServerTls,
+    authorizer: Authorizer,
     closing: CancellationToken,
 ) -> &'static str {
-    let incoming = certs::tls::incoming(listener, tls);
+    let incoming = certs::tls::incoming(listener, tls).map_ok(|stream| authorizer.supervise(stream));
     if let Err(error) = router
         .serve_with_incoming_shutdown(incoming, closing.cancelled_owned())
         .await
@@ -395,12 +420,34 @@ async fn keep_book(control: Control, peers: PeerClients, directory: PeerDirector
     every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         every.tick().await;
-        let book: Vec<NodeInfo> = control.local(|state| state.nodes().cloned().collect());
+        // A revoked member is sent neither the log nor evidence.
+        let book: Vec<NodeInfo> = control.local(|state| {
+            state
+                .nodes()
+                .filter(|node| !is_revoked(state, &node.name))
+                .cloned()
+                .collect()
+        });
         // An empty book is one that is not replicated yet: the configuration's counts.
         if !book.is_empty() && book != known {
             peers.replace_book(book.iter().cloned());
             directory.set(raft_members(&book));
             known = book;
+        }
+    }
+}
+
+fn is_revoked(state: &engine::State, name: &str) -> bool {
+    state.is_revoked_for_good(access::Party::Coordinator, name)
+}
+
+/// Done when this node learns that it is revoked, and has had time to answer who revoked it.
+async fn revoked(raft: &RaftHandle, name: &str) {
+    loop {
+        let is_revoked = raft.with_state(|state| is_revoked(state, name));
+        tokio::time::sleep(BOOK_LOOK).await;
+        if is_revoked {
+            return;
         }
     }
 }

@@ -7,8 +7,13 @@ use engine::Timestamp;
 
 /// The date by this machine, which may be wrong. Everything that the cluster shares goes by [`ClusterClock::now`].
 pub fn wall() -> Timestamp {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH);
-    Timestamp(since.map_or(0, |since| since.as_millis() as u64))
+    Timestamp(unix_ms(SystemTime::now()))
+}
+
+/// A date in Unix milliseconds; 0 for one before 1970.
+pub(crate) fn unix_ms(date: SystemTime) -> u64 {
+    date.duration_since(UNIX_EPOCH)
+        .map_or(0, |since| since.as_millis() as u64)
 }
 
 /// The cluster's time between two readings of it: it goes on by itself.

@@ -1,12 +1,14 @@
 //! What this node shows and whom it believes: its certificate, the roots of each role, the issuing CAs.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime};
 
-use certs::issue::Validity;
-use certs::tls::{ClientTls, ServerTls};
-use certs::{Identity, IssuingCa, Role, Roots, SpiffeId};
+use certs::issue::{BACK_DATED, Validity};
+use certs::tls::{ClientTls, DenialHook, ServerTls};
+use certs::{Identity, IssuingCa, Leaf, Role, Roots, SpiffeId};
+use engine::access::{Certificate, Party};
+use engine::id::Digest;
 
 use crate::config::Config;
 use crate::raft::RaftHandle;
@@ -21,6 +23,10 @@ const RENEWAL_PAUSE: Duration = Duration::from_secs(60);
 pub struct Credentials {
     folder: PathBuf,
     identity: Identity,
+    /// The DNS names and addresses at which operators reach this node.
+    hosts: Vec<String>,
+    /// Set once the state is there, before anything is served.
+    denies: Arc<OnceLock<DenialHook>>,
     /// Agents' CA: names agents at enrolment and renewal.
     pub agent_issuer: Arc<IssuingCa>,
     coordinator_issuer: IssuingCa,
@@ -78,6 +84,11 @@ pub enum CredentialsError {
         /// Why it is not renewed.
         problem: String,
     },
+    /// The node's name is on the denylist.
+    #[error(
+        "the coordinator {0} was revoked\n  mend: remove it with `cordon cluster remove`, and add a member with another name"
+    )]
+    Revoked(String),
     /// TLS cannot be configured with them.
     #[error("TLS cannot be configured: {0}")]
     Tls(String),
@@ -119,11 +130,14 @@ impl Credentials {
             Roots::load(&path).map_err(|error| file(&path, &error))
         };
         let (coordinator_roots, agent_roots) = (roots("coordinator")?, roots("agent")?);
+        let denies = Arc::new(OnceLock::<DenialHook>::new());
         let server = |roots: Option<Roots>, role: Option<Role>| {
-            ServerTls::new(identity.clone(), roots, role, &config.trust_domain)
+            let denies = denies.clone();
+            let hook: DenialHook = Arc::new(move |leaf| denies.get().is_none_or(|denies| denies(leaf)));
+            ServerTls::with_denial(identity.clone(), roots, role, &config.trust_domain, Some(hook))
                 .map_err(|error| CredentialsError::Tls(error.to_string()))
         };
-        Ok(Credentials {
+        let credentials = Credentials {
             operator: server(Some(roots("operator")?), Some(Role::Operator))?,
             agent: server(Some(agent_roots.clone()), Some(Role::Agent))?,
             peer: server(Some(coordinator_roots.clone()), Some(Role::Coordinator))?,
@@ -136,6 +150,38 @@ impl Credentials {
             coordinator_roots,
             identity,
             folder,
+            hosts: own_hosts(config),
+            denies,
+        };
+        credentials.issue_for_hosts().map_err(CredentialsError::Tls)?;
+        Ok(credentials)
+    }
+
+    /// Sets the check for revoked clients. Until then every client certificate is refused.
+    pub fn deny_by(&self, hook: DenialHook) {
+        self.denies.get_or_init(|| hook);
+    }
+
+    /// Makes the certificate for ordinary gRPC clients. It stays in memory, and has the dates of the node's own.
+    fn issue_for_hosts(&self) -> Result<(), String> {
+        let validity = Validity {
+            not_before: self.identity.not_before(),
+            not_after: self.identity.not_after(),
+        };
+        let identity = issue(
+            &self.coordinator_issuer,
+            self.identity.spiffe(),
+            &self.hosts,
+            validity,
+        )?;
+        self.operator.replace_with_hosts(&identity);
+        Ok(())
+    }
+
+    /// A new key helps if this certificate is revoked, but not the node's name.
+    fn is_revoked(&self, raft: &RaftHandle) -> bool {
+        for_denylist(self.identity.leaf()).is_some_and(|own| {
+            raft.with_state(|state| state.is_revoked(&own) && !state.is_revoked_for_good(own.party, &own.id))
         })
     }
 
@@ -147,7 +193,10 @@ impl Credentials {
             // A certificate of a wrong date would be refused by the others, who could not say the right one any more. So
             // before a majority has confirmed the date, only a certificate that is of no use is renewed.
             let is_confirmed = raft.status().clock_ahead_ms.is_some();
-            if self.has_ended(date) || (is_confirmed && self.should_be_renewed(date)) {
+            if self.has_ended(date)
+                || self.is_revoked(&raft)
+                || (is_confirmed && self.should_be_renewed(date))
+            {
                 match self.renew(date) {
                     Ok(()) => tracing::info!("renewed this node's certificate"),
                     Err(problem) => {
@@ -178,7 +227,7 @@ impl Credentials {
         }
         self.client.replace(&identity);
         self.identity = identity;
-        Ok(())
+        self.issue_for_hosts()
     }
 }
 
@@ -190,12 +239,49 @@ fn reissue(
     date: SystemTime,
 ) -> Result<Identity, String> {
     let validity = Validity::lasting_from(date, certs::COORDINATOR_VALIDITY);
-    let (key, csr) = certs::new_key_and_csr().map_err(|error| error.to_string())?;
-    let chain = issuer.issue_from_csr(&csr, identity.spiffe(), validity);
-    let renewed =
-        Identity::new(key, chain.map_err(|error| error.to_string())?).map_err(|error| error.to_string())?;
+    let renewed = issue(issuer, identity.spiffe(), &[], validity)?;
     renewed.save(folder).map_err(|error| error.to_string())?;
     Ok(renewed)
+}
+
+fn issue(
+    issuer: &IssuingCa,
+    name: &SpiffeId,
+    hosts: &[String],
+    validity: Validity,
+) -> Result<Identity, String> {
+    let (key, csr) = certs::new_key_and_csr().map_err(|error| error.to_string())?;
+    let chain = issuer
+        .issue_for_hosts(&csr, name, hosts, validity)
+        .map_err(|error| error.to_string())?;
+    Identity::new(key, chain).map_err(|error| error.to_string())
+}
+
+/// The node's name, the host of its operator endpoint, and the address that it listens on.
+fn own_hosts(config: &Config) -> Vec<String> {
+    let own = config.members.iter().find(|member| member.node == config.node);
+    let endpoint = own.and_then(|member| member.operator_endpoint.rsplit_once(':'));
+    let listens = Some(config.listen.operator.ip()).filter(|address| !address.is_unspecified());
+    let mut hosts = vec![config.name.clone()];
+    hosts.extend(endpoint.map(|(host, _)| host.trim_matches(['[', ']', '.']).to_owned()));
+    hosts.extend(listens.map(|address| address.to_string()));
+    hosts.dedup();
+    hosts
+}
+
+/// What the denylist looks at in a certificate. None for an agent's, which is revoked in the agent's record.
+pub(crate) fn for_denylist(leaf: &Leaf) -> Option<Certificate> {
+    Some(Certificate {
+        party: match leaf.spiffe.role() {
+            Role::Operator => Party::Operator,
+            Role::Coordinator => Party::Coordinator,
+            Role::Agent => return None,
+        },
+        id: leaf.spiffe.id().to_owned(),
+        key: Digest(leaf.key_sha256),
+        serial: leaf.serial.to_string(),
+        issued_at_ms: crate::clock::unix_ms(leaf.not_before + BACK_DATED),
+    })
 }
 
 fn file(path: &Path, error: &dyn std::error::Error) -> CredentialsError {

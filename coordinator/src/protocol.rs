@@ -17,3 +17,5 @@ pub const PLAYBOOK_MESSAGE_BYTES_MAX: usize = 2 << 20;
 pub const CODE_KEY: &str = "cordon-code";
 /// The metadata key of how to mend an error, for people.
 pub const HINT_KEY: &str = "cordon-hint";
+/// The metadata key of the request that a change waits for.
+pub const APPROVAL_KEY: &str = "cordon-approval";

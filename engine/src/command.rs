@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::id::{AgentId, ApprovalId, Digest, NodeId, RequestId, RunId, TaskKey, TriggerId};
 use crate::time::{SetBack, Timestamp};
 
+mod access;
 mod decision;
 mod events;
 mod evidence;
@@ -23,6 +24,7 @@ mod report;
 mod start;
 
 pub use crate::two_people::LabelRule;
+pub use access::{AccessCommand, RefusedCall};
 pub use decision::{Born, Decision, Gated, NewTask, NewTasks, NewUndo, Verdict};
 pub use events::{Hit, NewEvent, Schedule, TakeEvents};
 pub use evidence::{Custody, HandedIn};
@@ -99,6 +101,9 @@ pub enum Command {
         trust_domain: String,
         /// The members' address book.
         nodes: Vec<NodeInfo>,
+        /// The first admin. None: roles are off.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        admin: Option<String>,
     },
     /// Adds a member to the address book, or replaces its entry. (Its vote is raft's affair.)
     PutNode(NodeInfo),
@@ -340,6 +345,8 @@ pub enum Command {
         /// Its name.
         role: String,
     },
+    /// People, the policy, revocations and the emergency stop.
+    Access(Box<AccessCommand>),
     /// A constant of the cluster is set, or removed.
     SetConstant {
         /// As in `config.NAME`.

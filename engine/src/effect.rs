@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Refusal;
-use crate::id::{AgentId, NodeId, RunId};
+use crate::id::{AgentId, ApprovalId, NodeId, RunId};
 
 /// What one applied command gave.
 #[derive(Clone, Debug, PartialEq)]
@@ -55,6 +55,8 @@ pub enum Reply {
         /// The number.
         stale: u32,
     },
+    /// Nothing has changed yet: this request waits for approvers.
+    AwaitsApproval(ApprovalId),
     /// Refused; nothing changed, but for an audit record of the refusal where one is due.
     Refused(Refusal),
 }

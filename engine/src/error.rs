@@ -67,6 +67,30 @@ pub enum Refusal {
     /// Nobody gives this role to himself.
     #[error("nobody can give himself a role: somebody else must grant you {0}")]
     Own(String),
+    /// The person may not do it.
+    #[error(transparent)]
+    Denied(#[from] crate::access::Denial),
+    /// A person, role or coordinator that the cluster does not know.
+    #[error("the cluster knows no {what} {name}: {nearest}")]
+    Unknown {
+        /// What kind of thing.
+        what: String,
+        /// Its name.
+        name: String,
+        /// The nearest names, in words.
+        nearest: String,
+    },
+    /// Scopes and the policy need roles.
+    #[error("roles are off in this cluster, so it has no scopes and no policy")]
+    RolesOff,
+    /// An emergency stop is in force.
+    #[error("{by} has stopped the cluster: {reason}")]
+    Stopped {
+        /// Who.
+        by: String,
+        /// Why.
+        reason: String,
+    },
     /// Something in the command is not valid.
     #[error("{0}")]
     Invalid(String),

@@ -9,6 +9,17 @@ use crate::State;
 use crate::id::AgentId;
 use crate::limits::CRITICAL_LABEL;
 
+/// Whether a host has a label, ignoring case and blanks around it.
+pub(crate) fn has(labels: &BTreeMap<String, String>, name: &str, value: &str) -> bool {
+    fn lower(text: &str) -> impl Iterator<Item = char> {
+        text.chars().flat_map(char::to_lowercase)
+    }
+    let same = |text: &str, wanted: &str| lower(text.trim()).eq(lower(wanted));
+    labels
+        .iter()
+        .any(|(key, label)| same(key, name) && same(label, value))
+}
+
 /// What to look at in the labels that a host is to have, for people. `agent`: whose they are; what it has already was looked at.
 pub fn doubts(state: &State, agent: Option<&AgentId>, labels: &BTreeMap<String, String>) -> Vec<String> {
     let own = agent.and_then(|id| state.agent(id)).map(|agent| &agent.labels);

@@ -3,6 +3,7 @@
 //! - [`State::apply`] is the only way to change the state. It is called with committed commands, in the log's
 //!   order, on every node, and gives the same state, reply and effects everywhere. [`command`] is every
 //!   input, [`effect`] every output, [`error`] every refusal.
+//! - [`access`] has the rules of roles, scopes and the two-person policy; [`audit`] searches the audit.
 //! - [`events::weigh`] asks what listens to the events of other systems.
 //! - [`explain::explain`] says why a run, a step or a task waits or ended as it did.
 //! - [`labels::doubts`] finds labels that may be mistyped.
@@ -24,6 +25,8 @@
 //! retry or settlement;
 //! every change has its audit record in the same apply.
 
+pub mod access;
+pub mod audit;
 pub mod codec;
 pub mod codes;
 pub mod command;

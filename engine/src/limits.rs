@@ -78,6 +78,22 @@ pub const FINISHED_TASK_BYTES_MAX: usize = 256 * 1024 * 1024;
 pub const APPROVALS_OVER_MAX: usize = 10_000;
 /// Roles that operators hold, all together.
 pub const ROLE_BINDINGS_MAX: usize = 10_000;
+/// People whom the cluster knows.
+pub const PEOPLE_MAX: usize = 10_000;
+/// Entries of the denylist for operators and coordinators.
+pub const REVOCATIONS_MAX: usize = 10_000;
+/// Roles that the policy names as approvers.
+pub const APPROVER_ROLES_MAX: usize = 16;
+/// Changes of labels or of the policy that wait for approvers.
+pub const CHANGES_WAITING_MAX: usize = 1_000;
+/// The least time that the policy may give approvers. With less, nobody could approve a better policy.
+pub const APPROVAL_MS_MIN: u64 = 60 * 1000;
+/// How long tasks that the policy holds back wait for further hosts of their step, so that people are asked once.
+pub const GATHER_MS: u64 = 2 * 1000;
+/// The period of the cap on hosts per hour.
+pub const CAP_PERIOD_MS: u64 = 60 * 60 * 1000;
+/// How long a host counts as isolated after it was told to isolate itself. By then its agent reports the isolation.
+pub const ISOLATION_REPORTED_MS: u64 = 2 * 60 * 1000;
 /// How long one approval may be waited for, and again after an escalation.
 pub const APPROVAL_MS_MAX: u64 = playbook::manifest::GATE_MS_MAX;
 /// The label, and its value, of hosts on which nothing above `collect` is let go by one person alone.

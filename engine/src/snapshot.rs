@@ -15,6 +15,7 @@ use sha2::Digest as _;
 
 use crate::command::{Custody, HandedIn};
 use crate::id::{ApprovalId, Digest, RunId};
+use crate::state::access::Access;
 use crate::state::agents::Agent;
 use crate::state::approvals::Approval;
 use crate::state::audit::Audit;
@@ -33,7 +34,7 @@ use crate::time::{SetBack, Timestamp};
 
 const MAGIC: &[u8; 8] = b"CORDONST";
 /// Version 0.1.0 wrote 1 to 12, by what the state held; they are read alike.
-const VERSION: u32 = 13;
+const VERSION: u32 = 14;
 const HEADER_BYTES: usize = 8 + 4 + 32;
 
 /// A snapshot that cannot be read.
@@ -67,6 +68,8 @@ struct BodyRef<'a> {
     runs: Vec<&'a Run>,
     finished: Vec<&'a RunId>,
     roles: &'a Roles,
+    #[serde(skip_serializing_if = "Access::is_unused")]
+    access: &'a Access,
     #[serde(skip_serializing_if = "Constants::is_empty")]
     constants: &'a Constants,
     approvals: Vec<&'a Approval>,
@@ -97,6 +100,8 @@ struct Body {
     finished: Vec<RunId>,
     #[serde(default)]
     roles: Roles,
+    #[serde(default)]
+    access: Access,
     #[serde(default)]
     constants: Constants,
     #[serde(default)]
@@ -189,6 +194,7 @@ impl State {
             runs: self.runs.iter().collect(),
             finished: self.runs.finished.iter().collect(),
             roles: &self.roles,
+            access: &self.access,
             constants: &self.constants,
             approvals: self.approvals.iter().collect(),
             approvals_last: self.approvals.last(),
@@ -210,6 +216,7 @@ impl State {
             nodes: body.nodes,
             audit: body.audit,
             roles: body.roles,
+            access: body.access,
             constants: body.constants,
             triggers: Triggers::read(body.triggers),
             dedup: body.dedup,
@@ -259,6 +266,7 @@ impl State {
         }
         state.runs.finished = body.finished.into();
         state.runs.recount();
+        state.index_access();
         Ok(state)
     }
 

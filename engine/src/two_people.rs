@@ -1,4 +1,6 @@
-//! The two-person rule: what one person alone may not let go. Alike where a plan is drawn and where people answer.
+//! Which hosts are critical, and when a playbook's own gate needs two people whatever its quorum says.
+//!
+//! While roles are on, the cluster's policy ([`crate::access::Policy`]) replaces [`why_two`].
 
 use std::collections::BTreeMap;
 
@@ -26,12 +28,9 @@ impl LabelRule {
     /// Its labels say that two people must agree to what is done to it.
     pub(crate) fn is_critical(self, labels: &BTreeMap<String, String>) -> bool {
         let (name, value) = CRITICAL_LABEL;
-        let is = |text: &str, wanted: &str| text.trim().eq_ignore_ascii_case(wanted);
         match self {
             LabelRule::Exact => labels.get(name).is_some_and(|label| label == value),
-            LabelRule::AnyCase => labels
-                .iter()
-                .any(|(key, label)| is(key, name) && is(label, value)),
+            LabelRule::AnyCase => crate::labels::has(labels, name, value),
         }
     }
 }

@@ -155,6 +155,12 @@ fn happen(world: &mut World, (what, a, b): (u8, u8, u8)) {
             a % 4,
             b % 4
         ),
+        9 if a % 4 == 2 && world.state.policy().is_some() => match b % 8 {
+            0 | 1 => "stop-all".into(),
+            2 => format!("labels a{} criticality critical", b / 8 % 4),
+            3 => format!("policy {{\"hosts_per_hour\":{}}}", b / 8 % 4),
+            _ => "lift-stop".into(),
+        },
         10 => "snapshot".into(),
         11 => "leader off".into(),
         12 | 13 => "leader on".into(),
@@ -383,6 +389,12 @@ fn live((steps, script): &Life) -> World {
     ] {
         world.line(line);
     }
+    // Half of the lives have roles, and with them the two-person policy.
+    if script.len().is_multiple_of(2) {
+        for person in ["ann", "ben", "dan"] {
+            world.line(&format!("user-grant {person} approver admin"));
+        }
+    }
     for line in with_gates(steps) {
         world.line(&line);
     }
@@ -441,6 +453,7 @@ proptest! {
         let mut world = live(&script);
         world.line("leader on");
         world.line("begins on");
+        world.line("lift-stop");
         let paused: Vec<_> = world.state.active_runs().filter(|run| run.paused_at.is_some()).map(|run| run.id).collect();
         for run in paused {
             world.line(&format!("resume {}", name(run)));

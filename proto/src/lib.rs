@@ -9,5 +9,8 @@ pub mod v1 {
     tonic::include_proto!("cordon.v1");
 }
 
-/// The encoded `FileDescriptorSet` of the protocol. A test uses it to find every RPC.
+/// The encoded `FileDescriptorSet` of the protocol, for gRPC reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/cordon.descriptors"));
+
+/// The path of every RPC. The coordinator does not compile unless it says who may call each of them.
+pub const RPCS: &[&str] = include!(concat!(env!("OUT_DIR"), "/rpcs.rs"));

@@ -51,6 +51,14 @@ fn a_cluster_starts_from_released_data_and_shows_all_of_it() {
             release
                 .ask(&["constant", "set", "opened_by", "\"a newer version\""])
                 .await?;
+
+            // Its operators keep their rights until somebody grants the first role.
+            assert_eq!(release.ask(&["status"]).await?["roles_off"], true);
+            release
+                .ask(&["user", "grant", "auditor", "viewer", "--new"])
+                .await?;
+            assert_eq!(release.ask(&["auth", "whoami"]).await?["roles_off"], false);
+            release.ask(&["enroll-token", "list"]).await?;
             Ok(())
         });
     }
@@ -187,6 +195,9 @@ const CHANGES_WHILE_OPEN: &[&str] = &[
     "waits",
 ];
 
+/// What differs of a schedule: it has missed its times since.
+const CHANGES_IN_A_SCHEDULE: &[&str] = &["matched", "missed", "next_at_ms", "problem", "problem_at_ms"];
+
 /// Notes each recorded field that is missing or has another value. New fields are no difference.
 fn compare(path: &str, expected: &Value, shown: &Value, differences: &mut Vec<String>) {
     match (expected, shown) {
@@ -195,9 +206,13 @@ fn compare(path: &str, expected: &Value, shown: &Value, differences: &mut Vec<St
                 expected.get("status").and_then(Value::as_str),
                 Some("running" | "waiting")
             );
+            let is_schedule = expected.get("on").is_some_and(|on| on == "schedule");
             for (name, value) in expected {
                 let name = name.as_str();
-                if CHANGES_WITH_TIME.contains(&name) || (is_open && CHANGES_WHILE_OPEN.contains(&name)) {
+                if CHANGES_WITH_TIME.contains(&name)
+                    || (is_open && CHANGES_WHILE_OPEN.contains(&name))
+                    || (is_schedule && CHANGES_IN_A_SCHEDULE.contains(&name))
+                {
                     continue;
                 }
                 let path = format!("{path}.{name}");

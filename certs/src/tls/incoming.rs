@@ -68,6 +68,8 @@ pub struct Peer {
     pub serial: Option<Serial>,
     pub not_before: Option<SystemTime>,
     pub not_after: Option<SystemTime>,
+    /// The whole certificate.
+    pub leaf: Option<Arc<Leaf>>,
 }
 
 impl Peer {
@@ -81,15 +83,17 @@ impl Peer {
                 serial: None,
                 not_before: None,
                 not_after: None,
+                leaf: None,
             };
         };
         Peer {
             addr,
-            spiffe: Some(leaf.spiffe),
+            spiffe: Some(leaf.spiffe.clone()),
             key_sha256: Some(leaf.key_sha256),
             serial: Some(leaf.serial),
             not_before: Some(leaf.not_before),
             not_after: Some(leaf.not_after),
+            leaf: Some(Arc::new(leaf)),
         }
     }
 }

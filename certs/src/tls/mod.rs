@@ -29,7 +29,6 @@ use rustls::{
     SignatureScheme,
     client::ResolvesClientCert,
     crypto::{CryptoProvider, aws_lc_rs},
-    server::{ClientHello, ResolvesServerCert},
     sign::CertifiedKey,
 };
 
@@ -78,12 +77,6 @@ impl CertificateCell {
 
     fn get(&self) -> Option<Arc<CertifiedKey>> {
         self.0.read().clone()
-    }
-}
-
-impl ResolvesServerCert for CertificateCell {
-    fn resolve(&self, _hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        self.get()
     }
 }
 

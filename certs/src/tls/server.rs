@@ -2,9 +2,17 @@
 
 use std::sync::Arc;
 
-use rustls::{ServerConfig, server::NoServerSessionStorage, version::TLS13};
+use rustls::{
+    ServerConfig,
+    server::{ClientHello, NoServerSessionStorage, ResolvesServerCert},
+    sign::CertifiedKey,
+    version::TLS13,
+};
 
-use super::{ALPN_H2, CertificateCell, provider, verify::ClientVerifier};
+use super::{
+    ALPN_H2, CertificateCell, provider,
+    verify::{ClientVerifier, SCHEMES},
+};
 use crate::{identity::Identity, leaf::Leaf, roots::Roots, spiffe::Role};
 
 /// Called in each handshake after the client's chain was verified. True refuses the client with the alert
@@ -15,7 +23,28 @@ pub type DenialHook = Arc<dyn Fn(&Leaf) -> bool + Send + Sync>;
 #[derive(Clone)]
 pub struct ServerTls {
     pub(super) config: Arc<ServerConfig>,
-    certificate: Arc<CertificateCell>,
+    certificates: Arc<ServerCertificates>,
+}
+
+/// The certificates that a listener shows.
+#[derive(Debug)]
+struct ServerCertificates {
+    /// With the SPIFFE name only. Cordon 0.1.0 refuses a certificate with more names.
+    plain: Arc<CertificateCell>,
+    /// With DNS names and addresses too, for other clients.
+    with_hosts: Arc<CertificateCell>,
+}
+
+impl ResolvesServerCert for ServerCertificates {
+    fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        // Cordon's own clients send no server name and offer one signature scheme. Both certificates prove the same
+        // identity, so a client gains nothing by posing as the other kind.
+        let is_cordon = hello.server_name().is_none() && hello.signature_schemes() == SCHEMES;
+        self.with_hosts
+            .get()
+            .filter(|_| !is_cordon)
+            .or_else(|| self.plain.get())
+    }
 }
 
 impl ServerTls {
@@ -53,8 +82,11 @@ impl ServerTls {
                 (None, None) => builder.with_no_client_auth(),
                 _ => return Err(ServerTlsError::HalfTrust),
             };
-        let certificate = CertificateCell::new(Some(identity.certified().clone()));
-        let mut config = builder.with_cert_resolver(certificate.clone());
+        let certificates = Arc::new(ServerCertificates {
+            plain: CertificateCell::new(Some(identity.certified().clone())),
+            with_hosts: CertificateCell::new(None),
+        });
+        let mut config = builder.with_cert_resolver(certificates.clone());
         config.alpn_protocols = vec![ALPN_H2.to_vec()];
         // A resumed session would skip the verifier, and so the check for revoked clients.
         config.session_storage = Arc::new(NoServerSessionStorage {});
@@ -63,13 +95,18 @@ impl ServerTls {
         config.max_early_data_size = 0;
         Ok(ServerTls {
             config: Arc::new(config),
-            certificate,
+            certificates,
         })
     }
 
     /// Uses another identity from the next handshake on. Open connections keep the old one.
     pub fn replace(&self, identity: &Identity) {
-        self.certificate.replace(identity.certified().clone());
+        self.certificates.plain.replace(identity.certified().clone());
+    }
+
+    /// Sets the identity for clients that check DNS names and addresses.
+    pub fn replace_with_hosts(&self, identity: &Identity) {
+        self.certificates.with_hosts.replace(identity.certified().clone());
     }
 }
 

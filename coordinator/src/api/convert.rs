@@ -8,7 +8,6 @@ use engine::id::{Digest, TaskKey};
 use engine::planner::{ROLLBACK, rolled_back};
 use engine::state::agents::Agent;
 use engine::state::approvals::Approval;
-use engine::state::audit::AuditRecord;
 use engine::state::machines::Machine;
 use engine::state::runs::{Run, TaskView};
 use engine::state::tasks::TaskCounts;
@@ -311,17 +310,29 @@ pub fn approval(state: &State, approval: &Approval, detail: Detail, now: Timesta
     let question = approval.question.as_ref();
     let escalates = declared
         .and_then(|step| step.gate.as_ref())
+        .filter(|_| approval.is_of_gate())
         .is_some_and(|gate| gate.on_expiry == OnExpiry::Escalate && !approval.escalated);
+    let change = approval.change.as_deref();
     let full = detail == Detail::Full;
     let output = run.and_then(|run| run.steps[usize::from(approval.step)].output.as_ref());
     v1::Approval {
         id: approval.id.0,
-        kind: if question.is_some() { "question" } else { "gate" }.into(),
+        kind: match (question, change) {
+            (Some(_), _) => "question",
+            (_, Some(_)) => "change",
+            _ => "gate",
+        }
+        .into(),
+        needs: needs(approval),
         status: approval.status.as_str().into(),
-        run_id: approval.run.to_string(),
+        run_id: run.map(|run| run.id.to_string()).unwrap_or_default(),
         playbook: run.map(|run| run.manifest().playbook.clone()).unwrap_or_default(),
         version: run.map_or(0, |run| run.manifest().version),
-        requester: run.map(|run| run.requester.clone()).unwrap_or_default(),
+        requester: run
+            .map(|run| &run.requester)
+            .or(change.map(|change| &change.requester))
+            .cloned()
+            .unwrap_or_default(),
         step: declared.map(|step| step.name.clone()).unwrap_or_default(),
         action: match run {
             Some(run) if run.undoes_runs(approval.step) => ROLLBACK,
@@ -344,7 +355,11 @@ pub fn approval(state: &State, approval: &Approval, detail: Detail, now: Timesta
         answers: approval.answers.iter().map(answer).collect(),
         tasks_total: approval.tasks(),
         tasks: Vec::new(),
-        text: question.map(|question| question.text.clone()).unwrap_or_default(),
+        text: question
+            .map(|question| &question.text)
+            .or(change.map(|change| &change.text))
+            .cloned()
+            .unwrap_or_default(),
         form: match declared.map(|step| &step.kind) {
             Some(Kind::Ask { form, .. }) if full => {
                 form_fields(form, question.map_or("{}", |question| &question.defaults))
@@ -364,6 +379,21 @@ pub fn approval(state: &State, approval: &Approval, detail: Detail, now: Timesta
             .filter(|_| !approval.status.is_end())
             .map_or(0, |at| at.max(approval.created_at).0),
     }
+}
+
+fn needs(approval: &Approval) -> Vec<v1::ApprovalNeed> {
+    let Some(needs) = &approval.needs else {
+        return Vec::new();
+    };
+    let of_gate = needs.gate.iter().map(|gate| ("gate", gate));
+    let all = of_gate.chain([("policy", &needs.policy)]);
+    all.map(|(source, quorum)| v1::ApprovalNeed {
+        source: source.into(),
+        roles: quorum.roles.clone(),
+        quorum: quorum.people,
+        missing: quorum.missing(&approval.answers),
+    })
+    .collect()
 }
 
 fn answer(answer: &engine::state::Answer) -> v1::ApprovalAnswer {
@@ -470,20 +500,6 @@ pub fn handed_in(state: &State, record: &HandedIn) -> v1::EvidenceRecord {
         submission: record.submission.clone(),
         media: record.media.clone(),
         ..v1::EvidenceRecord::default()
-    }
-}
-
-/// An audit record.
-pub fn audit(record: &AuditRecord) -> v1::AuditRecord {
-    v1::AuditRecord {
-        sequence: record.sequence,
-        index: record.index,
-        at_ms: record.at.0,
-        actor: record.actor.clone(),
-        verb: record.verb.clone(),
-        subject: record.subject.clone(),
-        detail_json: record.detail.clone(),
-        hash: record.hash.to_string(),
     }
 }
 

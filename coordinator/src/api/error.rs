@@ -3,14 +3,15 @@
 //! A status carries `cordon-code`, stable, for programs, and `cordon-hint`, how to mend it, for people.
 
 use engine::Refusal;
+use engine::access::Denial;
 use engine::error::AnswerRefusal;
-use engine::id::AgentId;
+use engine::id::{AgentId, ApprovalId};
 use engine::names::NoHost;
 use tonic::{Code, Status};
 
 use crate::control::{QueryError, SubmitError};
 use crate::evidence::EvidenceError;
-use crate::protocol::{CODE_KEY, HINT_KEY};
+use crate::protocol::{APPROVAL_KEY, CODE_KEY, HINT_KEY};
 use crate::reshape::ReshapeError;
 
 /// Why a call is not answered.
@@ -19,6 +20,15 @@ pub enum ApiError {
     /// The table does not allow it, or the certificate is not one that may call.
     #[error("this certificate may not call that")]
     NotAllowed,
+    /// Roles, scope or denylist forbid the call.
+    #[error(transparent)]
+    Denied(#[from] Denial),
+    /// The certificate has expired since the handshake.
+    #[error("your certificate has expired")]
+    CertificateExpired,
+    /// The change is not made until approvers agree.
+    #[error("nothing has changed yet: two other people must agree, and approval {0} asks them")]
+    ApprovalNeeded(ApprovalId),
     /// The agent's record does not have this certificate's key (any more).
     #[error("the agent {0} is not enrolled with this key")]
     NotEnrolled(String),
@@ -111,6 +121,9 @@ impl From<ApiError> for Status {
         let metadata = status.metadata_mut();
         metadata.insert(CODE_KEY, stable.parse().expect("codes are plain ASCII"));
         metadata.insert(HINT_KEY, hint.parse().expect("hints are plain ASCII"));
+        if let ApiError::ApprovalNeeded(id) = error {
+            metadata.insert(APPROVAL_KEY, id.0.into());
+        }
         status
     }
 }
@@ -122,6 +135,17 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
             Code::PermissionDenied,
             "not_allowed",
             "use the port and the certificate of your role",
+        ),
+        ApiError::Denied(denial) => describe_denial(denial),
+        ApiError::CertificateExpired => (
+            Code::PermissionDenied,
+            "certificate_expired",
+            "get a new one: `cordon auth request`",
+        ),
+        ApiError::ApprovalNeeded(_) => (
+            Code::FailedPrecondition,
+            "approval_needed",
+            "the change is made with the second `cordon approval approve`; `cordon policy show` lists the approvers",
         ),
         ApiError::NotEnrolled(_) => (
             Code::PermissionDenied,
@@ -296,6 +320,28 @@ fn describe_refusal(refusal: &Refusal) -> (Code, &'static str, &'static str) {
             "plan_changed",
             "look at what would run now with `cordon playbook plan`, have that approved, and give its hash",
         ),
+        Refusal::Denied(denial) => describe_denial(denial),
+        Refusal::Unknown { what, .. } => (
+            Code::NotFound,
+            "not_found",
+            match what.as_str() {
+                "person" => {
+                    "people become known with their first `cordon auth whoami`; `--new` accepts somebody before that"
+                }
+                "role" => "`cordon role grant` creates a role of your own for gates",
+                _ => "`cordon cluster status` shows the members; `--new` accepts another name",
+            },
+        ),
+        Refusal::RolesOff => (
+            Code::FailedPrecondition,
+            "roles_off",
+            "the first `cordon user grant` turns roles on",
+        ),
+        Refusal::Stopped { .. } => (
+            Code::FailedPrecondition,
+            "stopped",
+            "nothing starts until `cordon stop --lift`; cancel or pause what must not continue first",
+        ),
         Refusal::Answer(refusal) => describe_answer(refusal),
         Refusal::Own(_) => (
             Code::FailedPrecondition,
@@ -304,6 +350,21 @@ fn describe_refusal(refusal: &Refusal) -> (Code, &'static str, &'static str) {
         ),
         Refusal::Invalid(_) => (Code::InvalidArgument, "invalid", "correct what is named"),
     }
+}
+
+fn describe_denial(denial: &Denial) -> (Code, &'static str, &'static str) {
+    let (stable, hint) = match denial {
+        Denial::Revoked(_) => ("revoked", "ask an admin why, and for a new certificate"),
+        Denial::Role { .. } => (
+            "not_allowed",
+            "an admin gives roles with `cordon user grant`; `cordon auth whoami` names the admins",
+        ),
+        Denial::Scope { .. } => (
+            "out_of_scope",
+            "check the name, or ask somebody with a wider scope: `cordon user list`",
+        ),
+    };
+    (Code::PermissionDenied, stable, hint)
 }
 
 fn describe_answer(refusal: &AnswerRefusal) -> (Code, &'static str, &'static str) {

@@ -11,3 +11,4 @@ pub mod limits;
 pub mod operator;
 pub mod peers;
 mod plan;
+pub mod standard;

@@ -57,6 +57,7 @@ fn step(step: &PlannedStep) -> v1::PlannedStep {
         when: step.when.clone().unwrap_or_default(),
         parameters_json: step.parameters.to_string(),
         gate: step.gate.as_ref().map(gate),
+        policy_gate: step.policy_gate.as_ref().map(gate),
         undo: step.undo.as_str().into(),
         undo_action: step.undo.action().unwrap_or_default().into(),
         starts: step.starts.as_ref().map(|starts| v1::PlannedRun {

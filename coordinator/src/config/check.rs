@@ -31,6 +31,11 @@ impl Check<'_> {
         let node = self.raft_id("node.raft_id", &raw.node.raft_id);
         let cluster = self.cluster_id(&raw.cluster.id);
         let trust_domain = self.trust_domain(&raw.cluster.trust_domain);
+        let admin = raw
+            .cluster
+            .admin
+            .as_ref()
+            .map(|admin| self.name("cluster.admin", admin));
         let members: Vec<_> = raw
             .cluster
             .member
@@ -53,6 +58,10 @@ impl Check<'_> {
             join: raw.node.join,
             cluster: cluster?,
             trust_domain: trust_domain?,
+            admin: match admin {
+                Some(checked) => Some(checked?),
+                None => None,
+            },
             members: members.into_iter().collect::<Option<_>>()?,
             listen: listen?,
             raft,

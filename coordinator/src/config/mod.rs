@@ -34,6 +34,8 @@ pub struct Config {
     pub cluster: uuid::Uuid,
     /// The trust domain of every identity.
     pub trust_domain: String,
+    /// The first admin of a cluster that this node founds. None: it starts with roles off.
+    pub admin: Option<String>,
     /// The members at the first start; afterwards the replicated address book counts.
     pub members: Vec<NodeInfo>,
     /// Where to listen.
@@ -282,6 +284,7 @@ struct RawNode {
 struct RawCluster {
     id: Spanned<String>,
     trust_domain: Spanned<String>,
+    admin: Option<Spanned<String>>,
     #[serde(default)]
     member: Vec<RawMember>,
 }

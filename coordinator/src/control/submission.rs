@@ -89,6 +89,7 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::Tick => true,
         // A repeat of these would be refused, or answered otherwise, though the first was carried out.
         Command::SetTimeBack(_)
+        | Command::Access(_)
         | Command::RemoveNode { .. }
         | Command::CreateToken { .. }
         | Command::CreateReplacement { .. }

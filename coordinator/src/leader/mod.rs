@@ -152,6 +152,7 @@ impl Leader {
             cluster: self.config.cluster,
             trust_domain: self.config.trust_domain.clone(),
             nodes: self.config.members.clone(),
+            admin: self.config.admin.clone(),
         });
         Settings {
             founding,

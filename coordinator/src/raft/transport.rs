@@ -43,7 +43,12 @@ impl RaftService {
     /// The raft id of who calls, by the certificate that the handshake verified.
     fn caller<T>(&self, request: &Request<T>) -> Result<u64, Status> {
         let name = coordinator(request)?;
-        self.directory.id_of(name.id()).ok_or_else(|| no_member(&name))
+        // The directory follows the state with a delay.
+        let is_member = |id: &u64| !self.shared.state.read().was_removed(NodeId(*id));
+        self.directory
+            .id_of(name.id())
+            .filter(is_member)
+            .ok_or_else(|| no_member(&name))
     }
 
     /// Whether a node that knows what is in its frame was a member once, and is none any more. It was in the address

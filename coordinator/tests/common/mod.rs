@@ -137,6 +137,13 @@ impl Cluster {
         child.wait().unwrap().code()
     }
 
+    /// The exit code of a node that has ended by itself.
+    pub fn exit_code(&mut self, at: usize) -> Option<i32> {
+        let status = self.nodes[at].as_mut()?.try_wait().unwrap()?;
+        self.nodes[at] = None;
+        status.code()
+    }
+
     pub fn alive(&self) -> Vec<usize> {
         (0..self.nodes.len())
             .filter(|at| self.nodes[*at].is_some())
@@ -148,6 +155,12 @@ impl Cluster {
         let identity = Identity::load(&home.join("identity")).unwrap();
         let endpoint = self.members[at].endpoint(self.members[at].operator_port);
         OperatorServiceClient::new(connect(&endpoint, Some(identity), &self.roots()).await)
+    }
+
+    /// A certificate from the cluster's own CA for this role.
+    pub fn issue(&self, role: Role, id: &str, validity: impl Into<certs::Validity>) -> Identity {
+        let ca = certs::IssuingCa::load(&self.folder.path().join("pki/ca"), role).unwrap();
+        issue(&ca, id, validity)
     }
 
     pub fn roots(&self) -> Roots {
@@ -405,7 +418,13 @@ pub async fn run_to_end(operator: &mut OperatorServiceClient<Channel>, run_id: &
     last.expect("a run")
 }
 
-async fn connect(endpoint: &str, identity: Option<Identity>, roots: &Roots) -> Channel {
+pub fn issue(ca: &certs::IssuingCa, id: &str, validity: impl Into<certs::Validity>) -> Identity {
+    let (key, csr) = certs::new_key_and_csr().unwrap();
+    let name = certs::SpiffeId::new(TRUST_DOMAIN, ca.role(), id).unwrap();
+    Identity::new(key, ca.issue_from_csr(&csr, &name, validity).unwrap()).unwrap()
+}
+
+pub async fn connect(endpoint: &str, identity: Option<Identity>, roots: &Roots) -> Channel {
     let tls = ClientTls::new(identity, roots, TRUST_DOMAIN).unwrap();
     certs::tls::connect(endpoint, &tls, Role::Coordinator, ConnectOptions::default())
         .await

@@ -209,6 +209,10 @@ impl<'a> Explainer<'a> {
                 ),
                 None => format!("{}: {}", self.goes_on(), self.root()),
             },
+            RunStatus::Cancelling if self.run.paused_at.is_some() => format!(
+                "is being cancelled, and ends when the emergency stop is lifted: {}",
+                self.cancelled()
+            ),
             RunStatus::Cancelling => format!(
                 "is being cancelled: {}; {}",
                 self.cancelled(),

@@ -109,7 +109,12 @@ impl Explainer<'_> {
             );
         }
         if let Some(before) = self.run.held_up_by(step, item) {
-            return format!("waits for {}, which goes on again", self.name(before));
+            let why = if self.run.undoes(step).is_some() {
+                "comes first on its host"
+            } else {
+                "goes on again"
+            };
+            return format!("waits for {}, which {why}", self.name(before));
         }
         "is ready, and the leader hands it out next".to_owned()
     }
@@ -348,21 +353,41 @@ impl Explainer<'_> {
 
     /// What people are asked, and what happens when they do not answer: the rest of a clause.
     pub(super) fn needs_approval(&self, approval: &Approval) -> String {
-        let roles: Vec<_> = approval.roles.iter().map(|role| shown(role)).collect();
-        let given = approval.quorum - approval.missing().min(approval.quorum);
-        let what = match approval.question {
-            Some(_) => format!("needs an answer by {}", either(&roles)),
-            None => format!(
-                "needs an approval by {} ({given} of {} given)",
-                either(&roles),
-                approval.quorum
+        let by = |roles: &[String]| either(&roles.iter().map(|role| shown(role)).collect::<Vec<_>>());
+        let progress = |roles: &[String], people: u32, missing: u32| {
+            format!(
+                "by {} ({} of {people} given)",
+                by(roles),
+                people.saturating_sub(missing)
+            )
+        };
+        let what = match (&approval.question, &approval.needs) {
+            (Some(_), _) => format!("needs an answer by {}", by(&approval.roles)),
+            (None, None) => format!(
+                "needs an approval {}",
+                progress(&approval.roles, approval.quorum, approval.missing())
             ),
+            (None, Some(needs)) => {
+                let quorums = std::iter::once(&needs.policy).chain(&needs.gate);
+                let each: Vec<_> = quorums
+                    .map(|quorum| progress(&quorum.roles, quorum.people, quorum.missing(&approval.answers)))
+                    .collect();
+                format!(
+                    "needs, under the cluster's policy, an approval {}",
+                    each.join(" and for its gate ")
+                )
+            }
         };
         let barred = approval
             .barred
             .as_ref()
             .map_or(String::new(), |who| format!(", not by {}", shown(who)));
-        let gate = self.run.declared(approval.step).gate.as_ref();
+        let gate = self
+            .run
+            .declared(approval.step)
+            .gate
+            .as_ref()
+            .filter(|_| approval.is_of_gate());
         let next = gate.filter(|gate| gate.on_expiry == OnExpiry::Escalate && !approval.escalated);
         let then = match (next, approval.question.is_some()) {
             (Some(gate), _) => format!("is then asked of {} too", either(&gate.escalate_to)),

@@ -7,6 +7,7 @@ use super::proposals::{Purpose, StepContext};
 use super::{Answer, BUSY_PAUSE_MS, DRAW_PAUSE_MS, Notice, Now, Output, ROOM_PAUSE_MS, RunRequest};
 use crate::command::{Command, StartRun};
 use crate::effect::Reply;
+use crate::error::Refusal;
 use crate::limits::{ACTIVE_RUNS_MAX, MESSAGE_BYTES_MAX, RUNS_FOR_PEOPLE};
 use crate::plan::fired::Asked;
 
@@ -72,7 +73,7 @@ impl Firings {
                 Stage::Draw(at) if at <= now_ms => {
                     // Results and cancels are always taken; what is new waits for room, and leaves some to people.
                     let active = ctx.state.runs_active() + RUNS_FOR_PEOPLE;
-                    if !ctx.has_room || active >= ACTIVE_RUNS_MAX {
+                    if !ctx.has_room || ctx.state.emergency_stop().is_some() || active >= ACTIVE_RUNS_MAX {
                         current.stage = Stage::Draw(now_ms + ROOM_PAUSE_MS);
                         return;
                     }
@@ -133,7 +134,7 @@ impl Firings {
                 current.stage = Stage::NoRun(why, now.monotonic_ms + BUSY_PAUSE_MS);
                 return;
             }
-            (Answer::Again, None) => {
+            (Answer::Again | Answer::Reply(Reply::Refused(Refusal::Stopped { .. })), None) => {
                 current.stage = Stage::Draw(now.monotonic_ms + DRAW_PAUSE_MS);
                 return;
             }

@@ -156,7 +156,11 @@ impl Bound {
     /// The part of the cluster that it is drawn on.
     pub fn ground(&self, state: &State) -> Ground {
         let line = state.line_of(self.asked.attempt.task.run);
-        self.draft.ground(state, &line).unattended(self.asked.unattended)
+        let scope = state.scope_below(self.asked.attempt.task.run);
+        self.draft
+            .ground(state, &line)
+            .within(scope)
+            .unattended(self.asked.unattended)
     }
 
     /// Draws its plan: the command that starts it.

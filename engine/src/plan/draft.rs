@@ -49,6 +49,11 @@ impl Draft {
         &self.manifest
     }
 
+    /// The hosts as they were named; none if a target set selects its hosts.
+    pub fn named_hosts(&self) -> impl Iterator<Item = &String> {
+        self.named.iter().flatten()
+    }
+
     /// The bound inputs: an object.
     pub fn inputs(&self) -> &Value {
         &self.inputs

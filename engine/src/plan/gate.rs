@@ -120,6 +120,7 @@ pub(super) fn of_gate(
     // As in a run, all hosts of the step count, whether they wait or not.
     let two = match declared.kind {
         Kind::Playbook { .. } => why_two_of_run(impact),
+        _ if ground.policy.is_some() => None,
         _ => why_two(impact, hosts.len(), ground.fleet, || critical(hosts, ground) > 0),
     }
     .filter(|_| waits != Some(0));
@@ -147,7 +148,7 @@ pub(super) fn of_gate(
     }
 }
 
-fn critical(hosts: &[AgentId], ground: &Ground) -> usize {
+pub(super) fn critical(hosts: &[AgentId], ground: &Ground) -> usize {
     let labels = hosts.iter().filter_map(|host| ground.labels(host));
     labels.filter(|labels| is_critical(labels)).count()
 }

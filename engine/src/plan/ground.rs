@@ -6,13 +6,16 @@ use std::sync::Arc;
 use playbook::manifest::{Kind, Manifest};
 use serde_json::{Map, Value, json};
 
+use crate::access::Scope;
 use crate::id::{AgentId, RunId};
 use crate::names::{Named, Names};
 use crate::plan::child::{Source, source};
+use crate::plan::policy::PolicyGround;
 use crate::sources::parsed;
 use crate::state::agents::Agent;
 use crate::state::claims::Claims;
 use crate::state::{Roles, State};
+use crate::time::Timestamp;
 
 /// The cluster as it was at one index of the log.
 #[derive(Clone, Debug)]
@@ -22,6 +25,8 @@ pub struct Ground {
     /// How many agents there are.
     pub(super) fleet: usize,
     pub(super) roles: Roles,
+    /// None: roles are off, or nobody reads the plan.
+    pub(super) policy: Option<PolicyGround>,
     /// What active runs have locked (canonical JSON), and which.
     pub(super) held: BTreeMap<String, RunId>,
     /// The places that active runs take: of which playbook, with which key, and which run.
@@ -84,6 +89,7 @@ impl Ground {
             agents,
             fleet: state.agents_total(),
             roles: state.roles().clone(),
+            policy: None,
             held: others()
                 .flat_map(|run| run.claims.locked.iter().map(|value| (value.clone(), run.id)))
                 .collect(),
@@ -96,6 +102,18 @@ impl Ground {
             group: Value::Null,
             unattended: false,
         }
+    }
+
+    /// The same without the hosts outside a scope.
+    pub fn within(mut self, scope: &Scope) -> Ground {
+        self.agents.retain(|known| scope.covers(&known.labels));
+        self
+    }
+
+    /// The same for a plan that a person reads: within the person's scope, and with what the policy will ask.
+    pub fn for_person(mut self, state: &State, operator: &str, now: Timestamp) -> Ground {
+        self.policy = PolicyGround::of(state, now);
+        self.within(state.scope_of(operator))
     }
 
     /// The same, for a run that this event sets off, or this group of them.

@@ -13,6 +13,7 @@ pub mod fired;
 mod gate;
 mod ground;
 mod left_out;
+mod policy;
 pub(crate) mod steer;
 mod step;
 
@@ -200,7 +201,7 @@ pub fn draw(
             .map_or(&[][..], Vec::as_slice)
     };
     let ways = Ways::of(&manifest, &targets, &scope, ground);
-    let steps: Vec<_> = (0..manifest.step_count())
+    let mut steps: Vec<_> = (0..manifest.step_count())
         .map(|number| {
             step::of(
                 &manifest,
@@ -213,6 +214,7 @@ pub fn draw(
             )
         })
         .collect();
+    policy::add_gates(&mut steps, &targets, &ways, ground, requester);
     let manifest_hash: Digest = manifest.sha256().parse().expect("a SHA-256 in hex");
     let foreseen: Vec<_> = steps.iter().map(PlannedStep::foreseen).collect();
     let frozen = Frozen {

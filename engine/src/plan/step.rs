@@ -48,7 +48,11 @@ pub struct PlannedStep {
     pub parameters: Value,
     /// Who must let it go on.
     pub gate: Option<PlannedGate>,
-    /// It has no gate, though two people should agree to it: on which part of the fleet it acts. None: one may.
+    /// Whom the cluster's policy asks, with or without a gate.
+    pub policy_gate: Option<PlannedGate>,
+    /// It starts a playbook whose steps the policy may hold back.
+    pub policy_below: bool,
+    /// Roles are off and it has no gate, though two people should agree: the part of the fleet that it acts on.
     pub ungated: Option<String>,
     /// What takes it back.
     pub undo: Undo,
@@ -175,6 +179,15 @@ impl PlannedStep {
             }
         }
         to.extend(self.gate.as_ref().and_then(|gate| gate.warning(name)));
+        to.extend(
+            self.policy_gate
+                .as_ref()
+                .and_then(|gate| super::policy::warning(gate, name)),
+        );
+        to.extend(
+            self.policy_below
+                .then(|| format!("step {name}: steps of that playbook may wait for two approvers")),
+        );
         if let Some(hosts) = &self.ungated {
             to.push(format!(
                 "step {name}: {} ({}) is done on {hosts} on the word of one person: give the step a `gate`, and two others must agree",
@@ -221,6 +234,8 @@ pub(super) fn of(
         when: declared.when.as_ref().map(as_written),
         parameters: Value::Object(Map::new()),
         gate: None,
+        policy_gate: None,
+        policy_below: false,
         ungated: None,
         undo,
         starts: None,
@@ -233,7 +248,7 @@ pub(super) fn of(
             step.parameters = shown(with, scope);
             step.tasks = tasks.count(&declared.over);
             step.ungated = impact
-                .filter(|_| declared.gate.is_none())
+                .filter(|_| declared.gate.is_none() && ground.policy.is_none())
                 .and_then(|impact| ungated(impact, &may_act_on, ground));
             step.gate = declared
                 .gate

@@ -38,6 +38,7 @@ fn known(number: usize, labels: &[(&str, &str)]) -> Known {
 /// Two of a hundred hosts.
 fn ground() -> Ground {
     Ground {
+        policy: None,
         event: Value::Null,
         group: Value::Null,
         agents: vec![known(1, &[("site", "west")]), known(2, &[("site", "west")])],
@@ -278,6 +279,7 @@ fn what_was_written_before_there_were_plans_is_read() {
         request: None,
         actor: crate::Actor::Leader,
         command: crate::Command::Bootstrap {
+            admin: None,
             cluster: uuid::Uuid::from_u128(2),
             trust_domain: "cordon.test".into(),
             nodes: Vec::new(),

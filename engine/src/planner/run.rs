@@ -71,7 +71,7 @@ pub(super) fn decided_by(state: &State, run: &Run, step: u16) -> Option<usize> {
 /// What the run needs next.
 pub(super) fn plan_run(state: &State, run: &Run) -> Vec<Decision> {
     let mut plan = RunPlanner::new(state, run);
-    if run.is_halted(&state.access) {
+    if run.paused_at.is_some() {
         // What comes in is judged, so that it is known; what it means for the run waits.
         for step in 0..run.steps.len() as u16 {
             if plan.has_taken_enough() {

@@ -10,8 +10,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::access::{POLICY_QUORUM, Policy};
 use crate::id::{ApprovalId, Digest, RunId};
 use crate::limits::{APPROVAL_MS_MAX, APPROVALS_OVER_MAX};
+use crate::state::access::ChangeRequest;
 use crate::time::Timestamp;
 
 /// Where an approval request is in its life.
@@ -68,8 +70,11 @@ pub struct Approval {
     pub roles: Vec<String>,
     /// How many different people must.
     pub quorum: u32,
-    /// The operator who may not, for the run is his.
+    /// The requester, if that person may not answer.
     pub barred: Option<String>,
+    /// Who had the tasks tried again, and may not answer either. Only set where the policy asks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retried_by: Option<String>,
     /// When it was put.
     pub created_at: Timestamp,
     /// Until when it is waited for (the first time, or after its escalation).
@@ -87,6 +92,41 @@ pub struct Approval {
     pub question: Option<Question>,
     /// In the order in which they came; of different people.
     pub answers: Vec<Answer>,
+    /// Where the cluster's policy asks: whom. `roles` and `quorum` then sum these up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub needs: Option<Box<Needs>>,
+    /// The change that waits, where the request is about no run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<Box<ChangeRequest>>,
+}
+
+/// Whom the policy and the step's own gate ask. Both must be satisfied, so a playbook cannot choose its own approvers.
+/// A person counts for both if the roles fit.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Needs {
+    /// The policy's approvers.
+    pub policy: Quorum,
+    /// None: no gate holds these tasks back.
+    pub gate: Option<Quorum>,
+}
+
+/// So many people, each with one of these roles.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Quorum {
+    /// Any of them counts.
+    pub roles: Vec<String>,
+    /// How many different people.
+    pub people: u32,
+}
+
+impl Quorum {
+    /// How many more people must approve.
+    pub fn missing(&self, answers: &[Answer]) -> u32 {
+        let counts =
+            |answer: &&Answer| answer.yes && answer.each_role().any(|role| self.roles.contains(role));
+        self.people
+            .saturating_sub(answers.iter().filter(counts).count() as u32)
+    }
 }
 
 /// What people are asked to fill in. Its fields are in the manifest.
@@ -103,8 +143,11 @@ pub struct Question {
 pub struct Answer {
     /// Who.
     pub operator: String,
-    /// The role that let him.
+    /// The role that let the person answer.
     pub role: String,
+    /// The person's further roles among those that were asked. Only kept in a request with [`Needs`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_roles: Vec<String>,
     /// What: false is a no.
     pub yes: bool,
     /// Why; never empty.
@@ -113,7 +156,106 @@ pub struct Answer {
     pub at: Timestamp,
 }
 
+impl Answer {
+    /// The roles for which it counts.
+    pub(crate) fn each_role(&self) -> impl Iterator<Item = &String> {
+        std::iter::once(&self.role).chain(&self.other_roles)
+    }
+}
+
 impl Approval {
+    /// An open request that asks nobody yet.
+    pub(crate) fn new(
+        id: ApprovalId,
+        (run, step): (RunId, u16),
+        binding: Digest,
+        now: Timestamp,
+        expires_ms: u64,
+    ) -> Approval {
+        Approval {
+            id,
+            run,
+            step,
+            items: Vec::new(),
+            binding,
+            roles: Vec::new(),
+            quorum: 0,
+            barred: None,
+            retried_by: None,
+            created_at: now,
+            expires_at: now.plus_ms(expires_ms),
+            escalated: false,
+            status: ApprovalStatus::Waiting,
+            ended_at: None,
+            note: String::new(),
+            question: None,
+            answers: Vec::new(),
+            needs: None,
+            change: None,
+        }
+    }
+
+    /// Asks the policy's approvers, besides the people of the gate and in the place of an earlier policy's.
+    pub(crate) fn require_policy(&mut self, policy: &Policy, requester: &str) {
+        let gate = match self.needs.take() {
+            Some(needs) => needs.gate,
+            None => (self.quorum > 0).then(|| Quorum {
+                roles: self.roles.clone(),
+                people: self.quorum,
+            }),
+        };
+        self.roles = gate.as_ref().map(|gate| gate.roles.clone()).unwrap_or_default();
+        add_roles(&mut self.roles, &policy.approver_roles);
+        self.quorum = self.quorum.max(POLICY_QUORUM);
+        self.barred = Some(requester.to_owned());
+        let policy = Quorum {
+            roles: policy.approver_roles.clone(),
+            people: POLICY_QUORUM,
+        };
+        self.needs = Some(Box::new(Needs { policy, gate }));
+    }
+
+    /// Whether a step's own gate asks, and so decides what happens when time is over.
+    pub fn is_of_gate(&self) -> bool {
+        self.question.is_none() && self.needs.as_ref().is_none_or(|needs| needs.gate.is_some())
+    }
+
+    /// Further roles count for the gate. They never count for the policy.
+    pub(crate) fn escalate_to(&mut self, roles: &[String]) {
+        self.escalated = true;
+        add_roles(&mut self.roles, roles);
+        if let Some(gate) = self.needs.as_mut().and_then(|needs| needs.gate.as_mut()) {
+            add_roles(&mut gate.roles, roles);
+        }
+    }
+
+    /// Adds a sentence to what people should know.
+    pub(crate) fn add_note(&mut self, note: &str) {
+        if !self.note.is_empty() {
+            self.note.push_str("; ");
+        }
+        self.note.push_str(note);
+    }
+
+    /// Adds an answer, in the place of the same person's earlier one.
+    pub(crate) fn take(&mut self, answer: Answer) {
+        self.answers.retain(|earlier| earlier.operator != answer.operator);
+        self.answers.push(answer);
+    }
+
+    /// The subject of its audit records: its run, or what it would change.
+    pub(crate) fn subject(&self) -> String {
+        match &self.change {
+            None => self.run.to_string(),
+            Some(change) => change.host().map_or("policy", |host| host.as_str()).to_owned(),
+        }
+    }
+
+    /// What the audit records of an answer.
+    pub(crate) fn audit_detail(&self, answer: &Answer) -> serde_json::Value {
+        serde_json::json!({"approval": self.id, "role": answer.role, "reason": answer.reason, "binding": self.binding})
+    }
+
     /// How many tasks wait.
     pub fn tasks(&self) -> u32 {
         self.items.iter().map(|(first, last)| last - first + 1).sum()
@@ -137,12 +279,24 @@ impl Approval {
         self.created_at.plus_ms(times * APPROVAL_MS_MAX) <= now
     }
 
-    /// How many people more must answer.
+    /// How many more people must answer, at least.
     pub fn missing(&self) -> u32 {
-        let given = self.answers.iter().filter(|answer| answer.yes).count() as u32;
-        match self.status {
-            ApprovalStatus::Waiting => self.quorum.saturating_sub(given),
-            _ => 0,
+        if self.status.is_end() {
+            return 0;
+        }
+        let Some(needs) = &self.needs else {
+            let given = self.answers.iter().filter(|answer| answer.yes).count() as u32;
+            return self.quorum.saturating_sub(given);
+        };
+        let for_gate = needs.gate.as_ref().map_or(0, |gate| gate.missing(&self.answers));
+        needs.policy.missing(&self.answers).max(for_gate)
+    }
+}
+
+fn add_roles(roles: &mut Vec<String>, more: &[String]) {
+    for role in more {
+        if !roles.contains(role) {
+            roles.push(role.clone());
         }
     }
 }

@@ -6,8 +6,9 @@
 //!
 //! Tasks that go the same way in one apply share a record: its detail lists the items as ranges.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use catalogue::Impact;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sha2::Digest as _;
@@ -15,6 +16,7 @@ use sha2::Digest as _;
 use crate::command::Actor;
 use crate::id::{Digest, RunId};
 use crate::limits::AUDIT_RECORDS_MAX;
+use crate::state::runs::Runs;
 use crate::state::tasks::TaskStatus;
 use crate::time::Timestamp;
 
@@ -195,22 +197,26 @@ impl TaskEvents {
         self.notes.push((verb, run, detail));
     }
 
-    /// Writes the records.
+    /// Writes the records. With `names_hosts`, the hand-out and the end of a task that does more than observe name its
+    /// action and host, so that the chain covers them. Without it the records are those that version 0.1.0 wrote.
     pub(crate) fn flush(
         self,
         audit: &mut Audit,
         stamp: (u64, Timestamp),
         actor: &Actor,
-        step_name: impl Fn(RunId, u16) -> String,
+        runs: &Runs,
+        names_hosts: bool,
     ) {
         for (verb, run, detail) in self.notes {
             audit.push(stamp, actor, verb, run.to_string(), &detail);
         }
-        for ((run, step, event), mut items) in self.by_kind {
-            items.sort_unstable();
-            let items = ranges(&items);
-            let step = step_name(run, step);
-            let (verb, detail) = match event {
+        for ((id, number, event), mut each_item) in self.by_kind {
+            each_item.sort_unstable();
+            let items = ranges(&each_item);
+            let run = runs.get(&id);
+            let step = run.map_or("", |run| &run.declared(number).name);
+            let is_named = names_hosts && matches!(event, TaskEvent::Assign { .. } | TaskEvent::End { .. });
+            let (verb, mut detail) = match event {
                 TaskEvent::Gate => ("task.gate", json!({"step": step, "items": items})),
                 TaskEvent::Release => ("task.release", json!({"step": step, "items": items})),
                 TaskEvent::Assign { attempt } => (
@@ -246,7 +252,12 @@ impl TaskEvents {
                     json!({"step": step, "items": items, "attempt": attempt, "said": said}),
                 ),
             };
-            audit.push(stamp, actor, verb, run.to_string(), &detail);
+            if let Some(run) = run.filter(|run| is_named && run.impact(number) > Impact::Observe) {
+                let hosts = each_item.iter().filter_map(|&item| run.agent_of(number, item));
+                detail["hosts"] = json!(hosts.collect::<BTreeSet<_>>());
+                detail["action"] = json!(run.kind(number).1);
+            }
+            audit.push(stamp, actor, verb, id.to_string(), &detail);
         }
     }
 }

@@ -61,7 +61,7 @@ pub struct Parent {
     pub from_results: bool,
 }
 
-/// What changed of a run that its children, or one of them, are told of.
+/// A change to propagate to child runs.
 #[derive(Debug)]
 pub(crate) enum Cascade {
     /// It was cancelled, or what it did is to be undone after all.

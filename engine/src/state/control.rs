@@ -51,8 +51,11 @@ impl State {
                 run.word()
             )));
         }
-        if run.paused_at.is_none() {
+        let goes_on = run.paused_at.is_none();
+        if goes_on {
             self.with_run(id, ctx, Run::pause);
+        }
+        if goes_on || self.keep_paused_after_stop(id) {
             self.record(ctx, "run.pause", id.to_string(), &json!({"reason": reason}));
         }
         Ok(Reply::Done)
@@ -175,6 +178,7 @@ impl State {
             .iter()
             .map(|(step, items)| (run_step_name(&self.runs, id, *step), items.len()))
             .collect();
+        self.note_retry(id, ctx.actor);
         self.with_run(id, ctx, |run, ctx| run.retry(&again, ctx));
         self.record(
             ctx,
@@ -273,7 +277,7 @@ impl Run {
     /// Its status, as people read it.
     pub fn word(&self) -> &'static str {
         match self.status {
-            _ if self.paused_at.is_some() => "paused",
+            RunStatus::Running | RunStatus::RollingBack if self.paused_at.is_some() => "paused",
             status => status.as_str(),
         }
     }
@@ -471,6 +475,7 @@ impl Run {
                 self.try_again(*step, item, ctx);
             }
             self.hold_back(*step, &asked, ctx);
+            self.hold_for_policy(*step, items, ctx);
             self.ask_approval(*step, ctx);
         }
         if self.undoes_something() {
@@ -537,6 +542,8 @@ impl Run {
     fn try_again(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
         let key = self.key(step, item);
         self.keep_done(step, item, self.has_done(step, item));
+        // Two people agreed to doing it once.
+        self.steps[usize::from(step)].oversight.forget(item);
         let task = self.task_mut(step, item);
         (task.opened_at, task.queued_at) = (ctx.now, ctx.now);
         (task.started_at, task.ended_at) = (None, None);

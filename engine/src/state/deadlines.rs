@@ -81,6 +81,9 @@ impl Run {
                 };
                 self.end(step, item, status, Some(why), ctx);
             }
+            (TaskStatus::Assigned | TaskStatus::Started, Some(Stop::Emergency)) => {
+                self.end_interrupted(step, item, TaskStatus::Unknown, ctx);
+            }
             (TaskStatus::Started, Some(_)) if careful => {
                 let why = timeout("no outcome came in time");
                 self.end(step, item, TaskStatus::Unknown, Some(why), ctx);

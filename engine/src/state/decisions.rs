@@ -101,7 +101,7 @@ impl Run {
             Decision::Listen { step, .. } => self.listen(*step, ctx),
             Decision::Assign { step, .. } => {
                 let state = &self.steps[usize::from(*step)];
-                state.status == StepStatus::Running && !state.stopped && self.assign_ready(*step, ctx) > 0
+                state.status == StepStatus::Running && !state.stopped && self.assign_ready(*step, ctx)
             }
             Decision::Judge { step, verdicts, .. } => {
                 let mut took = false;
@@ -262,21 +262,35 @@ impl Run {
         }
         let problem = gated.and_then(|gated| gated.problem.clone());
         self.steps[usize::from(step)].gate_problem = problem.unwrap_or_default();
+        self.oversee_opened(step, from, ctx);
         self.ask_approval(step, ctx);
         self.assign_ready(step, ctx);
         true
     }
 
-    /// Hands out ready tasks, in order, as many as the step's `max_parallel` leaves room for.
-    fn assign_ready(&mut self, step: u16, ctx: &mut RunContext<'_>) -> usize {
-        if self.paused_at.is_some() {
-            return 0;
+    /// Hands out the next tasks, unless the policy holds them back. No task reaches a host in another way. False: nothing
+    /// has changed.
+    fn assign_ready(&mut self, step: u16, ctx: &mut RunContext<'_>) -> bool {
+        let mut next = self.next_to_assign(step);
+        let is_changed = !next.is_empty();
+        // Held tasks leave room for others. Each pass holds at least one more, so the loop ends.
+        while self.hold_for_policy(step, &next, ctx) {
+            next = self.next_to_assign(step);
         }
+        self.count_for_caps(step, &next, ctx);
+        for item in next {
+            self.assign(step, item, ctx);
+        }
+        is_changed
+    }
+
+    /// Ready tasks, in order, as many as the step's `max_parallel` leaves room for.
+    fn next_to_assign(&self, step: u16) -> Vec<u32> {
         let max = self.parallel_max(step);
         let state = &self.steps[usize::from(step)];
         let room = max.saturating_sub(state.counts.in_flight()) as usize;
         let ready = self.ready(step);
-        let ready: Vec<u32> = match state.retried_at {
+        match state.retried_at {
             None => ready.take(room).collect(),
             Some(_) => {
                 // Those that were held up by the failure of others are not held up by it again.
@@ -285,11 +299,7 @@ impl Run {
                 ready.truncate(room);
                 ready
             }
-        };
-        for &item in &ready {
-            self.assign(step, item, ctx);
         }
-        ready.len()
     }
 
     fn judge(

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::json;
 
+use crate::access::Party;
 use crate::command::NodeInfo;
 use crate::effect::{Effect, Reply};
 use crate::error::Refusal;
@@ -14,6 +15,7 @@ use crate::state::nodes::Cluster;
 use crate::state::tokens::Token;
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
+use crate::two_people::is_critical;
 
 impl State {
     pub(super) fn bootstrap(
@@ -21,6 +23,7 @@ impl State {
         id: uuid::Uuid,
         trust_domain: &str,
         nodes: &[NodeInfo],
+        admin: Option<&str>,
         ctx: &ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
         if let Some(cluster) = &self.cluster {
@@ -45,6 +48,9 @@ impl State {
             id.to_string(),
             &json!({"trust_domain": trust_domain, "nodes": names}),
         );
+        if let Some(admin) = admin {
+            self.turn_roles_on(admin, ctx);
+        }
         Ok(Reply::Done)
     }
 
@@ -53,6 +59,12 @@ impl State {
             return Err(Refusal::State(format!(
                 "raft id {} was a member's that was removed: give the node a new one",
                 node.node.0
+            )));
+        }
+        if self.is_revoked_for_good(Party::Coordinator, &node.name) && self.node(node.node).is_none() {
+            return Err(Refusal::State(format!(
+                "the name {} was revoked for good: give the node a new one",
+                node.name
             )));
         }
         // A node keeps its name and its raft id together; only its addresses may change.
@@ -354,16 +366,37 @@ impl State {
         check_labels(labels)?;
         let agent = self
             .agents
-            .get_mut(id)
+            .get(id)
             .ok_or_else(|| not_found("agent", id.as_str()))?;
+        if self.policy().is_some() && is_critical(&agent.labels) && !is_critical(labels) {
+            return self.ask_to_relabel(id, labels, ctx);
+        }
+        self.relabel(id, labels, ctx);
+        Ok(Reply::Done)
+    }
+
+    /// Replaces a host's labels, and judges again what depends on them.
+    pub(super) fn relabel(
+        &mut self,
+        id: &AgentId,
+        labels: &BTreeMap<String, String>,
+        ctx: &mut ApplyContext<'_>,
+    ) {
+        let Some(agent) = self.agents.get_mut(id) else {
+            return;
+        };
         let changed = agent.labels != *labels;
+        let becomes_critical = is_critical(labels) && !is_critical(&agent.labels);
         agent.labels = labels.clone();
         ctx.out.presence = true;
         self.record(ctx, "agent.labels", id.to_string(), &json!({"labels": labels}));
         if changed {
+            self.cancel_changes(|change| change.host() == Some(id), ctx);
             self.judge_approvals(id, ctx);
         }
-        Ok(Reply::Done)
+        if becomes_critical {
+            self.void_agreements_on(id, ctx);
+        }
     }
 
     /// An admin says that an agent's id is its host's.
@@ -396,8 +429,8 @@ impl State {
         if agent.revoked.is_some() {
             return Ok(Reply::Done);
         }
-        agent.revoked = Some(reason.to_owned());
         let open: Vec<_> = agent.open.iter().copied().collect();
+        self.agents.revoke(id, reason);
         self.record(ctx, "agent.revoke", id.to_string(), &json!({"reason": reason}));
         self.close_session(id, "the agent is denied", ctx);
         for key in open {
@@ -423,7 +456,7 @@ impl State {
     }
 }
 
-fn check_labels(labels: &BTreeMap<String, String>) -> Result<(), Refusal> {
+pub(super) fn check_labels(labels: &BTreeMap<String, String>) -> Result<(), Refusal> {
     within("labels", labels.len(), LABELS_MAX)?;
     for (name, value) in labels {
         if name.is_empty() {

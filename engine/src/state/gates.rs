@@ -4,7 +4,9 @@
 //! A task that is denied fails with the code `denied`, one for which nobody answered in time with
 //! `approval_expired`: both as any failure, so `fail_when` and `on_failure` say what follows. They are not retried.
 
+mod answering;
 mod asking;
+mod voiding;
 
 use std::sync::Arc;
 
@@ -12,15 +14,13 @@ use playbook::canonical::canonical_json;
 use playbook::manifest::OnExpiry;
 use serde_json::json;
 
-use crate::command::{Actor, GiveAnswer, Said};
-use crate::effect::Reply;
-use crate::error::{AnswerRefusal, Refusal};
-use crate::hash::Bound;
-use crate::id::{AgentId, ApprovalId, Digest};
-use crate::limits::{APPROVAL_MS_MAX, MESSAGE_BYTES_MAX};
+use crate::command::Said;
+use crate::error::Refusal;
+use crate::id::ApprovalId;
+use crate::limits::APPROVAL_MS_MAX;
 use crate::state::approvals::{Answer, Approval, ApprovalStatus, push_item};
-use crate::state::audit::{TaskEvent, TaskEvents};
-use crate::state::enrolment::{not_found, within};
+use crate::state::audit::TaskEvent;
+use crate::state::enrolment::within;
 use crate::state::life::error;
 use crate::state::outbox::RunContext;
 use crate::state::runs::Run;
@@ -33,232 +33,22 @@ use crate::state::{ApplyContext, State};
 const REASON_SHOWN: usize = 200;
 
 impl State {
-    /// A person answers.
-    pub(super) fn answer(
-        &mut self,
-        given: &GiveAnswer,
-        ctx: &mut ApplyContext<'_>,
-    ) -> Result<Reply, Refusal> {
-        let Actor::Operator(operator) = ctx.actor else {
-            return Err(Refusal::Invalid("only people answer".into()));
-        };
-        let id = given.approval;
-        let known = |approval: Option<&Approval>| {
-            approval
-                .map(|approval| (approval.run, approval.expires_at, approval.status))
-                .ok_or_else(|| not_found("approval", &id.to_string()))
-        };
-        let (run, expires_at, status) = known(self.approvals.get(id))?;
-        let stands_still = self.runs.get(&run).is_some_and(|run| run.paused_at.is_some());
-        // Its time may be over before the leader's clock has said so.
-        if !status.is_end() && expires_at <= self.now && !stands_still {
-            self.approval_is_due(id, ctx);
-        }
-        let role = self.may_answer(operator, given)?;
-        let answer = Answer {
-            operator: operator.clone(),
-            role,
-            yes: given.said != Said::Deny,
-            reason: given.reason.clone(),
-            at: self.now,
-        };
-        self.with_run(run, ctx, |run, ctx| {
-            run.take_answer(id, answer, &given.said, ctx);
-            run.touch(ctx);
-        });
-        Ok(Reply::Done)
-    }
-
-    /// The role by which an operator may give this answer, or why he may not.
-    fn may_answer(&self, operator: &str, given: &GiveAnswer) -> Result<String, Refusal> {
-        let id = given.approval;
-        let approval = self
-            .approvals
-            .get(id)
-            .ok_or_else(|| not_found("approval", &id.to_string()))?;
-        let (number, operator) = (id.0, operator.to_owned());
-        if approval.status.is_end() {
-            let status = approval.status.as_str().to_owned();
-            return Err(AnswerRefusal::Late { id: number, status }.into());
-        }
-        let Some(role) = self.roles.first_held(&operator, &approval.roles) else {
-            let roles = approval.roles.join(" or ");
-            return Err(AnswerRefusal::Foreign {
-                id: number,
-                operator,
-                roles,
-            }
-            .into());
-        };
-        if approval.barred.as_ref() == Some(&operator) {
-            return Err(AnswerRefusal::Requester { id: number, operator }.into());
-        }
-        if approval.answers.iter().any(|answer| answer.operator == operator) {
-            return Err(AnswerRefusal::Repeated { id: number, operator }.into());
-        }
-        if given.reason.trim().is_empty() {
-            return Err(AnswerRefusal::Unreasoned.into());
-        }
-        within("bytes of the reason", given.reason.len(), MESSAGE_BYTES_MAX)?;
-        let what = match (&given.said, &approval.question) {
-            (Said::Approve, Some(_)) => "a question, which is answered with its fields",
-            (Said::Fill(_), None) => "no question: it is approved or denied",
-            _ => "",
-        };
-        if !what.is_empty() {
-            let what = what.to_owned();
-            return Err(AnswerRefusal::Kind { id: number, what }.into());
-        }
-        if approval.binding != given.binding {
-            return Err(AnswerRefusal::Changed { id: number }.into());
-        }
-        if let (Said::Fill(output), Some(run)) = (&given.said, self.runs.get(&approval.run)) {
-            run.check_form(approval.step, output)?;
-        }
-        Ok(role.to_owned())
-    }
-
     /// An approval request ran out of time: more people are asked, or it ends.
     pub(super) fn approval_is_due(&mut self, id: ApprovalId, ctx: &mut ApplyContext<'_>) {
-        let Some(run) = self.approvals.get(id).map(|approval| approval.run) else {
+        let Some(approval) = self.approvals.get(id) else {
             return;
         };
-        self.with_run(run, ctx, |run, ctx| {
+        if approval.change.is_some() {
+            return self.end_change(id, ApprovalStatus::Expired, ctx);
+        }
+        self.with_run(approval.run, ctx, |run, ctx| {
             run.approval_is_due(id, ctx);
             run.touch(ctx);
         });
     }
-
-    /// A host has other labels: what people are asked about it is judged again, and what they said before is void.
-    pub(super) fn judge_approvals(&mut self, agent: &AgentId, ctx: &mut ApplyContext<'_>) {
-        let waiting: Vec<_> = self
-            .approvals
-            .iter()
-            .filter(|approval| !approval.status.is_end() && approval.question.is_none())
-            .map(|approval| (approval.id, approval.run))
-            .collect();
-        for (id, run) in waiting {
-            self.with_run(run, ctx, |run, ctx| {
-                if run.judge_approval(id, agent, ctx) {
-                    run.touch(ctx);
-                }
-            });
-        }
-        // What its labels had let pass, and has not begun, is asked about now.
-        let open: Vec<_> = self
-            .agents
-            .get(agent)
-            .into_iter()
-            .flat_map(|agent| &agent.open)
-            .copied()
-            .collect();
-        for key in open {
-            self.with_run(key.run, ctx, |run, ctx| {
-                if run.was_let_pass_by_labels(key.step, key.item) {
-                    run.hold_back(key.step, &[key.item], ctx);
-                    run.ask_approval(key.step, ctx);
-                    run.touch(ctx);
-                }
-            });
-        }
-    }
-
-    /// An operator lost a role: what he said by it, where others are still waited for, does not count.
-    pub(super) fn forget_answers(&mut self, operator: &str, role: &str, ctx: &mut ApplyContext<'_>) {
-        let waiting: Vec<_> = self
-            .approvals
-            .iter()
-            .filter(|approval| !approval.status.is_end())
-            .filter(|a| {
-                a.answers
-                    .iter()
-                    .any(|answer| answer.operator == operator && answer.role == role)
-            })
-            .map(|approval| (approval.id, approval.run))
-            .collect();
-        for (id, run) in waiting {
-            let roles = &self.roles;
-            if let Some(approval) = self.approvals.get_mut(id) {
-                let other = roles.first_held(operator, &approval.roles);
-                approval.answers.retain_mut(|answer| match other {
-                    _ if answer.operator != operator => true,
-                    Some(other) => {
-                        other.clone_into(&mut answer.role);
-                        true
-                    }
-                    None => false,
-                });
-                if other.is_none() {
-                    let detail = json!({"approval": id, "operator": operator, "why": "the role was revoked"});
-                    ctx.events.note("approval.void", run, detail);
-                }
-            }
-            self.with_run(run, ctx, |run, ctx| {
-                ctx.out.approvals = true;
-                run.touch(ctx);
-            });
-        }
-    }
 }
 
 impl Run {
-    /// The task waits, and the condition of its step's gate reads labels.
-    fn was_let_pass_by_labels(&self, step: u16, item: u32) -> bool {
-        let gate = self.declared(step).gate.as_ref();
-        let reads_labels = gate
-            .and_then(|gate| gate.when.as_ref())
-            .is_some_and(|when| when.0.contains("labels"));
-        let waits = matches!(
-            self.task(step, item).status,
-            TaskStatus::Waiting | TaskStatus::Backoff
-        );
-        reads_labels && waits
-    }
-
-    /// A host has other labels. False: the request does not rest on them.
-    fn judge_approval(&self, id: ApprovalId, agent: &AgentId, ctx: &mut RunContext<'_>) -> bool {
-        let Some(approval) = ctx.approvals.get(id) else {
-            return false;
-        };
-        let step = approval.step;
-        let Some(gate) = self.declared(step).gate.as_ref() else {
-            return false;
-        };
-        let (mut quorum, mut barred, mut note) = self.whom(step, gate, ctx);
-        if quorum < approval.quorum {
-            // To take a label away must not be a way around those who were asked because of it.
-            (quorum, note) = (approval.quorum, approval.note.clone());
-        }
-        barred = barred.or_else(|| approval.barred.clone());
-        let asked = approval
-            .each_item()
-            .any(|item| self.agent_of(step, item) == Some(agent));
-        if !asked && quorum == approval.quorum && barred == approval.barred {
-            return false;
-        }
-        let mut hash = Bound::new("cordon approval relabelled");
-        hash.text(&approval.binding.to_string());
-        hash.text(agent.as_str());
-        let labels = ctx.agents.get(agent).map(|agent| &agent.labels);
-        for (name, value) in labels.into_iter().flatten() {
-            hash.text(name);
-            hash.text(value);
-        }
-        let binding = hash.finish();
-        let Some(approval) = ctx.approvals.get_mut(id) else {
-            return false;
-        };
-        (approval.quorum, approval.barred, approval.note) = (quorum, barred, note);
-        void(
-            approval,
-            binding,
-            &format!("the labels of {agent} have changed"),
-            ctx.events,
-        );
-        ctx.out.approvals = true;
-        true
-    }
-
     /// Which of these tasks people must agree to before they are begun (again): those that nobody let go, or whose
     /// approval is older than an approval may be. What the gate's condition let pass goes on.
     pub(super) fn to_agree(&self, step: u16, items: &[u32], ctx: &RunContext<'_>) -> Vec<u32> {
@@ -289,6 +79,7 @@ impl Run {
             self.end_approval(id, ApprovalStatus::Cancelled, ctx);
         }
         for &item in items {
+            self.steps[usize::from(step)].oversight.forget(item);
             self.steps[usize::from(step)].set_status(item, TaskStatus::Gated);
             self.wake_at(step, item, None, ctx);
         }
@@ -312,6 +103,7 @@ impl Run {
                     self.end_approval(id, ApprovalStatus::Expired, ctx);
                 }
             }
+            self.steps[usize::from(step)].oversight.forget_old(ctx.now);
             self.hold_back(step, &again, ctx);
             self.ask_approval(step, ctx);
         }
@@ -326,9 +118,7 @@ impl Run {
             Said::Deny => "approval.deny",
             Said::Fill(_) => "approval.answer",
         };
-        let mut detail = json!({
-            "approval": id, "role": answer.role, "reason": answer.reason, "binding": approval.binding,
-        });
+        let mut detail = approval.audit_detail(&answer);
         if let Said::Fill(output) = said {
             detail["answer"] = output.clone();
         }
@@ -336,7 +126,15 @@ impl Run {
             let reason: String = answer.reason.chars().take(REASON_SHOWN).collect();
             format!("by {}: {reason}", answer.operator)
         });
-        approval.answers.push(answer);
+        approval.take(answer);
+        let by_policy = approval.needs.is_some();
+        if by_policy && approval.missing() == 0 {
+            let approvers = approval.answers.iter().map(|answer| answer.operator.clone());
+            self.steps[usize::from(approval.step)]
+                .oversight
+                .approvers
+                .extend(approvers);
+        }
         let (step, missing) = (approval.step, approval.missing());
         ctx.events.note(verb, self.id, detail);
         ctx.out.approvals = true;
@@ -349,6 +147,9 @@ impl Run {
             (_, Some(why)) => self.end_unapproved(id, ApprovalStatus::Denied, "denied", &why, ctx),
             (_, None) if missing == 0 => {
                 for item in self.end_approval(id, ApprovalStatus::Approved, ctx) {
+                    if by_policy {
+                        self.steps[usize::from(step)].oversight.agree(item, ctx.now);
+                    }
                     self.release(step, item, ctx);
                 }
             }
@@ -364,17 +165,12 @@ impl Run {
             .declared(approval.step)
             .gate
             .as_ref()
-            .filter(|_| approval.question.is_none());
+            .filter(|_| approval.is_of_gate());
         match gate {
             Some(gate) if gate.on_expiry == OnExpiry::Escalate && !approval.escalated => {
                 let before = approval.expires_at;
-                approval.escalated = true;
+                approval.escalate_to(&gate.escalate_to);
                 approval.expires_at = ctx.now.plus_ms(gate.expires_ms);
-                for role in &gate.escalate_to {
-                    if !approval.roles.contains(role) {
-                        approval.roles.push(role.clone());
-                    }
-                }
                 let detail = json!({
                     "approval": id, "roles": approval.roles, "expires_at_ms": approval.expires_at.0,
                 });
@@ -481,7 +277,7 @@ impl Run {
             let binding = self.binding(step, &items, None);
             if let Some(approval) = ctx.approvals.get_mut(id) {
                 approval.items = items;
-                void(approval, binding, "what it is for has changed", ctx.events);
+                voiding::void(approval, binding, "what it is for has changed", ctx.events);
                 ctx.out.approvals = true;
             }
         }
@@ -496,16 +292,6 @@ impl Run {
             self.end_question(step, StepStatus::Cancelled, reason, None, ctx);
         }
     }
-}
-
-/// What is asked is another thing now: what people have said does not count for it.
-fn void(approval: &mut Approval, binding: Digest, why: &str, events: &mut TaskEvents) {
-    approval.binding = binding;
-    let operators: Vec<String> = approval.answers.drain(..).map(|answer| answer.operator).collect();
-    let detail = json!({
-        "approval": approval.id, "operators": operators, "binding": binding, "quorum": approval.quorum, "why": why,
-    });
-    events.note("approval.void", approval.run, detail);
 }
 
 /// How long a playbook lets an approval wait, if that is too long.

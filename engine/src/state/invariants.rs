@@ -24,10 +24,18 @@ impl State {
                 run.ended_at.is_some() && !self.runs.active().contains(&name),
                 "run {name}: its end, its time of end and the list of active runs agree"
             );
-            assert!(
-                run.paused_at.is_none() || matches!(run.status, RunStatus::Running | RunStatus::RollingBack),
-                "run {name}: only what goes on is paused"
-            );
+            let is_paused = run.paused_at.is_some();
+            match self.emergency_stop() {
+                Some(_) => assert_eq!(
+                    is_paused,
+                    !run.status.is_end(),
+                    "run {name}: a stop pauses every active run"
+                ),
+                None => assert!(
+                    !is_paused || matches!(run.status, RunStatus::Running | RunStatus::RollingBack),
+                    "run {name}: only what goes on is paused"
+                ),
+            }
             assert_eq!(
                 run.undo.then.is_some(),
                 run.status == RunStatus::RollingBack,
@@ -192,10 +200,14 @@ impl State {
                 "{at}: who may not answer has not"
             );
             if approval.status == ApprovalStatus::Approved {
-                assert_eq!(
-                    people.len() as u32,
-                    approval.quorum,
+                assert!(
+                    people.len() as u32 >= approval.quorum,
                     "{at}: enough people approved"
+                );
+                let needs = approval.needs.as_deref();
+                assert!(
+                    needs.is_none_or(|needs| needs.policy.missing(&approval.answers) == 0),
+                    "{at}: the policy's people approved"
                 );
             }
             if approval.status.is_end() {
@@ -206,6 +218,9 @@ impl State {
                 approval.answers.iter().all(|answer| answer.yes),
                 "{at}: one no ends it"
             );
+            if approval.change.is_some() {
+                continue;
+            }
             let run = self.runs.get(&approval.run).expect("a request's run is kept");
             assert_eq!(
                 approval.question.is_some(),
@@ -227,7 +242,8 @@ impl State {
                     .waiting_of(run.id)
                     .filter(|a| a.step == number)
                     .collect();
-                assert!(asked.len() <= 1, "{at}: it is asked about once");
+                let has_gate = run.declared(number).gate.is_some();
+                assert!(asked.len() <= 1 || !has_gate, "{at}: its gate asks once");
                 let is_asked = step.status == StepStatus::Running && run.is_question(number);
                 assert!(
                     !is_asked || asked.len() == 1,
@@ -238,8 +254,14 @@ impl State {
                     .filter(|(_, task)| task.status == TaskStatus::Gated)
                     .map(|(item, _)| item)
                     .collect();
-                if run.is_group_whole(number) {
-                    let items: Vec<u32> = asked.iter().flat_map(|approval| approval.each_item()).collect();
+                let is_gathering = match has_gate {
+                    true => !run.is_group_whole(number),
+                    false => self.access.gathering.contains_key(&(run.id, number)),
+                };
+                if !is_gathering {
+                    let mut items: Vec<u32> =
+                        asked.iter().flat_map(|approval| approval.each_item()).collect();
+                    items.sort_unstable();
                     assert_eq!(
                         gated, items,
                         "{at}: what waits for people is what they are asked about"

@@ -1,5 +1,6 @@
 //! The replicated state, and the one way to change it: [`State::apply`].
 
+pub mod access;
 pub mod agents;
 pub mod approvals;
 pub mod assignments;
@@ -77,6 +78,7 @@ pub struct State {
     pub(crate) agents: agents::Agents,
     pub(crate) tokens: tokens::Tokens,
     pub(crate) roles: roles::Roles,
+    pub(crate) access: access::Access,
     pub(crate) constants: constants::Constants,
     pub(crate) runs: runs::Runs,
     pub(crate) approvals: approvals::Approvals,
@@ -134,17 +136,16 @@ impl State {
                 Reply::Refused(refusal)
             });
         self.cascade(&mut ctx);
+        self.pause_for_stop(&mut ctx);
         // Nothing was taken of what is weighed again or has to wait, and it comes again under the same id.
         let comes_again = matches!(reply, Reply::Refused(Refusal::Stale | Refusal::Full(_)));
         if let Some((id, fingerprint)) = asked.filter(|_| !comes_again) {
             self.dedup.remember(id, fingerprint, reply.clone());
         }
         let stamp = (self.applied_index, self.now);
-        let runs = &self.runs;
-        ctx.events.flush(&mut self.audit, stamp, ctx.actor, |run, step| {
-            runs.get(&run)
-                .map_or(String::new(), |run| run.declared(step).name.clone())
-        });
+        let names_hosts = self.policy().is_some();
+        ctx.events
+            .flush(&mut self.audit, stamp, ctx.actor, &self.runs, names_hosts);
         Applied {
             reply,
             effects: ctx.out.into_effects(),
@@ -155,12 +156,15 @@ impl State {
         if self.cluster.is_none() && !matches!(command, Command::Bootstrap { .. } | Command::Tick) {
             return Err(Refusal::NotBootstrapped);
         }
+        self.admit(command, ctx.actor)?;
         match command {
             Command::Bootstrap {
                 cluster,
                 trust_domain,
                 nodes,
-            } => self.bootstrap(*cluster, trust_domain, nodes, ctx),
+                admin,
+            } => self.bootstrap(*cluster, trust_domain, nodes, admin.as_deref(), ctx),
+            Command::Access(command) => self.apply_access(command, ctx),
             Command::PutNode(node) => self.put_node(node, ctx),
             Command::NodeLeaves { node, lose_evidence } => self.node_leaves(*node, *lose_evidence, ctx),
             Command::RemoveNode { node } => self.remove_node(*node, ctx),
@@ -270,6 +274,10 @@ impl State {
                     });
                 }
                 Timer::Approval(id) => self.approval_is_due(id, ctx),
+                Timer::Gather(id, step) => {
+                    self.access.gathering.remove(&(id, step));
+                    self.with_run(id, ctx, |run, ctx| run.ask_about_held(step, ctx));
+                }
                 Timer::Step(id, step) => {
                     self.with_run(id, ctx, |run, ctx| {
                         run.steps[usize::from(step)].due = true;
@@ -293,8 +301,15 @@ impl State {
         ctx: &mut ApplyContext<'_>,
         change: impl FnOnce(&mut Run, &mut RunContext<'_>) -> R,
     ) -> Option<R> {
-        let run = self.runs.get_mut(&id)?;
+        let mut run = self.runs.get_mut(&id)?;
+        let mut root = id;
+        if run.parent.is_some() {
+            root = self.runs.root_of(id);
+            run = self.runs.get_mut(&id)?;
+        }
         let mut ctx = RunContext {
+            root,
+            access: &mut self.access,
             index: self.applied_index,
             now: self.now,
             agents: &mut self.agents,
@@ -318,7 +333,7 @@ impl State {
         let (verb, subject) = match command {
             // By its run, for that is where people look.
             Command::Answer(answer) => match self.approvals.get(answer.approval) {
-                Some(approval) => ("approval.answer", approval.run.to_string()),
+                Some(approval) => ("approval.answer", approval.subject()),
                 None => ("approval.answer", answer.approval.to_string()),
             },
             Command::Enroll { token, .. } => match self.tokens.by_hash(token) {
@@ -358,6 +373,7 @@ impl Command {
             Command::Custody(custody) => ("evidence.custody", custody.sha256.to_string()),
             Command::HandedIn(handed_in) => ("evidence.hand_in", handed_in.sha256.to_string()),
             Command::Answer(answer) => ("approval.answer", answer.approval.to_string()),
+            Command::Access(command) => command.name_and_subject(),
             Command::Tick => ("cluster.tick", String::new()),
             Command::SetTimeBack(_) => ("cluster.time", String::new()),
             Command::PutNode(node) => ("node.put", node.name.clone()),

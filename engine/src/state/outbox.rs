@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::effect::Effect;
 use crate::id::{AgentId, RunId};
+use crate::state::access::Access;
 use crate::state::agents::Agents;
 use crate::state::approvals::Approvals;
 use crate::state::audit::TaskEvents;
@@ -46,6 +47,9 @@ impl Outbox {
 pub(crate) struct RunContext<'a> {
     pub index: u64,
     pub now: Timestamp,
+    /// The first run of the tree that the changed run belongs to.
+    pub root: RunId,
+    pub access: &'a mut Access,
     pub agents: &'a mut Agents,
     pub approvals: &'a mut Approvals,
     pub timers: &'a mut Timers,

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use crate::error::Refusal;
 use crate::limits::OUTPUT_BYTES_MAX;
+use crate::state::Approval;
 use crate::state::approvals::Question;
 use crate::state::enrolment::within;
 use crate::state::outbox::RunContext;
@@ -43,12 +44,13 @@ impl Run {
             text: text.to_owned(),
             defaults: defaults.clone(),
         };
+        let request = self.new_request(step, Vec::new(), Some(question), expires_ms, ctx);
         self.put(
-            step,
-            Vec::new(),
-            Some(question),
-            (roles, 1, None, expires_ms),
-            String::new(),
+            Approval {
+                roles,
+                quorum: 1,
+                ..request
+            },
             ctx,
         );
         true

@@ -1,15 +1,16 @@
-//! Who holds which role: the names by which playbooks say who may approve and who may answer.
+//! Who holds which role: the built-in ones of [`crate::access`], and those that gates name.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::access::ADMIN;
 use crate::command::Actor;
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::limits::ROLE_BINDINGS_MAX;
-use crate::state::enrolment::{not_found, within};
+use crate::state::enrolment::within;
 use crate::state::{ApplyContext, State};
 
 /// The roles of operators. An operator without one is not in it.
@@ -26,6 +27,20 @@ impl Roles {
             .into_iter()
             .flatten()
             .map(String::as_str)
+    }
+
+    /// Whether an operator holds a role.
+    pub fn holds(&self, operator: &str, role: &str) -> bool {
+        self.of(operator).any(|held| held == role)
+    }
+
+    /// An operator's roles, for a sentence.
+    pub fn in_words(&self, operator: &str) -> String {
+        match self.of(operator).collect::<Vec<_>>().as_slice() {
+            [] => "no role".to_owned(),
+            [role] => format!("the role {role}"),
+            roles => format!("the roles {}", roles.join(", ")),
+        }
     }
 
     /// The first of these roles that an operator holds.
@@ -75,33 +90,47 @@ impl State {
             self.roles.iter().count() + 1,
             ROLE_BINDINGS_MAX,
         )?;
+        self.check_may_hold(operator, role, self.scope_of(operator))?;
+        self.add_role(operator, role, ctx);
+        Ok(Reply::Done)
+    }
+
+    pub(super) fn add_role(&mut self, operator: &str, role: &str, ctx: &ApplyContext<'_>) {
         let roles = self.roles.by_operator.entry(operator.to_owned()).or_default();
         if roles.insert(role.to_owned()) {
             self.record(ctx, "role.grant", operator.to_owned(), &json!({"role": role}));
         }
-        Ok(Reply::Done)
     }
 
-    /// What the operator had said by that role, where it is still waited for, no longer counts.
+    /// Answers that the operator gave by this role stop counting in open requests.
     pub(super) fn revoke_role(
         &mut self,
         operator: &str,
         role: &str,
         ctx: &mut ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
-        let held = self.roles.by_operator.get_mut(operator);
-        if !held.is_some_and(|roles| roles.remove(role)) {
-            return Err(not_found("role", &format!("{role} of operator {operator}")));
+        self.check_may_lose(operator, role)?;
+        if let Some(roles) = self.roles.by_operator.get_mut(operator) {
+            roles.remove(role);
         }
         self.roles.by_operator.retain(|_, roles| !roles.is_empty());
         self.record(ctx, "role.revoke", operator.to_owned(), &json!({"role": role}));
         self.forget_answers(operator, role, ctx);
+        if self
+            .policy()
+            .is_some_and(|policy| policy.approver_roles.iter().any(|named| named == role))
+        {
+            self.void_agreements_of(operator, ctx);
+        }
+        if role == ADMIN {
+            self.cancel_changes(|change| change.requester == operator, ctx);
+        }
         Ok(Reply::Done)
     }
 }
 
 /// Operators' ids and roles have the grammar of every name.
-fn is_name(what: &str, text: &str) -> Result<(), Refusal> {
+pub(super) fn is_name(what: &str, text: &str) -> Result<(), Refusal> {
     let valid = (1..=63).contains(&text.len())
         && text
             .bytes()

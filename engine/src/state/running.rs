@@ -111,6 +111,7 @@ impl State {
                 }
             }
         }
+        self.check_targets_in_scope(start, &requester, parent)?;
         let plan_hash = self.plan_hash(start)?;
         let line = parent.map_or_else(BTreeSet::new, |parent| self.line_of(parent.attempt.task.run));
         self.check_claims(manifest, &start.claims, &line)?;

@@ -112,7 +112,7 @@ pub struct Run {
     pub undo: Undo,
     /// The tasks were dropped to make room; counts and outputs stay.
     pub trimmed: bool,
-    /// Since when it is paused; only a run that is `Running` can be.
+    /// Since when it is paused; one that is being cancelled is only paused by an emergency stop.
     #[serde(default)]
     pub paused_at: Option<Timestamp>,
     /// The log index at which people last changed an end: decisions drawn before are stale.
@@ -266,6 +266,12 @@ impl Run {
         }
     }
 
+    /// The impact of a step's action; `observe` until the step is opened.
+    pub(crate) fn impact(&self, step: u16) -> catalogue::Impact {
+        let shared = self.steps[usize::from(step)].shared.as_ref();
+        shared.map_or(catalogue::Impact::Observe, |shared| shared.impact)
+    }
+
     /// The agent of a task.
     pub fn agent_of(&self, step: u16, item: u32) -> Option<&AgentId> {
         let step = self.steps.get(usize::from(step))?;
@@ -285,9 +291,7 @@ impl Run {
                 step,
                 step_name: &self.declared(step).name,
                 action: self.kind(step).1.unwrap_or(""),
-                impact: state
-                    .and_then(|state| state.shared.as_ref())
-                    .map_or(catalogue::Impact::Observe, |shared| shared.impact),
+                impact: self.impact(step),
                 item: item as u32,
                 agent: self.agent_of(step, item as u32),
                 task,

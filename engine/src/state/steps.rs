@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::state::access::Oversight;
 use crate::state::probes::Probes;
 use crate::state::tasks::{Task, TaskCounts, TaskStatus};
 use crate::time::Timestamp;
@@ -105,6 +106,9 @@ pub struct StepState {
     /// Why the gate's condition could not be evaluated for some of its tasks, which wait for that; may be empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub gate_problem: String,
+    /// What the cluster's policy has decided about its tasks.
+    #[serde(default, skip_serializing_if = "Oversight::is_unused")]
+    pub oversight: Oversight,
     /// By item.
     pub tasks: Vec<Task>,
     /// Of the tasks of which it was once not known whether they were done, by item.
@@ -150,6 +154,7 @@ impl StepState {
             output: None,
             shared: None,
             gate_problem: String::new(),
+            oversight: Oversight::default(),
             tasks: Vec::new(),
             probes: BTreeMap::new(),
             retried_at: None,

@@ -87,6 +87,8 @@ pub enum Stop {
     AttemptTimeout,
     /// The task took too long, its retries counted.
     TotalTimeout,
+    /// Somebody stopped the whole cluster.
+    Emergency,
 }
 
 impl Stop {
@@ -95,6 +97,7 @@ impl Stop {
         match self {
             Stop::Cancelled => "the run was cancelled",
             Stop::AttemptTimeout => "the attempt has run out of time",
+            Stop::Emergency => "the cluster was stopped",
             Stop::TotalTimeout => "the task has run out of time",
         }
     }

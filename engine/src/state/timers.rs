@@ -13,6 +13,8 @@ pub enum Timer {
     Task(TaskKey),
     /// The approval request's end, or its escalation.
     Approval(ApprovalId),
+    /// People are asked about the tasks of a step that the policy has held back so far.
+    Gather(RunId, u16),
     /// The step's delay.
     Step(RunId, u16),
     /// The run's timeout.

@@ -35,6 +35,7 @@ impl World {
                 self.ask(
                     Actor::Leader,
                     Command::Bootstrap {
+                        admin: named.get("admin").map(|admin| (*admin).to_owned()),
                         cluster,
                         trust_domain: "cordon.test".into(),
                         nodes,

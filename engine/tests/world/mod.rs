@@ -2,6 +2,7 @@
 //! every command, as it does in a coordinator.
 #![allow(dead_code, reason = "each test uses its own part")]
 
+mod access;
 mod explain;
 mod fleet;
 mod leader;
@@ -122,6 +123,11 @@ impl World {
             .collect()
     }
 
+    /// This person gives the following lines.
+    pub fn act_as(&mut self, person: &str) {
+        self.actor = Actor::Operator(person.into());
+    }
+
     /// Applies a command at the world's time.
     pub fn apply(&mut self, actor: Actor, command: Command) -> Reply {
         let envelope = Envelope {
@@ -206,6 +212,9 @@ impl World {
                     self.out,
                     "  fired {fired}, seen before {deduplicated}, heard {heard}"
                 );
+            }
+            Reply::AwaitsApproval(id) => {
+                let _ = writeln!(self.out, "  awaits approval {id}");
             }
             Reply::Planned { .. } => {}
         }
@@ -293,6 +302,7 @@ impl World {
             || self.texts(&words)
             || self.runs(&words)
             || self.people(&words)
+            || self.access(&words)
             || self.reports(&words)
             || self.itself(&words);
         assert!(known, "no verb {}", words.verb);
@@ -309,7 +319,7 @@ impl World {
             ref named,
         } = words;
         match verb {
-            "as" => self.actor = Actor::Operator(plain[0].into()),
+            "as" => self.act_as(plain[0]),
             "leader" => self.lead(plain[0] == "on"),
             "begins" => self.begin_runs(plain[0] == "on"),
             "draw" => self.draw_elsewhere(plain[0], plain[1]),

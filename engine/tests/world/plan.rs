@@ -18,6 +18,7 @@ impl World {
         let draft = Draft::bind(manifest, &self.inputs, config).expect("good inputs");
         let draft = draft.because(self.event.clone(), self.group.clone());
         let ground = draft.ground(&self.state, &Default::default());
+        let ground = ground.for_person(&self.state, "alice", self.state.now());
         draft.draw(&ground, "alice")
     }
 

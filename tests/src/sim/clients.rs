@@ -341,6 +341,7 @@ pub(super) fn setup_client(rng: &mut Rng, options: &Options) -> Client {
         })
         .collect();
     let mut commands = vec![Command::Bootstrap {
+        admin: None,
         cluster: rng.uuid(EPOCH_MS),
         trust_domain: "sim.cordon".to_owned(),
         nodes,

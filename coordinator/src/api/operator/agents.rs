@@ -13,7 +13,7 @@ use crate::api::error::ApiError;
 impl Operators {
     pub(super) async fn list_agents(
         &self,
-        _: String,
+        operator: String,
         asked: v1::ListAgentsRequest,
     ) -> Result<v1::ListAgentsReply, ApiError> {
         let after: Option<AgentId> = match asked.after_id.as_str() {
@@ -27,8 +27,10 @@ impl Operators {
                     None => Box::new(state.agents()),
                     Some(after) => Box::new(state.agents_after(after)),
                 };
+                let view = state.view_of(&operator);
                 let agents = agents.filter(|agent| {
-                    (!asked.online_only || agent.is_online())
+                    view.has_host(&agent.id)
+                        && (!asked.online_only || agent.is_online())
                         && (!asked.isolated_only || agent.observed.isolation.is_some())
                 });
                 let agents = agents.map(|agent| convert::agent(state, agent));

@@ -31,7 +31,7 @@ const CHANGES_MAX: usize = 1_000;
 impl Operators {
     pub(super) async fn list_approvals(
         &self,
-        _: String,
+        operator: String,
         asked: v1::ListApprovalsRequest,
     ) -> Result<v1::ListApprovalsReply, ApiError> {
         let run: Option<RunId> = match asked.run_id.as_str() {
@@ -49,9 +49,10 @@ impl Operators {
                 let wanted = state
                     .approvals_before(before)
                     .filter(|approval| asked.all || !approval.status.is_end())
-                    .filter(|approval| run.is_none_or(|run| state.is_of_run(approval.run, run)));
-                let told = wanted.map(|approval| convert::approval(state, approval, Detail::Listed, now));
-                fill(told, page(asked.limit), |_| 512)
+                    .filter(|approval| run.is_none_or(|run| state.is_of_run(approval.run, run)))
+                    .filter(|approval| state.view_of(&operator).has_approval(approval));
+                let listed = wanted.map(|approval| convert::approval(state, approval, Detail::Listed, now));
+                fill(listed, page(asked.limit), |_| 512)
             })
             .await?;
         let last = approvals.last().filter(|_| is_more);
@@ -66,7 +67,7 @@ impl Operators {
         _: String,
         asked: v1::GetApprovalRequest,
     ) -> Result<v1::Approval, ApiError> {
-        self.told(ApprovalId(asked.id), asked.from_item).await
+        self.approval(ApprovalId(asked.id), asked.from_item).await
     }
 
     pub(super) async fn answer_approval(
@@ -78,7 +79,7 @@ impl Operators {
         let said = match asked.verdict.as_str() {
             "approve" => Said::Approve,
             "deny" => Said::Deny,
-            "answer" => Said::Fill(self.filled_in(approval, &asked.output_json).await?),
+            "answer" => Said::Fill(self.filled_in(&operator, approval, &asked.output_json).await?),
             other => {
                 return Err(ApiError::Invalid {
                     field: "verdict",
@@ -93,23 +94,23 @@ impl Operators {
             reason: asked.reason,
         }));
         self.submit(operator, &asked.request_id, command).await?;
-        self.told(approval, 0).await
+        self.approval(approval, 0).await
     }
 
-    async fn told(&self, id: ApprovalId, from_item: u32) -> Result<v1::Approval, ApiError> {
+    async fn approval(&self, id: ApprovalId, from_item: u32) -> Result<v1::Approval, ApiError> {
         let now = self.control.raft().now();
-        let told = self.control.query(|state| {
+        let found = self.control.query(|state| {
             let approval = state.approval(id)?;
             Some(v1::Approval {
                 tasks: convert::approval_tasks(state, approval, from_item),
                 ..convert::approval(state, approval, Detail::Full, now)
             })
         });
-        told.await?.ok_or_else(|| not_found("approval", id))
+        found.await?.ok_or_else(|| not_found("approval", id))
     }
 
     /// What a form holds once this is filled in, checked against its types.
-    async fn filled_in(&self, id: ApprovalId, output_json: &str) -> Result<Value, ApiError> {
+    async fn filled_in(&self, operator: &str, id: ApprovalId, output_json: &str) -> Result<Value, ApiError> {
         let given: Value = match output_json {
             "" => Value::Object(serde_json::Map::new()),
             text => serde_json::from_str(text).map_err(|error| ApiError::Invalid {
@@ -143,7 +144,9 @@ impl Operators {
         if named.is_empty() {
             return Ok(bound);
         }
-        let fleet = |state: &State| Ground::of(state, Some(&named), &BTreeSet::new());
+        let fleet = |state: &State| {
+            Ground::of(state, Some(&named), &BTreeSet::new()).within(state.scope_of(operator))
+        };
         let fleet = self.control.query(fleet).await?;
         apart(move || {
             let names = fleet.names();
@@ -165,15 +168,17 @@ impl Operators {
 
     pub(super) async fn watch_approvals(
         &self,
+        operator: String,
     ) -> Result<BoxStream<'static, Result<v1::Approval, Status>>, ApiError> {
         // Before the first look, so that no change falls between.
         let effects = self.control.watch();
         let now = self.control.raft().now();
-        let waiting = self.control.query(|state| waiting(state, now)).await?;
+        let waiting = self.control.query(|state| waiting(state, &operator, now)).await?;
         let watch = Watch {
             control: self.control.clone(),
             effects,
-            told: waiting.iter().map(|(id, mark, _)| (*id, *mark)).collect(),
+            operator,
+            sent: waiting.iter().map(|(id, mark, _)| (*id, *mark)).collect(),
             queue: waiting.into_iter().map(|(_, _, approval)| approval).collect(),
         };
         let approvals = futures::stream::unfold(watch, |mut watch| async move {
@@ -196,10 +201,11 @@ fn mark(approval: &engine::state::Approval) -> Mark {
 }
 
 /// Everything that waits, the oldest first.
-fn waiting(state: &State, now: Timestamp) -> Vec<(ApprovalId, Mark, v1::Approval)> {
+fn waiting(state: &State, operator: &str, now: Timestamp) -> Vec<(ApprovalId, Mark, v1::Approval)> {
     let mut all: Vec<_> = state
         .approvals_newest_first()
         .filter(|approval| !approval.status.is_end())
+        .filter(|approval| state.view_of(operator).has_approval(approval))
         .take(CHANGES_MAX)
         .map(|a| (a.id, mark(a), convert::approval(state, a, Detail::Listed, now)))
         .collect();
@@ -208,10 +214,11 @@ fn waiting(state: &State, now: Timestamp) -> Vec<(ApprovalId, Mark, v1::Approval
 }
 
 struct Watch {
+    operator: String,
     control: Control,
     effects: Receiver<Arc<Vec<Effect>>>,
-    /// What was last told of each that waits.
-    told: BTreeMap<ApprovalId, Mark>,
+    /// What was last sent of each that waits.
+    sent: BTreeMap<ApprovalId, Mark>,
     queue: std::collections::VecDeque<v1::Approval>,
 }
 
@@ -232,11 +239,11 @@ impl Watch {
 
     /// Notes what has changed since the last look: what waits, and what waited.
     fn look(&mut self) {
-        let told = &mut self.told;
+        let sent = &mut self.sent;
         let queue = &mut self.queue;
         let now = self.control.raft().now();
         self.control.local(|state| {
-            let ended: Vec<ApprovalId> = told
+            let ended: Vec<ApprovalId> = sent
                 .keys()
                 .copied()
                 .filter(|id| {
@@ -246,16 +253,17 @@ impl Watch {
                 })
                 .collect();
             for id in ended {
-                told.remove(&id);
+                sent.remove(&id);
                 queue.extend(
                     state
                         .approval(id)
+                        .filter(|approval| state.view_of(&self.operator).has_approval(approval))
                         .map(|a| convert::approval(state, a, Detail::Listed, now)),
                 );
             }
-            for (id, mark, approval) in waiting(state, now) {
-                if told.get(&id) != Some(&mark) {
-                    told.insert(id, mark);
+            for (id, mark, approval) in waiting(state, &self.operator, now) {
+                if sent.get(&id) != Some(&mark) {
+                    sent.insert(id, mark);
                     queue.push_back(approval);
                 }
             }

@@ -1,47 +1,183 @@
-//! The audit, page by page, with its head.
+//! The audit, filtered and page by page.
 
-use engine::id::RunId;
+use engine::audit::{Search, Summary};
+use engine::state::AuditRecord;
+use engine::{State, Timestamp};
 use proto::v1;
 
+use super::hosts::For;
+use super::plans::apart;
+use super::users::name;
 use super::{Operators, fill, page, parse};
-use crate::api::convert;
 use crate::api::error::ApiError;
+use crate::control::Control;
+
+/// Records that are searched while the state is held. The log is applied in between.
+const SEARCHED_AT_ONCE: usize = 256;
+/// Hosts that one record lists.
+const HOSTS_MAX: usize = 1_000;
+
+/// Where a search continues.
+#[derive(Clone, Copy)]
+enum Cursor {
+    After(u64),
+    Before(u64),
+}
 
 impl Operators {
     pub(super) async fn list_audit(
         &self,
-        _: String,
+        reader: String,
         asked: v1::ListAuditRequest,
     ) -> Result<v1::ListAuditReply, ApiError> {
-        let run: Option<RunId> = match asked.run_id.as_str() {
-            "" => None,
-            id => Some(parse("run_id", id)?),
+        let text = |typed: &str| Some(name(typed)).filter(|text| !text.is_empty());
+        let time = |ms: u64| (ms > 0).then_some(Timestamp(ms));
+        let search = Search {
+            reader,
+            run: text(&asked.run_id).map(|id| parse("run_id", &id)).transpose()?,
+            person: text(asked.person.trim_start_matches("operator/")),
+            host: match asked.host.as_str() {
+                "" => None,
+                host => Some(self.agent_named(host, For::Looking).await?),
+            },
+            action: text(&asked.action),
+            since: time(asked.since_ms),
+            until: time(asked.until_ms),
         };
-        let limit = page(asked.limit);
-        let reply = self.control.query(|state| {
-            let weigh = |record: &v1::AuditRecord| 256 + record.detail_json.len();
-            if asked.before_sequence > 0 {
-                let newest = state.audit_before(asked.before_sequence, run);
-                let (mut records, _) = fill(newest.map(convert::audit), limit, weigh);
-                records.reverse();
-                return v1::ListAuditReply {
-                    next_after: 0,
-                    records,
-                    head_hash: state.audit_head().to_string(),
-                };
+        let cursor = match asked.before_sequence {
+            0 => Cursor::After(asked.after_sequence),
+            before => Cursor::Before(before),
+        };
+        let control = self.control.clone();
+        apart(move || {
+            let reply = read_page(&control, &search, cursor, page(asked.limit));
+            // An empty answer for a mistyped name would look like a clean record.
+            if let Some(person) = search.person.filter(|_| reply.records.is_empty()) {
+                control.local(|state| check_ever_seen(state, &person))?;
             }
-            // One more than fits shows whether there is more.
-            let records: Box<dyn Iterator<Item = _>> = match run {
-                None => Box::new(state.audit_after(asked.after_sequence, limit + 1)),
-                Some(run) => Box::new(state.audit_of_run(run, asked.after_sequence, limit + 1)),
-            };
-            let (records, is_more) = fill(records.map(convert::audit), limit, weigh);
-            v1::ListAuditReply {
-                next_after: records.last().filter(|_| is_more).map_or(0, |last| last.sequence),
-                records,
-                head_hash: state.audit_head().to_string(),
+            if let Some(action) = search.action.filter(|_| reply.records.is_empty()) {
+                check_spelling(&action)?;
             }
-        });
-        Ok(reply.await?)
+            Ok(reply)
+        })
+        .await
+    }
+}
+
+fn read_page(control: &Control, search: &Search, start: Cursor, limit: usize) -> v1::ListAuditReply {
+    let (head, last, first) = control.local(|state| {
+        let first = state
+            .audit_after(0, 1)
+            .next()
+            .map(|first| (first.sequence, first.at.0));
+        (
+            state.audit_head(),
+            state.audit_sequence(),
+            first.unwrap_or_default(),
+        )
+    });
+    let mut cursor = start;
+    let found = std::iter::from_fn(|| control.local(|state| search_part(state, search, &mut cursor, last)));
+    let weigh = |record: &v1::AuditRecord| 256 + record.detail_json.len() + 64 * record.hosts.len();
+    let (mut records, is_more) = fill(found.flatten(), limit, weigh);
+    let next_after = match start {
+        Cursor::After(_) => records.last().filter(|_| is_more).map_or(0, |last| last.sequence),
+        Cursor::Before(_) => {
+            records.reverse();
+            0
+        }
+    };
+    v1::ListAuditReply {
+        records,
+        next_after,
+        head_hash: head.to_string(),
+        first_sequence: first.0,
+        first_at_ms: first.1,
+    }
+}
+
+/// Searches the next records up to `last`, and moves the cursor past them. None: there are no more.
+fn search_part(
+    state: &State,
+    search: &Search,
+    cursor: &mut Cursor,
+    last: u64,
+) -> Option<Vec<v1::AuditRecord>> {
+    let records: Vec<&AuditRecord> = match *cursor {
+        Cursor::After(at) => state
+            .audit_after(at.min(last), SEARCHED_AT_ONCE)
+            .filter(|record| record.sequence <= last)
+            .collect(),
+        Cursor::Before(at) => state
+            .audit_before(at.min(last + 1), None)
+            .take(SEARCHED_AT_ONCE)
+            .collect(),
+    };
+    let (Cursor::After(at) | Cursor::Before(at)) = cursor;
+    *at = records.last()?.sequence;
+    let found = |record| Some(to_wire(record, &search.find(state, record)?, search));
+    Some(records.into_iter().filter_map(found).collect())
+}
+
+/// Refuses a name that has the noun of an action of the catalogue, and is none.
+fn check_spelling(name: &str) -> Result<(), ApiError> {
+    let noun = name
+        .split_inclusive('.')
+        .next()
+        .filter(|noun| noun.ends_with('.'));
+    let actions = catalogue::all().iter().map(|action| action.name);
+    let of_noun: Vec<&str> = actions
+        .filter(|action| noun.is_some_and(|noun| action.starts_with(noun)))
+        .collect();
+    if of_noun.is_empty() || of_noun.contains(&name) {
+        return Ok(());
+    }
+    let problem = format!(
+        "there is no action {name:.80}; {}",
+        playbook::nearest::hint(name, of_noun)
+    );
+    Err(ApiError::Invalid {
+        field: "action",
+        problem,
+    })
+}
+
+/// With roles off, people act without being known by name.
+fn check_ever_seen(state: &State, person: &str) -> Result<(), engine::Refusal> {
+    let actor = format!("operator/{person}");
+    match state
+        .audit_after(0, usize::MAX)
+        .any(|record| record.actor == actor)
+    {
+        true => Ok(()),
+        false => state.check_known(person),
+    }
+}
+
+fn to_wire(record: &AuditRecord, summary: &Summary<'_>, search: &Search) -> v1::AuditRecord {
+    let others = summary
+        .hosts
+        .iter()
+        .copied()
+        .filter(|host| search.host.as_ref() != Some(host));
+    v1::AuditRecord {
+        sequence: record.sequence,
+        index: record.index,
+        at_ms: record.at.0,
+        actor: record.actor.clone(),
+        verb: record.verb.clone(),
+        subject: record.subject.clone(),
+        detail_json: record.detail.clone(),
+        hash: record.hash.to_string(),
+        person: summary.person.unwrap_or_default().to_owned(),
+        action: summary.action.unwrap_or_default().to_owned(),
+        hosts: search
+            .host
+            .iter()
+            .chain(others)
+            .take(HOSTS_MAX)
+            .map(ToString::to_string)
+            .collect(),
+        hosts_total: summary.hosts.len() as u32,
     }
 }

@@ -31,6 +31,9 @@ impl Operators {
             version: env!("CARGO_PKG_VERSION").into(),
             operator_id: operator,
             stale: raft.is_stale,
+            roles_off: state.cluster().is_some() && state.policy().is_none(),
+            stop: super::stop::in_force(state),
+            tasks_stopping: state.emergency_stop().map_or(0, |_| state.tasks_in_flight()),
             time_ahead_ms: self.control.raft().ahead_ms().unwrap_or_default(),
         };
         Ok(self.control.local(reply))

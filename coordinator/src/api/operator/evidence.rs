@@ -1,5 +1,6 @@
 //! Evidence, as operators list, read and verify it.
 
+use engine::command::AccessCommand;
 use engine::id::{AgentId, Digest, RunId};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
@@ -17,7 +18,7 @@ const RECORDS_MAX: usize = 5_000;
 impl Operators {
     pub(super) async fn list_evidence(
         &self,
-        _: String,
+        operator: String,
         asked: v1::ListEvidenceRequest,
     ) -> Result<v1::ListEvidenceReply, ApiError> {
         let run: Option<RunId> = match asked.run_id.as_str() {
@@ -38,10 +39,12 @@ impl Operators {
                 };
                 let wanted =
                     records.filter(|record| agent.as_ref().is_none_or(|agent| record.agent == *agent));
+                let view = state.view_of(&operator);
+                let wanted = wanted.filter(|record| view.has_host(&record.agent));
                 let collected = wanted.map(|record| convert::evidence(state, record));
                 // What people handed in is of no run and no host.
                 let all = run.is_none() && agent.is_none();
-                let handed_in = state.handed_in().filter(|_| all);
+                let handed_in = state.handed_in().filter(|file| all && view.has_handed_in(file));
                 let handed_in = handed_in.map(|record| convert::handed_in(state, record));
                 handed_in.chain(collected).take(RECORDS_MAX).collect()
             })
@@ -56,7 +59,8 @@ impl Operators {
     ) -> Result<BoxStream<'static, Result<v1::EvidenceData, Status>>, ApiError> {
         let digest: Digest = parse("sha256", &asked.sha256)?;
         let content = self.evidence.read(digest, asked.offset_bytes).await?;
-        tracing::info!(operator, %digest, "an operator reads evidence");
+        self.submit_access(operator, "", AccessCommand::ReadEvidence { sha256: digest })
+            .await?;
         let size_bytes = content.size_bytes;
         let first = v1::EvidenceData {
             data: bytes::Bytes::new(),

@@ -1,4 +1,4 @@
-//! What operators call. Split by noun; here is only the list, which hands each call to its noun.
+//! What operators call, split by noun. `service` hands each call to its noun.
 
 mod agents;
 mod approvals;
@@ -13,27 +13,30 @@ mod hosts;
 mod live;
 mod plans;
 mod playbooks;
+mod policy;
 mod replay;
+mod revocations;
 mod roles;
 mod rollback;
 mod rules;
 mod runs;
+mod scope;
+mod service;
+mod stop;
 mod submissions;
 mod tokens;
 mod triggers;
+mod users;
 mod watch;
 
 use std::sync::Arc;
 
+use engine::command::AccessCommand;
 use engine::id::RequestId;
 use engine::{Actor, Command, Envelope, Reply};
-use futures::stream::BoxStream;
-use proto::v1;
-use proto::v1::operator_service_server::OperatorService;
 use tokio::sync::Semaphore;
-use tonic::{Request, Response, Status, Streaming};
 
-use super::auth;
+use super::auth::Authorizer;
 use super::error::ApiError;
 use crate::connect::Connections;
 use crate::control::Control;
@@ -58,6 +61,7 @@ pub struct Operators {
     evidence: Evidence,
     peers: PeerClients,
     connections: Connections,
+    authorizer: Authorizer,
     about: About,
     /// Drawing a plan over a large fleet takes a processor for seconds: so many at once, others wait.
     drawing: Arc<Semaphore>,
@@ -90,6 +94,7 @@ impl Operators {
         evidence: Evidence,
         peers: PeerClients,
         connections: Connections,
+        authorizer: Authorizer,
         about: About,
     ) -> Operators {
         Operators {
@@ -97,6 +102,7 @@ impl Operators {
             evidence,
             peers,
             connections,
+            authorizer,
             about,
             drawing: Arc::new(Semaphore::new(PLANS_DRAWN_MAX)),
             publishing: Arc::new(Semaphore::new(1)),
@@ -106,7 +112,7 @@ impl Operators {
         }
     }
 
-    /// Commits a command of a person. A refusal is an error.
+    /// Commits a command of a person. A refusal is an error, and so is a change that only waits for approvers.
     async fn submit(&self, operator: String, request_id: &str, command: Command) -> Result<Reply, ApiError> {
         let envelope = Envelope {
             request: request(request_id)?,
@@ -115,8 +121,19 @@ impl Operators {
         };
         match self.control.submit(envelope).await?.1 {
             Reply::Refused(refusal) => Err(refusal.into()),
+            Reply::AwaitsApproval(id) => Err(ApiError::ApprovalNeeded(id)),
             reply => Ok(reply),
         }
+    }
+
+    async fn submit_access(
+        &self,
+        operator: String,
+        request_id: &str,
+        command: AccessCommand,
+    ) -> Result<Reply, ApiError> {
+        self.submit(operator, request_id, Command::Access(Box::new(command)))
+            .await
     }
 }
 
@@ -167,116 +184,4 @@ fn not_found(what: &'static str, name: impl ToString) -> ApiError {
         what,
         name: name.to_string(),
     }
-}
-
-/// The service: what is written out, and calls that are only handed on, with who calls.
-macro_rules! service {
-    ({ $($written:tt)* } $($rpc:ident($request:ident) -> $reply:ident;)*) => {
-        #[tonic::async_trait]
-        impl OperatorService for Operators {
-            $($written)*
-
-            $(
-                async fn $rpc(&self, request: Request<v1::$request>) -> Result<Response<v1::$reply>, Status> {
-                    let operator = auth::operator(&request)?;
-                    Ok(Response::new(Operators::$rpc(self, operator, request.into_inner()).await?))
-                }
-            )*
-        }
-    };
-}
-
-service! {
-{
-    async fn status(&self, request: Request<v1::StatusRequest>) -> Result<Response<v1::StatusReply>, Status> {
-        let operator = auth::operator(&request)?;
-        Ok(Response::new(Operators::status(self, operator).await?))
-    }
-
-    async fn cluster_status(&self, request: Request<v1::ClusterStatusRequest>) -> Result<Response<v1::ClusterStatusReply>, Status> {
-        auth::operator(&request)?;
-        Ok(Response::new(Operators::cluster_status(self).await?))
-    }
-
-    async fn list_enroll_tokens(&self, request: Request<v1::ListEnrollTokensRequest>) -> Result<Response<v1::ListEnrollTokensReply>, Status> {
-        auth::operator(&request)?;
-        Ok(Response::new(Operators::list_enroll_tokens(self).await?))
-    }
-
-    type WatchRunStream = BoxStream<'static, Result<v1::RunEvent, Status>>;
-
-    async fn watch_run(&self, request: Request<v1::WatchRunRequest>) -> Result<Response<Self::WatchRunStream>, Status> {
-        auth::operator(&request)?;
-        Ok(Response::new(Operators::watch_run(self, request.into_inner()).await?))
-    }
-
-    async fn list_constants(&self, request: Request<v1::ListConstantsRequest>) -> Result<Response<v1::ListConstantsReply>, Status> {
-        auth::operator(&request)?;
-        Ok(Response::new(Operators::list_constants(self).await?))
-    }
-
-    async fn list_roles(&self, request: Request<v1::ListRolesRequest>) -> Result<Response<v1::ListRolesReply>, Status> {
-        auth::operator(&request)?;
-        Ok(Response::new(Operators::list_roles(self).await?))
-    }
-
-    type WatchApprovalsStream = BoxStream<'static, Result<v1::Approval, Status>>;
-
-    async fn watch_approvals(&self, request: Request<v1::WatchApprovalsRequest>) -> Result<Response<Self::WatchApprovalsStream>, Status> {
-        auth::operator(&request)?;
-        Ok(Response::new(Operators::watch_approvals(self).await?))
-    }
-
-    async fn submit(&self, request: Request<Streaming<v1::SubmitChunk>>) -> Result<Response<v1::SubmitReply>, Status> {
-        let operator = auth::operator(&request)?;
-        Ok(Response::new(self.take_submission(operator, request.into_inner()).await?))
-    }
-
-    type GetEvidenceStream = BoxStream<'static, Result<v1::EvidenceData, Status>>;
-
-    async fn get_evidence(&self, request: Request<v1::GetEvidenceRequest>) -> Result<Response<Self::GetEvidenceStream>, Status> {
-        let operator = auth::operator(&request)?;
-        Ok(Response::new(Operators::get_evidence(self, operator, request.into_inner()).await?))
-    }
-}
-    add_member(AddMemberRequest) -> AddMemberReply;
-    remove_member(RemoveMemberRequest) -> RemoveMemberReply;
-    transfer_leader(TransferLeaderRequest) -> TransferLeaderReply;
-    list_agents(ListAgentsRequest) -> ListAgentsReply;
-    get_agent(GetAgentRequest) -> Agent;
-    set_agent_labels(SetAgentLabelsRequest) -> Agent;
-    confirm_agent(ConfirmAgentRequest) -> Agent;
-    revoke_agent(RevokeAgentRequest) -> RevokeAgentReply;
-    split_agent(SplitAgentRequest) -> SplitAgentReply;
-    create_enroll_token(CreateEnrollTokenRequest) -> CreateEnrollTokenReply;
-    revoke_enroll_token(RevokeEnrollTokenRequest) -> RevokeEnrollTokenReply;
-    plan_run(PlanRunRequest) -> Plan;
-    start_run(StartRunRequest) -> StartRunReply;
-    list_runs(ListRunsRequest) -> ListRunsReply;
-    get_run(GetRunRequest) -> Run;
-    list_tasks(ListTasksRequest) -> ListTasksReply;
-    cancel_run(CancelRunRequest) -> CancelRunReply;
-    pause_run(PauseRunRequest) -> ControlRunReply;
-    resume_run(ResumeRunRequest) -> ControlRunReply;
-    retry_run(RetryRunRequest) -> ControlRunReply;
-    plan_rollback(PlanRollbackRequest) -> PlanRollbackReply;
-    rollback_run(RollbackRunRequest) -> ControlRunReply;
-    settle_task(SettleTaskRequest) -> ControlRunReply;
-    explain_run(ExplainRunRequest) -> ExplainRunReply;
-    replay_run(ReplayRunRequest) -> ReplayRunReply;
-    publish_playbook(PublishPlaybookRequest) -> PublishedPlaybook;
-    list_playbooks(ListPlaybooksRequest) -> ListPlaybooksReply;
-    get_playbook(GetPlaybookRequest) -> PublishedPlaybook;
-    send_events(SendEventsRequest) -> SendEventsReply;
-    list_triggers(ListTriggersRequest) -> ListTriggersReply;
-    set_trigger(SetTriggerRequest) -> Trigger;
-    list_evidence(ListEvidenceRequest) -> ListEvidenceReply;
-    verify_evidence(VerifyEvidenceRequest) -> VerifyEvidenceReply;
-    list_audit(ListAuditRequest) -> ListAuditReply;
-    list_approvals(ListApprovalsRequest) -> ListApprovalsReply;
-    get_approval(GetApprovalRequest) -> Approval;
-    answer_approval(AnswerApprovalRequest) -> Approval;
-    grant_role(GrantRoleRequest) -> GrantRoleReply;
-    revoke_role(RevokeRoleRequest) -> RevokeRoleReply;
-    set_constant(SetConstantRequest) -> SetConstantReply;
 }

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::Operators;
+use super::scope::Object;
 use crate::api::error::ApiError;
 use crate::api::plan;
 
@@ -61,7 +62,13 @@ impl Operators {
             mut warnings,
             rules,
         } = asked;
-        self.check_rules(&playbook_yaml, &rules).await?;
+        if self.has_scope(&operator) {
+            for host in draft.named_hosts() {
+                self.check_scope(&operator, Object::Host(host.clone())).await?;
+            }
+        }
+        self.check_rules(&operator, &playbook_yaml, &rules).await?;
+        let now = self.control.raft().now();
         let ground = self
             .control
             .query(|state| {
@@ -69,9 +76,15 @@ impl Operators {
                     Some(Reply::RunStarted { run }) => BTreeSet::from([*run]),
                     _ => BTreeSet::new(),
                 };
-                draft.ground(state, &started)
+                draft.ground(state, &started).for_person(state, &operator, now)
             })
             .await?;
+        let scope = self.control.local(|state| state.scope_of(&operator).clone());
+        if !scope.is_whole_fleet() && draft.named_hosts().next().is_none() {
+            warnings.push(format!(
+                "only hosts within the scope of {operator} are selected: {scope}"
+            ));
+        }
         let connections = self.connections.clone();
         permit
             .run(move || {

@@ -25,7 +25,7 @@ impl Operators {
             })
             .await?;
         let rules = YaraRules::written(&compiled.manifest, &compiled.loops);
-        self.check_rules(&asked.playbook_yaml, &rules).await?;
+        self.check_rules(&operator, &asked.playbook_yaml, &rules).await?;
         let manifest = compiled.manifest;
         let manifest_hash: Digest = parse("manifest", &manifest.sha256())?;
         let (name, version) = (manifest.playbook, manifest.version);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use engine::access::{Denial, Permission};
 use engine::id::Digest;
 use futures::TryStreamExt;
 use playbook::{Problem, Problems, YaraRules};
@@ -22,14 +23,25 @@ const REMEMBERED_MAX: usize = 256;
 #[derive(Default)]
 pub(super) struct Checked(Arc<Mutex<BTreeMap<Digest, Result<(), CompileError>>>>);
 
+/// The submission under which `cordon` stores sets of rules. They are part of playbooks, which everybody may plan.
+const RULES: &str = "yara-rules";
+
 impl Operators {
     /// Compiles the rules of a playbook's steps.
     ///
     /// # Errors
     /// The first problem of each set, at its place in the playbook.
-    pub(super) async fn check_rules(&self, playbook: &str, rules: &[YaraRules]) -> Result<(), ApiError> {
+    pub(super) async fn check_rules(
+        &self,
+        operator: &str,
+        playbook: &str,
+        rules: &[YaraRules],
+    ) -> Result<(), ApiError> {
         let mut problems: Vec<Problem> = Vec::new();
         for rules in rules {
+            if let Some(sha256) = rules.evidence() {
+                self.check_may_compile(operator, parse("rules", sha256)?)?;
+            }
             if let Err(error) = self.check_set(rules).await? {
                 let (line, column, message) = error.place();
                 problems.push(rules.problem(playbook, line, column, &message));
@@ -39,6 +51,20 @@ impl Operators {
             true => Ok(()),
             false => Err(ApiError::Playbook(Problems::new(problems, playbook).to_string())),
         }
+    }
+
+    /// The compiler's errors quote the text, so a plan must be no way to read evidence.
+    fn check_may_compile(&self, operator: &str, sha256: Digest) -> Result<(), Denial> {
+        self.control.local(|state| {
+            if state
+                .handed_in()
+                .any(|file| file.sha256 == sha256 && file.submission == RULES)
+            {
+                return Ok(());
+            }
+            state.permits(operator, Permission::Respond)?;
+            state.view_of(operator).check_evidence(&sha256)
+        })
     }
 
     async fn check_set(&self, rules: &YaraRules) -> Result<Result<(), CompileError>, ApiError> {

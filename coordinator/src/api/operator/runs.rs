@@ -57,7 +57,7 @@ impl Operators {
 
     pub(super) async fn list_runs(
         &self,
-        _: String,
+        operator: String,
         asked: v1::ListRunsRequest,
     ) -> Result<v1::ListRunsReply, ApiError> {
         let before: Option<RunId> = match asked.before_id.as_str() {
@@ -73,6 +73,7 @@ impl Operators {
                     Some(before) => Box::new(state.runs_before(before)),
                 };
                 let runs = runs.filter(|run| !asked.active_only || !run.status.is_end());
+                let runs = runs.filter(|run| state.view_of(&operator).has_run(run));
                 let runs = runs.map(|run| convert::run(state, run, Detail::Listed, now));
                 fill(runs, page(asked.limit), |run| 512 + 256 * run.steps.len())
             })

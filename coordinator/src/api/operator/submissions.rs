@@ -1,6 +1,7 @@
 //! Files that are handed in: kept as evidence first, then weighed as an event.
 
 use bytes::Bytes;
+use engine::access::Permission;
 use engine::command::HandedIn;
 use engine::events::{Event, Source, read_any};
 use engine::id::{Digest, RequestId};
@@ -45,6 +46,16 @@ impl Operators {
         let header = first
             .header
             .ok_or_else(|| invalid("header", "the first message has none"))?;
+        let needed = if header.keep_only {
+            Permission::Respond
+        } else {
+            Permission::Automate
+        };
+        let check_role = || {
+            let checked = self.control.local(|state| state.permits(&operator, needed));
+            checked.map_err(|denial| self.audited(&operator, "Submit", denial.into()))
+        };
+        check_role()?;
         let fields = fields(&header.json)?;
         let id = request(&header.request_id)?.unwrap_or_else(|| RequestId(uuid::Uuid::now_v7()));
         if header.size_bytes > FILE_BYTES_MAX {
@@ -66,7 +77,8 @@ impl Operators {
             return Err(error);
         }
         let handed = handing.finish().await.map_err(ApiError::from)?;
-        let event = match told(&header, fields, &handed).await {
+        // An upload can take long, and the role may be gone by its end.
+        let event = match check_role().and(event_of(&header, fields, &handed).await) {
             Ok(event) => event,
             Err(error) => {
                 if let Err(left) = handed.give_up().await {
@@ -139,7 +151,7 @@ fn fields(text: &str) -> Result<Map<String, Value>, ApiError> {
 }
 
 /// The event that a file is.
-async fn told(
+async fn event_of(
     header: &v1::SubmitHeader,
     mut fields: Map<String, Value>,
     handed: &Handed,

@@ -8,6 +8,7 @@ use serde_json::json;
 
 use crate::hash::Bound;
 use crate::id::{AgentId, Digest};
+use crate::limits::APPROVAL_MS_MAX;
 use crate::state::approvals::{Approval, ApprovalStatus, Question, push_item};
 use crate::state::audit::TaskEvent;
 use crate::state::outbox::RunContext;
@@ -17,40 +18,72 @@ use crate::state::timers::Timer;
 use crate::two_people::{why_two, why_two_of_rollback, why_two_of_run};
 
 impl Run {
-    /// Once all tasks of a group are there, people are asked about those that its gate holds back: about all of them together,
-    /// also where they are being asked about some.
+    /// Asks people about the gated tasks of a step. A step's own gate asks about all of them together, once their group
+    /// is whole, and replaces an open request for that.
     pub(in crate::state) fn ask_approval(&mut self, step: u16, ctx: &mut RunContext<'_>) {
         let state = &self.steps[usize::from(step)];
         let asked = ctx.approvals.waiting_ids(self.id, step);
-        let ranges = asked.iter().filter_map(|&id| ctx.approvals.get(id));
-        let ranges = ranges.flat_map(|approval| &approval.items);
-        let about: u32 = ranges.map(|(first, last)| last - first + 1).sum();
-        let gated = state.counts.gated;
-        if gated == 0 || gated == about || state.stopped || !self.is_group_whole(step) {
+        let about: u32 = asked
+            .iter()
+            .filter_map(|&id| ctx.approvals.get(id))
+            .map(Approval::tasks)
+            .sum();
+        if state.counts.gated <= about || state.stopped {
             return;
         }
-        let Some(gate) = self.declared(step).gate.clone() else {
-            return;
-        };
-        for id in asked {
-            self.end_approval(id, ApprovalStatus::Cancelled, ctx);
+        if self.declared(step).gate.is_none() {
+            return self.gather_held(step, ctx);
         }
-        let state = &self.steps[usize::from(step)];
-        let mut items = Vec::new();
-        for (item, task) in state.tasks.iter().enumerate() {
-            if task.status == TaskStatus::Gated {
-                push_item(&mut items, item as u32);
+        if self.is_group_whole(step) {
+            for id in asked {
+                self.end_approval(id, ApprovalStatus::Cancelled, ctx);
+            }
+            self.ask_about(step, &self.items_with(step, TaskStatus::Gated), ctx);
+        }
+    }
+
+    /// Puts one request for these gated tasks: to the people of the gate, of the policy, or of both.
+    pub(in crate::state) fn ask_about(&self, step: u16, items: &[u32], ctx: &mut RunContext<'_>) {
+        let held = &self.steps[usize::from(step)].oversight.held;
+        let gate = self
+            .declared(step)
+            .gate
+            .as_ref()
+            .filter(|_| items.iter().any(|item| !held.contains(item)));
+        let expires_ms = gate
+            .map(|gate| gate.expires_ms)
+            .or(ctx.access.policy().map(|policy| policy.expires_ms));
+        let mut ranges = Vec::new();
+        for &item in items {
+            push_item(&mut ranges, item);
+            ctx.events.push(self.id, step, item, TaskEvent::Gate);
+        }
+        let mut approval = self.new_request(step, ranges, None, expires_ms.unwrap_or(APPROVAL_MS_MAX), ctx);
+        if let Some(gate) = gate {
+            approval.roles.clone_from(&gate.roles);
+            (approval.quorum, approval.barred, approval.note) = self.whom(step, gate, ctx);
+        }
+        self.add_policy(&mut approval, ctx);
+        self.put(approval, ctx);
+    }
+
+    /// Adds the policy's approvers to a request, if its tasks need them.
+    pub(super) fn add_policy(&self, approval: &mut Approval, ctx: &RunContext<'_>) {
+        let items: Vec<u32> = approval.each_item().collect();
+        if let Some((why, policy)) = self
+            .why_policy_asks(approval.step, &items, ctx)
+            .zip(ctx.access.policy())
+        {
+            approval.require_policy(policy, self.asked_by(approval.step));
+            approval.add_note(&why);
+            let retried_by = ctx.access.retried_by.get(&ctx.root);
+            if let Some(person) = retried_by.filter(|person| *person != self.asked_by(approval.step)) {
+                approval.add_note(&format!(
+                    "{person} had the run tried again, and cannot be one of them"
+                ));
+                approval.retried_by = Some(person.clone());
             }
         }
-        let (quorum, barred, note) = self.whom(step, &gate, ctx);
-        self.put(
-            step,
-            items,
-            None,
-            (gate.roles, quorum, barred, gate.expires_ms),
-            note,
-            ctx,
-        );
     }
 
     /// How many people must agree to what a step does, who may not be one of them, and what they should know.
@@ -70,48 +103,42 @@ impl Run {
         (gate.quorum, barred, note)
     }
 
-    pub(in crate::state) fn put(
-        &mut self,
+    /// A request about tasks or a question, which asks nobody yet.
+    pub(in crate::state) fn new_request(
+        &self,
         step: u16,
         items: Vec<(u32, u32)>,
         question: Option<Question>,
-        (roles, quorum, barred, expires_ms): (Vec<String>, u32, Option<String>, u64),
-        note: String,
+        expires_ms: u64,
         ctx: &mut RunContext<'_>,
-    ) {
-        for item in items.iter().flat_map(|&(first, last)| first..=last) {
-            ctx.events.push(self.id, step, item, TaskEvent::Gate);
-        }
-        let id = ctx.approvals.next_id();
+    ) -> Approval {
         let binding = self.binding(step, &items, question.as_ref());
-        let expires_at = ctx.now.plus_ms(expires_ms);
+        let open = Approval::new(
+            ctx.approvals.next_id(),
+            (self.id, step),
+            binding,
+            ctx.now,
+            expires_ms,
+        );
+        Approval {
+            items,
+            question,
+            ..open
+        }
+    }
+
+    /// Records a request and starts its time.
+    pub(in crate::state) fn put(&self, approval: Approval, ctx: &mut RunContext<'_>) {
         let detail = json!({
-            "approval": id, "step": self.declared(step).name, "items": items, "roles": roles, "quorum": quorum,
-            "expires_at_ms": expires_at.0, "binding": binding, "note": note,
+            "approval": approval.id, "step": self.declared(approval.step).name, "items": approval.items,
+            "roles": approval.roles, "quorum": approval.quorum, "expires_at_ms": approval.expires_at.0,
+            "binding": approval.binding, "note": approval.note,
         });
         ctx.events.note("approval.ask", self.id, detail);
-        let ticks = self.paused_at.is_none();
-        ctx.timers
-            .change(Timer::Approval(id), None, Some(expires_at).filter(|_| ticks));
+        let due = Some(approval.expires_at).filter(|_| self.paused_at.is_none());
+        ctx.timers.change(Timer::Approval(approval.id), None, due);
         ctx.out.approvals = true;
-        ctx.approvals.insert(Approval {
-            id,
-            run: self.id,
-            step,
-            items,
-            binding,
-            roles,
-            quorum,
-            barred,
-            created_at: ctx.now,
-            expires_at,
-            escalated: false,
-            status: ApprovalStatus::Waiting,
-            ended_at: None,
-            note,
-            question,
-            answers: Vec::new(),
-        });
+        ctx.approvals.insert(approval);
     }
 
     /// Why one person alone may not let tasks of this step go; None: one may. What is asked about wave by wave is
@@ -124,6 +151,10 @@ impl Run {
         }
         if self.undoes_runs(step) {
             return why_two_of_rollback(impact);
+        }
+        if ctx.access.policy().is_some() {
+            // The policy asks its own two people.
+            return None;
         }
         let hosts = self.hosts_of(step);
         // Of runs that are begun alike each is asked about by itself, and together they are what they are.

@@ -1,0 +1,135 @@
+//! The one choke point: every handshake, call and open connection is checked here.
+//!
+//! | file | job |
+//! |---|---|
+//! | `table` | who may call which RPC |
+//! | `layer` | puts [`Authorizer::admit`] in front of a server |
+//! | `caller` | who calls, for handlers |
+//! | `connections` | closes the connections of certificates that expire or are revoked |
+//! | `refusals` | brings refusals into the audit |
+//!
+//! The object of a call is known only once its request is decoded. `api::operator::scope` checks it.
+
+mod caller;
+mod connections;
+mod layer;
+mod refusals;
+mod table;
+
+use std::sync::Arc;
+
+use certs::Leaf;
+use certs::tls::{DenialHook, Peer};
+use engine::access::{Denial, Permission};
+
+use super::error::ApiError;
+use crate::control::Control;
+use crate::identity::for_denylist;
+use table::Allowed;
+
+pub use caller::{Caller, agent, caller, certificate, operator};
+pub(crate) use table::permission_of;
+
+/// This call must work without a leader, because it shows why there is none.
+const CLUSTER_STATUS: &str = "ClusterStatus";
+
+/// Decides who may connect and call. Cheap to clone.
+#[derive(Clone)]
+pub struct Authorizer {
+    control: Control,
+    connections: Arc<connections::Connections>,
+    refusals: Arc<refusals::Refusals>,
+}
+
+impl Authorizer {
+    /// Over this node's state.
+    pub fn new(control: Control) -> Authorizer {
+        Authorizer {
+            control,
+            connections: Arc::default(),
+            refusals: Arc::default(),
+        }
+    }
+
+    /// Closes connections and audits refusals, for as long as the node runs.
+    pub async fn run(self) {
+        tokio::join!(
+            self.connections
+                .close_when(|leaf| self.check_certificate(leaf).is_err()),
+            self.refusals.record(&self.control),
+        );
+    }
+
+    /// The check for the TLS handshake.
+    pub fn denial_hook(&self) -> DenialHook {
+        let this = self.clone();
+        Arc::new(move |leaf| {
+            let checked = this.check_denylist(leaf);
+            checked
+                .inspect_err(|error| this.audit(&audit_name(leaf), "connect", error))
+                .is_err()
+        })
+    }
+
+    /// The caller, if the call is allowed.
+    async fn admit(&self, path: &str, peer: &Peer) -> Result<Caller, ApiError> {
+        let (allowed, caller) = table::row(path)
+            .zip(Caller::of(peer))
+            .ok_or(ApiError::NotAllowed)?;
+        let method = path.rsplit('/').next().unwrap_or_default();
+        let (leaf, checked) = match (allowed, &caller, &peer.leaf) {
+            (Allowed::Anyone, Caller::Nobody { .. }, _) | (Allowed::Agent, Caller::Agent { .. }, _) => {
+                return Ok(caller);
+            }
+            (Allowed::Coordinator, Caller::Coordinator { .. }, Some(leaf)) => {
+                (leaf, self.check_denylist(leaf))
+            }
+            (Allowed::Person(permission), Caller::Operator { .. }, Some(leaf)) => {
+                // A node that is behind or cut off must not decide by old roles or an old denylist.
+                if permission != Permission::Connect && method != CLUSTER_STATUS {
+                    self.control.query(|_| ()).await?;
+                }
+                (leaf, self.check_person(leaf, permission))
+            }
+            _ => return Err(ApiError::NotAllowed),
+        };
+        checked.inspect_err(|error| self.audit(&audit_name(leaf), method, error))?;
+        Ok(caller)
+    }
+
+    /// Checks a person's certificate and roles against this node's state.
+    pub(crate) fn check_person(&self, leaf: &Leaf, permission: Permission) -> Result<(), ApiError> {
+        self.check_certificate(leaf)?;
+        Ok(self
+            .control
+            .local(|state| state.permits(leaf.spiffe.id(), permission))?)
+    }
+
+    /// Queues an error for the audit, if it is a refusal at the door. `caller`: `operator/ID` or `coordinator/NAME`.
+    pub(crate) fn audit(&self, caller: &str, call: &str, error: &ApiError) {
+        if matches!(error, ApiError::Denied(_) | ApiError::CertificateExpired) {
+            self.refusals.add(caller, call, &error.to_string());
+        }
+    }
+
+    /// A connection outlives its handshake, so the certificate is checked again.
+    fn check_certificate(&self, leaf: &Leaf) -> Result<(), ApiError> {
+        if leaf.not_after <= self.control.raft().date() {
+            return Err(ApiError::CertificateExpired);
+        }
+        self.check_denylist(leaf)
+    }
+
+    fn check_denylist(&self, leaf: &Leaf) -> Result<(), ApiError> {
+        match for_denylist(leaf)
+            .filter(|certificate| self.control.local(|state| state.is_revoked(certificate)))
+        {
+            Some(revoked) => Err(Denial::Revoked(revoked.id).into()),
+            None => Ok(()),
+        }
+    }
+}
+
+fn audit_name(leaf: &Leaf) -> String {
+    format!("{}/{}", leaf.spiffe.role(), leaf.spiffe.id())
+}

@@ -1,0 +1,178 @@
+//! Who may call which RPC. A path without a row is denied, and an RPC without a row fails the build.
+
+use engine::access::Permission::{self, Administer, Answer, Automate, Connect, Lift, Respond, Stop, View};
+
+use Allowed::{Agent, Anyone, Coordinator, Person};
+
+/// Who may make a call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Allowed {
+    /// An operator whose roles give this permission.
+    Person(Permission),
+    /// An agent. The handler checks its recorded key, and that a task is its own.
+    Agent,
+    /// A coordinator. The handler checks that it is a member.
+    Coordinator,
+    /// A caller without a certificate, on the enrolment port.
+    Anyone,
+}
+
+#[rustfmt::skip]
+const TABLE: &[(&str, Allowed)] = &[
+    ("/cordon.v1.OperatorService/Status", Person(Connect)),
+    ("/cordon.v1.OperatorService/ClusterStatus", Person(View)),
+    ("/cordon.v1.OperatorService/AddMember", Person(Administer)),
+    ("/cordon.v1.OperatorService/RemoveMember", Person(Administer)),
+    ("/cordon.v1.OperatorService/TransferLeader", Person(Administer)),
+    ("/cordon.v1.OperatorService/ListAgents", Person(View)),
+    ("/cordon.v1.OperatorService/GetAgent", Person(View)),
+    ("/cordon.v1.OperatorService/SetAgentLabels", Person(Administer)),
+    ("/cordon.v1.OperatorService/ConfirmAgent", Person(Administer)),
+    ("/cordon.v1.OperatorService/RevokeAgent", Person(Administer)),
+    ("/cordon.v1.OperatorService/SplitAgent", Person(Administer)),
+    ("/cordon.v1.OperatorService/CreateEnrollToken", Person(Administer)),
+    ("/cordon.v1.OperatorService/ListEnrollTokens", Person(Administer)),
+    ("/cordon.v1.OperatorService/RevokeEnrollToken", Person(Administer)),
+    ("/cordon.v1.OperatorService/PlanRun", Person(View)),
+    ("/cordon.v1.OperatorService/StartRun", Person(Respond)),
+    ("/cordon.v1.OperatorService/ListRuns", Person(View)),
+    ("/cordon.v1.OperatorService/GetRun", Person(View)),
+    ("/cordon.v1.OperatorService/ListTasks", Person(View)),
+    ("/cordon.v1.OperatorService/WatchRun", Person(View)),
+    ("/cordon.v1.OperatorService/CancelRun", Person(Respond)),
+    ("/cordon.v1.OperatorService/PauseRun", Person(Respond)),
+    ("/cordon.v1.OperatorService/ResumeRun", Person(Respond)),
+    ("/cordon.v1.OperatorService/RetryRun", Person(Respond)),
+    ("/cordon.v1.OperatorService/PlanRollback", Person(View)),
+    ("/cordon.v1.OperatorService/RollbackRun", Person(Respond)),
+    ("/cordon.v1.OperatorService/SettleTask", Person(Respond)),
+    ("/cordon.v1.OperatorService/ExplainRun", Person(View)),
+    ("/cordon.v1.OperatorService/ReplayRun", Person(View)),
+    ("/cordon.v1.OperatorService/PublishPlaybook", Person(Automate)),
+    ("/cordon.v1.OperatorService/ListPlaybooks", Person(View)),
+    ("/cordon.v1.OperatorService/GetPlaybook", Person(View)),
+    ("/cordon.v1.OperatorService/SendEvents", Person(Automate)),
+    // A file that is to start something also needs `Automate`.
+    ("/cordon.v1.OperatorService/Submit", Person(Respond)),
+    ("/cordon.v1.OperatorService/ListTriggers", Person(View)),
+    ("/cordon.v1.OperatorService/SetTrigger", Person(Automate)),
+    ("/cordon.v1.OperatorService/ListEvidence", Person(View)),
+    ("/cordon.v1.OperatorService/GetEvidence", Person(Respond)),
+    ("/cordon.v1.OperatorService/VerifyEvidence", Person(View)),
+    ("/cordon.v1.OperatorService/ListAudit", Person(View)),
+    ("/cordon.v1.OperatorService/ListApprovals", Person(View)),
+    ("/cordon.v1.OperatorService/GetApproval", Person(View)),
+    ("/cordon.v1.OperatorService/WatchApprovals", Person(View)),
+    ("/cordon.v1.OperatorService/AnswerApproval", Person(Answer)),
+    ("/cordon.v1.OperatorService/ListRoles", Person(View)),
+    ("/cordon.v1.OperatorService/GrantRole", Person(Administer)),
+    ("/cordon.v1.OperatorService/RevokeRole", Person(Administer)),
+    ("/cordon.v1.OperatorService/ListConstants", Person(View)),
+    ("/cordon.v1.OperatorService/SetConstant", Person(Administer)),
+    ("/cordon.v1.OperatorService/WhoAmI", Person(Connect)),
+    ("/cordon.v1.OperatorService/ListUsers", Person(View)),
+    ("/cordon.v1.OperatorService/GrantUser", Person(Administer)),
+    ("/cordon.v1.OperatorService/RevokeUser", Person(Administer)),
+    ("/cordon.v1.OperatorService/SetUserScope", Person(Administer)),
+    ("/cordon.v1.OperatorService/GetPolicy", Person(View)),
+    ("/cordon.v1.OperatorService/SetPolicy", Person(Administer)),
+    ("/cordon.v1.OperatorService/TestPolicy", Person(View)),
+    ("/cordon.v1.OperatorService/RevokeCertificates", Person(Administer)),
+    ("/cordon.v1.OperatorService/ListRevocations", Person(View)),
+    ("/cordon.v1.OperatorService/StopAll", Person(Stop)),
+    ("/cordon.v1.OperatorService/LiftStop", Person(Lift)),
+    ("/cordon.v1.AgentService/Session", Agent),
+    ("/cordon.v1.AgentService/EvidenceOffset", Agent),
+    ("/cordon.v1.AgentService/PutEvidence", Agent),
+    ("/cordon.v1.AgentService/GetNamedEvidence", Agent),
+    ("/cordon.v1.EnrollService/Enroll", Anyone),
+    ("/cordon.v1.EnrollService/Renew", Anyone),
+    ("/cordon.v1.RaftService/Messages", Coordinator),
+    ("/cordon.v1.RaftService/Snapshot", Coordinator),
+    ("/cordon.v1.PeerService/Forward", Coordinator),
+    ("/cordon.v1.PeerService/Reshape", Coordinator),
+    ("/cordon.v1.PeerService/Health", Coordinator),
+    ("/cordon.v1.PeerService/StatBlob", Coordinator),
+    ("/cordon.v1.PeerService/GetBlob", Coordinator),
+    ("/cordon.v1.PeerService/PutBlob", Coordinator),
+    ("/grpc.health.v1.Health/Check", Person(Connect)),
+    ("/grpc.health.v1.Health/Watch", Person(Connect)),
+    ("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", Person(Connect)),
+    ("/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", Person(Connect)),
+];
+
+const _: () = {
+    let mut rpc = 0;
+    while rpc < proto::RPCS.len() {
+        assert!(
+            row(proto::RPCS[rpc]).is_some(),
+            "an RPC has no row in TABLE: say who may call it"
+        );
+        rpc += 1;
+    }
+};
+
+/// Who may call the RPC with this path.
+pub(super) const fn row(path: &str) -> Option<Allowed> {
+    let mut rows = TABLE;
+    while let [(known, allowed), rest @ ..] = rows {
+        if is_same(known.as_bytes(), path.as_bytes()) {
+            return Some(*allowed);
+        }
+        rows = rest;
+    }
+    None
+}
+
+/// `==` is not available at compile time. Paths differ at their ends, so it compares from there.
+const fn is_same(mut left: &[u8], mut right: &[u8]) -> bool {
+    while let ([left_rest @ .., a], [right_rest @ .., b]) = (left, right) {
+        if *a != *b {
+            return false;
+        }
+        (left, right) = (left_rest, right_rest);
+    }
+    left.is_empty() && right.is_empty()
+}
+
+/// What a person needs for a method of the operators' service.
+pub(crate) fn permission_of(method: &str) -> Option<Permission> {
+    match row(&format!("/cordon.v1.OperatorService/{method}")) {
+        Some(Person(permission)) => Some(permission),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_row_is_an_rpc_and_stands_once() {
+        for (n, (path, _)) in TABLE.iter().enumerate() {
+            assert!(
+                proto::RPCS.contains(path) || path.starts_with("/grpc."),
+                "{path} is no RPC"
+            );
+            assert!(
+                TABLE[..n].iter().all(|(other, _)| other != path),
+                "{path} stands twice"
+            );
+        }
+    }
+
+    #[test]
+    fn only_exact_paths_have_a_row() {
+        for path in [
+            "",
+            "/",
+            "/StartRun",
+            "/cordon.v1.OperatorService/",
+            "/cordon.v1.OperatorService/StartRun/",
+            "/cordon.v1.OperatorService/startrun",
+            "//cordon.v1.OperatorService/StartRun",
+        ] {
+            assert_eq!(row(path), None, "{path:?}");
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! The cluster's policy, and the question whether a person may make a call.
+
+use engine::access::{Permission, PolicyChange};
+use engine::command::AccessCommand;
+use engine::id::ApprovalId;
+use engine::{Refusal, State};
+use proto::v1;
+
+use super::scope::Object;
+use super::users::{name, names};
+use super::{Operators, not_found};
+use crate::api::auth::permission_of;
+use crate::api::error::ApiError;
+
+impl Operators {
+    pub(super) async fn get_policy(
+        &self,
+        _: String,
+        _: v1::GetPolicyRequest,
+    ) -> Result<v1::GetPolicyReply, ApiError> {
+        let now = self.control.raft().now();
+        let reply = |state: &State| {
+            // With roles off, this is the policy that would begin.
+            let policy = state.policy().cloned().unwrap_or_default();
+            v1::GetPolicyReply {
+                roles_off: state.policy().is_none(),
+                approvers: state.roles().holders(&policy.approver_roles, None),
+                hosts_last_hour: state.hosts_changed(now).len() as u32,
+                hosts_isolated: state.hosts_isolated(now).len() as u32,
+                policy: Some(v1::Policy {
+                    approver_roles: policy.approver_roles,
+                    fleet_percent: Some(policy.fleet_percent),
+                    expires_ms: Some(policy.expires_ms),
+                    hosts_per_run: Some(policy.hosts_per_run),
+                    hosts_per_hour: Some(policy.hosts_per_hour),
+                    hosts_isolated: Some(policy.hosts_isolated),
+                }),
+            }
+        };
+        Ok(self.control.query(reply).await?)
+    }
+
+    pub(super) async fn set_policy(
+        &self,
+        operator: String,
+        asked: v1::SetPolicyRequest,
+    ) -> Result<v1::GetPolicyReply, ApiError> {
+        let wire = asked.change.unwrap_or_default();
+        let change = PolicyChange {
+            approver_roles: Some(names(&wire.approver_roles)).filter(|roles| !roles.is_empty()),
+            fleet_percent: wire.fleet_percent,
+            expires_ms: wire.expires_ms,
+            hosts_per_run: wire.hosts_per_run,
+            hosts_per_hour: wire.hosts_per_hour,
+            hosts_isolated: wire.hosts_isolated,
+        };
+        let command = AccessCommand::SetPolicy {
+            change,
+            reason: asked.reason,
+        };
+        self.submit_access(operator.clone(), &asked.request_id, command)
+            .await?;
+        self.get_policy(operator, v1::GetPolicyRequest {}).await
+    }
+
+    pub(super) async fn test_policy(
+        &self,
+        operator: String,
+        asked: v1::TestPolicyRequest,
+    ) -> Result<v1::TestPolicyReply, ApiError> {
+        let person = name(&asked.operator_id);
+        let needed = match asked.rpc.as_str() {
+            // The question is about a file that starts something.
+            "Submit" => Permission::Automate,
+            rpc => permission_of(rpc).ok_or_else(|| not_found("RPC", format!("{rpc:.80}")))?,
+        };
+        self.control
+            .local(|state| check_may_ask(state, &operator, &person))?;
+        let (allowed, why, notes) = match self.rehearse(&person, needed, asked).await {
+            Ok(notes) => (
+                true,
+                self.control.local(|state| why_allowed(state, &person, needed)),
+                notes,
+            ),
+            Err(
+                refusal @ (ApiError::Denied(_) | ApiError::Refused(Refusal::Denied(_) | Refusal::Answer(_))),
+            ) => (false, refusal.to_string(), Vec::new()),
+            Err(other) => return Err(other),
+        };
+        Ok(v1::TestPolicyReply { allowed, why, notes })
+    }
+
+    /// Makes the checks of a call without the call. Returns what would wait all the same.
+    async fn rehearse(
+        &self,
+        person: &str,
+        needed: Permission,
+        asked: v1::TestPolicyRequest,
+    ) -> Result<Vec<String>, ApiError> {
+        self.control.local(|state| state.permits(person, needed))?;
+        let approval = Some(asked.approval_id).filter(|id| *id != 0);
+        let mut objects = vec![Object::Run(asked.run_id), Object::Evidence(asked.evidence_sha256)];
+        objects.extend(asked.hosts.into_iter().map(Object::Host));
+        objects.extend(approval.map(Object::Approval));
+        for object in objects {
+            self.check_scope(person, object).await?;
+        }
+        if let Some(id) = approval.filter(|_| needed == Permission::Answer) {
+            self.control
+                .local(|state| state.may_answer(person, ApprovalId(id)))?;
+        }
+        let mut notes = Vec::from_iter(self.control.local(|state| general_note(state, &asked.rpc)));
+        if !asked.playbook_yaml.is_empty() {
+            let drawn = self
+                .draw(person.to_owned(), asked.playbook_yaml, asked.inputs_json, None)
+                .await?;
+            for step in drawn.plan.steps {
+                notes.extend(step.policy_below.then(|| {
+                    format!(
+                        "step {} starts a playbook whose steps may need two people",
+                        step.name
+                    )
+                }));
+                let why = step.policy_gate.and_then(|gate| gate.why);
+                notes.extend(why.map(|why| format!("step {}: {why}", step.name)));
+                let gate = step.gate.filter(|gate| gate.waits != Some(0));
+                notes.extend(gate.map(|gate| format!("step {} asks {}", step.name, gate.roles.join(" or "))));
+            }
+        }
+        Ok(notes)
+    }
+}
+
+/// The answer about somebody else could tell of hosts outside the asker's scope.
+fn check_may_ask(state: &State, asker: &str, person: &str) -> Result<(), ApiError> {
+    let view = state.view_of(asker);
+    match asker == person {
+        true => Ok(()),
+        false if view.is_whole_fleet() => Ok(state.check_known(person)?),
+        false => Err(view.deny("what other people may do".to_owned()).into()),
+    }
+}
+
+fn why_allowed(state: &State, person: &str, needed: Permission) -> String {
+    if state.policy().is_none() {
+        return "roles are off, so every operator may do everything".to_owned();
+    }
+    let why = format!(
+        "this needs {}, and {person} has {}",
+        needed.requirement(),
+        state.roles().in_words(person)
+    );
+    match state.scope_of(person) {
+        scope if scope.is_whole_fleet() => why,
+        scope => format!("{why} for hosts with {scope}"),
+    }
+}
+
+fn general_note(state: &State, rpc: &str) -> Option<String> {
+    let under_policy = |note: &str| state.policy().map(|_| note.to_owned());
+    match rpc {
+        "StartRun" | "ResumeRun" | "RetryRun" | "RollbackRun" => state
+            .emergency_stop()
+            .map(|stop| format!("not right now, because {}", stop.refusal())),
+        "SetAgentLabels" => under_policy("removing the critical label waits for two approvers"),
+        "SetPolicy" => under_policy("every change but a lower cap waits for two approvers"),
+        _ => None,
+    }
+}

@@ -1,0 +1,141 @@
+//! Checks the object of a call against the caller's scope, and keeps checking the caller of a stream.
+//!
+//! The choke point has just brought this node's state up to date, so these checks read it locally.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use certs::Leaf;
+use engine::access::Permission;
+use engine::id::ApprovalId;
+use engine::state::access::View;
+use futures::StreamExt;
+use futures::stream::BoxStream;
+use tonic::{Request, Status};
+
+use super::hosts::For;
+use super::{Operators, parse};
+use crate::api::auth::{self, Authorizer};
+use crate::api::error::ApiError;
+use crate::control::Control;
+
+/// How often the caller of a silent stream is checked.
+const CHECK_EVERY: Duration = Duration::from_millis(100);
+
+/// What a call is about, as its request names it. An empty name is a filter that is not set.
+#[derive(Clone, Debug)]
+pub(super) enum Object {
+    Host(String),
+    Run(String),
+    Evidence(String),
+    Approval(u64),
+}
+
+impl Object {
+    /// A host must be named by its id here.
+    fn check(&self, view: View<'_>) -> Result<(), ApiError> {
+        match self {
+            Object::Host(name) | Object::Run(name) | Object::Evidence(name) if name.is_empty() => {}
+            Object::Host(id) => view.check_host(&parse("id", id)?)?,
+            Object::Run(id) => view.check_run(parse("run_id", id)?)?,
+            Object::Evidence(sha256) => view.check_evidence(&parse("sha256", sha256)?)?,
+            Object::Approval(id) => view.check_approval(ApprovalId(*id))?,
+        }
+        Ok(())
+    }
+}
+
+impl Operators {
+    /// Whether a person is limited to a part of the fleet.
+    pub(super) fn has_scope(&self, operator: &str) -> bool {
+        !self
+            .control
+            .local(|state| state.scope_of(operator).is_whole_fleet())
+    }
+
+    pub(super) async fn check_scope(&self, operator: &str, object: Object) -> Result<(), ApiError> {
+        if !self.has_scope(operator) {
+            return Ok(());
+        }
+        let check = |object: &Object| self.control.local(|state| object.check(state.view_of(operator)));
+        let name = match &object {
+            Object::Host(name) if !name.is_empty() => name,
+            other => return check(other),
+        };
+        let found = self.agent_named(name, For::Looking).await;
+        match found.and_then(|id| check(&Object::Host(id.to_string()))) {
+            // These errors could name hosts outside the scope.
+            Err(ApiError::Host(_) | ApiError::Denied(_)) => {
+                let what = format!("host {name:.80}");
+                Err(self
+                    .control
+                    .local(|state| state.view_of(operator).deny(what))
+                    .into())
+            }
+            checked => checked,
+        }
+    }
+
+    /// Passes an error on, after queueing it for the audit if it is a refusal.
+    pub(super) fn audited(&self, operator: &str, method: &str, error: ApiError) -> ApiError {
+        self.authorizer
+            .audit(&format!("operator/{operator}"), method, &error);
+        error
+    }
+
+    /// Checks the object of a streaming call, and returns the guard for its stream.
+    pub(super) fn guard<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        object: Option<Object>,
+    ) -> Result<Guard, ApiError> {
+        let guard = Guard {
+            authorizer: self.authorizer.clone(),
+            control: self.control.clone(),
+            leaf: auth::certificate(request)?,
+            permission: auth::permission_of(method).ok_or(ApiError::NotAllowed)?,
+            object,
+        };
+        guard
+            .check()
+            .map_err(|error| self.audited(guard.leaf.spiffe.id(), method, error))?;
+        Ok(guard)
+    }
+}
+
+/// Ends a stream when its caller loses the role, the scope or the certificate for it.
+pub(super) struct Guard {
+    authorizer: Authorizer,
+    control: Control,
+    leaf: Arc<Leaf>,
+    permission: Permission,
+    object: Option<Object>,
+}
+
+type Items<T> = BoxStream<'static, Result<T, Status>>;
+
+impl Guard {
+    pub fn around<T: Send + 'static>(self, items: Items<T>) -> Items<T> {
+        let step = |open: Option<(Guard, Items<T>)>| async move {
+            let (guard, mut items) = open?;
+            loop {
+                let next = tokio::time::timeout(CHECK_EVERY, items.next()).await;
+                if let Err(error) = guard.check() {
+                    return Some((Err(error.into()), None));
+                }
+                if let Ok(item) = next {
+                    return Some((item?, Some((guard, items))));
+                }
+            }
+        };
+        futures::stream::unfold(Some((self, items)), step).boxed()
+    }
+
+    fn check(&self) -> Result<(), ApiError> {
+        self.authorizer.check_person(&self.leaf, self.permission)?;
+        let Some(object) = &self.object else { return Ok(()) };
+        self.control
+            .local(|state| object.check(state.view_of(self.leaf.spiffe.id())))
+    }
+}

@@ -1,0 +1,145 @@
+//! The list of the operators' calls. Each row names the fields of its request that must be within the caller's scope.
+
+use futures::stream::BoxStream;
+use proto::v1;
+use proto::v1::operator_service_server::OperatorService;
+use tonic::{Request, Response, Status, Streaming};
+
+use super::Operators;
+use super::scope::Object;
+use crate::api::auth;
+
+/// The service: first the calls that are written out, then a row for each call that is only checked and handed on.
+macro_rules! service {
+    ({ $($written:tt)* } $($rpc:ident($request:ident) -> $reply:ident, [$($object:ident($field:ident)),*];)*) => {
+        #[tonic::async_trait]
+        impl OperatorService for Operators {
+            $($written)*
+
+            $(
+                async fn $rpc(&self, request: Request<v1::$request>) -> Result<Response<v1::$reply>, Status> {
+                    let operator = auth::operator(&request)?;
+                    let asked = request.into_inner();
+                    let method = stringify!($request).trim_end_matches("Request");
+                    let refused = |error| self.audited(&operator, method, error);
+                    $(self.check_scope(&operator, Object::$object(asked.$field.to_owned())).await.map_err(refused)?;)*
+                    let reply = Operators::$rpc(self, operator.clone(), asked).await;
+                    Ok(Response::new(reply.map_err(refused)?))
+                }
+            )*
+        }
+    };
+}
+
+service! {
+{
+    async fn status(&self, request: Request<v1::StatusRequest>) -> Result<Response<v1::StatusReply>, Status> {
+        let operator = auth::operator(&request)?;
+        Ok(Response::new(Operators::status(self, operator).await?))
+    }
+
+    async fn cluster_status(&self, request: Request<v1::ClusterStatusRequest>) -> Result<Response<v1::ClusterStatusReply>, Status> {
+        auth::operator(&request)?;
+        Ok(Response::new(Operators::cluster_status(self).await?))
+    }
+
+    async fn list_enroll_tokens(&self, request: Request<v1::ListEnrollTokensRequest>) -> Result<Response<v1::ListEnrollTokensReply>, Status> {
+        auth::operator(&request)?;
+        Ok(Response::new(Operators::list_enroll_tokens(self).await?))
+    }
+
+    type WatchRunStream = BoxStream<'static, Result<v1::RunEvent, Status>>;
+
+    async fn watch_run(&self, request: Request<v1::WatchRunRequest>) -> Result<Response<Self::WatchRunStream>, Status> {
+        let run = Object::Run(request.get_ref().run_id.clone());
+        let guard = self.guard(&request, "WatchRun", Some(run))?;
+        Ok(Response::new(guard.around(Operators::watch_run(self, request.into_inner()).await?)))
+    }
+
+    async fn list_constants(&self, request: Request<v1::ListConstantsRequest>) -> Result<Response<v1::ListConstantsReply>, Status> {
+        auth::operator(&request)?;
+        Ok(Response::new(Operators::list_constants(self).await?))
+    }
+
+    async fn list_roles(&self, request: Request<v1::ListRolesRequest>) -> Result<Response<v1::ListRolesReply>, Status> {
+        auth::operator(&request)?;
+        Ok(Response::new(Operators::list_roles(self).await?))
+    }
+
+    type WatchApprovalsStream = BoxStream<'static, Result<v1::Approval, Status>>;
+
+    async fn watch_approvals(&self, request: Request<v1::WatchApprovalsRequest>) -> Result<Response<Self::WatchApprovalsStream>, Status> {
+        let guard = self.guard(&request, "WatchApprovals", None)?;
+        Ok(Response::new(guard.around(Operators::watch_approvals(self, auth::operator(&request)?).await?)))
+    }
+
+    async fn submit(&self, request: Request<Streaming<v1::SubmitChunk>>) -> Result<Response<v1::SubmitReply>, Status> {
+        let operator = auth::operator(&request)?;
+        Ok(Response::new(self.take_submission(operator, request.into_inner()).await?))
+    }
+
+    type GetEvidenceStream = BoxStream<'static, Result<v1::EvidenceData, Status>>;
+
+    async fn get_evidence(&self, request: Request<v1::GetEvidenceRequest>) -> Result<Response<Self::GetEvidenceStream>, Status> {
+        let operator = auth::operator(&request)?;
+        let evidence = Object::Evidence(request.get_ref().sha256.clone());
+        let guard = self.guard(&request, "GetEvidence", Some(evidence))?;
+        Ok(Response::new(guard.around(Operators::get_evidence(self, operator, request.into_inner()).await?)))
+    }
+
+    async fn who_am_i(&self, request: Request<v1::WhoAmIRequest>) -> Result<Response<v1::WhoAmIReply>, Status> {
+        Ok(Response::new(Operators::who_am_i(self, &*auth::certificate(&request)?).await?))
+    }
+}
+    add_member(AddMemberRequest) -> AddMemberReply, [];
+    remove_member(RemoveMemberRequest) -> RemoveMemberReply, [];
+    transfer_leader(TransferLeaderRequest) -> TransferLeaderReply, [];
+    list_agents(ListAgentsRequest) -> ListAgentsReply, [];
+    get_agent(GetAgentRequest) -> Agent, [Host(id)];
+    set_agent_labels(SetAgentLabelsRequest) -> Agent, [Host(id)];
+    confirm_agent(ConfirmAgentRequest) -> Agent, [Host(id)];
+    revoke_agent(RevokeAgentRequest) -> RevokeAgentReply, [Host(id)];
+    split_agent(SplitAgentRequest) -> SplitAgentReply, [Host(id)];
+    create_enroll_token(CreateEnrollTokenRequest) -> CreateEnrollTokenReply, [];
+    revoke_enroll_token(RevokeEnrollTokenRequest) -> RevokeEnrollTokenReply, [];
+    plan_run(PlanRunRequest) -> Plan, [];
+    start_run(StartRunRequest) -> StartRunReply, [];
+    list_runs(ListRunsRequest) -> ListRunsReply, [];
+    get_run(GetRunRequest) -> Run, [Run(id)];
+    list_tasks(ListTasksRequest) -> ListTasksReply, [Run(run_id)];
+    cancel_run(CancelRunRequest) -> CancelRunReply, [Run(run_id)];
+    pause_run(PauseRunRequest) -> ControlRunReply, [Run(run_id)];
+    resume_run(ResumeRunRequest) -> ControlRunReply, [Run(run_id)];
+    retry_run(RetryRunRequest) -> ControlRunReply, [Run(run_id)];
+    plan_rollback(PlanRollbackRequest) -> PlanRollbackReply, [Run(run_id)];
+    rollback_run(RollbackRunRequest) -> ControlRunReply, [Run(run_id)];
+    settle_task(SettleTaskRequest) -> ControlRunReply, [Run(run_id)];
+    explain_run(ExplainRunRequest) -> ExplainRunReply, [Run(run_id)];
+    replay_run(ReplayRunRequest) -> ReplayRunReply, [Run(run_id)];
+    publish_playbook(PublishPlaybookRequest) -> PublishedPlaybook, [];
+    list_playbooks(ListPlaybooksRequest) -> ListPlaybooksReply, [];
+    get_playbook(GetPlaybookRequest) -> PublishedPlaybook, [];
+    send_events(SendEventsRequest) -> SendEventsReply, [];
+    list_triggers(ListTriggersRequest) -> ListTriggersReply, [];
+    set_trigger(SetTriggerRequest) -> Trigger, [];
+    list_evidence(ListEvidenceRequest) -> ListEvidenceReply, [Run(run_id), Host(agent_id)];
+    verify_evidence(VerifyEvidenceRequest) -> VerifyEvidenceReply, [Evidence(sha256)];
+    list_audit(ListAuditRequest) -> ListAuditReply, [Run(run_id), Host(host)];
+    list_approvals(ListApprovalsRequest) -> ListApprovalsReply, [Run(run_id)];
+    get_approval(GetApprovalRequest) -> Approval, [Approval(id)];
+    answer_approval(AnswerApprovalRequest) -> Approval, [Approval(id)];
+    grant_role(GrantRoleRequest) -> GrantRoleReply, [];
+    revoke_role(RevokeRoleRequest) -> RevokeRoleReply, [];
+    set_constant(SetConstantRequest) -> SetConstantReply, [];
+    list_users(ListUsersRequest) -> ListUsersReply, [];
+    grant_user(GrantUserRequest) -> ChangeUserReply, [];
+    revoke_user(RevokeUserRequest) -> ChangeUserReply, [];
+    set_user_scope(SetUserScopeRequest) -> ChangeUserReply, [];
+    get_policy(GetPolicyRequest) -> GetPolicyReply, [];
+    set_policy(SetPolicyRequest) -> GetPolicyReply, [];
+    test_policy(TestPolicyRequest) -> TestPolicyReply, [];
+    revoke_certificates(RevokeCertificatesRequest) -> RevokeCertificatesReply, [];
+    list_revocations(ListRevocationsRequest) -> ListRevocationsReply, [];
+    stop_all(StopAllRequest) -> StopAllReply, [];
+    lift_stop(LiftStopRequest) -> LiftStopReply, [];
+}

@@ -1,0 +1,178 @@
+//! People, their roles and their scopes.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use certs::Leaf;
+use engine::State;
+use engine::access::{Party, Permission, Scope};
+use engine::command::AccessCommand;
+use proto::v1;
+
+use super::Operators;
+use super::hosts::trimmed;
+use crate::api::error::ApiError;
+use crate::clock::unix_ms;
+
+impl Operators {
+    pub(super) async fn who_am_i(&self, leaf: &Leaf) -> Result<v1::WhoAmIReply, ApiError> {
+        let id = leaf.spiffe.id();
+        if self.control.query(|state| state.check_known(id)).await?.is_err() {
+            self.submit_access(id.to_owned(), "", AccessCommand::Introduce)
+                .await?;
+        }
+        Ok(self.control.local(|state| v1::WhoAmIReply {
+            user: Some(user(state, id)),
+            roles_off: state.policy().is_none(),
+            admins: state.admins(),
+            key_sha256: hex::encode(leaf.key_sha256),
+            serial: leaf.serial.to_string(),
+            expires_at_ms: unix_ms(leaf.not_after),
+        }))
+    }
+
+    pub(super) async fn list_users(
+        &self,
+        _: String,
+        _: v1::ListUsersRequest,
+    ) -> Result<v1::ListUsersReply, ApiError> {
+        let reply = |state: &State| v1::ListUsersReply {
+            users: state.people().into_iter().map(|id| user(state, id)).collect(),
+            roles_off: state.policy().is_none(),
+        };
+        Ok(self.control.query(reply).await?)
+    }
+
+    pub(super) async fn grant_user(
+        &self,
+        operator: String,
+        asked: v1::GrantUserRequest,
+    ) -> Result<v1::ChangeUserReply, ApiError> {
+        let id = name(&asked.id);
+        let were_off = self.control.local(|state| state.policy().is_none());
+        let command = AccessCommand::Grant {
+            operator: id.clone(),
+            roles: names(&asked.roles),
+            scope: Some(scope(asked.scope)?).filter(|scope| !scope.is_whole_fleet()),
+            is_new: asked.new,
+        };
+        self.submit_access(operator.clone(), &asked.request_id, command)
+            .await?;
+        let mut reply = self.changed_user(&id).await?;
+        reply.warnings.extend(were_off.then(|| {
+            format!(
+                "roles and the two-person policy are on from now: {operator} is admin and responder, \
+             and everybody else can do only what `cordon user list` shows"
+            )
+        }));
+        Ok(reply)
+    }
+
+    pub(super) async fn revoke_user(
+        &self,
+        operator: String,
+        asked: v1::RevokeUserRequest,
+    ) -> Result<v1::ChangeUserReply, ApiError> {
+        let id = name(&asked.id);
+        let command = AccessCommand::Withdraw {
+            operator: id.clone(),
+            roles: names(&asked.roles),
+        };
+        self.submit_access(operator, &asked.request_id, command).await?;
+        self.changed_user(&id).await
+    }
+
+    pub(super) async fn set_user_scope(
+        &self,
+        operator: String,
+        asked: v1::SetUserScopeRequest,
+    ) -> Result<v1::ChangeUserReply, ApiError> {
+        let id = name(&asked.id);
+        let command = AccessCommand::SetScope {
+            operator: id.clone(),
+            scope: scope(asked.scope)?,
+        };
+        self.submit_access(operator, &asked.request_id, command).await?;
+        self.changed_user(&id).await
+    }
+
+    async fn changed_user(&self, id: &str) -> Result<v1::ChangeUserReply, ApiError> {
+        let reply = |state: &State| v1::ChangeUserReply {
+            user: Some(user(state, id)),
+            warnings: warnings(state, id),
+        };
+        Ok(self.control.query(reply).await?)
+    }
+}
+
+fn user(state: &State, id: &str) -> v1::User {
+    v1::User {
+        id: id.to_owned(),
+        roles: state.roles().of(id).map(str::to_owned).collect(),
+        scope: state.scope_of(id).0.clone().into_iter().collect(),
+        revoked: state.is_revoked_for_good(Party::Operator, id),
+    }
+}
+
+/// Where a change of a person does less than it seems to.
+fn warnings(state: &State, id: &str) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if state.policy().is_none() {
+        warnings.push(format!(
+            "roles are off, so {id} can still do everything: `cordon user grant` turns them on"
+        ));
+    }
+    let scope = state.scope_of(id);
+    if !scope.is_whole_fleet() && !state.agents().any(|agent| scope.covers(&agent.labels)) {
+        warnings.push(format!("no host has the labels {scope}"));
+    }
+    if state.permits(id, Permission::Automate).is_err() {
+        warnings.extend(left_running(state, id));
+    }
+    warnings
+}
+
+/// What a person has set going continues without the person.
+pub(super) fn left_running(state: &State, id: &str) -> Vec<String> {
+    let mut warnings = Vec::new();
+    let runs = state.active_runs().filter(|run| run.requester == id).count();
+    if runs > 0 {
+        warnings.push(format!(
+            "active runs of {id} continue ({runs}): `cordon run list` shows them"
+        ));
+    }
+    let armed: BTreeSet<&str> = state
+        .triggers()
+        .iter()
+        .map(|trigger| trigger.id.playbook.as_str())
+        .collect();
+    let published = state
+        .playbooks()
+        .newest()
+        .filter(|playbook| playbook.published_by == id);
+    let names: Vec<&str> = published
+        .map(|playbook| playbook.name.as_str())
+        .filter(|name| armed.contains(name))
+        .collect();
+    if !names.is_empty() {
+        warnings.push(format!(
+            "triggers of playbooks that {id} published stay as they are ({}): `cordon trigger list` shows them",
+            names.join(", ")
+        ));
+    }
+    warnings
+}
+
+/// Ids and roles are in lower case, however people type them.
+pub(super) fn name(typed: &str) -> String {
+    typed.trim().to_ascii_lowercase()
+}
+
+/// The same of a list, without repeats.
+pub(super) fn names(typed: &[String]) -> Vec<String> {
+    let names: BTreeSet<String> = typed.iter().map(|typed| name(typed)).collect();
+    names.into_iter().collect()
+}
+
+fn scope(labels: HashMap<String, String>) -> Result<Scope, ApiError> {
+    trimmed(labels, &BTreeMap::new()).map(Scope)
+}

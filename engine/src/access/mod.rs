@@ -1,0 +1,15 @@
+//! The rules of access, as plain values: what roles allow, scopes, the cluster's policy and revocations.
+//!
+//! The state keeps them (`state::access`), and checks them when it applies a command. The coordinator asks the same
+//! rules for every call.
+
+mod permission;
+mod policy;
+mod revocation;
+mod scope;
+
+pub use permission::{ADMIN, APPROVER, BUILT_IN_ROLES, Denial, Permission, RESPONDER, VIEWER};
+pub(crate) use policy::{Footprint, ISOLATE, POLICY_QUORUM, RELEASE};
+pub use policy::{Policy, PolicyChange};
+pub use revocation::{Certificate, Certificates, Party, Revocation};
+pub use scope::Scope;

@@ -1,0 +1,166 @@
+//! The cluster's policy: what one person alone may not do, and who must agree to it.
+
+use catalogue::{Impact, format_duration};
+use serde::{Deserialize, Serialize};
+
+use super::APPROVER;
+use crate::limits::{APPROVAL_MS_MAX, CRITICAL_LABEL, FLEET_PERCENT_MAX};
+
+/// How many people the policy asks, besides the requester.
+pub(crate) const POLICY_QUORUM: u32 = 2;
+/// The action that counts against [`Policy::hosts_isolated`].
+pub(crate) const ISOLATE: &str = "host.isolate";
+/// The action that no cap holds back, because it ends what the caps limit.
+pub(crate) const RELEASE: &str = "host.release";
+
+/// When two people must agree, and who they are. To "change" a host is to do more than collect there.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Policy {
+    /// The two must each hold one of these roles.
+    pub approver_roles: Vec<String>,
+    /// The share of the fleet that one person may change with one run. One host is always within it.
+    pub fleet_percent: u32,
+    /// How long approvers have.
+    pub expires_ms: u64,
+    /// Cap on the hosts that a run and its sub-playbooks change.
+    pub hosts_per_run: u32,
+    /// Cap on the hosts that all runs change within an hour.
+    pub hosts_per_hour: u32,
+    /// Cap on the hosts that are isolated at once.
+    pub hosts_isolated: u32,
+}
+
+/// `apply` uses these values when roles are turned on, so a change here changes the meaning of stored logs.
+impl Default for Policy {
+    fn default() -> Policy {
+        Policy {
+            // The gates of the library's playbooks name the second role.
+            approver_roles: vec![APPROVER.to_owned(), "incident-commander".to_owned()],
+            fleet_percent: FLEET_PERCENT_MAX as u32,
+            expires_ms: APPROVAL_MS_MAX,
+            hosts_per_run: 50,
+            hosts_per_hour: 100,
+            hosts_isolated: 200,
+        }
+    }
+}
+
+/// What some tasks of a step would add up to. Plans and `apply` judge it alike.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Footprint<'a> {
+    pub action: &'a str,
+    pub impact: Impact,
+    /// Hosts that are not revoked.
+    pub fleet: usize,
+    /// Hosts that the whole run changes; 0: the tasks are on no host.
+    pub in_run: usize,
+    /// Hosts changed within the hour, with those of the tasks; 0: the tasks add none.
+    pub in_hour: usize,
+    /// Hosts isolated, with those of the tasks; 0: the tasks add none.
+    pub isolated: usize,
+}
+
+impl Policy {
+    /// Why all of these tasks need two people. Empty: only those on critical hosts do.
+    pub(crate) fn reasons(&self, footprint: Footprint<'_>) -> Vec<String> {
+        let Footprint {
+            action,
+            fleet,
+            in_run,
+            ..
+        } = footprint;
+        let mut reasons = Vec::new();
+        if footprint.impact == Impact::Destroy {
+            reasons.push(format!("{action} destroys"));
+        }
+        let percent = self.fleet_percent as usize;
+        if in_run > 1 && in_run * 100 > fleet * percent {
+            reasons.push(format!(
+                "{in_run} of {fleet} hosts are more than {percent} % of the fleet"
+            ));
+        }
+        let caps = [
+            (in_run, self.hosts_per_run, "in one run"),
+            (footprint.in_hour, self.hosts_per_hour, "within an hour"),
+            (footprint.isolated, self.hosts_isolated, "isolated at once"),
+        ];
+        for (hosts, cap, how) in caps {
+            if hosts > cap as usize && action != RELEASE {
+                reasons.push(format!("the cap on hosts {how} is {cap}, and this makes {hosts}"));
+            }
+        }
+        reasons
+    }
+
+    /// Reasons as one sentence for approvers, with the critical label if a host has it. None: there is no reason.
+    pub(crate) fn explain(mut reasons: Vec<String>, any_critical: bool) -> Option<String> {
+        let (name, value) = CRITICAL_LABEL;
+        reasons.extend(any_critical.then(|| format!("a host is labelled {name}={value}")));
+        (!reasons.is_empty()).then(|| format!("{}, so two people must agree", reasons.join("; ")))
+    }
+
+    /// This policy after a change.
+    pub(crate) fn with(&self, change: &PolicyChange) -> Policy {
+        Policy {
+            approver_roles: change
+                .approver_roles
+                .as_ref()
+                .unwrap_or(&self.approver_roles)
+                .clone(),
+            fleet_percent: change.fleet_percent.unwrap_or(self.fleet_percent),
+            expires_ms: change.expires_ms.unwrap_or(self.expires_ms),
+            hosts_per_run: change.hosts_per_run.unwrap_or(self.hosts_per_run),
+            hosts_per_hour: change.hosts_per_hour.unwrap_or(self.hosts_per_hour),
+            hosts_isolated: change.hosts_isolated.unwrap_or(self.hosts_isolated),
+        }
+    }
+
+    /// Whether the next policy differs by lower caps at most. One admin may make such a change.
+    pub(crate) fn only_lowers_caps(&self, next: &Policy) -> bool {
+        *next
+            == Policy {
+                hosts_per_run: self.hosts_per_run.min(next.hosts_per_run),
+                hosts_per_hour: self.hosts_per_hour.min(next.hosts_per_hour),
+                hosts_isolated: self.hosts_isolated.min(next.hosts_isolated),
+                ..self.clone()
+            }
+    }
+
+    /// How the next policy differs, in words.
+    pub(crate) fn differences(&self, next: &Policy) -> String {
+        let pairs = self.settings().into_iter().zip(next.settings());
+        let changed = pairs.filter(|(old, new)| old != new);
+        let changed: Vec<String> = changed
+            .map(|((name, old), (_, new))| format!("{name} from {old} to {new}"))
+            .collect();
+        changed.join("; ")
+    }
+
+    fn settings(&self) -> [(&'static str, String); 6] {
+        [
+            ("approver roles", self.approver_roles.join(" or ")),
+            ("fleet percent", self.fleet_percent.to_string()),
+            ("time to approve", format_duration(self.expires_ms)),
+            ("hosts per run", self.hosts_per_run.to_string()),
+            ("hosts per hour", self.hosts_per_hour.to_string()),
+            ("hosts isolated", self.hosts_isolated.to_string()),
+        ]
+    }
+}
+
+/// New values for fields of the [`Policy`]. None: the field stays.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PolicyChange {
+    /// See [`Policy::approver_roles`].
+    pub approver_roles: Option<Vec<String>>,
+    /// See [`Policy::fleet_percent`].
+    pub fleet_percent: Option<u32>,
+    /// See [`Policy::expires_ms`].
+    pub expires_ms: Option<u64>,
+    /// See [`Policy::hosts_per_run`].
+    pub hosts_per_run: Option<u32>,
+    /// See [`Policy::hosts_per_hour`].
+    pub hosts_per_hour: Option<u32>,
+    /// See [`Policy::hosts_isolated`].
+    pub hosts_isolated: Option<u32>,
+}

@@ -1,0 +1,144 @@
+//! Commands about people, the policy and the emergency stop, and the permission that each command requires.
+
+use serde::{Deserialize, Serialize};
+
+use super::Command;
+use crate::access::{Permission, PolicyChange, Revocation, Scope};
+use crate::id::Digest;
+
+/// A command about access.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum AccessCommand {
+    /// The actor has shown a valid certificate, and is a known person from here on.
+    Introduce,
+    /// Gives a person roles. Where roles are off, it turns them on, with the actor as admin.
+    Grant {
+        /// Who.
+        operator: String,
+        /// At least one.
+        roles: Vec<String>,
+        /// None: the scope stays.
+        scope: Option<Scope>,
+        /// Accepts a person who is not known.
+        is_new: bool,
+    },
+    /// Takes roles from a person.
+    Withdraw {
+        /// Who.
+        operator: String,
+        /// Empty: all.
+        roles: Vec<String>,
+    },
+    /// Replaces a person's scope.
+    SetScope {
+        /// Who.
+        operator: String,
+        /// The new scope.
+        scope: Scope,
+    },
+    /// Changes the policy, or asks approvers to.
+    SetPolicy {
+        /// The new values.
+        change: PolicyChange,
+        /// Why, for approvers and the audit.
+        reason: String,
+    },
+    /// Adds an entry to the denylist.
+    Revoke {
+        /// The entry.
+        revocation: Revocation,
+        /// Accepts an id that is not known.
+        is_new: bool,
+    },
+    /// Halts all runs.
+    StopAll {
+        /// Why.
+        reason: String,
+    },
+    /// Lets them continue.
+    LiftStop {
+        /// Why; may be empty.
+        reason: String,
+    },
+    /// The actor is about to read evidence. No byte is sent before this is committed.
+    ReadEvidence {
+        /// Which.
+        sha256: Digest,
+    },
+    /// A coordinator refused calls before they became commands.
+    Refused(Vec<RefusedCall>),
+}
+
+/// Calls of one kind that a coordinator refused.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RefusedCall {
+    /// `operator/ID` or `coordinator/NAME`.
+    pub caller: String,
+    /// The RPC's name, or `connect` for a handshake.
+    pub call: String,
+    /// What the caller was told last.
+    pub why: String,
+    /// How many calls.
+    pub count: u32,
+}
+
+impl AccessCommand {
+    /// The audit's verb and subject.
+    pub(crate) fn name_and_subject(&self) -> (&'static str, String) {
+        match self {
+            AccessCommand::Introduce => ("user.introduce", String::new()),
+            AccessCommand::Grant { operator, .. } => ("role.grant", operator.clone()),
+            AccessCommand::Withdraw { operator, .. } => ("role.revoke", operator.clone()),
+            AccessCommand::SetScope { operator, .. } => ("user.scope", operator.clone()),
+            AccessCommand::SetPolicy { .. } => ("policy.set", "policy".to_owned()),
+            AccessCommand::Revoke { revocation, .. } => ("certificate.revoke", revocation.id.clone()),
+            AccessCommand::StopAll { .. } => ("cluster.stop", String::new()),
+            AccessCommand::LiftStop { .. } => ("cluster.lift", String::new()),
+            AccessCommand::ReadEvidence { sha256 } => ("evidence.read", sha256.to_string()),
+            AccessCommand::Refused(_) => ("refused", String::new()),
+        }
+    }
+
+    fn permission(&self) -> Permission {
+        match self {
+            AccessCommand::Introduce => Permission::Connect,
+            AccessCommand::StopAll { .. } => Permission::Stop,
+            AccessCommand::LiftStop { .. } => Permission::Lift,
+            AccessCommand::ReadEvidence { .. } => Permission::Respond,
+            _ => Permission::Administer,
+        }
+    }
+}
+
+impl Command {
+    /// What a person needs for this command. The coordinator has checked the call already. `apply` checks again,
+    /// because the person may have lost the role in between. A command that is not listed needs an admin.
+    pub(crate) fn permission(&self) -> Permission {
+        match self {
+            Command::Access(command) => command.permission(),
+            Command::Answer(_) => Permission::Answer,
+            Command::StartRun(_)
+            | Command::CancelRun { .. }
+            | Command::RollbackRun { .. }
+            | Command::PauseRun { .. }
+            | Command::ResumeRun { .. }
+            | Command::RetryRun { .. }
+            | Command::SettleTask { .. }
+            | Command::HandedIn(_) => Permission::Respond,
+            Command::Publish(_) | Command::Events(_) | Command::SetTrigger { .. } => Permission::Automate,
+            _ => Permission::Administer,
+        }
+    }
+
+    /// Whether it starts work, which an emergency stop forbids.
+    pub(crate) fn starts_work(&self) -> bool {
+        matches!(
+            self,
+            Command::StartRun(_)
+                | Command::ResumeRun { .. }
+                | Command::RetryRun { .. }
+                | Command::RollbackRun { .. }
+        )
+    }
+}

@@ -1,0 +1,129 @@
+//! What the cluster's policy will ask of a plan, if each step acts on all hosts that it may act on. This is a forecast:
+//! `apply` decides when it hands tasks out.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use catalogue::Impact;
+use playbook::manifest::OnExpiry;
+
+use super::gate::{PlannedGate, critical};
+use super::left_out::Ways;
+use super::{Ground, PlannedStep, Sets};
+use crate::access::{Footprint, ISOLATE, POLICY_QUORUM, Policy, Scope};
+use crate::id::AgentId;
+use crate::state::State;
+use crate::state::access::total_with;
+use crate::time::Timestamp;
+
+/// The policy and what it counts, copied from the state.
+#[derive(Clone, Debug)]
+pub(super) struct PolicyGround {
+    policy: Policy,
+    fleet: usize,
+    changed: Vec<AgentId>,
+    isolated: Vec<AgentId>,
+    approvers: BTreeMap<String, Scope>,
+}
+
+impl PolicyGround {
+    /// None: roles are off.
+    pub fn of(state: &State, now: Timestamp) -> Option<PolicyGround> {
+        let policy = state.policy()?.clone();
+        let approvers = state.roles().holders(&policy.approver_roles, None).into_iter();
+        Some(PolicyGround {
+            fleet: state.agents.fleet(),
+            changed: state.hosts_changed(now).into_iter().cloned().collect(),
+            isolated: state.hosts_isolated(now).into_iter().cloned().collect(),
+            approvers: approvers
+                .map(|id| (id.clone(), state.scope_of(&id).clone()))
+                .collect(),
+            policy,
+        })
+    }
+
+    /// The approvers whose scope has all hosts of the plan, without the requester.
+    fn people(&self, targets: &Sets, ground: &Ground, requester: &str) -> Vec<String> {
+        let labels = || targets.values().flatten().filter_map(|host| ground.labels(host));
+        let has_all = |scope: &Scope| scope.is_whole_fleet() || labels().all(|labels| scope.covers(labels));
+        let able = self
+            .approvers
+            .iter()
+            .filter(|(id, scope)| *id != requester && has_all(scope));
+        able.map(|(id, _)| id.clone()).collect()
+    }
+}
+
+/// Sets [`PlannedStep::policy_gate`].
+pub(super) fn add_gates(
+    steps: &mut [PlannedStep],
+    targets: &Sets,
+    ways: &Ways<'_>,
+    ground: &Ground,
+    requester: &str,
+) {
+    let Some(known) = &ground.policy else { return };
+    let mut in_run = BTreeSet::new();
+    for (number, step) in (0u16..).zip(steps) {
+        let Some(impact) = step.impact.filter(|impact| *impact > Impact::Collect) else {
+            continue;
+        };
+        step.policy_below = step.starts.is_some();
+        let set = targets.get(&step.set);
+        let hosts = set.map(|set| ways.may_act_on(number, set)).unwrap_or_default();
+        if step.starts.is_some() || ways.is_ruled_out(number) || (set.is_some() && hosts.is_empty()) {
+            continue;
+        }
+        in_run.extend(hosts.iter().cloned());
+        let with_these = |counted: &[AgentId]| total_with(&counted.iter().collect(), &hosts.iter().collect());
+        let reasons = known.policy.reasons(Footprint {
+            action: &step.action,
+            impact,
+            fleet: known.fleet,
+            in_run: set.map_or(0, |_| in_run.len()),
+            in_hour: with_these(&known.changed),
+            isolated: if step.action == ISOLATE {
+                with_these(&known.isolated)
+            } else {
+                0
+            },
+        });
+        let critical = critical(&hosts, ground);
+        let of = if step.each.is_none() && set.is_some() {
+            Some(hosts.len())
+        } else {
+            step.tasks
+        };
+        let waits = if reasons.is_empty() { Some(critical) } else { of };
+        let is_certain = step.when.is_none() && step.each.is_none();
+        step.policy_gate = Policy::explain(reasons, critical > 0).map(|why| PlannedGate {
+            is_question: false,
+            when: None,
+            waits: waits.filter(|_| is_certain),
+            of,
+            roles: known.policy.approver_roles.clone(),
+            quorum: POLICY_QUORUM,
+            why: Some(why),
+            expires_ms: known.policy.expires_ms,
+            on_expiry: OnExpiry::Reject,
+            escalate_to: Vec::new(),
+            not_requester: true,
+            people: known.people(targets, ground, requester),
+            people_later: Vec::new(),
+        });
+    }
+}
+
+/// The warning that too few people can approve, if so.
+pub(super) fn warning(gate: &PlannedGate, step: &str) -> Option<String> {
+    let who = match gate.people.as_slice() {
+        [] => "nobody".to_owned(),
+        [one] => format!("only {one}"),
+        _ => return None,
+    };
+    let needs = if gate.waits.is_some() { "needs" } else { "may need" };
+    Some(format!(
+        "step {step} {needs} two people with the role {} besides the requester, and {who} can answer: \
+         `cordon user grant` gives a role",
+        gate.roles.join(" or ")
+    ))
+}

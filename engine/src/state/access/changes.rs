@@ -1,0 +1,235 @@
+//! Changes that would weaken the two-person rule, and so need two people themselves: removing the critical label, and
+//! changing the policy. Each waits as an approval request without a run.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::{acting_person, check_reason};
+use crate::access::{Policy, PolicyChange, VIEWER};
+use crate::effect::Reply;
+use crate::error::Refusal;
+use crate::hash::Bound;
+use crate::id::{AgentId, ApprovalId, RunId};
+use crate::limits::{APPROVAL_MS_MAX, APPROVAL_MS_MIN, APPROVER_ROLES_MAX, CHANGES_WAITING_MAX};
+use crate::state::approvals::{Answer, Approval, ApprovalStatus};
+use crate::state::enrolment::within;
+use crate::state::timers::Timer;
+use crate::state::{ApplyContext, State};
+
+/// The run of a request that is about a change.
+pub(super) const NO_RUN: RunId = RunId(uuid::Uuid::max());
+
+/// A change that waits for approvers. It is cancelled when its object changes in another way, so it never overwrites
+/// something that approvers have not seen.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangeRequest {
+    /// What would be changed.
+    pub change: Change,
+    /// The same in words.
+    pub text: String,
+    /// The admin who asks.
+    pub requester: String,
+}
+
+/// What a request would change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Change {
+    /// All new labels of a host.
+    Labels(AgentId, BTreeMap<String, String>),
+    /// The whole new policy.
+    Policy(Policy),
+}
+
+impl ChangeRequest {
+    /// The host that it is about; None: the policy.
+    pub fn host(&self) -> Option<&AgentId> {
+        match &self.change {
+            Change::Labels(host, _) => Some(host),
+            Change::Policy(_) => None,
+        }
+    }
+}
+
+impl State {
+    pub(super) fn set_policy(
+        &mut self,
+        change: &PolicyChange,
+        reason: &str,
+        ctx: &mut ApplyContext<'_>,
+    ) -> Result<Reply, Refusal> {
+        let current = self.policy().ok_or(Refusal::RolesOff)?;
+        check_reason(reason)?;
+        let next = current.with(change);
+        self.check_policy(&next)?;
+        if next == *current {
+            return Ok(Reply::Done);
+        }
+        if current.only_lowers_caps(&next) {
+            self.replace_policy(next, reason, ctx);
+            return Ok(Reply::Done);
+        }
+        let text = format!("change the policy: {} ({reason})", current.differences(&next));
+        self.ask_for_change(Change::Policy(next), text, ctx)
+    }
+
+    pub(in crate::state) fn ask_to_relabel(
+        &mut self,
+        host: &AgentId,
+        labels: &BTreeMap<String, String>,
+        ctx: &mut ApplyContext<'_>,
+    ) -> Result<Reply, Refusal> {
+        let text = format!(
+            "remove the critical label of {host}; its labels become {}",
+            json!(labels)
+        );
+        self.ask_for_change(Change::Labels(host.clone(), labels.clone()), text, ctx)
+    }
+
+    /// Takes a checked answer. The last approval makes the change.
+    pub(in crate::state) fn answer_change(
+        &mut self,
+        id: ApprovalId,
+        answer: Answer,
+        ctx: &mut ApplyContext<'_>,
+    ) {
+        let Some(approval) = self.approvals.get_mut(id) else {
+            return;
+        };
+        let (yes, detail) = (answer.yes, approval.audit_detail(&answer));
+        approval.take(answer);
+        let (subject, missing, request) = (approval.subject(), approval.missing(), approval.change.clone());
+        self.record(
+            ctx,
+            if yes { "approval.approve" } else { "approval.deny" },
+            subject,
+            &detail,
+        );
+        ctx.out.approvals = true;
+        if !yes {
+            self.end_change(id, ApprovalStatus::Denied, ctx);
+        } else if let Some(request) = request.filter(|_| missing == 0) {
+            self.end_change(id, ApprovalStatus::Approved, ctx);
+            match request.change {
+                Change::Labels(host, labels) => self.relabel(&host, &labels, ctx),
+                Change::Policy(policy) => self.replace_policy(policy, &format!("approval {id}"), ctx),
+            }
+        }
+    }
+
+    pub(in crate::state) fn cancel_changes(
+        &mut self,
+        is_outdated: impl Fn(&ChangeRequest) -> bool,
+        ctx: &mut ApplyContext<'_>,
+    ) {
+        for id in self.waiting_changes(is_outdated) {
+            self.end_change(id, ApprovalStatus::Cancelled, ctx);
+        }
+    }
+
+    pub(in crate::state) fn end_change(
+        &mut self,
+        id: ApprovalId,
+        status: ApprovalStatus,
+        ctx: &mut ApplyContext<'_>,
+    ) {
+        let Some(approval) = self.approvals.get(id) else {
+            return;
+        };
+        self.timers
+            .change(Timer::Approval(id), Some(approval.expires_at), None);
+        self.record(
+            ctx,
+            "approval.end",
+            approval.subject(),
+            &json!({"approval": id, "status": status.as_str()}),
+        );
+        self.approvals.close(id, status, self.now);
+        ctx.out.approvals = true;
+    }
+
+    /// The same change by the same admin is asked for once.
+    fn ask_for_change(
+        &mut self,
+        change: Change,
+        text: String,
+        ctx: &mut ApplyContext<'_>,
+    ) -> Result<Reply, Refusal> {
+        let policy = self.policy().ok_or(Refusal::RolesOff)?.clone();
+        let requester = acting_person(ctx)?;
+        if let Some(&id) = self
+            .waiting_changes(|open| open.change == change && open.requester == requester)
+            .first()
+        {
+            return Ok(Reply::AwaitsApproval(id));
+        }
+        let waiting = self.approvals.waiting_of(NO_RUN).count();
+        within(
+            "changes that wait for approvers",
+            waiting + 1,
+            CHANGES_WAITING_MAX,
+        )?;
+        let id = self.approvals.next_id();
+        let mut binding = Bound::new("cordon change");
+        binding.number(id.0);
+        binding.text(&text);
+        let mut approval = Approval::new(id, (NO_RUN, 0), binding.finish(), self.now, policy.expires_ms);
+        approval.require_policy(&policy, &requester);
+        let detail = json!({
+            "approval": id, "change": text, "roles": approval.roles, "quorum": approval.quorum,
+            "expires_at_ms": approval.expires_at.0, "binding": approval.binding,
+        });
+        approval.change = Some(Box::new(ChangeRequest {
+            change,
+            text,
+            requester,
+        }));
+        self.record(ctx, "approval.ask", approval.subject(), &detail);
+        self.timers
+            .change(Timer::Approval(id), None, Some(approval.expires_at));
+        self.approvals.insert(approval);
+        ctx.out.approvals = true;
+        Ok(Reply::AwaitsApproval(id))
+    }
+
+    fn waiting_changes(&self, is_wanted: impl Fn(&ChangeRequest) -> bool) -> Vec<ApprovalId> {
+        let wanted = self
+            .approvals
+            .waiting_of(NO_RUN)
+            .filter(|approval| approval.change.as_deref().is_some_and(&is_wanted));
+        wanted.map(|approval| approval.id).collect()
+    }
+
+    fn replace_policy(&mut self, policy: Policy, reason: &str, ctx: &mut ApplyContext<'_>) {
+        self.record(
+            ctx,
+            "policy.set",
+            "policy".to_owned(),
+            &json!({"policy": policy, "reason": reason}),
+        );
+        self.cancel_changes(|change| change.host().is_none(), ctx);
+        self.ask_other_approvers(&policy, ctx);
+        self.access.policy = Some(policy);
+    }
+
+    fn check_policy(&self, policy: &Policy) -> Result<(), Refusal> {
+        let invalid = |problem: &str| Err(Refusal::Invalid(problem.to_owned()));
+        within("approver roles", policy.approver_roles.len(), APPROVER_ROLES_MAX)?;
+        policy
+            .approver_roles
+            .iter()
+            .try_for_each(|role| self.check_known_role(role))?;
+        if policy.approver_roles.is_empty() || policy.approver_roles.iter().any(|role| role == VIEWER) {
+            return invalid("the policy needs at least one approver role, and viewers cannot approve");
+        }
+        if policy.fleet_percent > 100 {
+            return invalid("the share of the fleet is 0 to 100 percent");
+        }
+        if !(APPROVAL_MS_MIN..=APPROVAL_MS_MAX).contains(&policy.expires_ms) {
+            return invalid("approvers have at least a minute and at most an hour");
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,196 @@
+//! Whether a person may do something, and what a person may see.
+
+use std::collections::BTreeMap;
+
+use crate::access::{Denial, Party, Permission, Scope};
+use crate::command::{HandedIn, StartRun};
+use crate::id::{AgentId, ApprovalId, Digest, RunId};
+use crate::state::children::Parent;
+use crate::state::{Approval, Run, State};
+
+static WHOLE_FLEET: Scope = Scope(BTreeMap::new());
+
+impl State {
+    /// Checks a person's roles against a permission.
+    ///
+    /// # Errors
+    /// Why the person lacks it.
+    pub fn permits(&self, operator: &str, needed: Permission) -> Result<(), Denial> {
+        if self.is_revoked_for_good(Party::Operator, operator) {
+            return Err(Denial::Revoked(operator.to_owned()));
+        }
+        if self.policy().is_none() || needed == Permission::Connect {
+            return Ok(());
+        }
+        if !self.roles.of(operator).any(|role| needed.is_given_by(role)) {
+            let (operator, held) = (operator.to_owned(), self.roles.in_words(operator));
+            return Err(Denial::Role {
+                operator,
+                needed,
+                held,
+            });
+        }
+        let view = self.view_of(operator);
+        view.require(
+            || !needed.is_fleet_wide(),
+            || "a command for the whole fleet".to_owned(),
+        )
+    }
+
+    /// The part of the fleet to which a person is limited.
+    pub fn scope_of(&self, operator: &str) -> &Scope {
+        self.access.people.get(operator).unwrap_or(&WHOLE_FLEET)
+    }
+
+    /// The state as far as a person's scope reaches.
+    pub fn view_of<'a>(&'a self, operator: &'a str) -> View<'a> {
+        View {
+            state: self,
+            operator,
+            scope: self.scope_of(operator),
+        }
+    }
+
+    /// The scope of the runs that a run begins. Triggers belong to the cluster, so their runs have none.
+    pub(crate) fn scope_below(&self, run: RunId) -> &Scope {
+        match self.runs.get(&run) {
+            Some(run) if !self.is_unattended(run) => self.scope_of(&run.requester),
+            _ => &WHOLE_FLEET,
+        }
+    }
+
+    /// Labels and scopes may have changed since the run was planned.
+    pub(in crate::state) fn check_targets_in_scope(
+        &self,
+        start: &StartRun,
+        requester: &str,
+        parent: Option<Parent>,
+    ) -> Result<(), Denial> {
+        let scope = match (parent, &start.fired) {
+            (Some(parent), _) => self.scope_below(parent.attempt.task.run),
+            (None, Some(_)) => &WHOLE_FLEET,
+            (None, None) => self.scope_of(requester),
+        };
+        let view = View {
+            state: self,
+            operator: requester,
+            scope,
+        };
+        start
+            .targets
+            .values()
+            .flatten()
+            .try_for_each(|host| view.check_host(host))
+    }
+}
+
+/// The state as far as a person's scope reaches. For a person with a scope, the `check` methods refuse an object that
+/// does not exist like one outside the scope. For others they pass everything.
+#[derive(Clone, Copy)]
+pub struct View<'a> {
+    state: &'a State,
+    operator: &'a str,
+    scope: &'a Scope,
+}
+
+impl View<'_> {
+    /// Whether the person has no scope.
+    pub fn is_whole_fleet(&self) -> bool {
+        self.scope.is_whole_fleet()
+    }
+
+    /// Whether a host is within the scope.
+    pub fn has_host(&self, host: &AgentId) -> bool {
+        self.is_whole_fleet()
+            || self
+                .state
+                .agent(host)
+                .is_some_and(|agent| self.scope.covers(&agent.labels))
+    }
+
+    /// Whether all hosts of a run and of the runs below it are within the scope. Somebody else's run must also have
+    /// hosts, and no sub-playbooks, which could reach any host.
+    pub fn has_run(&self, run: &Run) -> bool {
+        if self.is_whole_fleet() {
+            return true;
+        }
+        let hosts = || run.targets.values().flatten();
+        let is_own = run.requester == self.operator && !self.state.is_unattended(run);
+        let is_bounded =
+            hosts().next().is_some() && !(0..run.manifest().step_count()).any(|step| run.begins_run(step));
+        (is_own || is_bounded)
+            && hosts().all(|host| self.has_host(host))
+            && self.state.children(run.id).all(|child| self.has_run(child))
+    }
+
+    /// Whether the run or the host that a request is about is within the scope.
+    pub fn has_approval(&self, approval: &Approval) -> bool {
+        self.is_whole_fleet()
+            || match &approval.change {
+                Some(change) => change.host().is_some_and(|host| self.has_host(host)),
+                None => self.check_run(approval.run).is_ok(),
+            }
+    }
+
+    /// A submitted file belongs to no host, so people with a scope see only their own.
+    pub fn has_handed_in(&self, file: &HandedIn) -> bool {
+        self.is_whole_fleet() || file.operator == self.operator
+    }
+
+    /// # Errors
+    /// The host is outside the scope.
+    pub fn check_host(&self, host: &AgentId) -> Result<(), Denial> {
+        self.require(|| self.has_host(host), || format!("host {host}"))
+    }
+
+    /// # Errors
+    /// The run is outside the scope.
+    pub fn check_run(&self, id: RunId) -> Result<(), Denial> {
+        self.require(
+            || self.state.run(&id).is_some_and(|run| self.has_run(run)),
+            || format!("run {id}"),
+        )
+    }
+
+    /// # Errors
+    /// The request is outside the scope.
+    pub fn check_approval(&self, id: ApprovalId) -> Result<(), Denial> {
+        let is_within = || {
+            self.state
+                .approval(id)
+                .is_some_and(|approval| self.has_approval(approval))
+        };
+        self.require(is_within, || format!("approval {id}"))
+    }
+
+    /// # Errors
+    /// The content came neither from a host within the scope nor from the person.
+    pub fn check_evidence(&self, sha256: &Digest) -> Result<(), Denial> {
+        let is_within = || {
+            self.state
+                .custody(sha256)
+                .any(|record| self.has_host(&record.agent))
+                || self
+                    .state
+                    .handed_in()
+                    .any(|file| file.sha256 == *sha256 && self.has_handed_in(file))
+        };
+        self.require(is_within, || format!("evidence {sha256}"))
+    }
+
+    /// The denial of an object that is outside the scope.
+    pub fn deny(&self, what: String) -> Denial {
+        Denial::Scope {
+            operator: self.operator.to_owned(),
+            what,
+            scope: self.scope.to_string(),
+        }
+    }
+
+    fn require(&self, is_within: impl FnOnce() -> bool, what: impl FnOnce() -> String) -> Result<(), Denial> {
+        match self.is_whole_fleet() || is_within() {
+            true => Ok(()),
+            false => Err(self.deny(what())),
+        }
+    }
+}

@@ -1,0 +1,188 @@
+//! Who may do what. The rules are in [`crate::access`]; this is the state that they read, and its changes.
+//!
+//! | file | job |
+//! |---|---|
+//! | `check` | answers whether a person may do something, and what a person may see |
+//! | `people` | grants, withdrawals and scopes |
+//! | `revocations` | the denylist |
+//! | `holding` | holds tasks back for two people, where the policy says so |
+//! | `usage` | counts hosts for the policy |
+//! | `changes` | changes of labels and of the policy that wait for two people |
+//! | `stop` | the emergency stop |
+
+mod changes;
+mod check;
+mod holding;
+mod people;
+mod revocations;
+mod stop;
+mod usage;
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::access::{Policy, Scope};
+use crate::command::{AccessCommand, Actor, Command, RefusedCall};
+use crate::effect::Reply;
+use crate::error::Refusal;
+use crate::id::{Digest, RunId};
+use crate::limits::MESSAGE_BYTES_MAX;
+use crate::state::enrolment::within;
+use crate::state::timers::Timer;
+use crate::state::{ApplyContext, State};
+use crate::time::Timestamp;
+
+pub use changes::{Change, ChangeRequest};
+pub use check::View;
+pub use holding::Oversight;
+pub use revocations::Revoked;
+pub use stop::EmergencyStop;
+pub(crate) use usage::total_with;
+
+/// Everything about access, except who holds which role ([`crate::state::Roles`]).
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Access {
+    /// None: roles are off, as in version 0.1.0. Once set, it is never None again.
+    policy: Option<Policy>,
+    /// Known people with their scopes. Holders of roles are known too, and may be missing here.
+    people: BTreeMap<String, Scope>,
+    /// The denylist, oldest first. It only grows.
+    revoked: Vec<Revoked>,
+    stop: Option<EmergencyStop>,
+    usage: usage::Usage,
+    /// Who last had something tried again, by the first run of its tree. That person asks for it like the requester.
+    pub(super) retried_by: BTreeMap<RunId, String>,
+    /// Steps with held tasks that nobody was asked about yet, and when people are asked at the latest.
+    pub(super) gathering: BTreeMap<(RunId, u16), Timestamp>,
+}
+
+impl Access {
+    /// For serde: a state without any of this has the hash that it had in version 0.1.0.
+    pub(crate) fn is_unused(&self) -> bool {
+        *self == Access::default()
+    }
+
+    pub(super) fn policy(&self) -> Option<&Policy> {
+        self.policy.as_ref()
+    }
+}
+
+impl State {
+    /// The cluster's policy. None: roles are off, and every operator may do everything.
+    pub fn policy(&self) -> Option<&Policy> {
+        self.access.policy()
+    }
+
+    /// Refuses a command that its actor may not give, or that an emergency stop forbids.
+    pub(super) fn admit(&self, command: &Command, actor: &Actor) -> Result<(), Refusal> {
+        if let Actor::Operator(operator) = actor {
+            self.permits(operator, command.permission())?;
+        }
+        match &self.access.stop {
+            Some(stop) if command.starts_work() => Err(stop.refusal()),
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) fn apply_access(
+        &mut self,
+        command: &AccessCommand,
+        ctx: &mut ApplyContext<'_>,
+    ) -> Result<Reply, Refusal> {
+        match command {
+            AccessCommand::Introduce => self.introduce(&acting_person(ctx)?),
+            AccessCommand::Grant {
+                operator,
+                roles,
+                scope,
+                is_new,
+            } => self.grant(operator, roles, scope.as_ref(), *is_new, ctx)?,
+            AccessCommand::Withdraw { operator, roles } => self.withdraw(operator, roles, ctx)?,
+            AccessCommand::SetScope { operator, scope } => self.set_scope(operator, scope, ctx)?,
+            AccessCommand::SetPolicy { change, reason } => return self.set_policy(change, reason, ctx),
+            AccessCommand::Revoke { revocation, is_new } => self.revoke(revocation, *is_new, ctx)?,
+            AccessCommand::StopAll { reason } => self.stop_all(reason, ctx)?,
+            AccessCommand::LiftStop { reason } => self.lift_stop(reason, ctx)?,
+            AccessCommand::ReadEvidence { sha256 } => self.record_read(sha256, ctx)?,
+            AccessCommand::Refused(calls) => self.record_refused(calls, ctx),
+        }
+        Ok(Reply::Done)
+    }
+
+    pub(super) fn note_retry(&mut self, run: RunId, actor: &Actor) {
+        if let Some(person) = actor.person().filter(|_| self.policy().is_some()) {
+            self.access.retried_by.insert(self.runs.root_of(run), person);
+        }
+    }
+
+    /// Sets the timers of this module again, after a snapshot was read.
+    pub(crate) fn index_access(&mut self) {
+        for (&(run, step), &at) in &self.access.gathering {
+            self.timers.change(Timer::Gather(run, step), None, Some(at));
+        }
+        for approval in self.approvals.waiting_of(changes::NO_RUN) {
+            self.timers
+                .change(Timer::Approval(approval.id), None, Some(approval.expires_at));
+        }
+    }
+
+    fn record_read(&mut self, sha256: &Digest, ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
+        self.view_of(&acting_person(ctx)?).check_evidence(sha256)?;
+        self.record(ctx, "evidence.read", sha256.to_string(), &json!({}));
+        Ok(())
+    }
+
+    fn record_refused(&mut self, calls: &[RefusedCall], ctx: &ApplyContext<'_>) {
+        for RefusedCall {
+            caller,
+            call,
+            why,
+            count,
+        } in calls
+        {
+            // Somebody who is refused for lack of a role is likely to be granted one next.
+            if let Some(operator) = caller.strip_prefix("operator/") {
+                self.introduce(operator);
+            }
+            self.record(
+                ctx,
+                "refused",
+                caller.clone(),
+                &json!({"verb": call, "why": why, "count": count}),
+            );
+        }
+    }
+}
+
+fn acting_person(ctx: &ApplyContext<'_>) -> Result<String, Refusal> {
+    ctx.actor
+        .person()
+        .ok_or_else(|| Refusal::Invalid("only people give this command".into()))
+}
+
+fn check_reason(reason: &str) -> Result<(), Refusal> {
+    if reason.trim().is_empty() {
+        return Err(Refusal::Invalid("this needs a reason, for the audit".into()));
+    }
+    within("bytes of the reason", reason.len(), MESSAGE_BYTES_MAX)
+}
+
+/// The refusal of an unknown name, with the nearest known one.
+fn unknown<'a>(what: &str, name: &str, known: impl IntoIterator<Item = &'a str>) -> Refusal {
+    /// So many known names are listed where none is near.
+    const LISTED_MAX: usize = 12;
+    let name: String = name.chars().take(80).collect();
+    let known: Vec<&str> = known.into_iter().collect();
+    let nearest = match playbook::nearest::nearest(&name.to_ascii_lowercase(), known.iter().copied()) {
+        Some(nearest) => format!("did you mean {nearest}?"),
+        None if (1..=LISTED_MAX).contains(&known.len()) => format!("it knows {}", known.join(", ")),
+        None => "no known name is similar".to_owned(),
+    };
+    Refusal::Unknown {
+        what: what.to_owned(),
+        name,
+        nearest,
+    }
+}

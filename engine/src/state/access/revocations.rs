@@ -1,0 +1,130 @@
+//! The denylist for certificates of operators and coordinators.
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::{acting_person, check_reason, unknown};
+use crate::access::{Certificate, Certificates, Party, Revocation};
+use crate::error::Refusal;
+use crate::limits::REVOCATIONS_MAX;
+use crate::state::enrolment::within;
+use crate::state::roles::is_name;
+use crate::state::{ApplyContext, State};
+use crate::time::Timestamp;
+
+/// An entry of the denylist, and its origin.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Revoked {
+    /// The entry.
+    pub revocation: Revocation,
+    /// Who made it.
+    pub by: String,
+    /// When.
+    pub at: Timestamp,
+}
+
+impl State {
+    /// The denylist, oldest first. It only grows.
+    pub fn revocations(&self) -> &[Revoked] {
+        &self.access.revoked
+    }
+
+    /// Whether a certificate is on the denylist.
+    pub fn is_revoked(&self, certificate: &Certificate) -> bool {
+        self.access
+            .revoked
+            .iter()
+            .any(|entry| entry.revocation.covers(certificate))
+    }
+
+    /// Whether every certificate of an id is revoked, also future ones.
+    pub fn is_revoked_for_good(&self, party: Party, id: &str) -> bool {
+        self.is_listed(party, id, &Certificates::All)
+    }
+
+    fn is_listed(&self, party: Party, id: &str, certificates: &Certificates) -> bool {
+        let mut entries = self.access.revoked.iter().map(|entry| &entry.revocation);
+        entries
+            .any(|entry| (entry.party, entry.id.as_str(), &entry.certificates) == (party, id, certificates))
+    }
+
+    pub(super) fn revoke(
+        &mut self,
+        revocation: &Revocation,
+        is_new: bool,
+        ctx: &mut ApplyContext<'_>,
+    ) -> Result<(), Refusal> {
+        let Revocation {
+            party,
+            id,
+            certificates,
+            reason,
+        } = revocation;
+        let by = acting_person(ctx)?;
+        check_reason(reason)?;
+        if self.is_listed(*party, id, certificates) {
+            return Ok(());
+        }
+        if !is_new {
+            self.check_known_holder(*party, id)?;
+        }
+        is_name("an id", id)?;
+        within("revocations", self.access.revoked.len() + 1, REVOCATIONS_MAX)?;
+        let for_good = *certificates == Certificates::All;
+        match party {
+            Party::Operator => self.revoke_operator(id, for_good, ctx)?,
+            Party::Coordinator if for_good => self.check_majority_without(id)?,
+            Party::Coordinator => {}
+        }
+        let detail = json!({"party": party.as_str(), "certificates": certificates, "reason": reason});
+        self.record(ctx, "certificate.revoke", id.clone(), &detail);
+        self.access.revoked.push(Revoked {
+            revocation: revocation.clone(),
+            by,
+            at: self.now,
+        });
+        Ok(())
+    }
+
+    fn check_known_holder(&self, party: Party, id: &str) -> Result<(), Refusal> {
+        let members = || self.nodes().map(|node| node.name.as_str());
+        match party {
+            Party::Operator => self.check_known(id),
+            Party::Coordinator if members().any(|name| name == id) => Ok(()),
+            Party::Coordinator => Err(unknown("coordinator", id, members())),
+        }
+    }
+
+    /// A thief may have used the certificate, so nothing that is still open counts on the person's word.
+    fn revoke_operator(
+        &mut self,
+        id: &str,
+        for_good: bool,
+        ctx: &mut ApplyContext<'_>,
+    ) -> Result<(), Refusal> {
+        if for_good && self.roles.of(id).next().is_some() {
+            self.withdraw(id, &[], ctx)?;
+        }
+        self.introduce(id);
+        self.void_answers_of(id, "a certificate was revoked", ctx);
+        self.void_agreements_of(id, ctx);
+        self.cancel_changes(|change| change.requester == id, ctx);
+        Ok(())
+    }
+
+    /// A revoked member is not heard, but counts for the majority until it is removed.
+    fn check_majority_without(&self, name: &str) -> Result<(), Refusal> {
+        let members = self.nodes().count();
+        let heard = self
+            .nodes()
+            .filter(|node| node.name != name && !self.is_revoked_for_good(Party::Coordinator, &node.name));
+        let left = heard.count();
+        if left * 2 > members {
+            return Ok(());
+        }
+        Err(Refusal::State(format!(
+            "without {name}, {left} of {members} members are left, which is no majority: \
+             first add a member, or remove one with `cordon cluster remove`"
+        )))
+    }
+}

@@ -1,0 +1,82 @@
+//! Counts the hosts that runs change, for the policy's share of the fleet and its caps.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::access::{ISOLATE, RELEASE};
+use crate::id::{AgentId, RunId};
+use crate::limits::{CAP_PERIOD_MS, ISOLATION_REPORTED_MS};
+use crate::state::State;
+use crate::state::agents::Agents;
+use crate::time::Timestamp;
+
+/// Hosts on which more than `collect` is done. Each set is bounded by the fleet.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Usage {
+    /// By the first run of a tree, so that neither many steps nor many sub-playbooks stay under a limit.
+    pub by_run: BTreeMap<RunId, BTreeSet<AgentId>>,
+    /// When each host was last handed such a task.
+    changed_at: BTreeMap<AgentId, Timestamp>,
+    /// When each host was last told to isolate itself, unless it was released since.
+    isolated_at: BTreeMap<AgentId, Timestamp>,
+}
+
+impl Usage {
+    /// Notes a task that is handed out.
+    pub fn count(&mut self, action: &str, host: &AgentId, now: Timestamp) {
+        if action == RELEASE {
+            self.isolated_at.remove(host);
+            return;
+        }
+        self.changed_at.insert(host.clone(), now);
+        if action == ISOLATE {
+            self.isolated_at.insert(host.clone(), now);
+        }
+    }
+
+    pub fn last_hour(&self, now: Timestamp) -> BTreeSet<&AgentId> {
+        newer_than(&self.changed_at, CAP_PERIOD_MS, now).collect()
+    }
+
+    /// Hosts whose agents report an isolation, or are about to.
+    pub fn isolated<'a>(&'a self, agents: &'a Agents, now: Timestamp) -> BTreeSet<&'a AgentId> {
+        let reported = agents.iter().filter(|agent| {
+            let isolation = agent.observed.isolation.as_ref();
+            isolation.is_some_and(|isolation| isolation.until > now) && agent.revoked.is_none()
+        });
+        let ordered = newer_than(&self.isolated_at, ISOLATION_REPORTED_MS, now);
+        reported.map(|agent| &agent.id).chain(ordered).collect()
+    }
+}
+
+fn newer_than(
+    times: &BTreeMap<AgentId, Timestamp>,
+    age_ms: u64,
+    now: Timestamp,
+) -> impl Iterator<Item = &AgentId> {
+    times
+        .iter()
+        .filter(move |(_, at)| at.plus_ms(age_ms) > now)
+        .map(|(host, _)| host)
+}
+
+/// How many hosts there are with the further ones. 0 if those add none, because no cap applies to them then.
+pub(crate) fn total_with(counted: &BTreeSet<&AgentId>, further: &BTreeSet<&AgentId>) -> usize {
+    match further.difference(counted).count() {
+        0 => 0,
+        added => counted.len() + added,
+    }
+}
+
+impl State {
+    /// The hosts that count against the cap per hour.
+    pub fn hosts_changed(&self, now: Timestamp) -> BTreeSet<&AgentId> {
+        self.access.usage.last_hour(now)
+    }
+
+    /// The hosts that count against the cap on isolated hosts.
+    pub fn hosts_isolated(&self, now: Timestamp) -> BTreeSet<&AgentId> {
+        self.access.usage.isolated(&self.agents, now)
+    }
+}

@@ -1,0 +1,114 @@
+//! Checks an answer: who gives it, and whether it fits the request.
+
+use crate::command::{Actor, GiveAnswer, Said};
+use crate::effect::Reply;
+use crate::error::{AnswerRefusal, Refusal};
+use crate::id::ApprovalId;
+use crate::limits::MESSAGE_BYTES_MAX;
+use crate::state::approvals::{Answer, Approval};
+use crate::state::enrolment::{not_found, within};
+use crate::state::{ApplyContext, State};
+
+impl State {
+    /// A person answers.
+    pub(in crate::state) fn answer(
+        &mut self,
+        given: &GiveAnswer,
+        ctx: &mut ApplyContext<'_>,
+    ) -> Result<Reply, Refusal> {
+        let Actor::Operator(operator) = ctx.actor else {
+            return Err(Refusal::Invalid("only people answer".into()));
+        };
+        let id = given.approval;
+        let approval = self.known_approval(id)?;
+        let (run, is_change) = (approval.run, approval.change.is_some());
+        let stands_still = self.runs.get(&run).is_some_and(|run| run.paused_at.is_some());
+        // Its time may be over before the leader's clock has said so.
+        if !approval.status.is_end() && approval.expires_at <= self.now && !stands_still {
+            self.approval_is_due(id, ctx);
+        }
+        let (role, other_roles) = self.may_answer(operator, id)?;
+        self.check_answer(given)?;
+        let answer = Answer {
+            operator: operator.clone(),
+            role,
+            other_roles,
+            yes: given.said != Said::Deny,
+            reason: given.reason.clone(),
+            at: self.now,
+        };
+        if is_change {
+            self.answer_change(id, answer, ctx);
+        } else {
+            self.with_run(run, ctx, |run, ctx| {
+                run.take_answer(id, answer, &given.said, ctx);
+                run.touch(ctx);
+            });
+        }
+        Ok(Reply::Done)
+    }
+
+    /// The role by which a person may answer a request, and the further roles for which the answer counts.
+    ///
+    /// # Errors
+    /// Why the person may not answer.
+    pub fn may_answer(&self, operator: &str, id: ApprovalId) -> Result<(String, Vec<String>), Refusal> {
+        self.view_of(operator).check_approval(id)?;
+        let approval = self.known_approval(id)?;
+        let (id, operator) = (id.0, operator.to_owned());
+        if approval.status.is_end() {
+            let status = approval.status.as_str().to_owned();
+            return Err(AnswerRefusal::Late { id, status }.into());
+        }
+        let mut held = approval.roles.clone();
+        held.retain(|role| self.roles.holds(&operator, role));
+        let Some((role, others)) = held.split_first() else {
+            let roles = approval.roles.join(" or ");
+            return Err(AnswerRefusal::Foreign { id, operator, roles }.into());
+        };
+        if [&approval.barred, &approval.retried_by].contains(&&Some(operator.clone())) {
+            return Err(AnswerRefusal::Requester { id, operator }.into());
+        }
+        let others = if approval.needs.is_some() { others } else { &[] };
+        // Somebody who was granted a further role may answer again. The new answer replaces the old one.
+        let is_repeated =
+            |earlier: &Answer| earlier.operator == operator && earlier.other_roles.len() >= others.len();
+        if approval.answers.iter().any(is_repeated) {
+            return Err(AnswerRefusal::Repeated { id, operator }.into());
+        }
+        Ok((role.clone(), others.to_vec()))
+    }
+
+    fn check_answer(&self, given: &GiveAnswer) -> Result<(), Refusal> {
+        let (approval, id) = (self.known_approval(given.approval)?, given.approval.0);
+        if given.reason.trim().is_empty() {
+            return Err(AnswerRefusal::Unreasoned.into());
+        }
+        within("bytes of the reason", given.reason.len(), MESSAGE_BYTES_MAX)?;
+        let wrong_kind = |what: &str| {
+            Err(AnswerRefusal::Kind {
+                id,
+                what: what.to_owned(),
+            }
+            .into())
+        };
+        match (&given.said, &approval.question) {
+            (Said::Approve, Some(_)) => return wrong_kind("a question, which is answered with its fields"),
+            (Said::Fill(_), None) => return wrong_kind("no question: it is approved or denied"),
+            _ => {}
+        }
+        if approval.binding != given.binding {
+            return Err(AnswerRefusal::Changed { id }.into());
+        }
+        if let (Said::Fill(output), Some(run)) = (&given.said, self.runs.get(&approval.run)) {
+            run.check_form(approval.step, output)?;
+        }
+        Ok(())
+    }
+
+    fn known_approval(&self, id: ApprovalId) -> Result<&Approval, Refusal> {
+        self.approvals
+            .get(id)
+            .ok_or_else(|| not_found("approval", &id.to_string()))
+    }
+}
