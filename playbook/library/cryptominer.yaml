@@ -182,7 +182,7 @@ steps:
         {'pid': m.pid, 'start_ticks': m.start_ticks, 'exe': m.exe}).distinct()}
       signal: KILL
       with_children: true
-    gate: {approve: {roles: [incident-commander], quorum: 2, expires: 1h, on_expiry: reject, not: requester}}
+    gate: {approve: {roles: [incident-commander, approver], quorum: 2, expires: 1h, on_expiry: reject, not: requester}}
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 1m}
     on_failure: continue
@@ -223,7 +223,7 @@ steps:
     when: inputs.isolate && target.id in steps.back.output.hosts
     do: host.isolate
     with: {mode: network, allow: [coordinator], ttl: "${inputs.ttl}"}
-    gate: {when: has(target.labels.criticality) && target.labels.criticality.lowerAscii() == "critical", approve: {roles: [incident-commander], quorum: 2, expires: 30m, on_expiry: reject, not: requester}}
+    gate: {when: has(target.labels.criticality) && target.labels.criticality.lowerAscii() == "critical", approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, on_expiry: reject, not: requester}}
     strategy: {fail_when: failed + unknown == total}
     retry: {max: 3, initial: 2s, factor: 2, max_delay: 30s, when: 'error.code in ["unreachable", "busy", "not_confirmed"]'}
     timeout: {queue: 10m, attempt: 90s, total: 15m}

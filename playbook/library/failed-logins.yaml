@@ -91,7 +91,7 @@ steps:
     when: inputs.isolate && target.id in steps.hosts.output.entered
     do: host.isolate
     with: {mode: network, allow: [coordinator], ttl: "${inputs.ttl}"}
-    gate: {when: has(target.labels.criticality) && target.labels.criticality.lowerAscii() == "critical", approve: {roles: [incident-commander], quorum: 2, expires: 30m, on_expiry: reject, not: requester}}
+    gate: {when: has(target.labels.criticality) && target.labels.criticality.lowerAscii() == "critical", approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, on_expiry: reject, not: requester}}
     strategy: {fail_when: failed + unknown == total}
     retry: {max: 3, initial: 2s, factor: 2, max_delay: 30s, when: 'error.code in ["unreachable", "busy", "not_confirmed"]'}
     timeout: {queue: 10m, attempt: 90s, total: 15m}

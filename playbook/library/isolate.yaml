@@ -19,7 +19,7 @@ steps:
     with: {allow: "${['coordinator'] + inputs.allow}", ttl: "${inputs.ttl}"}
     gate:
       when: has(target.labels.criticality) && target.labels.criticality.lowerAscii() == "critical"
-      approve: {roles: [incident-commander], quorum: 2, expires: 30m, on_expiry: reject, not: requester}
+      approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, on_expiry: reject, not: requester}
     retry: {max: 3, initial: 2s, factor: 2, max_delay: 30s, when: 'error.code in ["unreachable", "busy", "not_confirmed"]'}
     strategy: {fail_when: ok + failed + unknown == total && ok < total}
     timeout: {queue: 1h, attempt: 60s, total: 2h}

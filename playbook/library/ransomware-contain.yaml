@@ -90,7 +90,7 @@ steps:
     when: steps.scan_critical.here.status == "succeeded" && size(steps.scan_critical.here.output.matches) > 0
     do: host.isolate
     with: {mode: network, allow: [coordinator], ttl: "${inputs.ttl}", dry_run: "${inputs.dry_isolation}"}
-    gate: {approve: {roles: [incident-commander], quorum: 2, expires: 10m, on_expiry: escalate, escalate_to: [ciso], not: requester}}
+    gate: {approve: {roles: [incident-commander, approver], quorum: 2, expires: 10m, on_expiry: escalate, escalate_to: [ciso], not: requester}}
     retry: {max: 3, initial: 2s, factor: 2, max_delay: 30s, when: 'error.code in ["unreachable", "busy", "not_confirmed"]'}
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 60s, total: 15m}
@@ -103,7 +103,7 @@ steps:
       && steps.isolate.here.status in ["skipped", "cancelled"]
     do: host.isolate
     with: {mode: network, allow: [coordinator], ttl: "${inputs.ttl}", dry_run: "${inputs.dry_isolation}"}
-    gate: {approve: {roles: [incident-commander], quorum: 2, expires: 10m, on_expiry: escalate, escalate_to: [ciso], not: requester}}
+    gate: {approve: {roles: [incident-commander, approver], quorum: 2, expires: 10m, on_expiry: escalate, escalate_to: [ciso], not: requester}}
     retry: {max: 3, initial: 2s, factor: 2, max_delay: 30s, when: 'error.code in ["unreachable", "busy", "not_confirmed"]'}
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 60s, total: 15m}
@@ -157,7 +157,7 @@ steps:
       processes: "${steps.processes.here.output.processes.map(p, {'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe})}"
       signal: KILL
       with_children: true                   # what they started may encrypt as well
-    gate: {approve: {roles: [incident-commander], quorum: 2, expires: 1h, on_expiry: reject, not: requester}}
+    gate: {approve: {roles: [incident-commander, approver], quorum: 2, expires: 1h, on_expiry: reject, not: requester}}
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 2m, attempt: 1m}
     on_failure: continue

@@ -70,7 +70,7 @@ steps:
         && steps.evidence.here.output.files.exists(f, f.sha256 == p.exe_sha256)))).map(p, {'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe})}
       signal: KILL
       with_children: true
-    gate: {approve: {roles: [incident-commander], quorum: 2, expires: 30m, on_expiry: reject, not: requester}}
+    gate: {approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, on_expiry: reject, not: requester}}
     timeout: {queue: 5m, attempt: 1m}
     strategy: {fail_when: failed + unknown == total}
     on_failure: continue
@@ -92,7 +92,7 @@ steps:
       && steps.again.here.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))
     do: host.isolate
     with: {mode: network, allow: [coordinator], ttl: "${inputs.ttl}"}
-    gate: {when: has(target.labels.criticality) && target.labels.criticality.lowerAscii() == "critical", approve: {roles: [incident-commander], quorum: 2, expires: 30m, on_expiry: reject, not: requester}}
+    gate: {when: has(target.labels.criticality) && target.labels.criticality.lowerAscii() == "critical", approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, on_expiry: reject, not: requester}}
     retry: {max: 3, initial: 2s, factor: 2, max_delay: 30s, when: 'error.code in ["unreachable", "busy", "not_confirmed"]'}
     timeout: {queue: 10m, attempt: 90s, total: 15m}
     strategy: {fail_when: failed + unknown == total}

@@ -41,7 +41,7 @@ steps:
       && steps.check.here.status == "succeeded" && size(steps.check.here.output.matches) == 0)
     do: host.release
     with: {reason: "${run.id}: ${inputs.reason}"}
-    gate: {approve: {roles: [incident-commander], quorum: 1, expires: 1h, on_expiry: reject, not: requester}}
+    gate: {approve: {roles: [incident-commander, approver], quorum: 1, expires: 1h, on_expiry: reject, not: requester}}
     strategy: {canary: 1, waves: [10%], soak: 5m}
     retry: {max: 5, initial: 2s, factor: 2, max_delay: 30s, when: 'error.code in ["unreachable", "busy"]'}
     timeout: {queue: 10m, attempt: 60s, total: 30m}

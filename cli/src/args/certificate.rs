@@ -127,7 +127,11 @@ fn serial(text: &str) -> Result<String, String> {
         .ok_or_else(|| "a serial number is up to 20 pairs of hex digits".to_owned())
 }
 
-/// Also reads the capitals and colons that openssl prints.
+/// Also reads the prefixes, capitals and colons that openssl prints.
 fn hex_bytes(text: &str) -> Option<Vec<u8>> {
-    hex::decode(text.trim().replace(':', "")).ok()
+    let text = text.trim();
+    let digits = ["serial=", "sha256:", "0x"]
+        .iter()
+        .find_map(|prefix| text.strip_prefix(prefix));
+    hex::decode(digits.unwrap_or(text).replace(':', "")).ok()
 }

@@ -41,7 +41,7 @@ pub fn init(out: Output, args: &Init) -> Result<u8> {
               cordon auth request --to request.pem  (on that person's machine)\n     \
               cordon operator sign {dir} NAME request.pem --to signed.pem  (here)\n     \
               cordon auth install signed.pem  (on that person's machine)\n     \
-              cordon user grant NAME approver incident-commander --new  (as {operator})\n\
+              cordon user grant NAME approver --new  (as {operator})\n\
          4. Keep {dir}/ca offline. The operator CA's key is nowhere else.\n",
         id = cluster.id,
         domain = cluster.trust_domain,
