@@ -11,6 +11,7 @@ mod deployment;
 mod disk;
 mod engine_alone;
 
+mod emergency;
 mod failover;
 mod fanout;
 mod fleet;
@@ -133,6 +134,15 @@ enum Bench {
         #[arg(long, default_value_t = 5)]
         rounds: usize,
     },
+    /// An emergency stop, and the revocation of a person, while every agent is at work.
+    Emergency {
+        /// Agents.
+        #[arg(long, default_value_t = 1_000)]
+        agents: usize,
+        /// Stops and revocations.
+        #[arg(long, default_value_t = 100)]
+        rounds: usize,
+    },
     /// SIGKILL of the leader to the next task that is done.
     Failover {
         /// Agents that are kept at work.
@@ -182,6 +192,10 @@ fn main() -> anyhow::Result<ExitCode> {
                 rules,
                 rounds,
             } => Box::pin(scan::run(&folder, rules, rounds)).await,
+            Bench::Emergency { agents, rounds } => {
+                disk::run(3)?;
+                Box::pin(emergency::run(agents, rounds)).await
+            }
             Bench::Failover { agents, rounds } => Box::pin(failover::run(agents, rounds)).await,
         }
     })?;

@@ -33,6 +33,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::deployment::Deployment;
 
+/// The action that a swarm's agent works on until it is told to stop.
+pub const ENDLESS: &str = "process.list";
 /// Enrolments under way at once, on one connection each.
 const ENROLLING: usize = 8;
 /// How long a token lives.
@@ -249,9 +251,13 @@ impl Executor for Noop {
                     "hostname": &*agent, "os": "linux", "os_version": "", "kernel": "", "arch": "",
                     "boot_id": "", "uptime_s": 1, "cpus": 1, "memory_bytes": 1, "interfaces": [], "disks": [],
                 })),
+                ENDLESS => {
+                    context.cancel.cancelled().await;
+                    Err(ActionError::cancelled())
+                }
                 other => Err(ActionError::new(
                     "unsupported",
-                    format!("the swarm does host.info only, and not {other}"),
+                    format!("the swarm cannot do {other}"),
                 )),
             }
         })
@@ -259,6 +265,11 @@ impl Executor for Noop {
 }
 
 impl Log {
+    /// How many attempts have begun.
+    pub fn len(&self) -> usize {
+        self.done.lock().len()
+    }
+
     /// All that was done in this run, in order.
     pub fn of(&self, run_id: &str) -> Vec<Done> {
         let done = self.done.lock();
