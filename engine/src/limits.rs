@@ -80,6 +80,8 @@ pub const APPROVALS_OVER_MAX: usize = 10_000;
 pub const ROLE_BINDINGS_MAX: usize = 10_000;
 /// People whom the cluster knows.
 pub const PEOPLE_MAX: usize = 10_000;
+/// Certificates that are remembered of one person.
+pub const CERTIFICATES_REMEMBERED_MAX: usize = 16;
 /// Entries of the denylist for operators and coordinators.
 pub const REVOCATIONS_MAX: usize = 10_000;
 /// Roles that the policy names as approvers.

@@ -128,9 +128,11 @@ fn foreign_key(path: &Path) -> Result<PrivateKey, PersonError> {
 /// Why a request or its answer was not made, read or installed.
 #[derive(Debug, thiserror::Error)]
 pub enum PersonError {
-    #[error("the file needs exactly one `{tag}` block, and has {found}")]
+    #[error(
+        "the file needs exactly one `{tag}` block, and has {found}: check that it is the right file, whole, and saved as plain text"
+    )]
     Blocks { tag: &'static str, found: usize },
-    #[error("the file was damaged on its way: {0}")]
+    #[error("the file was damaged on its way ({0}): send it again as an attachment")]
     Damaged(String),
     #[error("the file contains a private key, which must never leave its owner's machine: make a new key")]
     PrivateKey,

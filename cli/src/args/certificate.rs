@@ -107,7 +107,7 @@ pub struct Revoke {
     /// Only those issued before this time: `now`, RFC 3339, a date, or how long ago, such as `2h`.
     #[arg(long, group = "only", value_name = "TIME", value_parser = super::time::moment_ms)]
     pub issued_before: Option<u64>,
-    /// Accept a name that the cluster has not seen yet.
+    /// Accept a name, key or serial number that the cluster has not seen yet.
     #[arg(long)]
     pub new: bool,
 }
@@ -127,11 +127,11 @@ fn serial(text: &str) -> Result<String, String> {
         .ok_or_else(|| "a serial number is up to 20 pairs of hex digits".to_owned())
 }
 
-/// Also reads the prefixes, capitals and colons that openssl prints.
+/// Also reads the prefixes, capitals and colons that openssl prints, and the blanks and marks that Windows copies.
 fn hex_bytes(text: &str) -> Option<Vec<u8>> {
     let text = text.trim();
     let digits = ["serial=", "sha256:", "0x"]
         .iter()
         .find_map(|prefix| text.strip_prefix(prefix));
-    hex::decode(digits.unwrap_or(text).replace(':', "")).ok()
+    hex::decode(digits.unwrap_or(text).replace([':', ' ', '\u{200e}'], "")).ok()
 }

@@ -23,7 +23,7 @@ pub struct SetPolicy {
     #[arg(long, value_name = "ROLE,...", value_delimiter = ',')]
     pub approver_roles: Vec<String>,
     /// The share of the fleet that one person may change with one run.
-    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u32).range(0..=100))]
+    #[arg(long, value_name = "PERCENT", value_parser = percent)]
     pub fleet_percent: Option<u32>,
     /// How long approvers have.
     #[arg(long, value_name = "DURATION", value_parser = catalogue::parse_duration)]
@@ -53,4 +53,11 @@ pub struct Stop {
     /// Why. Everybody sees it in `cordon status`.
     #[arg(long, required_unless_present = "lift")]
     pub reason: Option<String>,
+}
+
+fn percent(text: &str) -> Result<u32, String> {
+    let number = text.trim().trim_end_matches('%').trim_end().parse().ok();
+    number
+        .filter(|percent| *percent <= 100)
+        .ok_or_else(|| "write a whole number from 0 to 100, such as 10 or 10%".to_owned())
 }

@@ -10,10 +10,10 @@ pub enum User {
     Grant {
         person: String,
         /// viewer, responder, approver, admin, or a role that a gate names.
-        #[arg(required = true, value_name = "ROLE")]
+        #[arg(required = true, value_name = "ROLE", value_delimiter = ',')]
         roles: Vec<String>,
         /// Limit the person to hosts with this label. Can be repeated: a host must have all.
-        #[arg(long, value_name = "KEY=VALUE")]
+        #[arg(long, value_name = "KEY=VALUE", value_delimiter = ',')]
         scope: Vec<String>,
         /// Accept a person whom the cluster has not seen yet.
         #[arg(long)]
@@ -23,14 +23,18 @@ pub enum User {
     Revoke {
         person: String,
         /// Which roles [default: all]
-        #[arg(value_name = "ROLE")]
+        #[arg(value_name = "ROLE", value_delimiter = ',')]
         roles: Vec<String>,
     },
     /// Limit a person to the hosts that have all of these labels.
     Scope {
         person: String,
         /// They replace the present scope.
-        #[arg(required_unless_present = "clear", value_name = "KEY=VALUE")]
+        #[arg(
+            required_unless_present = "clear",
+            value_name = "KEY=VALUE",
+            value_delimiter = ','
+        )]
         labels: Vec<String>,
         /// Remove the limit: the person's roles hold for the whole fleet.
         #[arg(long, conflicts_with = "labels")]

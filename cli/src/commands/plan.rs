@@ -331,7 +331,7 @@ fn gate_in_brief(step: &v1::PlannedStep) -> String {
     let who = |gate: &v1::PlannedGate| format!("{} of {}", gate.quorum, gate.roles.join(" or "));
     let own = step.gate.as_ref().filter(|gate| gate.waits != Some(0));
     match (own, &step.policy_gate) {
-        (Some(own), Some(policy)) => format!("{}, and {} (policy)", who(own), who(policy)),
+        (Some(own), Some(policy)) => format!("{}, who may also be the {} (policy)", who(own), who(policy)),
         (Some(own), None) => who(own),
         (None, Some(policy)) => format!("{} (policy)", who(policy)),
         (None, None) if step.gate.is_some() => "nobody, as things are".to_owned(),

@@ -21,9 +21,10 @@ pub async fn run(out: Output, client: &mut Client, command: Role) -> Result<u8> 
                 role: role.clone(),
                 request_id: request_id(),
             };
-            client
+            let reply = client
                 .call(async |mut api| api.grant_role(request.clone()).await)
                 .await?;
+            super::warn(&reply.warnings);
             let text = format!("{} holds {} now.\n", clean(&operator), clean(&role));
             out.one(
                 &text,

@@ -177,8 +177,12 @@ async fn list(out: Output, client: &mut Client, limit: u32, active_only: bool) -
                 run.parent
                     .as_ref()
                     .map(|parent| parent.run_id.clone())
+                    .or_else(|| Some(format!("trigger {}", run.trigger.as_ref()?.trigger_id)))
                     .unwrap_or_default(),
-                run.reason.clone(),
+                match run.waits.first() {
+                    Some(approval) if run.reason.is_empty() => format!("waits for approval {}", approval.id),
+                    _ => run.reason.clone(),
+                },
             ]
         })
         .collect();

@@ -27,8 +27,15 @@ pub enum ApiError {
     #[error("your certificate has expired")]
     CertificateExpired,
     /// The change is not made until approvers agree.
-    #[error("nothing has changed yet: two other people must agree, and approval {0} asks them")]
-    ApprovalNeeded(ApprovalId),
+    #[error(
+        "nothing has changed yet: two other people must agree, and approval {id} asks them; {who} can answer"
+    )]
+    ApprovalNeeded {
+        /// The request.
+        id: ApprovalId,
+        /// The people who can answer it, in words.
+        who: String,
+    },
     /// The agent's record does not have this certificate's key (any more).
     #[error("the agent {0} is not enrolled with this key")]
     NotEnrolled(String),
@@ -121,7 +128,7 @@ impl From<ApiError> for Status {
         let metadata = status.metadata_mut();
         metadata.insert(CODE_KEY, stable.parse().expect("codes are plain ASCII"));
         metadata.insert(HINT_KEY, hint.parse().expect("hints are plain ASCII"));
-        if let ApiError::ApprovalNeeded(id) = error {
+        if let ApiError::ApprovalNeeded { id, .. } = error {
             metadata.insert(APPROVAL_KEY, id.0.into());
         }
         status
@@ -142,10 +149,10 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
             "certificate_expired",
             "get a new one: `cordon auth request`",
         ),
-        ApiError::ApprovalNeeded(_) => (
+        ApiError::ApprovalNeeded { .. } => (
             Code::FailedPrecondition,
             "approval_needed",
-            "the change is made with the second `cordon approval approve`; `cordon policy show` lists the approvers",
+            "the change is made with the second `cordon approval approve`; `cordon user grant` appoints approvers",
         ),
         ApiError::NotEnrolled(_) => (
             Code::PermissionDenied,
@@ -326,10 +333,13 @@ fn describe_refusal(refusal: &Refusal) -> (Code, &'static str, &'static str) {
             "not_found",
             match what.as_str() {
                 "person" => {
-                    "people become known with their first `cordon auth whoami`; `--new` accepts somebody before that"
+                    "people become known with their first `cordon auth whoami`; before that, grants and revocations need `--new`"
                 }
                 "role" => "`cordon role grant` creates a role of your own for gates",
-                _ => "`cordon cluster status` shows the members; `--new` accepts another name",
+                "coordinator" => "`cordon cluster status` shows the members; `--new` accepts another name",
+                _ => {
+                    "`--issued-before now` revokes all certificates of the person; `--new` accepts one that was never used"
+                }
             },
         ),
         Refusal::RolesOff => (

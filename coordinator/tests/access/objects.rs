@@ -157,7 +157,15 @@ async fn a_scope_holds_for_every_object() {
     check(&unscoped, of(&other), false).await;
     check(&unscoped, unknown(), false).await;
     audited(&mut admin, "scoped", "refused", "GetEvidence").await;
+    audited(&mut admin, "scoped", "refused", r#""hosts":["paris"]"#).await;
     audited(&mut admin, "scoped", "evidence.read", "").await;
+    let guess = admin
+        .list_audit(v1::ListAuditRequest {
+            action: "user.grant".into(),
+            ..Default::default()
+        })
+        .await;
+    assert!(guess.unwrap_err().message().contains("role.grant"));
 
     // A revoked host keeps its labels, so its records stay with the same people.
     for id in ["berlin", "paris"] {

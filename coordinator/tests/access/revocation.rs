@@ -199,3 +199,30 @@ async fn a_coordinator_whose_key_is_revoked_makes_a_new_one() {
     eventually("a new key", async || key().is_ok_and(|key| key != stolen)).await;
     eventually("it serves again", async || is_served(&cluster, at, &viewer).await).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revocation_that_misses_says_so() {
+    let cluster = Cluster::start(1);
+    let used = person(&cluster, "viewer", "viewer", "").await;
+    assert!(is_served(&cluster, 0, &used).await);
+    let request = |only| v1::RevokeCertificatesRequest {
+        revocation: Some(v1::Revocation {
+            party: "operator".into(),
+            id: "viewer".into(),
+            only: Some(only),
+            reason: "lost".into(),
+            ..Default::default()
+        }),
+        ..Default::default()
+    };
+    let (mut admin, serial) = (cluster.operator(0).await, used.serial().to_string());
+    let cut_short = admin
+        .revoke_certificates(request(Only::Serial(serial[..8].into())))
+        .await;
+    assert!(cut_short.unwrap_err().message().contains(&serial));
+    let too_early = admin
+        .revoke_certificates(request(Only::IssuedBeforeMs(1)))
+        .await
+        .unwrap();
+    assert!(too_early.get_ref().warnings[0].contains(&serial));
+}

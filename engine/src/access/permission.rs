@@ -92,6 +92,8 @@ pub enum Denial {
         operator: String,
         /// The object, in words.
         what: String,
+        /// The object, if it is a host: for the audit.
+        host: Option<crate::id::AgentId>,
         /// The person's scope, in words.
         scope: String,
     },

@@ -53,7 +53,7 @@ pub struct Revocation {
 }
 
 /// What the denylist looks at in a certificate.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Certificate {
     /// The kind of holder.
     pub party: Party,

@@ -1,17 +1,19 @@
 //! Commands about people, the policy and the emergency stop, and the permission that each command requires.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::Command;
-use crate::access::{Permission, PolicyChange, Revocation, Scope};
-use crate::id::Digest;
+use crate::access::{Certificate, Permission, PolicyChange, Revocation, Scope};
+use crate::id::{AgentId, Digest};
 
 /// A command about access.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AccessCommand {
-    /// The actor has shown a valid certificate, and is a known person from here on.
-    Introduce,
+    /// A coordinator has seen a person use this certificate for the first time.
+    Introduce(Certificate),
     /// Gives a person roles. Where roles are off, it turns them on, with the actor as admin.
     Grant {
         /// Who.
@@ -48,7 +50,7 @@ pub enum AccessCommand {
     Revoke {
         /// The entry.
         revocation: Revocation,
-        /// Accepts an id that is not known.
+        /// Accepts an id, a key or a serial number that is not known.
         is_new: bool,
     },
     /// Halts all runs.
@@ -79,6 +81,8 @@ pub struct RefusedCall {
     pub call: String,
     /// What the caller was told last.
     pub why: String,
+    /// Hosts that the calls named.
+    pub hosts: BTreeSet<AgentId>,
     /// How many calls.
     pub count: u32,
 }
@@ -87,7 +91,7 @@ impl AccessCommand {
     /// The audit's verb and subject.
     pub(crate) fn name_and_subject(&self) -> (&'static str, String) {
         match self {
-            AccessCommand::Introduce => ("user.introduce", String::new()),
+            AccessCommand::Introduce(certificate) => ("user.introduce", certificate.id.clone()),
             AccessCommand::Grant { operator, .. } => ("role.grant", operator.clone()),
             AccessCommand::Withdraw { operator, .. } => ("role.revoke", operator.clone()),
             AccessCommand::SetScope { operator, .. } => ("user.scope", operator.clone()),
@@ -102,7 +106,6 @@ impl AccessCommand {
 
     fn permission(&self) -> Permission {
         match self {
-            AccessCommand::Introduce => Permission::Connect,
             AccessCommand::StopAll { .. } => Permission::Stop,
             AccessCommand::LiftStop { .. } => Permission::Lift,
             AccessCommand::ReadEvidence { .. } => Permission::Respond,

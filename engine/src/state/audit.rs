@@ -20,6 +20,22 @@ use crate::state::runs::Runs;
 use crate::state::tasks::TaskStatus;
 use crate::time::Timestamp;
 
+/// The verbs of all records.
+#[rustfmt::skip]
+pub const VERBS: &[&str] = &[
+    "agent.alarm", "agent.alarm_over", "agent.confirm", "agent.enroll", "agent.labels", "agent.renew",
+    "agent.replace", "agent.revoke", "agent.split", "approval.answer", "approval.approve", "approval.ask",
+    "approval.deny", "approval.end", "approval.escalate", "approval.void", "certificate.revoke",
+    "cluster.bootstrap", "cluster.lift", "cluster.stop", "cluster.time", "constant.set", "constant.unset",
+    "evidence.custody", "evidence.handed_in", "evidence.read", "node.leave", "node.put", "node.remove",
+    "playbook.publish", "policy.begin", "policy.set", "refused", "role.grant", "role.revoke", "run.cancel",
+    "run.end", "run.pause", "run.resume", "run.retry", "run.rollback", "run.start", "run.timeout", "run.undo",
+    "step.end", "task.assign", "task.end", "task.gate", "task.late", "task.probe", "task.release",
+    "task.retry", "task.run", "task.settle", "task.start", "task.stop", "token.create", "token.revoke",
+    "trigger.disable", "trigger.enable", "trigger.fire", "trigger.hold_ends", "trigger.refuse",
+    "trigger.schedule", "user.scope",
+];
+
 /// One record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditRecord {
@@ -132,6 +148,7 @@ impl Audit {
         subject: String,
         detail: &serde_json::Value,
     ) {
+        debug_assert!(VERBS.contains(&verb), "{verb} is missing in VERBS");
         self.sequence += 1;
         let mut record = AuditRecord {
             sequence: self.sequence,

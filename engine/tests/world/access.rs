@@ -1,7 +1,7 @@
 //! People, the policy, revocations and the emergency stop.
 
 use engine::Command;
-use engine::access::{Certificates, Party, Revocation, Scope};
+use engine::access::{Certificate, Certificates, Party, Revocation, Scope};
 use engine::command::{AccessCommand, RefusedCall};
 
 use super::{Words, World, digest};
@@ -18,7 +18,14 @@ impl World {
         let reason = named.get("reason").copied().unwrap_or("test").to_owned();
         let is_new = named.contains_key("new");
         let command = match words.verb {
-            "introduce" => AccessCommand::Introduce,
+            // introduce PERSON KEY SERIAL
+            "introduce" => AccessCommand::Introduce(Certificate {
+                party: Party::Operator,
+                id: operator,
+                key: digest(plain[1]),
+                serial: plain[2].to_owned(),
+                issued_at_ms: 0,
+            }),
             // user-grant PERSON ROLE... [site=SITE] [new=1]
             "user-grant" => AccessCommand::Grant {
                 operator,
@@ -64,12 +71,13 @@ impl World {
             "read-evidence" => AccessCommand::ReadEvidence {
                 sha256: digest(plain[0]),
             },
-            // refused CALLER CALL
+            // refused CALLER CALL [HOST]
             "refused" => {
                 let call = RefusedCall {
                     caller: operator,
                     call: plain[1].to_owned(),
                     why: reason,
+                    hosts: plain.iter().skip(2).map(|host| super::agent(host)).collect(),
                     count: 1,
                 };
                 self.ask(

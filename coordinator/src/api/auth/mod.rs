@@ -21,6 +21,8 @@ use std::sync::Arc;
 use certs::Leaf;
 use certs::tls::{DenialHook, Peer};
 use engine::access::{Denial, Permission};
+use engine::command::AccessCommand;
+use engine::{Actor, Command, Envelope, State};
 
 use super::error::ApiError;
 use crate::control::Control;
@@ -87,7 +89,7 @@ impl Authorizer {
             (Allowed::Person(permission), Caller::Operator { .. }, Some(leaf)) => {
                 // A node that is behind or cut off must not decide by old roles or an old denylist.
                 if permission != Permission::Connect && method != CLUSTER_STATUS {
-                    self.control.query(|_| ()).await?;
+                    self.catch_up(leaf).await?;
                 }
                 (leaf, self.check_person(leaf, permission))
             }
@@ -107,9 +109,32 @@ impl Authorizer {
 
     /// Queues an error for the audit, if it is a refusal at the door. `caller`: `operator/ID` or `coordinator/NAME`.
     pub(crate) fn audit(&self, caller: &str, call: &str, error: &ApiError) {
-        if matches!(error, ApiError::Denied(_) | ApiError::CertificateExpired) {
-            self.refusals.add(caller, call, &error.to_string());
+        let host = match error {
+            ApiError::Denied(Denial::Scope { host, .. }) => host.as_ref(),
+            ApiError::Denied(_) | ApiError::CertificateExpired => None,
+            _ => return,
+        };
+        self.refusals.add(caller, call, &error.to_string(), host);
+    }
+
+    /// Brings this node's state up to date, and records a certificate that is used for the first time. So admins can
+    /// name its holder, and see what a revocation hits.
+    pub(crate) async fn catch_up(&self, leaf: &Leaf) -> Result<(), ApiError> {
+        let certificate = for_denylist(leaf).ok_or(ApiError::NotAllowed)?;
+        let is_known = |state: &State| state.certificates_of(&certificate.id).contains(&certificate);
+        if !self.control.query(is_known).await? {
+            let command = Command::Access(Box::new(AccessCommand::Introduce(certificate)));
+            let envelope = Envelope {
+                request: None,
+                actor: Actor::Node(self.control.node()),
+                command,
+            };
+            // The call does not depend on it, and the next one tries again.
+            if let Err(error) = self.control.submit(envelope).await {
+                tracing::info!(%error, "a new certificate was not recorded");
+            }
         }
+        Ok(())
     }
 
     /// A connection outlives its handshake, so the certificate is checked again.

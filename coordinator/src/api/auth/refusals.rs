@@ -2,10 +2,11 @@
 //!
 //! The first refusal of a caller and a call is recorded at once. Repeats are counted, and recorded once a minute.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use engine::command::{AccessCommand, RefusedCall};
+use engine::id::{AgentId, RequestId};
 use engine::{Actor, Command, Envelope, Reply};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -18,6 +19,8 @@ const REPEATS_EVERY: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// Pairs of caller and call that are counted at once. Further ones go to this node's log.
 const PAIRS_MAX: usize = 1_024;
+/// Hosts that one record names.
+const HOSTS_MAX: usize = 8;
 /// Characters of a reason.
 const REASON_MAX: usize = 300;
 
@@ -32,11 +35,12 @@ struct Tally {
     /// Refusals since the last record.
     count: u32,
     why: String,
+    hosts: BTreeSet<AgentId>,
     recorded_at: Option<Instant>,
 }
 
 impl Refusals {
-    pub fn add(&self, caller: &str, call: &str, why: &str) {
+    pub fn add(&self, caller: &str, call: &str, why: &str, host: Option<&AgentId>) {
         let key = (caller.to_owned(), call.to_owned());
         let mut tallies = self.by_caller_and_call.lock();
         if tallies.len() >= PAIRS_MAX && !tallies.contains_key(&key) {
@@ -46,6 +50,9 @@ impl Refusals {
         let tally = tallies.entry(key).or_default();
         tally.count = tally.count.saturating_add(1);
         tally.why = why.chars().take(REASON_MAX).collect();
+        tally
+            .hosts
+            .extend(host.filter(|_| tally.hosts.len() < HOSTS_MAX).cloned());
         self.added.notify_one();
     }
 
@@ -55,7 +62,7 @@ impl Refusals {
             let due = self.take_due(Instant::now());
             if !due.is_empty() {
                 let envelope = Envelope {
-                    request: Some(engine::id::RequestId(uuid::Uuid::now_v7())),
+                    request: Some(RequestId(uuid::Uuid::now_v7())),
                     actor: Actor::Node(control.node()),
                     command: Command::Access(Box::new(AccessCommand::Refused(due))),
                 };
@@ -77,12 +84,15 @@ impl Refusals {
             if tally.count == 0 {
                 return false;
             }
-            let Tally { count, why, .. } = std::mem::take(tally);
+            let Tally {
+                count, why, hosts, ..
+            } = std::mem::take(tally);
             tally.recorded_at = Some(now);
             due.push(RefusedCall {
                 caller: caller.clone(),
                 call: call.clone(),
                 why,
+                hosts,
                 count,
             });
             true
@@ -118,7 +128,7 @@ mod tests {
     #[test]
     fn the_first_refusal_is_due_at_once_and_repeats_after_a_minute() {
         let (refusals, start) = (Refusals::default(), Instant::now());
-        let refuse = || refusals.add("operator/viewer", "StartRun", "no");
+        let refuse = || refusals.add("operator/viewer", "StartRun", "no", None);
         refuse();
         assert_eq!(counts(&refusals, start), [1]);
         (0..500).for_each(|_| refuse());
@@ -132,7 +142,7 @@ mod tests {
     fn at_the_limit_only_known_callers_are_counted() {
         let refusals = Refusals::default();
         for n in (0..=PAIRS_MAX).chain([0]) {
-            refusals.add(&format!("operator/p{n}"), "StartRun", "no");
+            refusals.add(&format!("operator/p{n}"), "StartRun", "no", None);
         }
         let counts = counts(&refusals, Instant::now());
         assert_eq!((counts.len(), counts[0]), (PAIRS_MAX, 2));

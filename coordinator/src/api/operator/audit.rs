@@ -1,7 +1,7 @@
 //! The audit, filtered and page by page.
 
 use engine::audit::{Search, Summary};
-use engine::state::AuditRecord;
+use engine::state::audit::{AuditRecord, VERBS};
 use engine::{State, Timestamp};
 use proto::v1;
 
@@ -56,7 +56,7 @@ impl Operators {
                 control.local(|state| check_ever_seen(state, &person))?;
             }
             if let Some(action) = search.action.filter(|_| reply.records.is_empty()) {
-                check_spelling(&action)?;
+                control.local(|state| check_spelling(state, &action))?;
             }
             Ok(reply)
         })
@@ -119,26 +119,28 @@ fn search_part(
     Some(records.into_iter().filter_map(found).collect())
 }
 
-/// Refuses a name that has the noun of an action of the catalogue, and is none.
-fn check_spelling(name: &str) -> Result<(), ApiError> {
-    let noun = name
-        .split_inclusive('.')
-        .next()
-        .filter(|noun| noun.ends_with('.'));
+/// Refuses a name that no record can have, and suggests those that end in the same word.
+fn check_spelling(state: &State, name: &str) -> Result<(), ApiError> {
     let actions = catalogue::all().iter().map(|action| action.name);
-    let of_noun: Vec<&str> = actions
-        .filter(|action| noun.is_some_and(|noun| action.starts_with(noun)))
+    let known: Vec<&str> = actions
+        .chain(VERBS.iter().copied())
+        .chain([engine::NOTIFY])
         .collect();
-    if of_noun.is_empty() || of_noun.contains(&name) {
+    let is_known = known
+        .iter()
+        .any(|known| *known == name || known.split('.').next() == Some(name));
+    let is_rpc = proto::RPCS
+        .iter()
+        .any(|path| path.to_ascii_lowercase().ends_with(&format!("/{name}")));
+    if is_known || is_rpc || state.playbooks().get(name, None).is_some() {
         return Ok(());
     }
-    let problem = format!(
-        "there is no action {name:.80}; {}",
-        playbook::nearest::hint(name, of_noun)
-    );
+    let mut alike = known.clone();
+    alike.retain(|known| known.rsplit('.').next() == name.rsplit('.').next());
+    let hint = playbook::nearest::hint(name, if alike.is_empty() { known } else { alike });
     Err(ApiError::Invalid {
         field: "action",
-        problem,
+        problem: format!("no action or verb is called {name:.80}; {hint}"),
     })
 }
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use engine::Command;
+use engine::access::Party;
 use engine::command::NodeInfo;
 use engine::id::NodeId;
 use proto::v1;
@@ -87,7 +88,10 @@ impl Operators {
                         true => raft.clock_ahead_ms,
                         false => peer.and_then(|peer| peer.clock_ahead_ms),
                     },
-                    problems: problems.cloned().unwrap_or_default(),
+                    problems: match state.is_revoked_for_good(Party::Coordinator, &node.name) {
+                        true => vec!["it was revoked: remove it".to_owned()],
+                        false => problems.cloned().unwrap_or_default(),
+                    },
                 }
             };
             state.nodes().map(member).collect()

@@ -54,6 +54,16 @@ fn unquoted(value: &str) -> &str {
     inner.filter(|inner| !inner.is_empty()).unwrap_or(value)
 }
 
+/// Several labels were joined by commas, and the criticality is one of them. Other values may contain commas.
+fn hides_criticality(key: &str, value: &str) -> bool {
+    let further = value
+        .split(',')
+        .skip(1)
+        .filter_map(|part| Some(part.split_once('=')?.0));
+    let mut names = further.chain(value.contains(',').then_some(key));
+    names.any(|name| name.trim().eq_ignore_ascii_case(CRITICAL_LABEL.0))
+}
+
 /// Labels as they are kept: without blanks or quotes around them. `before`: what the host has already stays as it is.
 ///
 /// # Errors
@@ -74,6 +84,9 @@ pub(super) fn trimmed(
             ("", _) => Err(invalid(format!("a label has a name, and ={value:?} has none"))),
             (key, "") => Err(invalid(format!(
                 "the label {key} has no value: `cordon agent label HOST {key}-` takes it away"
+            ))),
+            (key, value) if hides_criticality(key, value) => Err(invalid(format!(
+                "{key}={value} would be one label, and the host not critical: give each label by itself, without commas"
             ))),
             // Gates ask for this name to the letter.
             (key, value) if key.eq_ignore_ascii_case(CRITICAL_LABEL.0) => {
@@ -103,7 +116,14 @@ mod tests {
         );
         let wanted = labels(&[("note", ""), ("site", " west"), ("criticality", "critical")]);
         assert_eq!(kept.expect("good labels"), wanted);
-        for bad in [("", "x"), (" ", "x"), ("x", ""), ("x", " ")] {
+        for bad in [
+            ("", "x"),
+            (" ", "x"),
+            ("x", ""),
+            ("x", " "),
+            ("criticality", "critical,env=prod"),
+            ("env", "prod, Criticality=critical"),
+        ] {
             trimmed(labels(&[bad]), &old).expect_err("a label without a name or a value");
         }
     }

@@ -121,7 +121,13 @@ impl Operators {
         };
         match self.control.submit(envelope).await?.1 {
             Reply::Refused(refusal) => Err(refusal.into()),
-            Reply::AwaitsApproval(id) => Err(ApiError::ApprovalNeeded(id)),
+            Reply::AwaitsApproval(id) => Err(ApiError::ApprovalNeeded {
+                id,
+                who: self
+                    .control
+                    .query(|state| policy::who_can_answer(state, id))
+                    .await?,
+            }),
             reply => Ok(reply),
         }
     }

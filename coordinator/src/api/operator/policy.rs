@@ -137,7 +137,7 @@ fn check_may_ask(state: &State, asker: &str, person: &str) -> Result<(), ApiErro
     match asker == person {
         true => Ok(()),
         false if view.is_whole_fleet() => Ok(state.check_known(person)?),
-        false => Err(view.deny("what other people may do".to_owned()).into()),
+        false => Err(view.deny("what other people may do".to_owned(), None).into()),
     }
 }
 
@@ -162,8 +162,22 @@ fn general_note(state: &State, rpc: &str) -> Option<String> {
         "StartRun" | "ResumeRun" | "RetryRun" | "RollbackRun" => state
             .emergency_stop()
             .map(|stop| format!("not right now, because {}", stop.refusal())),
+        "GrantUser" | "GrantRole" => {
+            under_policy("only for other people: nobody can grant a role to themselves")
+        }
         "SetAgentLabels" => under_policy("removing the critical label waits for two approvers"),
         "SetPolicy" => under_policy("every change but a lower cap waits for two approvers"),
         _ => None,
+    }
+}
+
+/// The people who can still answer a request, in words.
+pub(super) fn who_can_answer(state: &State, id: ApprovalId) -> String {
+    let mut people = Vec::from_iter(state.people());
+    people.retain(|person| state.may_answer(person, id).is_ok());
+    match people.as_slice() {
+        [] => "nobody".to_owned(),
+        [one] => format!("only {one}"),
+        all => all.join(", "),
     }
 }

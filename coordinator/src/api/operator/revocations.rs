@@ -80,7 +80,7 @@ impl Operators {
 fn warnings(state: &State, revocation: &Revocation) -> Vec<String> {
     let id = &revocation.id;
     let mut warnings = match revocation.party {
-        Party::Operator => left_running(state, id),
+        Party::Operator => [left_valid(state, revocation), left_running(state, id)].concat(),
         Party::Coordinator => vec![format!(
             "whoever has the whole folder of {id} also has the keys that issue certificates of coordinators and agents, \
              and this does not revoke those: see docs/access.md"
@@ -90,12 +90,32 @@ fn warnings(state: &State, revocation: &Revocation) -> Vec<String> {
         (Certificates::All, Some(member)) if revocation.party == Party::Coordinator => warnings.push(format!(
             "{id} (raft id {}) counts for the majority until you remove it with `cordon cluster remove`", member.node.0
         )),
-        (Certificates::Key(_) | Certificates::Serial(_), _) => warnings.push(format!(
-            "this is refused whoever shows it; the cluster cannot tell whether that is {id}. `--issued-before now` revokes all that {id} has"
+        (Certificates::Key(_) | Certificates::Serial(_), _) if revocation.party == Party::Coordinator => warnings.push(format!(
+            "the cluster cannot tell whether {id} has this certificate: `--issued-before now` revokes all that it has"
         )),
         _ => {}
     }
     warnings
+}
+
+/// The certificates with which a person still gets in after a revocation.
+fn left_valid(state: &State, revocation: &Revocation) -> Vec<String> {
+    let issued_after = state
+        .now()
+        .0
+        .saturating_sub(certs::OPERATOR_VALIDITY.as_millis() as u64);
+    let used = state.certificates_of(&revocation.id).iter();
+    let valid = used.filter(|used| {
+        used.issued_at_ms > issued_after && !revocation.covers(used) && !state.is_revoked(used)
+    });
+    valid
+        .map(|used| {
+            format!(
+                "{} still gets in with the certificate {}: `--issued-before now` revokes all",
+                used.id, used.serial
+            )
+        })
+        .collect()
 }
 
 fn from_wire(wire: v1::Revocation, now_ms: u64) -> Result<Revocation, ApiError> {
@@ -114,7 +134,7 @@ fn from_wire(wire: v1::Revocation, now_ms: u64) -> Result<Revocation, ApiError> 
         ),
         Some(Only::IssuedBeforeMs(ms)) if ms > now_ms + AHEAD_MS_MAX => {
             return Err(invalid(
-                "issued_before_ms",
+                "issued before",
                 "it is in the future, and would revoke new certificates too",
             ));
         }

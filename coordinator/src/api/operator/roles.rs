@@ -24,12 +24,23 @@ impl Operators {
         operator: String,
         asked: v1::GrantRoleRequest,
     ) -> Result<v1::GrantRoleReply, ApiError> {
+        let checks = self.control.local(|state| {
+            [
+                state.check_known(&asked.operator_id),
+                state.check_known_role(&asked.role),
+            ]
+        });
+        let warnings = checks
+            .into_iter()
+            .filter_map(Result::err)
+            .map(|unknown| format!("granted, although {unknown}"))
+            .collect();
         let command = Command::GrantRole {
             operator: asked.operator_id,
             role: asked.role,
         };
         self.submit(operator, &asked.request_id, command).await?;
-        Ok(v1::GrantRoleReply {})
+        Ok(v1::GrantRoleReply { warnings })
     }
 
     pub(super) async fn revoke_role(

@@ -63,13 +63,14 @@ impl Operators {
             other => return check(other),
         };
         let found = self.agent_named(name, For::Looking).await;
+        let host = found.as_ref().ok().cloned();
         match found.and_then(|id| check(&Object::Host(id.to_string()))) {
             // These errors could name hosts outside the scope.
             Err(ApiError::Host(_) | ApiError::Denied(_)) => {
                 let what = format!("host {name:.80}");
                 Err(self
                     .control
-                    .local(|state| state.view_of(operator).deny(what))
+                    .local(|state| state.view_of(operator).deny(what, host))
                     .into())
             }
             checked => checked,

@@ -16,10 +16,7 @@ use crate::clock::unix_ms;
 impl Operators {
     pub(super) async fn who_am_i(&self, leaf: &Leaf) -> Result<v1::WhoAmIReply, ApiError> {
         let id = leaf.spiffe.id();
-        if self.control.query(|state| state.check_known(id)).await?.is_err() {
-            self.submit_access(id.to_owned(), "", AccessCommand::Introduce)
-                .await?;
-        }
+        self.authorizer.catch_up(leaf).await?;
         Ok(self.control.local(|state| v1::WhoAmIReply {
             user: Some(user(state, id)),
             roles_off: state.policy().is_none(),
@@ -49,6 +46,7 @@ impl Operators {
     ) -> Result<v1::ChangeUserReply, ApiError> {
         let id = name(&asked.id);
         let were_off = self.control.local(|state| state.policy().is_none());
+        let before = self.control.local(|state| user(state, &id));
         let command = AccessCommand::Grant {
             operator: id.clone(),
             roles: names(&asked.roles),
@@ -58,6 +56,16 @@ impl Operators {
         self.submit_access(operator.clone(), &asked.request_id, command)
             .await?;
         let mut reply = self.changed_user(&id).await?;
+        if !before.roles.is_empty()
+            && reply
+                .user
+                .as_ref()
+                .is_some_and(|after| after.scope != before.scope)
+        {
+            reply.warnings.push(format!(
+                "a person has one scope, so this one replaces the old one for {} too: `cordon user scope` changes it", before.roles.join(", ")
+            ));
+        }
         reply.warnings.extend(were_off.then(|| {
             format!(
                 "roles and the two-person policy are on from now: {operator} is admin and responder, \
@@ -174,5 +182,16 @@ pub(super) fn names(typed: &[String]) -> Vec<String> {
 }
 
 fn scope(labels: HashMap<String, String>) -> Result<Scope, ApiError> {
+    let is_selector = |(name, value): &(&String, &String)| {
+        name.ends_with('!') || value.starts_with('=') || value.contains('*') || value.trim().is_empty()
+    };
+    if let Some((name, value)) = labels.iter().find(is_selector) {
+        let problem =
+            format!("{name:.80}={value:.80} is no label: a scope has exact labels, such as site=berlin");
+        return Err(ApiError::Invalid {
+            field: "scope",
+            problem,
+        });
+    }
     trimmed(labels, &BTreeMap::new()).map(Scope)
 }

@@ -125,6 +125,12 @@ impl State {
         ctx: &mut ApplyContext<'_>,
     ) {
         for id in self.waiting_changes(is_outdated) {
+            if let Some(approval) = self.approvals.get_mut(id) {
+                approval.add_note(&format!(
+                    "cancelled, because {} changed what it is about, or the rights of its requester",
+                    ctx.actor
+                ));
+            }
             self.end_change(id, ApprovalStatus::Cancelled, ctx);
         }
     }

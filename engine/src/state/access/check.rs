@@ -179,10 +179,11 @@ impl View<'_> {
     }
 
     /// The denial of an object that is outside the scope.
-    pub fn deny(&self, what: String) -> Denial {
+    pub fn deny(&self, what: String, host: Option<AgentId>) -> Denial {
         Denial::Scope {
             operator: self.operator.to_owned(),
             what,
+            host,
             scope: self.scope.to_string(),
         }
     }
@@ -190,7 +191,7 @@ impl View<'_> {
     fn require(&self, is_within: impl FnOnce() -> bool, what: impl FnOnce() -> String) -> Result<(), Denial> {
         match self.is_whole_fleet() || is_within() {
             true => Ok(()),
-            false => Err(self.deny(what())),
+            false => Err(self.deny(what(), None)),
         }
     }
 }

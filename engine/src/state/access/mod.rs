@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::access::{Policy, Scope};
+use crate::access::{Certificate, Policy, Scope};
 use crate::command::{AccessCommand, Actor, Command, RefusedCall};
 use crate::effect::Reply;
 use crate::error::Refusal;
@@ -48,6 +48,8 @@ pub struct Access {
     policy: Option<Policy>,
     /// Known people with their scopes. Holders of roles are known too, and may be missing here.
     people: BTreeMap<String, Scope>,
+    /// The certificates that each person has used last, oldest first.
+    certificates: BTreeMap<String, Vec<Certificate>>,
     /// The denylist, oldest first. It only grows.
     revoked: Vec<Revoked>,
     stop: Option<EmergencyStop>,
@@ -92,7 +94,7 @@ impl State {
         ctx: &mut ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
         match command {
-            AccessCommand::Introduce => self.introduce(&acting_person(ctx)?),
+            AccessCommand::Introduce(certificate) => self.remember_certificate(certificate),
             AccessCommand::Grant {
                 operator,
                 roles,
@@ -139,6 +141,7 @@ impl State {
             caller,
             call,
             why,
+            hosts,
             count,
         } in calls
         {
@@ -150,7 +153,7 @@ impl State {
                 ctx,
                 "refused",
                 caller.clone(),
-                &json!({"verb": call, "why": why, "count": count}),
+                &json!({"verb": call, "why": why, "hosts": hosts, "count": count}),
             );
         }
     }

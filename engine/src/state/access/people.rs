@@ -145,7 +145,9 @@ impl State {
         }
     }
 
-    pub(super) fn check_known_role(&self, role: &str) -> Result<(), Refusal> {
+    /// # Errors
+    /// The role is not built in, not in the policy, and held by nobody; with the nearest name.
+    pub fn check_known_role(&self, role: &str) -> Result<(), Refusal> {
         let default = Policy::default();
         let approvers = &self.policy().unwrap_or(&default).approver_roles;
         let mut known = BTreeSet::from(BUILT_IN_ROLES);

@@ -6,7 +6,7 @@ use serde_json::json;
 use super::{acting_person, check_reason, unknown};
 use crate::access::{Certificate, Certificates, Party, Revocation};
 use crate::error::Refusal;
-use crate::limits::REVOCATIONS_MAX;
+use crate::limits::{CERTIFICATES_REMEMBERED_MAX, REVOCATIONS_MAX};
 use crate::state::enrolment::within;
 use crate::state::roles::is_name;
 use crate::state::{ApplyContext, State};
@@ -42,6 +42,48 @@ impl State {
         self.is_listed(party, id, &Certificates::All)
     }
 
+    /// The certificates that a person has used last, oldest first.
+    pub fn certificates_of(&self, operator: &str) -> &[Certificate] {
+        self.access.certificates.get(operator).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn remember_certificate(&mut self, certificate: &Certificate) {
+        self.introduce(&certificate.id);
+        if self.access.people.contains_key(&certificate.id) {
+            let used = self
+                .access
+                .certificates
+                .entry(certificate.id.clone())
+                .or_default();
+            used.retain(|other| other != certificate);
+            used.push(certificate.clone());
+            used.drain(..used.len().saturating_sub(CERTIFICATES_REMEMBERED_MAX));
+        }
+    }
+
+    /// A mistyped key or serial number would revoke nothing, or somebody else's certificate.
+    fn check_known_certificate(&self, revocation: &Revocation) -> Result<(), Refusal> {
+        let used = self.certificates_of(&revocation.id);
+        let (what, name, known): (_, _, Vec<String>) = match &revocation.certificates {
+            Certificates::Key(key) => (
+                "key",
+                key.to_string(),
+                used.iter().map(|used| used.key.to_string()).collect(),
+            ),
+            Certificates::Serial(serial) => (
+                "serial number",
+                serial.clone(),
+                used.iter().map(|used| used.serial.clone()).collect(),
+            ),
+            Certificates::All | Certificates::IssuedBefore(_) => return Ok(()),
+        };
+        if known.contains(&name) {
+            return Ok(());
+        }
+        let what = format!("certificate of {} with the {what}", revocation.id);
+        Err(unknown(&what, &name, known.iter().map(String::as_str)))
+    }
+
     fn is_listed(&self, party: Party, id: &str, certificates: &Certificates) -> bool {
         let mut entries = self.access.revoked.iter().map(|entry| &entry.revocation);
         entries
@@ -66,7 +108,7 @@ impl State {
             return Ok(());
         }
         if !is_new {
-            self.check_known_holder(*party, id)?;
+            self.check_known_holder(revocation)?;
         }
         is_name("an id", id)?;
         within("revocations", self.access.revoked.len() + 1, REVOCATIONS_MAX)?;
@@ -86,10 +128,11 @@ impl State {
         Ok(())
     }
 
-    fn check_known_holder(&self, party: Party, id: &str) -> Result<(), Refusal> {
+    fn check_known_holder(&self, revocation: &Revocation) -> Result<(), Refusal> {
+        let id = &revocation.id;
         let members = || self.nodes().map(|node| node.name.as_str());
-        match party {
-            Party::Operator => self.check_known(id),
+        match revocation.party {
+            Party::Operator => self.check_known(id).and(self.check_known_certificate(revocation)),
             Party::Coordinator if members().any(|name| name == id) => Ok(()),
             Party::Coordinator => Err(unknown("coordinator", id, members())),
         }
