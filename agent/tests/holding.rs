@@ -63,6 +63,35 @@ fn a_reloaded_firewall_lets_nothing_out_and_is_reported() {
 }
 
 #[test]
+fn a_host_is_isolated_while_its_firewall_is_flushed_all_the_time() {
+    let Some(world) = World::new() else { return };
+    if !world.can_own_tables() {
+        eprintln!("SKIPPED: tables have owners from nft 1.0 and Linux 5.12 on");
+        return;
+    }
+    let _held = world.hold(&HostStatus::default());
+    let flusher = world.host.run(|_| {
+        let endless = "while nft flush ruleset; do sleep 0.01; done";
+        std::process::Command::new("sh")
+            .args(["-c", endless])
+            .spawn()
+            .expect("a shell")
+    });
+    let _flusher = Killed(flusher);
+    world.isolate("1h");
+    assert!(!world.host.reaches(OTHER) && world.host.reaches(COORDINATOR));
+}
+
+/// A process that ends with the test.
+struct Killed(std::process::Child);
+
+impl Drop for Killed {
+    fn drop(&mut self) {
+        self.0.kill().and_then(|()| self.0.wait()).expect("it ends");
+    }
+}
+
+#[test]
 fn the_end_of_the_lease_is_reported_and_tidied_up() {
     let Some(world) = World::new() else { return };
     let status = HostStatus::default();

@@ -28,6 +28,20 @@ impl Document {
         self.commands.join("\n") + "\n"
     }
 
+    /// The same rules in new tables of another name, which only the process that loads them can change.
+    pub fn owned(&self, name: &str) -> Document {
+        let mut commands: Vec<String> = Vec::new();
+        for command in self.commands.iter().filter(|command| command.starts_with("add ")) {
+            let renamed = command.replacen(TABLE, name, 1);
+            if !command.starts_with("add table ") {
+                commands.push(renamed);
+            } else if !commands.last().is_some_and(|last| last.starts_with(&renamed)) {
+                commands.push(format!("{renamed} {{ flags owner; }}"));
+            }
+        }
+        Document { commands }
+    }
+
     /// How many objects are there when it was carried out.
     pub fn objects(&self) -> usize {
         let count = |verb| {

@@ -107,12 +107,6 @@ impl Nft {
         }
     }
 
-    /// Our table of a family as text that nft reads.
-    pub async fn text(&self, family: &str) -> Result<String, NftError> {
-        let text = self.run(&["list", "table", family, TABLE], None).await?;
-        Ok(String::from_utf8_lossy(&text).into_owned())
-    }
-
     /// Whether there is a table with such a name.
     pub async fn has_table(&self, family: &str, is_such: impl Fn(&str) -> bool) -> Result<bool, NftError> {
         let tables = self.run(&["list", "tables", family], None).await?;

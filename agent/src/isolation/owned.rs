@@ -13,10 +13,10 @@ use tokio::io::AsyncWriteExt;
 use tokio::process::Child;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::document::{INET, NETDEV, TABLE};
+use super::document::{Document, INET};
 use super::lease::DRIFT;
 use super::nft::{Nft, NftError};
-use super::ruleset::Spec;
+use super::ruleset::{self, Spec};
 
 /// The second tables are called so, and by the process that holds them: an agent, or what holds since the boot.
 const OWNED: &str = "cordon_held";
@@ -43,9 +43,8 @@ pub struct Owned {
 }
 
 impl Owned {
-    /// Copies the ordinary tables, which are of `spec` and last for `left`. A copy of the same rules stays as it is:
-    /// whoever flushes once may flush again. A host that cannot is held without. False: there is none, and another try
-    /// may make one.
+    /// Loads the rules of `spec` for the time `left`. They are built anew, because the ordinary tables may be flushed before
+    /// they can be listed. An equal copy stays. True also on a host without owned tables; false: try again.
     pub async fn copy(&mut self, nft: &Nft, state_dir: &Path, spec: &Spec, left: Duration) -> bool {
         let (rules, ends) = (spec.sha256(), Instant::now() + left);
         let is_same = self.of.as_ref().is_some_and(|(copied, copy_ends)| {
@@ -58,7 +57,14 @@ impl Owned {
         self.made += 1;
         // A name of its own, so that the copy before holds until this one is there.
         let name = format!("{OWNED}{}_{}", std::process::id(), self.made);
-        match make(nft, state_dir, &name).await {
+        match make(
+            nft,
+            state_dir,
+            &name,
+            &ruleset::isolation(spec, super::seconds(left)),
+        )
+        .await
+        {
             Ok(Some(owner)) => {
                 self.give_up().await;
                 self.owner = Some(owner);
@@ -117,15 +123,15 @@ pub async fn is_there(nft: &Nft) -> Result<bool, NftError> {
     nft.has_table(INET, |name| name.starts_with(OWNED)).await
 }
 
-async fn make(nft: &Nft, state_dir: &Path, name: &str) -> Result<Option<Child>, Box<dyn std::error::Error>> {
-    let rules = nft.text(INET).await?;
-    if !rules.contains("chain output") {
-        return Err("somebody removed the rules before they were copied".into());
-    }
-    let mut text = owned(&rules, INET, name);
-    if nft.has_table(NETDEV, |name| name == TABLE).await? {
-        text.push_str(&owned(&nft.text(NETDEV).await?, NETDEV, name));
-    }
+async fn make(
+    nft: &Nft,
+    state_dir: &Path,
+    name: &str,
+    rules: &Document,
+) -> Result<Option<Child>, Box<dyn std::error::Error>> {
+    // A link may have gone, which must not be taken for a host without owned tables.
+    nft.check(rules).await?;
+    let text = rules.owned(name).text();
     let path = state_dir.join(FILE);
     let mut file = std::fs::File::options()
         .write(true)
@@ -161,13 +167,4 @@ async fn make(nft: &Nft, state_dir: &Path, name: &str) -> Result<Option<Child>, 
         Ok(made) => Ok(made?.then_some(owner)),
         Err(_) => Ok(None),
     }
-}
-
-/// The listing of an ordinary table as the text of one with an owner.
-fn owned(listing: &str, family: &str, name: &str) -> String {
-    listing.replacen(
-        &format!("table {family} {TABLE} {{"),
-        &format!("table {family} {name} {{\n\tflags owner"),
-        1,
-    )
 }
