@@ -56,7 +56,7 @@ limits: {timeout: 12h}
 targets:
   all: {hosts: "${inputs.hosts}"}
 steps:
-  usual: {decide: [{else: {roots: *usual}}]}   # a host may lack some of these
+  default_paths: {decide: [{else: {roots: *usual}}]}   # a host may lack some of these
   named:                                    # apart, for a list of all that runs may be longer than one answer holds
     targets: all
     do: process.list
@@ -93,8 +93,8 @@ steps:
             p.cmdline.exists(a, a.startsWith("stratum+") || a.startsWith("--donate-level") || a.startsWith("--randomx-"))
             || (has(p.exe_sha256) && p.exe_sha256 in steps.files.output.sha256)).map(p,
             {'host': i.target.id, 'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe, 'sha256': has(p.exe_sha256) ? p.exe_sha256 : ''}))).flatten()}
-  whole:                                    # hosts that were not wholly looked at, and folders that a person named and that were looked at on no host
-    needs: [named.done, look.done, scan.done, usual]
+  coverage:                                 # hosts that were not wholly looked at, and folders that a person named and that were looked at on no host
+    needs: [named.done, look.done, scan.done, default_paths]
     decide:
       - else:
           not: >-
@@ -105,18 +105,18 @@ steps:
             ${steps.scan.ok.filter(i, size(i.output.matches) == 0
             && i.output.skipped.exists(s, s.code in ["other_mount", "link_outside"])).map(i, i.target.id)}
           nowhere: >-
-            ${size(steps.scan.ok) == 0 ? [] : inputs.roots.filter(r, !(r in steps.usual.output.roots)).map(r,
+            ${size(steps.scan.ok) == 0 ? [] : inputs.roots.filter(r, !(r in steps.default_paths.output.roots)).map(r,
             "/" + r.split("/").filter(p, !(p in ["", "."])).join("/")).filter(r,
             steps.scan.ok.all(i, i.output.skipped.exists(s, s.path == r && !(s.code in ["other_mount", "partly_outside_policy"]))))}
   verdict:
-    needs: [miners, whole, scan.done]
+    needs: [miners, coverage, scan.done]
     decide:
       - when: size(steps.miners.output.processes) > 0 || steps.scan.ok.exists(i, size(i.output.matches) > 0)
         set:
           verdict: found
           severity: high
           hosts: "${(steps.miners.output.processes.map(m, m.host) + steps.scan.ok.filter(i, size(i.output.matches) > 0).map(i, i.target.id)).distinct()}"
-      - when: size(steps.whole.output.not + steps.whole.output.nowhere) > 0
+      - when: size(steps.coverage.output.not + steps.coverage.output.nowhere) > 0
         set: {verdict: incomplete, severity: medium, hosts: []}
       - else: {verdict: not_found, severity: low, hosts: []}
   ran:
@@ -228,12 +228,12 @@ steps:
     retry: {max: 3, initial: 2s, factor: 2, max_delay: 30s, when: 'error.code in ["unreachable", "busy", "not_confirmed"]'}
     timeout: {queue: 10m, attempt: 90s, total: 15m}
     on_failure: continue
-  told:
-    needs: [verdict, whole, back, isolate.done]
+  summary:
+    needs: [verdict, coverage, back, isolate.done]
     decide:
-      - else: {text: "cryptominer ${run.id}: ${steps.verdict.output.verdict} on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), ended on ${size(steps.kill.ok)}, back on ${size(steps.back.output.hosts)}, isolated ${size(steps.isolate.ok)}${size(steps.whole.output.part) > 0 ? ', only a part seen on ' + string(size(steps.whole.output.part)) : ''}${size(steps.whole.output.nowhere) > 0 ? ', looked at nowhere: ' + steps.whole.output.nowhere.join(' ') : ''}"}
-  tell: {needs: [told, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.told.output.text}"}}
-  page: {needs: [told, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.told.output.text}"}, on_failure: continue}
+      - else: {text: "cryptominer ${run.id}: ${steps.verdict.output.verdict} on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), ended on ${size(steps.kill.ok)}, back on ${size(steps.back.output.hosts)}, isolated ${size(steps.isolate.ok)}${size(steps.coverage.output.part) > 0 ? ', only a part seen on ' + string(size(steps.coverage.output.part)) : ''}${size(steps.coverage.output.nowhere) > 0 ? ', looked at nowhere: ' + steps.coverage.output.nowhere.join(' ') : ''}"}
+  log_summary: {needs: [summary, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}}
+  page: {needs: [summary, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}, on_failure: continue}
 outputs:
   verdict: "${steps.verdict.output.verdict}"
   found_on: "${steps.verdict.output.hosts}"
@@ -247,6 +247,6 @@ outputs:
   killed: "${steps.kill.ok.filter(i, size(i.output.killed) > 0).map(i, i.target.id)}"
   came_back: "${steps.back.output.hosts}"
   isolated: "${steps.isolate.ok.map(i, i.target.id)}"
-  not_looked_at: "${(steps.whole.output.not + steps.back.output.unseen).distinct()}"
-  in_part: "${steps.whole.output.part}"
-  nowhere: "${steps.whole.output.nowhere}"
+  not_looked_at: "${(steps.coverage.output.not + steps.back.output.unseen).distinct()}"
+  in_part: "${steps.coverage.output.part}"
+  nowhere: "${steps.coverage.output.nowhere}"

@@ -113,12 +113,12 @@ steps:
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 1m}
     on_failure: continue
-  told:
+  summary:
     needs: [verdict, hosts, isolate.done, logs.done, sessions.done]
     decide:
       - else: {text: "failed-logins ${run.id} from ${inputs.ip}: ${steps.verdict.output.verdict}, entered ${size(steps.hosts.output.entered)}, attacked ${size(steps.hosts.output.attacked)} of ${size(inputs.hosts)} host(s), isolated ${size(steps.isolate.ok)}"}
-  tell: {needs: [told, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.told.output.text}"}}
-  page: {needs: [told, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.told.output.text}"}, on_failure: continue}
+  log_summary: {needs: [summary, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}}
+  page: {needs: [summary, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}, on_failure: continue}
 outputs:
   verdict: "${steps.verdict.output.verdict}"
   entered: "${steps.hosts.output.entered}"

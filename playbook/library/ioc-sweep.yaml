@@ -15,7 +15,7 @@ limits: {timeout: 12h}
 targets:
   all: {hosts: "${inputs.hosts}"}
 steps:
-  usual: {decide: [{else: {roots: *usual}}]}   # a host may lack some of these
+  default_paths: {decide: [{else: {roots: *usual}}]}   # a host may lack some of these
   hashes:
     targets: all
     when: size(inputs.sha256) > 0
@@ -54,8 +54,8 @@ steps:
       max_files: 200
     timeout: {queue: 5m, attempt: 30m}
     on_failure: continue
-  whole:                                    # hosts that were not wholly searched; one with nothing to look at has not failed, for that would stop the sweep
-    needs: [hashes.done, yara.done, usual]
+  coverage:                                 # hosts that were not wholly searched; one with nothing to look at has not failed, for that would stop the sweep
+    needs: [hashes.done, yara.done, default_paths]
     decide:
       - else:
           not: >-
@@ -69,11 +69,11 @@ steps:
             ["other_mount", "link_outside", "outside_policy", "partly_outside_policy", "denied"]))).map(i, i.target.id).distinct()}
           nowhere: >-                       # where nothing is found: folders that a person named and that were looked at on no host
             ${size(steps.hashes.ok + steps.yara.ok) == 0 || (steps.hashes.ok + steps.yara.ok).exists(i, size(i.output.matches) > 0) ? []
-            : inputs.roots.filter(r, !(r in steps.usual.output.roots)).map(r, "/" + r.split("/").filter(p, !(p in ["", "."])).join("/")).filter(r,
+            : inputs.roots.filter(r, !(r in steps.default_paths.output.roots)).map(r, "/" + r.split("/").filter(p, !(p in ["", "."])).join("/")).filter(r,
             steps.hashes.ok.all(i, i.output.errors.exists(e, e.path == r && !(e.code in ["other_mount", "partly_outside_policy"])))
             && steps.yara.ok.all(i, i.output.skipped.exists(s, s.path == r && !(s.code in ["other_mount", "partly_outside_policy"]))))}
   verdict:
-    needs: [hashes.done, yara.done, whole]
+    needs: [hashes.done, yara.done, coverage]
     decide:
       - when: size(inputs.sha256) == 0 && inputs.rules == ""
         set: {verdict: nothing_to_look_for, hosts: [], severity: low}
@@ -83,16 +83,16 @@ steps:
           hosts: "${(steps.hashes.ok.filter(i, size(i.output.matches) > 0).map(i, i.target.id) + steps.yara.ok.filter(i, size(i.output.matches) > 0).map(i, i.target.id)).distinct()}"
           severity: high
       - when: >-
-          size(steps.whole.output.not + steps.whole.output.nowhere) > 0 || (size(inputs.sha256) > 0 && size(steps.hashes.ok) < size(inputs.hosts))
+          size(steps.coverage.output.not + steps.coverage.output.nowhere) > 0 || (size(inputs.sha256) > 0 && size(steps.hashes.ok) < size(inputs.hosts))
           || (inputs.rules != "" && size(steps.yara.ok) < size(inputs.hosts))
         set: {verdict: incomplete, hosts: [], severity: medium}
       - else: {verdict: not_found, hosts: [], severity: low}
-  told:
-    needs: [verdict, whole]
+  summary:
+    needs: [verdict, coverage]
     decide:
-      - else: {text: "ioc-sweep ${run.id}: ${steps.verdict.output.verdict}, on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s)${size(steps.whole.output.part) > 0 ? ', only a part seen on ' + string(size(steps.whole.output.part)) : ''}${size(steps.whole.output.nowhere) > 0 ? ', looked at nowhere: ' + steps.whole.output.nowhere.join(' ') : ''}"}
-  tell: {needs: [told], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.told.output.text}"}}
-  page: {needs: [told], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.told.output.text}"}, on_failure: continue}
+      - else: {text: "ioc-sweep ${run.id}: ${steps.verdict.output.verdict}, on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s)${size(steps.coverage.output.part) > 0 ? ', only a part seen on ' + string(size(steps.coverage.output.part)) : ''}${size(steps.coverage.output.nowhere) > 0 ? ', looked at nowhere: ' + steps.coverage.output.nowhere.join(' ') : ''}"}
+  log_summary: {needs: [summary], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}}
+  page: {needs: [summary], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}, on_failure: continue}
 outputs:
   verdict: "${steps.verdict.output.verdict}"
   found_on: "${steps.verdict.output.hosts}"
@@ -100,6 +100,6 @@ outputs:
   by_rule: "${steps.yara.ok.filter(i, size(i.output.matches) > 0).map(i, i.target.id)}"
   cut_short: "${(steps.hashes.ok.filter(i, i.output.truncated).map(i, i.target.id) + steps.yara.ok.filter(i, i.output.truncated || i.output.skipped.exists(s, s.code.matches('^(limit|timeout|crashed|scan)'))).map(i, i.target.id)).distinct()}"
   not_asked: "${(size(inputs.sha256) > 0 ? size(inputs.hosts) - size(steps.hashes.items) : 0) + (inputs.rules != '' ? size(inputs.hosts) - size(steps.yara.items) : 0)}"
-  not_searched: "${steps.whole.output.not}"
-  in_part: "${steps.whole.output.part}"
-  nowhere: "${steps.whole.output.nowhere}"
+  not_searched: "${steps.coverage.output.not}"
+  in_part: "${steps.coverage.output.part}"
+  nowhere: "${steps.coverage.output.nowhere}"

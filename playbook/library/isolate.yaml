@@ -24,9 +24,9 @@ steps:
     strategy: {fail_when: ok + failed + unknown == total && ok < total}
     timeout: {queue: 1h, attempt: 60s, total: 2h}
 finally:
-  told: {decide: [{else: {text: "isolate ${run.id}: ${size(steps.isolate.ok)} of ${size(inputs.hosts)} host(s) isolated: ${inputs.reason}"}}]}
-  tell: {notify: {to: ["log:soc"], severity: high, text: "${steps.told.output.text}"}}
-  page: {when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: high, text: "${steps.told.output.text}"}, on_failure: continue}
+  summary: {decide: [{else: {text: "isolate ${run.id}: ${size(steps.isolate.ok)} of ${size(inputs.hosts)} host(s) isolated: ${inputs.reason}"}}]}
+  log_summary: {notify: {to: ["log:soc"], severity: high, text: "${steps.summary.output.text}"}}
+  page: {when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: high, text: "${steps.summary.output.text}"}, on_failure: continue}
 outputs:
   isolated: "${steps.isolate.ok.map(i, i.target.id)}"
   not_isolated: "${steps.isolate.items.filter(i, i.status != 'succeeded').map(i, i.target.id)}"

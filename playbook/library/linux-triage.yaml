@@ -67,7 +67,7 @@ steps:
     strategy: {max_parallel: 20, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 30m}
     on_failure: continue
-  whole:                                    # hosts that a step failed on, or of which a part was not looked at
+  coverage:                                 # hosts that a step failed on, or of which a part was not looked at
     needs: [host.done, processes.done, dropped.done, persistence.done, keep_persistence.done, keep_logs.done]
     decide:
       - else:
@@ -78,7 +78,7 @@ steps:
             || i.output.errors.exists(e, !(e.code in ["not_found", "gone", "not_regular", "too_large", "other_mount", "link_outside"])))
             + steps.persistence.ok.filter(i, i.output.visited == 0)).map(i, i.target.id).distinct()}
   verdict:                                  # what deserves a second look, not what is bad
-    needs: [processes.done, whole]
+    needs: [processes.done, coverage]
     decide:
       - when: >-                            # also a program that was never in any folder
           steps.processes.ok.exists(i, i.output.processes.exists(p, p.exe.matches("^/(tmp/|var/tmp/|dev/shm/|memfd:)")))
@@ -87,15 +87,15 @@ steps:
           severity: high
           hosts: >-
             ${steps.processes.ok.filter(i, i.output.processes.exists(p, p.exe.matches("^/(tmp/|var/tmp/|dev/shm/|memfd:)"))).map(i, i.target.id)}
-      - when: size(steps.whole.output.not) > 0
+      - when: size(steps.coverage.output.not) > 0
         set: {verdict: incomplete, severity: medium, hosts: []}
       - else: {verdict: nothing_striking, severity: low, hosts: []}
-  told:
+  summary:
     needs: [verdict]
     decide:
       - else: {text: "linux-triage ${run.id}: ${steps.verdict.output.verdict} on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s)"}
-  tell: {needs: [told, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.told.output.text}"}}
-  page: {needs: [told, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.told.output.text}"}, on_failure: continue}
+  log_summary: {needs: [summary, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}}
+  page: {needs: [summary, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}, on_failure: continue}
 outputs:
   verdict: "${steps.verdict.output.verdict}"
   look_closer_at: "${steps.verdict.output.hosts}"
@@ -107,4 +107,4 @@ outputs:
   not_kept: >-
     ${(steps.keep_persistence.ok + steps.keep_logs.ok).filter(i, i.output.truncated || size(i.output.skipped) > 0).map(i,
     {'host': i.target.id, 'files': i.output.skipped.map(s, s.path)})}
-  incomplete: "${steps.whole.output.not}"
+  incomplete: "${steps.coverage.output.not}"

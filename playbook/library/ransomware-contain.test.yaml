@@ -37,7 +37,7 @@ cases:
         isolate_others: skipped
         look: skipped
         page: succeeded
-        tell_result: skipped
+        log_result: succeeded
         release: {hosts: {a1: succeeded, b2: skipped}}
       asked:
         - {action: host.isolate, host: a1, times: 1, with: {mode: network, allow: [coordinator], ttl: 24h}}
@@ -217,8 +217,16 @@ cases:
       notified:
         - {to: "log:soc", times: 1, text: &result "after approvals, infected 2 of 3 host(s), isolated 2, NOT isolated 0, processes ended on 2"}
         - {to: "webhook:pager", times: 1, text: *result}
+        - {to: "webhook:pager", times: 1, text: 2 hosts are infected}
       asked: [{step: isolate, host: c3, times: 1}, {step: isolate, host: a1, times: 0}]
       outputs: {isolated: [c3, a1], killed: [c3, a1], not_isolated: []}
+
+  an alert that cannot be sent stops nothing:
+    inputs: {webhook: pager}
+    fakes: {scan: {output: {matches: *notes}}, page_outbreak: {error: io}}
+    expect:
+      run: succeeded
+      outputs: {not_isolated: []}
 
   nobody says so:
     inputs: {hosts: [a1]}

@@ -50,7 +50,7 @@ limits: {timeout: 8h}
 targets:
   all: {hosts: "${inputs.hosts}"}
 steps:
-  usual: {decide: [{else: {roots: *usual}}]}   # a host may lack some of these
+  default_paths: {decide: [{else: {roots: *usual}}]}   # a host may lack some of these
   scan:                                     # without a match, a host that was not wholly looked at, or has no file there, has failed: it is not clean
     targets: all
     when: '!(has(target.labels.criticality) && target.labels.criticality.lowerAscii() == "critical")'
@@ -71,17 +71,17 @@ steps:
     strategy: {max_parallel: 500, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 30m}
     on_failure: continue
-  bounds:                                   # read on every answer of a host: `inputs` has all the hosts, this has not
+  thresholds:                               # read on every answer of a host: `inputs` has all the hosts, this has not
     decide:
       - else: {files_min: "${inputs.files_min}", unasked: "${inputs.unasked}"}
   isolate:                                  # host by host: it waits for no other host's scan
-    needs: [scan.done, bounds]
+    needs: [scan.done, thresholds]
     targets: all
-    when: steps.scan.here.status == "succeeded" && size(steps.scan.here.output.matches.map(m, m.path).distinct()) >= steps.bounds.output.files_min
+    when: steps.scan.here.status == "succeeded" && size(steps.scan.here.output.matches.map(m, m.path).distinct()) >= steps.thresholds.output.files_min
     do: host.isolate
     with: {mode: network, allow: [coordinator], ttl: "${inputs.ttl}", dry_run: "${inputs.dry_isolation}"}
     retry: {max: 3, initial: 2s, factor: 2, max_delay: 30s, when: 'error.code in ["unreachable", "busy", "not_confirmed"]'}
-    strategy: {max_parallel: 10, fail_when: failed + unknown == total || ok + unknown > steps.bounds.output.unasked}
+    strategy: {max_parallel: 10, fail_when: failed + unknown == total || ok + unknown > steps.thresholds.output.unasked}
     timeout: {queue: 10m, attempt: 60s, total: 15m}
     on_failure: continue
   isolate_critical:
@@ -161,7 +161,7 @@ steps:
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 2m, attempt: 1m}
     on_failure: continue
-  silent:                                   # hosts that did not say which programs are kept
+  unreported:                               # hosts that did not say which programs are kept
     needs: [programs.done]
     decide:
       - else: {hosts: "${steps.programs.items.filter(i, i.status != 'skipped' && !has(i.output.skipped)).map(i, i.target.id)}"}
@@ -182,37 +182,42 @@ steps:
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 10m}
     on_failure: continue
-  nowhere:                                  # where nothing is found: folders that a person named and that were looked at on no host
-    needs: [scan.done, scan_critical.done, usual]
+  unscanned:                                # where nothing is found: folders that a person named and that were looked at on no host
+    needs: [scan.done, scan_critical.done, default_paths]
     decide:
       - else:
           roots: >-
             ${size(steps.scan.ok + steps.scan_critical.ok) == 0 || (steps.scan.ok + steps.scan_critical.ok).exists(i, size(i.output.matches) > 0) ? []
-            : inputs.roots.filter(r, !(r in steps.usual.output.roots)).map(r, "/" + r.split("/").filter(p, !(p in ["", "."])).join("/")).filter(r,
+            : inputs.roots.filter(r, !(r in steps.default_paths.output.roots)).map(r, "/" + r.split("/").filter(p, !(p in ["", "."])).join("/")).filter(r,
             steps.scan.ok.all(i, i.output.skipped.exists(s, s.path == r)) && steps.scan_critical.ok.all(i, i.output.skipped.exists(s, s.path == r)))}
   verdict:
-    needs: [scan.done, scan_critical.done, nowhere]
+    needs: [scan.done, scan_critical.done, unscanned]
     decide:
       - when: (steps.scan.ok + steps.scan_critical.ok).exists(i, size(i.output.matches) > 0)
         set:
           verdict: infected
           severity: critical
           hosts: "${(steps.scan.ok + steps.scan_critical.ok).filter(i, size(i.output.matches) > 0).map(i, i.target.id)}"
-      - when: size(steps.scan.ok) + size(steps.scan_critical.ok) < size(inputs.hosts) || size(steps.nowhere.output.roots) > 0
+      - when: size(steps.scan.ok) + size(steps.scan_critical.ok) < size(inputs.hosts) || size(steps.unscanned.output.roots) > 0
         set: {verdict: incomplete, severity: medium, hosts: []}
       - else: {verdict: clean, severity: low, hosts: []}
-  told:                                     # before anybody has answered
-    needs: [verdict, nowhere, isolate.done]
+  page_outbreak:                            # the cluster's policy may hold `isolate` back, and the summary with it
+    needs: [verdict]
+    when: inputs.webhook != "" && size(steps.verdict.output.hosts) > 1
+    notify: {to: ["webhook:${inputs.webhook}"], severity: critical, text: "ransomware-contain ${run.id}: ${size(steps.verdict.output.hosts)} hosts are infected. Isolating them may wait for approvers: cordon approval list"}
+    on_failure: continue
+  summary:                                  # before anybody has answered
+    needs: [verdict, unscanned, isolate.done]
     decide:
-      - else: {text: "ransomware-contain ${run.id}: ${steps.verdict.output.verdict}, on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), not wholly scanned ${size(inputs.hosts) - size(steps.scan.ok) - size(steps.scan_critical.ok)}, isolated ${size(steps.isolate.ok)}, NOT isolated ${size(steps.verdict.output.hosts) - size(steps.isolate.ok)}${size(steps.verdict.output.hosts) > size(steps.isolate.ok) ? ', people are asked where they must be' : ''}${size(steps.nowhere.output.roots) > 0 ? ', looked at nowhere: ' + steps.nowhere.output.roots.join(' ') : ''}"}
-  tell: {needs: [told, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.told.output.text}"}}
-  page: {needs: [told, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.told.output.text}"}, on_failure: continue}
-  result:                                   # after people have answered, or their time is over: the first message is out of date
-    needs: [verdict, tell.done, page.done, isolate.done, isolate_critical.done, isolate_others.done, kill.done, kill_asked.done]
-    when: steps.isolate_critical.status != "skipped" || steps.isolate_others.status != "skipped" || steps.kill_asked.status != "skipped"
+      - else: {text: "ransomware-contain ${run.id}: ${steps.verdict.output.verdict}, on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), not wholly scanned ${size(inputs.hosts) - size(steps.scan.ok) - size(steps.scan_critical.ok)}, isolated ${size(steps.isolate.ok)}, NOT isolated ${size(steps.verdict.output.hosts) - size(steps.isolate.ok)}${size(steps.verdict.output.hosts) > size(steps.isolate.ok) ? ', people are asked where they must be' : ''}${size(steps.unscanned.output.roots) > 0 ? ', looked at nowhere: ' + steps.unscanned.output.roots.join(' ') : ''}${size(steps.verdict.output.hosts) > 0 ? '. Ending processes may wait for approvers: cordon approval list' : ''}"}
+  log_summary: {needs: [summary, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}}
+  page: {needs: [summary, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}, on_failure: continue}
+  result:                                   # after the kills and all approvals: the first message is out of date
+    needs: [verdict, log_summary.done, page.done, isolate.done, isolate_critical.done, isolate_others.done, kill.done, kill_asked.done]
+    when: steps.isolate_critical.status != "skipped" || steps.isolate_others.status != "skipped" || steps.kill_asked.status != "skipped" || steps.kill.status != "skipped"
     decide:
       - else: {text: "ransomware-contain ${run.id}: after approvals, infected ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), isolated ${size((steps.isolate.ok + steps.isolate_critical.ok + steps.isolate_others.ok).filter(i, i.output.isolated))}, NOT isolated ${size(steps.verdict.output.hosts) - size((steps.isolate.ok + steps.isolate_critical.ok + steps.isolate_others.ok).filter(i, i.output.isolated))}, processes ended on ${size((steps.kill.ok + steps.kill_asked.ok).filter(i, size(i.output.killed) > 0 && size(i.output.refused) == 0))}"}
-  tell_result: {needs: [result, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.result.output.text}"}}
+  log_result: {needs: [result, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.result.output.text}"}}
   page_result: {needs: [result, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.result.output.text}"}, on_failure: continue}
   dropper:                                  # what ran on the infected hosts
     needs: [processes.done]
@@ -251,7 +256,7 @@ outputs:
   verdict: "${steps.verdict.output.verdict}"
   infected: "${steps.verdict.output.hosts}"
   not_scanned: "${(steps.scan.items + steps.scan_critical.items).filter(i, !(i.status in ['succeeded', 'skipped'])).map(i, i.target.id)}"
-  nowhere: "${steps.nowhere.output.roots}"
+  nowhere: "${steps.unscanned.output.roots}"
   isolated: "${(steps.isolate.ok + steps.isolate_critical.ok + steps.isolate_others.ok).filter(i, i.output.isolated).map(i, i.target.id)}"
   not_isolated: >-
     ${steps.isolate.items.filter(i, !(i.status in ['succeeded', 'skipped', 'cancelled'])).map(i, i.target.id)
@@ -264,8 +269,8 @@ outputs:
   not_kept: >-
     ${steps.programs.items.filter(i, has(i.output.skipped) && size(i.output.skipped) > 0).map(i,
     {'host': i.target.id, 'programs': i.output.skipped.map(s, s.path)})
-    + (size(steps.silent.output.hosts) * size(steps.processes.ok) > 2000000 ? steps.silent.output.hosts.map(h, {'host': h, 'programs': []})
-    : steps.processes.ok.filter(i, i.target.id in steps.silent.output.hosts).map(i,
+    + (size(steps.unreported.output.hosts) * size(steps.processes.ok) > 2000000 ? steps.unreported.output.hosts.map(h, {'host': h, 'programs': []})
+    : steps.processes.ok.filter(i, i.target.id in steps.unreported.output.hosts).map(i,
     {'host': i.target.id, 'programs': i.output.processes.map(p, p.exe).distinct()}))}
   also_present: "${steps.sweep.ok.filter(i, size(i.output.matches) > 0).map(i, i.target.id)}"
   not_swept: "${steps.sweep.items.filter(i, !(i.status in ['succeeded', 'skipped'])).map(i, i.target.id)}"

@@ -50,7 +50,7 @@ steps:
     timeout: {queue: 5m, attempt: 10m}
     strategy: {fail_when: failed + unknown == total}
     on_failure: continue
-  silent:                                   # hosts that did not say which programs are kept
+  unreported:                               # hosts that did not say which programs are kept
     needs: [evidence.done]
     decide:
       - else: {hosts: "${steps.evidence.items.filter(i, i.status != 'skipped' && !has(i.output.skipped)).map(i, i.target.id)}"}
@@ -97,12 +97,12 @@ steps:
     timeout: {queue: 10m, attempt: 90s, total: 15m}
     strategy: {fail_when: failed + unknown == total}
     on_failure: continue
-  told:
+  summary:
     needs: [found, isolate.done]
     decide:
       - else: {text: "suspicious-process ${run.id}: ${steps.found.output.verdict} on ${size(steps.found.output.hosts)} of ${size(inputs.hosts)} host(s), ended on ${size(steps.kill.ok)}, program not kept on ${size(steps.evidence.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || size(i.output.skipped) > 0)))}, isolated ${size(steps.isolate.ok)}"}
-  tell: {needs: [told, found], notify: {to: ["log:soc"], severity: "${steps.found.output.severity}", text: "${steps.told.output.text}"}}
-  page: {needs: [told, found], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.found.output.severity}", text: "${steps.told.output.text}"}, on_failure: continue}
+  log_summary: {needs: [summary, found], notify: {to: ["log:soc"], severity: "${steps.found.output.severity}", text: "${steps.summary.output.text}"}}
+  page: {needs: [summary, found], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.found.output.severity}", text: "${steps.summary.output.text}"}, on_failure: continue}
 outputs:
   verdict: "${steps.found.output.verdict}"
   found_on: "${steps.found.output.hosts}"
@@ -110,8 +110,8 @@ outputs:
   not_kept: >-
     ${steps.evidence.items.filter(i, has(i.output.skipped) && size(i.output.skipped) > 0).map(i,
     {'host': i.target.id, 'programs': i.output.skipped.map(s, s.path)})
-    + (size(steps.silent.output.hosts) * size(steps.look.ok) > 2000000 ? steps.silent.output.hosts.map(h, {'host': h, 'programs': []})
-    : steps.look.ok.filter(i, i.target.id in steps.silent.output.hosts).map(i, {'host': i.target.id, 'programs':
+    + (size(steps.unreported.output.hosts) * size(steps.look.ok) > 2000000 ? steps.unreported.output.hosts.map(h, {'host': h, 'programs': []})
+    : steps.look.ok.filter(i, i.target.id in steps.unreported.output.hosts).map(i, {'host': i.target.id, 'programs':
     i.output.processes.filter(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256)).map(p, p.exe).distinct()}))}
   killed: "${steps.kill.ok.filter(i, size(i.output.killed) > 0).map(i, i.target.id)}"
   came_back: "${steps.again.ok.filter(i, i.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))).map(i, i.target.id)}"

@@ -13,7 +13,7 @@ limits: {timeout: 12h}
 targets:
   all: {hosts: "${inputs.hosts}"}
 steps:
-  usual: {decide: [{else: {roots: *usual}}]}   # a host may lack some of these
+  default_paths: {decide: [{else: {roots: *usual}}]}   # a host may lack some of these
   check:
     targets: all
     when: size(inputs.sha256) > 0
@@ -25,19 +25,19 @@ steps:
     strategy: {max_parallel: 200, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 30m}
     on_failure: continue
-  nowhere:                                  # folders that a person named and that were looked at on no host: a typo lets nobody go
-    needs: [check.done, usual]
+  unscanned:                                # folders that a person named and that were looked at on no host: a typo lets nobody go
+    needs: [check.done, default_paths]
     decide:
       - else:
           roots: >-
-            ${size(steps.check.ok) == 0 ? [] : inputs.roots.filter(r, !(r in steps.usual.output.roots)).map(r,
+            ${size(steps.check.ok) == 0 ? [] : inputs.roots.filter(r, !(r in steps.default_paths.output.roots)).map(r,
             "/" + r.split("/").filter(p, !(p in ["", "."])).join("/")).filter(r,
             steps.check.ok.all(i, i.output.errors.exists(e, e.path == r && !(e.code in ["other_mount", "partly_outside_policy"]))))}
   release:
-    needs: [check.done, nowhere]
+    needs: [check.done, unscanned]
     targets: all
     when: >-
-      size(inputs.sha256) == 0 || (size(steps.nowhere.output.roots) == 0
+      size(inputs.sha256) == 0 || (size(steps.unscanned.output.roots) == 0
       && steps.check.here.status == "succeeded" && size(steps.check.here.output.matches) == 0)
     do: host.release
     with: {reason: "${run.id}: ${inputs.reason}"}
@@ -47,18 +47,18 @@ steps:
     timeout: {queue: 10m, attempt: 60s, total: 30m}
     compensate: {do: host.isolate, with: {mode: network, allow: [coordinator], ttl: 4h}}
     on_failure: continue
-  told:
-    needs: [release.done, nowhere]
+  summary:
+    needs: [release.done, unscanned]
     decide:
       - else:
           released: "${steps.release.ok.map(i, i.target.id)}"
-          text: "un-isolate ${run.id}: ${size(steps.release.ok)} of ${size(inputs.hosts)} host(s) released${size(steps.nowhere.output.roots) > 0 ? ', looked at nowhere: ' + steps.nowhere.output.roots.join(' ') : ''}"
-  tell: {needs: [told], notify: {to: ["log:soc"], severity: medium, text: "${steps.told.output.text}"}}
-  page: {needs: [told], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: medium, text: "${steps.told.output.text}"}, on_failure: continue}
+          text: "un-isolate ${run.id}: ${size(steps.release.ok)} of ${size(inputs.hosts)} host(s) released${size(steps.unscanned.output.roots) > 0 ? ', looked at nowhere: ' + steps.unscanned.output.roots.join(' ') : ''}"
+  log_summary: {needs: [summary], notify: {to: ["log:soc"], severity: medium, text: "${steps.summary.output.text}"}}
+  page: {needs: [summary], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: medium, text: "${steps.summary.output.text}"}, on_failure: continue}
 outputs:
   released: "${steps.release.ok.filter(i, i.output.was_isolated).map(i, i.target.id)}"
   was_not_isolated: "${steps.release.ok.filter(i, !i.output.was_isolated).map(i, i.target.id)}"
   foreign_edits: "${steps.release.ok.filter(i, size(i.output.foreign_edits) > 0).map(i, i.target.id)}"
   still_infected: "${steps.check.ok.filter(i, size(i.output.matches) > 0).map(i, i.target.id)}"
-  not_released: "${inputs.hosts.filter(h, !(h in steps.told.output.released))}"
-  nowhere: "${steps.nowhere.output.roots}"
+  not_released: "${inputs.hosts.filter(h, !(h in steps.summary.output.released))}"
+  nowhere: "${steps.unscanned.output.roots}"

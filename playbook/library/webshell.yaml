@@ -104,7 +104,7 @@ limits: {timeout: 12h}
 targets:
   all: {hosts: "${inputs.hosts}"}
 steps:
-  usual: {decide: [{else: {roots: *usual}}]}   # a host may lack some of these
+  default_paths: {decide: [{else: {roots: *usual}}]}   # a host may lack some of these
   scan:
     targets: all
     do: scan.yara
@@ -130,8 +130,8 @@ steps:
             .map(h, {'host': h.host, 'all': h.all, 'from': h.from + h.all.filter(p, p.ppid in h.from).map(p, p.pid)})
             .map(h, h.all.filter(p, p.ppid in h.from).map(p,
             {'host': h.host, 'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe})).flatten()}
-  whole:                                    # hosts that were not wholly looked at, and folders that a person named and that were looked at on no host
-    needs: [scan.done, processes.done, usual]
+  coverage:                                 # hosts that were not wholly looked at, and folders that a person named and that were looked at on no host
+    needs: [scan.done, processes.done, default_paths]
     decide:
       - else:
           not: >-
@@ -139,18 +139,18 @@ steps:
             + steps.scan.items.filter(i, i.status != "succeeded" || i.output.truncated || i.output.scanned == 0
             || i.output.skipped.exists(s, !(s.code in ["not_found", "gone", "not_regular", "too_large"] || (s.code == "other_mount" && s.path in inputs.roots))))).map(i, i.target.id).distinct()}
           nowhere: >-
-            ${size(steps.scan.ok) == 0 ? [] : inputs.roots.filter(r, !(r in steps.usual.output.roots)).map(r,
+            ${size(steps.scan.ok) == 0 ? [] : inputs.roots.filter(r, !(r in steps.default_paths.output.roots)).map(r,
             "/" + r.split("/").filter(p, !(p in ["", "."])).join("/")).filter(r,
             steps.scan.ok.all(i, i.output.skipped.exists(s, s.path == r && !(s.code in ["other_mount", "partly_outside_policy"]))))}
   verdict:
-    needs: [scan.done, whole, shells]
+    needs: [scan.done, coverage, shells]
     decide:
       - when: steps.scan.ok.exists(i, size(i.output.matches) > 0) || size(steps.shells.output.processes) > 0
         set:
           verdict: found
           severity: critical
           hosts: "${(steps.scan.ok.filter(i, size(i.output.matches) > 0).map(i, i.target.id) + steps.shells.output.processes.map(p, p.host)).distinct()}"
-      - when: size(steps.whole.output.not + steps.whole.output.nowhere) > 0
+      - when: size(steps.coverage.output.not + steps.coverage.output.nowhere) > 0
         set: {verdict: incomplete, severity: medium, hosts: []}
       - else: {verdict: not_found, severity: low, hosts: []}
   isolate:                                  # before anything warns who is in there
@@ -214,12 +214,12 @@ steps:
             'servers': i.output.processes.filter(p, inputs.servers.exists(s, p.name.startsWith(s))).map(p, p.pid)})
             .filter(h, h.shells.exists(p, p.ppid in h.servers)).map(h, h.host)}
           unseen: "${steps.again.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0))).map(i, i.target.id)}"
-  told:
-    needs: [verdict, whole, isolate.done, kill.done, logs.done, back]
+  summary:
+    needs: [verdict, coverage, isolate.done, kill.done, logs.done, back]
     decide:
-      - else: {text: "webshell ${run.id}: ${steps.verdict.output.verdict} on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), isolated ${size(steps.isolate.ok)}, shells ended on ${size(steps.kill.ok)}, back on ${size(steps.back.output.hosts)}${size(steps.whole.output.nowhere) > 0 ? ', looked at nowhere: ' + steps.whole.output.nowhere.join(' ') : ''}"}
-  tell: {needs: [told, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.told.output.text}"}}
-  page: {needs: [told, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.told.output.text}"}, on_failure: continue}
+      - else: {text: "webshell ${run.id}: ${steps.verdict.output.verdict} on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), isolated ${size(steps.isolate.ok)}, shells ended on ${size(steps.kill.ok)}, back on ${size(steps.back.output.hosts)}${size(steps.coverage.output.nowhere) > 0 ? ', looked at nowhere: ' + steps.coverage.output.nowhere.join(' ') : ''}"}
+  log_summary: {needs: [summary, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}}
+  page: {needs: [summary, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}, on_failure: continue}
 outputs:
   verdict: "${steps.verdict.output.verdict}"
   found_on: "${steps.verdict.output.hosts}"
@@ -228,5 +228,5 @@ outputs:
   isolated: "${steps.isolate.ok.map(i, i.target.id)}"
   killed: "${steps.kill.ok.filter(i, size(i.output.killed) > 0).map(i, i.target.id)}"
   came_back: "${steps.back.output.hosts}"
-  not_looked_at: "${(steps.whole.output.not + steps.back.output.unseen).distinct()}"
-  nowhere: "${steps.whole.output.nowhere}"
+  not_looked_at: "${(steps.coverage.output.not + steps.back.output.unseen).distinct()}"
+  nowhere: "${steps.coverage.output.nowhere}"
