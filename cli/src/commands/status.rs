@@ -21,6 +21,12 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
         Ok(cluster) => cluster::problems(&cluster.members),
         Err(error) => vec![format!("the members cannot be asked: {}", error.what)],
     };
+    if status.stale {
+        problems.push(format!(
+            "{} is not up to date: its disk or its leader does not answer",
+            status.node_id
+        ));
+    }
     if status.time_ahead_ms > 0 {
         problems.push(format!(
             "the cluster's time is {} of the date, and is set right once all members are up and have this version",

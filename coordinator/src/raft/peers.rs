@@ -99,6 +99,10 @@ impl PeerDirectory {
         Some(self.members.read().get(&id)?.endpoint.clone())
     }
 
+    fn is_listed(&self, id: u64) -> bool {
+        self.members.read().contains_key(&id)
+    }
+
     /// The raft id of the member with this name.
     pub(super) fn id_of(&self, name: &str) -> Option<u64> {
         self.members
@@ -263,7 +267,10 @@ impl Peer {
     ) -> String {
         let (cluster_id, from, to) = (self.config.cluster_id.to_string(), self.config.node_id, self.to);
         let directory = self.directory.clone();
+        let was_listed = directory.is_listed(to);
         let frames = futures::stream::unfold(batches, move |batches| {
+            // A member that is revoked leaves the list, and must get no more of the log over its open stream.
+            let is_dropped = was_listed && !directory.is_listed(to);
             let cluster_id = cluster_id.clone();
             let from_endpoint = directory.endpoint_of(from).unwrap_or_default();
             async move {
@@ -294,7 +301,7 @@ impl Peer {
                     };
                 }
                 drop(queue);
-                (!frame.messages.is_empty()).then_some((frame, batches))
+                (!is_dropped && !frame.messages.is_empty()).then_some((frame, batches))
             }
         });
         match client

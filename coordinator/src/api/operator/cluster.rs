@@ -18,7 +18,12 @@ const FRESH_WITHIN: Duration = Duration::from_secs(1);
 impl Operators {
     pub(super) async fn status(&self, operator: String) -> Result<v1::StatusReply, ApiError> {
         let raft = self.control.raft().status();
-        // Told by who can answer, also without a leader: then it is what this node knew last.
+        // A node may hear a leader that does not hear it. Clients choose their member by this answer.
+        let is_unheard = raft.leader.is_some()
+            && tokio::time::timeout(FRESH_WITHIN, self.control.query(|_| ()))
+                .await
+                .is_err();
+        // Without a leader, this is what the node knew last.
         let reply = |state: &engine::State| v1::StatusReply {
             cluster_id: self.about.cluster.to_string(),
             trust_domain: self.about.trust_domain.clone(),
@@ -31,7 +36,7 @@ impl Operators {
             runs_active: state.runs_active() as u32,
             version: env!("CARGO_PKG_VERSION").into(),
             operator_id: operator,
-            stale: raft.is_stale,
+            stale: raft.is_stale || is_unheard,
             roles_off: state.cluster().is_some() && state.policy().is_none(),
             stop: super::stop::in_force(state),
             tasks_stopping: state.emergency_stop().map_or(0, |_| state.tasks_in_flight()),
