@@ -119,7 +119,7 @@ pub enum Control {
         /// Only this step's tasks.
         #[arg(long, default_value = "", hide_default_value = true)]
         step: String,
-        /// Also what may have been done: it is done again.
+        /// Also what may have been done. An agent that had begun to change its host refuses: start a new run for that.
         #[arg(long)]
         unknown: bool,
     },

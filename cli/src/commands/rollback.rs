@@ -153,7 +153,7 @@ fn with(undo: &Undo, task: &UndoTask) -> String {
     }
     if task.offline {
         let most = catalogue::format_duration(undo.waits_ms);
-        text.push_str(&format!(" (offline: what is below waits for it, {most} at most)"));
+        text.push_str(&format!(" (offline: waited for, {most} at most)"));
     }
     text
 }

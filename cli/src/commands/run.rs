@@ -221,7 +221,10 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
         true => "outputs",
         false => "outputs before the rollback",
     };
-    let isolated = isolated_now(client, &run).await?;
+    let (isolated, offline): (Vec<_>, Vec<_>) = isolated_now(client, &run)
+        .await?
+        .into_iter()
+        .partition(|agent| agent.online);
     let mut text = out.fields(&[
         ("run", run.id.clone()),
         ("playbook", format!("{} v{}", run.playbook, run.version)),
@@ -244,6 +247,10 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
         ("inputs", run.inputs_json.clone()),
         (outputs, run.outputs_json.clone()),
         ("isolated now", isolated_text(&isolated, &run.id)),
+        (
+            "offline, isolated when last seen",
+            isolated_text(&offline, &run.id),
+        ),
     ]);
     for set in &run.targets {
         text.push_str(&out.fields(&[("targets", format!("{}: {}", set.name, set.agent_ids.join(", ")))]));
@@ -298,6 +305,7 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
     }
     let mut value = shape::run(&run);
     value["isolated_now"] = isolated.iter().map(|agent| agent.id.as_str()).collect();
+    value["isolated_when_last_seen"] = offline.iter().map(|agent| agent.id.as_str()).collect();
     if with_tasks {
         value["tasks"] = tasks.iter().map(shape::task).collect();
     }
@@ -305,7 +313,7 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
     Ok(exit_codes::OK)
 }
 
-/// Of the hosts of a run that isolates, those that say that they are isolated now. What the run's outputs say is of its end:
+/// Of the hosts of a run that isolates, those that last said that they are isolated. What the run's outputs say is of its end:
 /// a rollback, a release or the end of a lease come later.
 async fn isolated_now(client: &mut Client, run: &v1::Run) -> Result<Vec<v1::Agent>> {
     let isolates = |step: &v1::Step| ["host.isolate", "host.release"].contains(&step.action.as_str());
@@ -316,8 +324,7 @@ async fn isolated_now(client: &mut Client, run: &v1::Run) -> Result<Vec<v1::Agen
     let isolated = agent::all(client, false, true).await?;
     Ok(isolated
         .into_iter()
-        // Of the others nobody knows it now.
-        .filter(|agent| agent.online && hosts.contains(&agent.id))
+        .filter(|agent| hosts.contains(&agent.id))
         .collect())
 }
 

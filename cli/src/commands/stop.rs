@@ -50,6 +50,7 @@ async fn stop(out: Output, client: &mut Client, reason: String) -> Result<()> {
         ));
     }
     let tasks = match stopping {
+        0 if reply.tasks > 0 => "No task is left to stop. One that was changing a host may be half done: `cordon run show` says so.".to_owned(),
         0 => "No task is left to stop.".to_owned(),
         left => format!(
             "NOT stopped yet: {}. A host may be offline, or in an action that cannot be interrupted.\n\

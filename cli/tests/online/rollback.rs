@@ -66,7 +66,7 @@ async fn a_rollback_shows_what_it_does_and_does_that_or_nothing() {
             "may not have been done",
             "waits for lead",
             "it goes on",
-            "offline: what is below waits for it, 1m at most",
+            "offline: waited for, 1m at most",
             "and 3 tasks more",
             "and what is begun of 4 tasks more",
             "nothing undoes process.kill",
