@@ -142,6 +142,11 @@ fn carry_out(world: &mut World, line: &str) -> String {
             *world = World::new();
             Vec::new()
         }
+        // Time passes, and the leader has not said so yet.
+        ["wait", ms] => {
+            world.now += ms.parse::<u64>().expect("ms");
+            Vec::new()
+        }
         ["reports-isolation", host] => {
             report_isolation(world, host);
             Vec::new()

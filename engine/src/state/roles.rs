@@ -65,11 +65,6 @@ impl Roles {
             .iter()
             .flat_map(|(operator, roles)| roles.iter().map(move |role| (operator.as_str(), role.as_str())))
     }
-
-    /// Nobody holds any.
-    pub fn is_empty(&self) -> bool {
-        self.by_operator.is_empty()
-    }
 }
 
 impl State {
