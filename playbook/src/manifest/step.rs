@@ -107,7 +107,7 @@ pub struct Probe {
 /// A condition on another step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Need {
-    /// Position in [`Manifest::steps`].
+    /// Position in `Manifest::steps`.
     pub step: u16,
     /// What must be true of it.
     pub state: NeedState,
