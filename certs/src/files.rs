@@ -10,6 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use rustix::io::Errno;
 use zeroize::Zeroizing;
 
 /// The mode of a folder that holds keys.
@@ -114,6 +115,19 @@ pub fn create_new(path: &Path, bytes: &[u8], mode: u32) -> Result<(), FileError>
 pub fn replace(path: &Path, bytes: &[u8], mode: u32) -> Result<(), FileError> {
     write_aside(path, bytes, mode)?;
     move_aside_into_place(path)
+}
+
+/// Locks a folder against other callers of this function, until the result is dropped.
+pub(crate) fn lock_folder(folder: &Path) -> Result<File, FileError> {
+    let handle = File::open(folder).map_err(|source| FileError::io("open", folder, source))?;
+    match handle.lock() {
+        // NFS locks only what is open for writing, which a folder never is. A home folder there must still work.
+        Err(source) if matches!(Errno::from_io_error(&source), Some(Errno::BADF | Errno::NOLCK)) => {
+            Ok(handle)
+        }
+        Err(source) => Err(FileError::io("lock", folder, source)),
+        Ok(()) => Ok(handle),
+    }
 }
 
 /// The temporary name of a file's next contents.

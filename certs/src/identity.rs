@@ -57,30 +57,29 @@ impl Identity {
     /// # Errors
     /// When a file is missing, loose or malformed, or the two do not belong together.
     pub fn load(folder: &Path) -> Result<Identity, IdentityError> {
+        // A renewal in progress looks like one that was interrupted, so only a reader with the lock may finish it.
+        Identity::read(folder, &folder.join(KEY_FILE)).or_else(|refusal| match files::lock_folder(folder) {
+            Ok(_lock) => Identity::recover(folder),
+            Err(_) => Err(refusal),
+        })
+    }
+
+    fn read(folder: &Path, key_path: &Path) -> Result<Identity, IdentityError> {
         let chain_path = folder.join(CHAIN_FILE);
         let chain = certificates_from_pem(&files::read_public(&chain_path)?, &chain_path)?;
-        let chain: Vec<Vec<u8>> = chain.into_iter().map(|der| der.to_vec()).collect();
+        let key = private_key_from_pem(&files::read_secret(key_path)?, key_path)?;
+        Identity::new(key, chain.into_iter().map(|der| der.to_vec()).collect())
+    }
 
+    /// `save` replaces the chain before the key. If the chain belongs to the key that still waits beside the old one,
+    /// a renewal was interrupted.
+    fn recover(folder: &Path) -> Result<Identity, IdentityError> {
         let key_path = folder.join(KEY_FILE);
-        let key = files::read_secret(&key_path).and_then(|text| private_key_from_pem(&text, &key_path));
-        let refusal = match key
-            .map_err(IdentityError::from)
-            .and_then(|key| Identity::new(key, chain.clone()))
-        {
-            Ok(identity) => return Ok(identity),
-            Err(refusal) => refusal,
-        };
-        // `save` replaces the chain before the key. If the chain belongs to the key that still waits beside the old
-        // one, a renewal was interrupted.
-        let waiting_path = files::aside(&key_path);
-        let Ok(text) = files::read_secret(&waiting_path) else {
-            return Err(refusal);
-        };
-        let Ok(identity) = Identity::new(private_key_from_pem(&text, &waiting_path)?, chain) else {
-            return Err(refusal);
-        };
-        files::move_aside_into_place(&key_path)?;
-        Ok(identity)
+        Identity::read(folder, &key_path).or_else(|refusal| {
+            let identity = Identity::read(folder, &files::aside(&key_path)).map_err(|_| refusal)?;
+            files::move_aside_into_place(&key_path)?;
+            Ok(identity)
+        })
     }
 
     /// Replaces both files. After a crash at any point, [`Identity::load`] returns the old identity or the new one,
@@ -90,6 +89,7 @@ impl Identity {
     /// When the folder is loose or a file cannot be written.
     pub fn save(&self, folder: &Path) -> Result<(), FileError> {
         files::make_private_folder(folder)?;
+        let _lock = files::lock_folder(folder)?;
         let key_path = folder.join(KEY_FILE);
         files::write_aside(&key_path, self.inner.key.to_pem().as_bytes(), files::SECRET_MODE)?;
         let chain = roots::to_pem(&self.inner.certified.cert);

@@ -210,3 +210,22 @@ fn a_renewal_that_was_cut_short_is_finished() {
         "{refusal}"
     );
 }
+
+#[test]
+fn a_reader_does_not_disturb_a_renewal() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path().join("identity");
+    let ca = ca(Role::Agent);
+    let renew = || {
+        let (key, csr) = new_key_and_csr().unwrap();
+        let chain = ca.issue_from_csr(&csr, &name(Role::Agent), AGENT_VALIDITY);
+        Identity::new(key, chain.unwrap()).unwrap().save(&folder).unwrap();
+    };
+    renew();
+    std::thread::scope(|threads| {
+        let writer = threads.spawn(|| (0..100).for_each(|_| renew()));
+        while !writer.is_finished() {
+            assert_eq!(*Identity::load(&folder).unwrap().spiffe(), name(Role::Agent));
+        }
+    });
+}
