@@ -33,6 +33,7 @@ pub mod leaf;
 pub mod person;
 pub mod roots;
 pub mod spiffe;
+pub mod text;
 pub mod tls;
 
 pub use self::{

@@ -100,8 +100,8 @@ pub(crate) fn certificates_from_pem(
     text: &[u8],
     path: &Path,
 ) -> Result<Vec<CertificateDer<'static>>, FileError> {
-    let blocks =
-        pem::parse_many(text).map_err(|error| FileError::content(path, format!("is not PEM: {error}")))?;
+    let blocks = pem::parse_many(crate::text::pem_text(text).as_bytes())
+        .map_err(|error| FileError::content(path, format!("is not PEM: {error}")))?;
     if blocks.is_empty() {
         return Err(FileError::content(path, "holds no certificate"));
     }

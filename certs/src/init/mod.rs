@@ -105,7 +105,8 @@ pub fn create(
 pub fn load(folder: &Path) -> Result<Cluster, InitError> {
     let path = folder.join(CLUSTER_FILE);
     let text = files::read_public(&path)?;
-    let text = String::from_utf8(text).map_err(|_| FileError::content(&path, "is not UTF-8"))?;
+    let text = String::from_utf8(text)
+        .map_err(|_| FileError::content(&path, "is not UTF-8: save it as UTF-8 text"))?;
     toml::from_str(&text)
         .map_err(|error| FileError::content(&path, format!("is not understood: {error}")).into())
 }

@@ -144,12 +144,7 @@ fn encode(tag: &str, contents: &[u8]) -> String {
 }
 
 fn blocks(file: &[u8]) -> Result<Vec<Pem>, PersonError> {
-    // PEM is ASCII. Dropping all other bytes removes byte order marks, and reads the UTF-16 that PowerShell writes.
-    let text: String = file
-        .iter()
-        .filter(|byte| (1..128).contains(*byte))
-        .map(|byte| char::from(*byte))
-        .collect();
+    let text = crate::text::pem_text(file);
     if text.contains("PRIVATE KEY-----") {
         return Err(PersonError::PrivateKey);
     }

@@ -114,7 +114,7 @@ fn key_if_there(path: &Path) -> Result<Option<PrivateKey>, FileError> {
 fn foreign_key(path: &Path) -> Result<PrivateKey, PersonError> {
     let text = Zeroizing::new(files::read_public(path)?);
     let unusable = || FileError::content(path, "holds no ECDSA P-256 key in PEM without a passphrase");
-    let blocks = pem::parse_many(&*text).map_err(|_| unusable())?;
+    let blocks = pem::parse_many(crate::text::pem_text(&text).as_bytes()).map_err(|_| unusable())?;
     let block = blocks
         .into_iter()
         .find(|block| block.tag().ends_with("PRIVATE KEY"));

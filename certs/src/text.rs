@@ -1,0 +1,35 @@
+//! Keys and their names as other tools write them.
+
+use zeroize::Zeroizing;
+
+/// The text of a PEM file in any encoding.
+///
+/// PEM is ASCII. Dropping all other bytes removes byte-order marks, and reads the UTF-16 that PowerShell writes.
+pub fn pem_text(file: &[u8]) -> Zeroizing<String> {
+    // A growing buffer would leave copies of a key in memory.
+    let mut text = Zeroizing::new(String::with_capacity(file.len()));
+    let ascii = file.iter().filter(|byte| (1..128).contains(*byte));
+    text.extend(ascii.map(|byte| char::from(*byte)));
+    text
+}
+
+/// The digits of a fingerprint or serial number, without what openssl prints and Windows copies around them.
+pub fn hex_digits(typed: &str) -> String {
+    let is_filler = |c: char| c.is_whitespace() || matches!(c, '\u{200e}' | '\u{feff}');
+    let typed = typed.replace(is_filler, "").to_ascii_lowercase();
+    let bare = ["sha256:", "serial=", "0x"]
+        .iter()
+        .find_map(|prefix| typed.strip_prefix(prefix));
+    bare.unwrap_or(&typed).replace(':', "")
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn pem_is_read_in_utf16() {
+        let file = "\u{feff}-----BEGIN CERTIFICATE-----\r\nAQID\r\n-----END CERTIFICATE-----\r\n";
+        let file: Vec<u8> = file.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let read = crate::roots::certificates_from_pem(&file, "a.pem".as_ref()).unwrap();
+        assert_eq!(read[0].to_vec(), [1, 2, 3]);
+    }
+}
