@@ -1,0 +1,219 @@
+//! What the names of columns, fields, labels and types mean.
+
+use super::classify::Hint;
+
+/// Words for information about an indicator.
+const CONTEXT: &[&str] = &[
+    "analysis",
+    "analyst",
+    "author",
+    "bemerkung",
+    "beschreibung",
+    "comment",
+    "contact",
+    "context",
+    "count",
+    "country",
+    "credit",
+    "date",
+    "desc",
+    "description",
+    "detail",
+    "guid",
+    "id",
+    "info",
+    "kommentar",
+    "link",
+    "malpedia",
+    "meta",
+    "metadata",
+    "note",
+    "permalink",
+    "quelle",
+    "ref",
+    "reference",
+    "referenz",
+    "remark",
+    "report",
+    "reporter",
+    "sandbox",
+    "see",
+    "seen",
+    "size",
+    "status",
+    "tag",
+    "ticket",
+    "time",
+    "title",
+    "uuid",
+    "version",
+    "victim",
+    "virustotal",
+    "vt",
+];
+/// Kinds that cannot be searched for, although their values may look like hashes or names.
+const UNSUPPORTED: &[&str] = &[
+    "agent",
+    "authentihash",
+    "cert",
+    "certificate",
+    "cve",
+    "fingerprint",
+    "hassh",
+    "imp",
+    "imphash",
+    "ja3",
+    "ja3s",
+    "ja4",
+    "jarm",
+    "mutex",
+    "pehash",
+    "registry",
+    "regkey",
+    "sha3",
+    "sha384",
+    "sha512",
+    "ssdeep",
+    "subject",
+    "tlsh",
+    "vhash",
+    "x509",
+    "yara",
+];
+const HASH: &[&str] = &[
+    "checksum",
+    "digest",
+    "filehash",
+    "hash",
+    "md5",
+    "md5hash",
+    "md5sum",
+    "sha",
+    "sha1",
+    "sha1hash",
+    "sha1sum",
+    "sha256",
+    "sha256hash",
+    "sha256sum",
+];
+const NETWORK: &[&str] = &[
+    "addr",
+    "address",
+    "c2",
+    "cidr",
+    "domain",
+    "email",
+    "fqdn",
+    "host",
+    "hostname",
+    "ip",
+    "ipaddress",
+    "ipv4",
+    "ipv6",
+    "mail",
+    "sender",
+    "subnet",
+    "uri",
+    "url",
+];
+const FILE: &[&str] = &["file", "filename", "filepath", "path"];
+const GENERIC: &[&str] = &[
+    "artifact",
+    "indicator",
+    "indikator",
+    "ioc",
+    "observable",
+    "value",
+    "wert",
+];
+
+/// The role of a column or field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Role {
+    /// It holds indicators.
+    Value(Hint),
+    /// It names the type of the row's indicator.
+    Type,
+    /// MISP's flag for values that are meant for detection.
+    ToIds,
+    /// It holds references, comments and the like.
+    Context,
+    /// It holds a kind of indicator that cannot be searched for.
+    Unsupported,
+    Unknown,
+}
+
+pub(super) fn role(name: &str) -> Role {
+    let words = words(name);
+    let has = |known: &[&str]| {
+        let mut forms = words
+            .iter()
+            .flat_map(|word| {
+                [
+                    Some(word.as_str()),
+                    word.strip_suffix('s'),
+                    word.strip_suffix("es"),
+                ]
+            })
+            .flatten();
+        forms.any(|form| known.contains(&form))
+    };
+    if words == ["to", "ids"] {
+        Role::ToIds
+    } else if has(CONTEXT) || (has(&["source"]) && !has(&["ip", "address"])) {
+        Role::Context
+    } else if has(&["type", "typ", "kind", "algorithm"]) {
+        match words.len() == 1 || has(GENERIC) || has(&["attribute", "data", "hash"]) {
+            true => Role::Type,
+            false => Role::Context,
+        }
+    } else if has(UNSUPPORTED) {
+        Role::Unsupported
+    } else {
+        let hints = [
+            (HASH, Hint::Hash),
+            (NETWORK, Hint::Network),
+            (FILE, Hint::File),
+            (GENERIC, Hint::Any),
+        ];
+        match hints.into_iter().find(|(known, _)| has(known)) {
+            Some((_, Hint::Hash)) if has(NETWORK) => Role::Value(Hint::Any),
+            Some((_, hint)) => Role::Value(hint),
+            None => Role::Unknown,
+        }
+    }
+}
+
+/// The kind of value that a name stands for.
+pub(super) fn hint(name: &str) -> Option<Hint> {
+    match role(name) {
+        // A `file` is given by its hash as often as by its name.
+        Role::Value(Hint::File)
+            if !["name", "path"]
+                .iter()
+                .any(|word| name.to_lowercase().contains(word)) =>
+        {
+            Some(Hint::Any)
+        }
+        Role::Value(hint) => Some(hint),
+        _ => None,
+    }
+}
+
+/// The words of `first_seen`, `DstIP` or `File name`, in lower case.
+fn words(name: &str) -> Vec<String> {
+    let mut spaced = String::new();
+    let mut previous = ' ';
+    for c in name.replace("IoC", "ioc").chars() {
+        if c.is_uppercase() && previous.is_lowercase() {
+            spaced.push(' ');
+        }
+        spaced.push(if c.is_alphanumeric() {
+            c.to_ascii_lowercase()
+        } else {
+            ' '
+        });
+        previous = c;
+    }
+    spaced.split_whitespace().map(str::to_owned).collect()
+}

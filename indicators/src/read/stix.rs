@@ -1,0 +1,292 @@
+//! STIX 2.1: the equalities in the patterns of indicators, and cyber-observable objects.
+
+use std::collections::BTreeSet;
+use std::iter::Peekable;
+use std::vec;
+
+use serde_json::Value;
+
+use super::NAME_BESIDE_HASH;
+use super::classify::Hint;
+use super::record::UNSUPPORTED;
+use crate::list::Collector;
+
+const NETWORK_TYPES: &[&str] = &[
+    "ipv4-addr",
+    "ipv6-addr",
+    "domain-name",
+    "hostname",
+    "url",
+    "email-addr",
+];
+const OTHER_OBSERVABLES: &[&str] = &[
+    "autonomous-system",
+    "directory",
+    "email-message",
+    "mac-addr",
+    "mutex",
+    "process",
+    "software",
+    "user-account",
+    "windows-registry-key",
+    "x509-certificate",
+];
+/// Brackets in a pattern may be nested this deep.
+const DEPTH_MAX: usize = 32;
+
+/// Whether it is a STIX object other than a bundle.
+pub(super) fn is_object(value: &Value) -> bool {
+    value["type"].as_str().is_some_and(|kind| {
+        let has_id = value["id"]
+            .as_str()
+            .and_then(|id| id.strip_prefix(kind))
+            .is_some_and(|rest| rest.starts_with("--"));
+        kind != "bundle" && (has_id || (kind == "indicator" && value["pattern"].is_string()))
+    })
+}
+
+pub(super) fn read(place: &str, objects: &[Value], out: &mut Collector<'_>) {
+    out.report.format = "stix";
+    // A bundle may hold several versions of an object, and revocation is final.
+    let revoked: BTreeSet<&str> = objects
+        .iter()
+        .filter(|object| object["revoked"] == true)
+        .filter_map(|object| object["id"].as_str())
+        .collect();
+    for (index, object) in objects.iter().enumerate() {
+        let place = format!("{place}[{index}]");
+        let id = object["id"].as_str().unwrap_or_default();
+        match object["revoked"] == true || revoked.contains(id) {
+            true => out.leave_out(&place, object["pattern"].as_str().unwrap_or(id), "revoked"),
+            false => read_object(&place, object, out),
+        }
+    }
+}
+
+fn read_object(place: &str, object: &Value, out: &mut Collector<'_>) {
+    let text = |field: &str| object[field].as_str().unwrap_or_default();
+    match text("type") {
+        "indicator" if !matches!(text("pattern_type"), "" | "stix") => {
+            out.leave_out(
+                &place,
+                text("pattern"),
+                format_args!("a pattern in {}, not in STIX", text("pattern_type")),
+            );
+        }
+        "indicator"
+            if object["indicator_types"]
+                .as_array()
+                .is_some_and(|types| types.iter().any(|kind| kind == "benign")) =>
+        {
+            out.leave_out(&place, text("pattern"), "marked as benign");
+        }
+        "indicator" => read_pattern(place, text("pattern"), out),
+        "file" | "artifact" => match object["hashes"].as_object().filter(|hashes| !hashes.is_empty()) {
+            None => out.take(&place, text("name"), Hint::File),
+            Some(hashes) => {
+                if !text("name").is_empty() {
+                    out.note(NAME_BESIDE_HASH);
+                }
+                for (algorithm, hash) in hashes {
+                    let hash = hash.as_str().unwrap_or_default();
+                    match hint(&format!("file:hashes.{algorithm}")) {
+                        Some(hint) => out.take(&place, hash, hint),
+                        None => out.leave_out(&place, hash, UNSUPPORTED),
+                    }
+                }
+            }
+        },
+        "observed-data" => {
+            for (key, inner) in object["objects"].as_object().into_iter().flatten() {
+                read_object(&format!("{place}.objects.{key}"), inner, out);
+            }
+        }
+        kind if NETWORK_TYPES.contains(&kind) => out.take(&place, text("value"), Hint::Network),
+        kind if OTHER_OBSERVABLES.contains(&kind) => out.leave_out(&place, text("id"), UNSUPPORTED),
+        _ => out.note("an object such as a report or a relationship holds no indicator"),
+    }
+}
+
+fn read_pattern(place: &str, pattern: &str, out: &mut Collector<'_>) {
+    let parsed = tokens(pattern).and_then(|tokens| {
+        let mut tokens = tokens.into_iter().peekable();
+        expression(&mut tokens, 0).filter(|_| tokens.next().is_none())
+    });
+    let Some(comparisons) = parsed else {
+        return out.leave_out(&place, pattern, "not a valid STIX pattern");
+    };
+    for Comparison {
+        path,
+        operator,
+        values,
+        is_partial,
+        is_beside_hash,
+    } in comparisons
+    {
+        match hint(&path) {
+            None if path.ends_with(".type") => {}
+            Some(Hint::File) if is_beside_hash => out.note(NAME_BESIDE_HASH),
+            Some(hint) if matches!(operator.as_str(), "=" | "IN" | "ISSUBSET") => {
+                if is_partial && hint != Hint::Hash {
+                    out.note(
+                        "a value that a pattern joins with others by AND or FOLLOWEDBY is searched for alone",
+                    );
+                }
+                values.iter().for_each(|value| out.take(&place, value, hint));
+            }
+            hint => {
+                let reason = hint.map_or(UNSUPPORTED, |_| "only =, IN and ISSUBSET can be searched for");
+                out.leave_out(
+                    &place,
+                    &format!("{path} {operator} {}", values.join(", ")),
+                    reason,
+                );
+            }
+        }
+    }
+}
+
+/// The kind of value at an object path such as `file:hashes.SHA-256`.
+fn hint(path: &str) -> Option<Hint> {
+    let (kind, property) = path.split_once(':')?;
+    if let Some((owner, algorithm)) = property.rsplit_once("hashes.") {
+        let is_file = (matches!(kind, "file" | "artifact") && owner.is_empty()) || owner.ends_with("_ref.");
+        let is_known = matches!(
+            algorithm.to_lowercase().replace('-', "").as_str(),
+            "sha256" | "sha1" | "md5"
+        );
+        return (is_file && is_known).then_some(Hint::Hash);
+    }
+    let has_addresses = NETWORK_TYPES.contains(&kind) || matches!(kind, "network-traffic" | "email-message");
+    match (kind, property) {
+        ("file", "name") | ("process", "image_ref.name") => Some(Hint::File),
+        _ => (has_addresses && property.rsplit('.').next() == Some("value")).then_some(Hint::Network),
+    }
+}
+
+#[derive(Default)]
+struct Comparison {
+    path: String,
+    operator: String,
+    values: Vec<String>,
+    /// The pattern demands more than this comparison.
+    is_partial: bool,
+    /// The pattern also demands a hash.
+    is_beside_hash: bool,
+}
+
+#[derive(PartialEq)]
+enum Token {
+    Open,
+    Close,
+    /// A path, an operator or a literal, without quotes.
+    Word(String),
+}
+
+type Tokens = Peekable<vec::IntoIter<Token>>;
+
+/// Reads alternatives up to a closing bracket. AND binds more tightly than OR.
+fn expression(tokens: &mut Tokens, depth: usize) -> Option<Vec<Comparison>> {
+    let mut all = Vec::new();
+    loop {
+        let mut joined = operand(tokens, depth)?;
+        let mut is_partial = false;
+        while keyword(tokens, &["AND", "FOLLOWEDBY"]) {
+            joined.extend(operand(tokens, depth)?);
+            is_partial = true;
+        }
+        let has_hash = joined
+            .iter()
+            .any(|comparison| hint(&comparison.path) == Some(Hint::Hash));
+        for mut comparison in joined {
+            comparison.is_partial |= is_partial;
+            comparison.is_beside_hash |= is_partial && has_hash;
+            all.push(comparison);
+        }
+        if !keyword(tokens, &["OR"]) {
+            return Some(all);
+        }
+    }
+}
+
+fn operand(tokens: &mut Tokens, depth: usize) -> Option<Vec<Comparison>> {
+    if depth < DEPTH_MAX && tokens.next_if_eq(&Token::Open).is_some() {
+        let inner = expression(tokens, depth + 1)?;
+        tokens.next_if_eq(&Token::Close)?;
+        while keyword(tokens, &["WITHIN", "REPEATS", "START", "STOP"]) {
+            word(tokens)?;
+            keyword(tokens, &["SECONDS", "TIMES"]);
+        }
+        return Some(inner);
+    }
+    let is_existence = keyword(tokens, &["EXISTS"]);
+    let mut comparison = Comparison {
+        path: word(tokens)?,
+        operator: "EXISTS".to_owned(),
+        ..Comparison::default()
+    };
+    if !is_existence {
+        let negation = if keyword(tokens, &["NOT"]) { "NOT " } else { "" };
+        comparison.operator = format!("{negation}{}", word(tokens)?.to_uppercase());
+        if tokens.next_if_eq(&Token::Open).is_none() {
+            comparison.values.push(word(tokens)?);
+        } else {
+            while tokens.next_if_eq(&Token::Close).is_none() {
+                comparison.values.push(word(tokens)?);
+            }
+        }
+    }
+    Some(vec![comparison])
+}
+
+fn keyword(tokens: &mut Tokens, keywords: &[&str]) -> bool {
+    tokens
+        .next_if(
+            |token| matches!(token, Token::Word(word) if keywords.contains(&word.to_uppercase().as_str())),
+        )
+        .is_some()
+}
+
+fn word(tokens: &mut Tokens) -> Option<String> {
+    match tokens.next()? {
+        Token::Word(word) => Some(word),
+        Token::Open | Token::Close => None,
+    }
+}
+
+/// None: a quote or an index is not closed.
+fn tokens(pattern: &str) -> Option<Vec<Token>> {
+    let is_operator = |c: &char| "=!<>".contains(*c);
+    let mut chars = pattern.chars().peekable();
+    let mut tokens = Vec::new();
+    while chars.peek().is_some() {
+        if let Some(c) = chars.next_if(|c| c.is_whitespace() || "[](),".contains(*c)) {
+            match c {
+                '[' | '(' => tokens.push(Token::Open),
+                ']' | ')' => tokens.push(Token::Close),
+                _ => {}
+            }
+            continue;
+        }
+        let mut word: String = std::iter::from_fn(|| chars.next_if(is_operator)).collect();
+        let is_complete = !word.is_empty();
+        while let Some(c) =
+            chars.next_if(|c| !(is_complete || c.is_whitespace() || is_operator(c) || "](),".contains(*c)))
+        {
+            match c {
+                // An index within a path, such as `[*]`.
+                '[' => while chars.next()? != ']' {},
+                '\'' => loop {
+                    match chars.next()? {
+                        '\'' => break,
+                        '\\' => word.push(chars.next()?),
+                        c => word.push(c),
+                    }
+                },
+                c => word.push(c),
+            }
+        }
+        tokens.push(Token::Word(word));
+    }
+    Some(tokens)
+}

@@ -1,0 +1,262 @@
+//! Tables: CSV, TSV and Markdown, with or without a header, a title and comments.
+
+use std::cmp::Reverse;
+
+use super::cells::{Row, rows};
+use super::classify::{Hint, classify};
+use super::lines;
+use super::names::{self, Role};
+use super::record::{Layout, is_column};
+use crate::Kind;
+use crate::list::{Collector, ReadError};
+
+/// The shape of a table is judged by its first rows.
+const SAMPLE_ROWS: usize = 500;
+const HEADER_WORDS_MAX: usize = 5;
+
+/// The delimiter, if the text is a table.
+pub(super) fn delimiter(text: &str, columns: &[String]) -> Option<char> {
+    let score = |delimiter: char| {
+        let sample: Vec<_> = rows(text, delimiter).take(SAMPLE_ROWS).collect();
+        let data = || sample.iter().filter(|row| !row.is_comment);
+        let wide = data().filter(|row| row.cells.len() > 1).count();
+        let has_header = header(&sample, columns).is_some_and(|at| sample[at].cells.len() > 1);
+        let width = data().next_back().map_or(0, |row| row.cells.len());
+        let regular = data()
+            .filter(|row| row.cells.len() == width && has_indicator(row))
+            .count();
+        // Hosts files may have tabs, and plain enumerations have commas.
+        let has_other_cells = data().flat_map(|row| &row.cells).any(|cell| {
+            !cell.is_empty()
+                && classify(cell, Hint::Any)
+                    .ok()
+                    .is_none_or(|value| value.kind == Kind::Url)
+        });
+        let is_hosts_file = data().any(|row| {
+            ["0.0.0.0\t", "127.0.0.1\t"]
+                .iter()
+                .any(|start| row.text.starts_with(start))
+        });
+        let is_regular =
+            width > 1 && regular > 1 && 2 * regular > data().count() && has_other_cells && !is_hosts_file;
+        (has_header || is_regular || !columns.is_empty()).then_some((has_header, wide, delimiter))
+    };
+    let best = ['|', ',', ';', '\t']
+        .into_iter()
+        .filter_map(score)
+        .max_by_key(|(has_header, wide, _)| (*has_header, *wide));
+    best.map(|(.., delimiter)| delimiter)
+}
+
+pub(super) fn read(
+    text: &str,
+    delimiter: char,
+    columns: &[String],
+    out: &mut Collector<'_>,
+) -> Result<(), ReadError> {
+    let sample: Vec<_> = rows(text, delimiter).take(SAMPLE_ROWS).collect();
+    let header = header(&sample, columns);
+    let mut layout = first_layout(&sample, header, columns)?;
+    let mut prose = lines::Reader::default();
+    // Tables with these delimiters also stand within reports.
+    let is_in_report = matches!(delimiter, '\t' | '|');
+    for (index, row) in rows(text, delimiter).enumerate() {
+        let is_title = header.is_some_and(|header| index < header);
+        let is_prose =
+            row.cells.len() == 1 && columns.is_empty() && (is_in_report || !is_title || has_indicator(&row));
+        if header == Some(index) {
+            continue;
+        } else if row.is_comment || is_prose {
+            prose.read(row.line, row.text, out);
+        } else if is_title {
+            out.leave_out(&row.line, row.text, "above the header of the table");
+        } else if is_further_header(&row, &layout, columns) {
+            layout = Layout::new(names_of(&row), columns);
+        } else if !layout.read(&row.line, &row.cells, out) {
+            out.leave_out(&row.line, row.text, "no value in a column of indicators");
+        } else {
+            for cell in row
+                .cells
+                .iter()
+                .skip(layout.names.len())
+                .filter(|cell| !cell.is_empty())
+            {
+                out.leave_out(&row.line, cell, "the row has more cells than the header");
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The index of the header: the row of names that fits best, before the data.
+fn header(sample: &[Row<'_>], columns: &[String]) -> Option<usize> {
+    let mut best: Option<(usize, usize)> = None;
+    for (index, row) in sample.iter().enumerate() {
+        if has_indicator(row) {
+            // A title block may have a link or an address, behind a label such as `Source`.
+            let is_label =
+                names::role(&row.cells[0]) == Role::Context && classify(&row.cells[0], Hint::Any).is_err();
+            if best.is_some() && !row.is_comment && !is_label {
+                break;
+            }
+            continue;
+        }
+        let Some(next) = sample[index + 1..].iter().find(|next| !next.is_comment) else {
+            break;
+        };
+        let is_chosen = |cell: &str| columns.iter().any(|column| column.eq_ignore_ascii_case(cell));
+        let known = row
+            .cells
+            .iter()
+            .filter(|cell| is_chosen(cell) || (is_name(cell) && names::role(cell) != Role::Unknown))
+            .count();
+        let filled = row.cells.iter().filter(|cell| !cell.is_empty()).count();
+        let fits =
+            row.cells.len() == next.cells.len() || (!row.is_comment && known > 1 && next.cells.len() > 1);
+        let is_header = match filled {
+            1 => row.cells.iter().any(|cell| is_chosen(cell)),
+            // One known word may also be the type in a row of data.
+            _ => {
+                known > 1
+                    || (known == 1
+                        && !sample[..index]
+                            .iter()
+                            .any(|row| !row.is_comment && row.cells.len() > 1 && has_indicator(row)))
+            }
+        };
+        if fits
+            && is_header
+            && best.is_none_or(|(_, most)| known > most || (known == most && row.is_after_gap))
+        {
+            best = Some((index, known));
+        }
+    }
+    // A row that follows data of its own shape is data too.
+    let follows_data = |index: usize| {
+        let rows = sample[..index]
+            .iter()
+            .filter(|row| !row.is_comment && row.cells.len() == sample[index].cells.len());
+        rows.flat_map(|row| &row.cells)
+            .any(|cell| classify(cell, Hint::Any).is_ok_and(|value| value.is_unmistakable()))
+    };
+    best.map(|(index, _)| index).filter(|index| !follows_data(*index))
+}
+
+/// Whether a row is the header of a further table in the same file.
+fn is_further_header(row: &Row<'_>, layout: &Layout, columns: &[String]) -> bool {
+    let filled = || row.cells.iter().filter(|cell| !cell.is_empty());
+    let repeats = row.cells == layout.names;
+    (row.is_after_gap || repeats)
+        && filled().count() > 1
+        && filled().all(|cell| is_name(cell))
+        && !has_indicator(row)
+        // `filename,miner` is data in a table with a column of types.
+        && (!layout.roles.contains(&Role::Type) || filled().filter(|cell| names::role(cell) != Role::Unknown).count() > 1)
+        && !Layout::new(names_of(row), columns).groups.is_empty()
+}
+
+fn first_layout(sample: &[Row<'_>], header: Option<usize>, columns: &[String]) -> Result<Layout, ReadError> {
+    let data: Vec<_> = sample[header.map_or(0, |at| at + 1)..]
+        .iter()
+        .filter(|row| !row.is_comment)
+        .collect();
+    let width = data.iter().map(|row| row.cells.len()).max().unwrap_or(0);
+    let names = header.map_or_else(
+        || (1..=width).map(|number| number.to_string()).collect(),
+        |at| names_of(&sample[at]),
+    );
+    let exists = |column: &&String| {
+        names
+            .iter()
+            .enumerate()
+            .any(|(index, name)| is_column(column, index, name))
+    };
+    if let Some(name) = columns.iter().find(|column| !exists(column)) {
+        return Err(ReadError::NoColumn {
+            name: name.clone(),
+            known: names.join(", "),
+        });
+    }
+    let mut layout = Layout::new(names, columns);
+    let has_values = layout
+        .roles
+        .iter()
+        .any(|role| matches!(role, Role::Value(hint) if *hint != Hint::File));
+    if columns.is_empty() && !has_values {
+        choose_by_content(&mut layout, &data);
+    }
+    Ok(layout)
+}
+
+/// Chooses among columns whose names say nothing. A column of plain links is read only if there is no other.
+fn choose_by_content(layout: &mut Layout, data: &[&Row<'_>]) {
+    let (mut chosen, mut others) = (Vec::new(), Vec::new());
+    for (index, role) in layout
+        .roles
+        .iter_mut()
+        .enumerate()
+        .filter(|(_, role)| **role == Role::Unknown)
+    {
+        let cells: Vec<_> = data
+            .iter()
+            .filter_map(|row| row.cells.get(index))
+            .filter(|cell| !cell.is_empty())
+            .collect();
+        let values: Vec<_> = cells
+            .iter()
+            .filter_map(|cell| classify(cell, Hint::Any).ok())
+            .collect();
+        let types = cells
+            .iter()
+            .filter(|cell| !cell.contains(' ') && is_name(cell) && names::hint(cell).is_some())
+            .count();
+        if 2 * types > cells.len() {
+            *role = Role::Type;
+        } else if values.is_empty() || 2 * values.len() < cells.len() {
+            continue;
+        } else if values.iter().any(|value| value.is_unmistakable())
+            || (index == 0
+                && !values
+                    .iter()
+                    .any(|value| value.kind.names_file() || value.kind == Kind::Url))
+        {
+            chosen.push((index, Hint::Any));
+        } else {
+            others.push((values.iter().any(|value| value.kind != Kind::Url), Reverse(index)));
+        }
+    }
+    if chosen.is_empty() && layout.groups.is_empty() {
+        chosen.extend(
+            others
+                .into_iter()
+                .max()
+                .map(|(_, Reverse(index))| (index, Hint::Any)),
+        );
+    }
+    layout.groups.insert(0, chosen);
+}
+
+/// A column without a name is called by its number.
+fn names_of(row: &Row<'_>) -> Vec<String> {
+    let cells = row.cells.iter().enumerate();
+    cells
+        .map(|(index, cell)| {
+            if cell.is_empty() {
+                (index + 1).to_string()
+            } else {
+                cell.to_string()
+            }
+        })
+        .collect()
+}
+
+fn is_name(cell: &str) -> bool {
+    cell.len() < 32
+        && cell.split_whitespace().count() <= HEADER_WORDS_MAX
+        && !cell.contains(['.', '\\'])
+        && !cell.starts_with('/')
+}
+
+fn has_indicator(row: &Row<'_>) -> bool {
+    row.cells.iter().any(|cell| classify(cell, Hint::Any).is_ok())
+}
