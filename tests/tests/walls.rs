@@ -1,4 +1,4 @@
-//! The walls of the house: who may depend on whom, and who may name what. docs/architecture.md draws them.
+//! The dependency rules between crates and modules, as docs/architecture.md states them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -6,10 +6,12 @@ use std::process::Command;
 
 /// The pure crates, and what each may use of this workspace.
 const PURE: &[(&str, &[&str])] = &[
-    ("catalogue", &[]),
-    ("playbook", &["catalogue"]),
-    ("engine", &["catalogue", "playbook"]),
-    ("rehearse", &["catalogue", "engine", "playbook"]),
+    ("values", &[]),
+    ("indicators", &["values"]),
+    ("catalogue", &["values"]),
+    ("playbook", &["catalogue", "values"]),
+    ("engine", &["catalogue", "playbook", "values"]),
+    ("rehearse", &["catalogue", "engine", "playbook", "values"]),
 ];
 
 /// What a pure crate must not reach, at any depth.

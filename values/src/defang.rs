@@ -1,0 +1,81 @@
+//! Indicators that a report has made unclickable.
+
+use std::borrow::Cow;
+
+use crate::strip_prefix_ignore_case;
+
+const SCHEMES: [(&str, &str); 6] = [
+    ("hxxp:", "http:"),
+    ("hxxps:", "https:"),
+    ("hxtp:", "http:"),
+    ("hxtps:", "https:"),
+    ("fxp:", "ftp:"),
+    ("fxps:", "ftps:"),
+];
+
+/// Text between brackets, and its meaning.
+const MARKS: [(&str, &str); 7] = [
+    (".", "."),
+    ("dot", "."),
+    ("@", "@"),
+    ("at", "@"),
+    (":", ":"),
+    ("://", "://"),
+    ("/", "/"),
+];
+
+/// Undoes defanging: `hxxps://evil[.]example` becomes `https://evil.example`. Other text is returned borrowed.
+pub fn refang(text: &str) -> Cow<'_, str> {
+    let text = replace_marks(text);
+    for (defanged, scheme) in SCHEMES {
+        if let Some(rest) = strip_prefix_ignore_case(&text, defanged) {
+            return Cow::Owned(format!("{scheme}{rest}"));
+        }
+    }
+    text
+}
+
+fn replace_marks(text: &str) -> Cow<'_, str> {
+    if !text.bytes().any(|b| matches!(b, b']' | b')' | b'}')) {
+        return Cow::Borrowed(text);
+    }
+    let mut plain = String::with_capacity(text.len());
+    let mut follows_mark = false;
+    for c in text.chars() {
+        if follows_mark && c == ' ' {
+            continue;
+        }
+        // Looking back at the output also undoes text that was defanged twice: `[[.]]`.
+        let mark = mark_closed_by(c, &plain);
+        follows_mark = mark.is_some();
+        match mark {
+            Some((start, meaning)) => {
+                plain.truncate(start);
+                plain.push_str(meaning);
+            }
+            None => plain.push(c),
+        }
+    }
+    if plain == text {
+        Cow::Borrowed(text)
+    } else {
+        Cow::Owned(plain)
+    }
+}
+
+/// The start and the meaning of the mark that this bracket closes. Spaces before a mark belong to it.
+fn mark_closed_by(bracket: char, before: &str) -> Option<(usize, &'static str)> {
+    let open = match bracket {
+        ']' => '[',
+        ')' => '(',
+        '}' => '{',
+        _ => return None,
+    };
+    MARKS.into_iter().find_map(|(mark, meaning)| {
+        let (head, tail) = before.split_at_checked(before.len().checked_sub(mark.len())?)?;
+        let head = head
+            .strip_suffix(open)
+            .filter(|_| tail.eq_ignore_ascii_case(mark))?;
+        Some((head.trim_end_matches(' ').len(), meaning))
+    })
+}
