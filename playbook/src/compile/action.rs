@@ -16,7 +16,7 @@ impl Compiler {
         &mut self,
         name: &str,
         place: Place,
-        with: &BTreeMap<String, Template>,
+        with: &mut BTreeMap<String, Template>,
         places: &BTreeMap<String, Place>,
     ) {
         let Some(action) = catalogue::find(name) else {
@@ -24,6 +24,10 @@ impl Compiler {
             self.problem("E0130", place, format!("there is no action `{name}`"), hint);
             return;
         };
+        for (given, template) in with.iter_mut() {
+            respell(template, &action.parameters_schema()["properties"][given]);
+        }
+        let with = &*with;
         let parameters = action.parameters();
         for (given, at) in places {
             if !parameters.iter().any(|p| p.name == *given) {
@@ -43,7 +47,7 @@ impl Compiler {
                 format!("add `{}:` under `with:` ({})", parameter.name, parameter.kind),
             );
         }
-        // One parameter at a time, so that each finding has its place; what is missing was said above.
+        // Parameters are checked one at a time, so that each finding has its own place.
         for (given, template) in with {
             if let (Some((what, wanted)), Some(at)) =
                 (cannot_give(action, given, template), places.get(given))
@@ -71,13 +75,7 @@ impl Compiler {
             if !parameters.iter().any(|p| p.name == *given) {
                 continue;
             }
-            let alone = serde_json::json!({ given.as_str(): value });
-            for finding in action
-                .check_parameters(&alone)
-                .into_iter()
-                // Within what is written out something may be missing all the same.
-                .filter(|f| !f.contains("is missing") || (f.contains(": ") && !f.contains("one of these")))
-            {
+            for finding in findings_of(action, given, value) {
                 self.problem(
                     "E0133",
                     *at,
@@ -111,8 +109,33 @@ impl Compiler {
     }
 }
 
-/// The parameters, with those that the catalogue has a value for where none is written: plans show them, and agents of any
-/// version are given them.
+/// The schema's findings about one literal parameter, without those about other parameters that are missing.
+fn findings_of(action: &catalogue::Action, name: &str, value: &Value) -> Vec<String> {
+    let mut findings = action.check_parameters(&serde_json::json!({ name: value }));
+    findings.retain(|f| !f.contains("is missing") || (f.contains(": ") && !f.contains("one of these")));
+    findings
+}
+
+/// Gives typed literals the spelling that agents read.
+fn respell(template: &mut Template, schema: &Value) {
+    match template {
+        Template::Literal(value) => catalogue::canonical(schema, value),
+        Template::List(items) => items.iter_mut().for_each(|item| respell(item, &schema["items"])),
+        Template::Map(fields) => {
+            for (name, field) in fields {
+                respell(
+                    field,
+                    schema["properties"]
+                        .get(name)
+                        .unwrap_or(&schema["additionalProperties"]),
+                );
+            }
+        }
+        Template::Text(_) | Template::Expression(_) => {}
+    }
+}
+
+/// Adds the catalogue's defaults, so that plans show them and agents of any version get them.
 pub(super) fn with_defaults(
     action: &str,
     mut with: BTreeMap<String, Template>,
@@ -127,8 +150,7 @@ pub(super) fn with_defaults(
     with
 }
 
-/// Of what is written out in part: the fields that do not belong where they are, and those that are missing. (What is written out
-/// whole is checked against the schema.)
+/// The unknown and the missing fields of a template that contains expressions. The schema checks literals.
 fn misshapen(template: &Template, schema: &Value, path: &str) -> Vec<String> {
     match template {
         Template::Map(fields) => {

@@ -1,53 +1,23 @@
-//! What can only be judged when all steps are known: names, order, and what may have been skipped.
+//! Checks that need all steps: names, order, and skipped steps.
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
-use std::rc::Rc;
+use std::collections::BTreeSet;
 
 use catalogue::{Impact, RunsOn};
 
 use super::Compiler;
-use super::guards::{Order, order_of};
+use super::index::Steps;
+use super::order::Order;
 use super::reach::is_in_vain;
 use super::step::{Placed, SCOPE, same_set, set_of};
 use super::template::{Place as Where, Use, short};
-use super::types::View;
-use crate::eval::{Facts, Parsed};
-use crate::loops::Loops;
+use super::view::View;
 use crate::manifest::{Kind, Manifest, NeedState, Over, Step, TargetSource, impact_of};
 use crate::nearest;
-use crate::problem::Problem;
 
-/// What an item of a step, and a step itself, offers to expressions.
+/// The fields of `steps.NAME`.
 const STEP_FIELDS: &[&str] = &["status", "output", "items", "ok", "failed", "unknown", "here"];
 
-pub(super) struct Steps<'a> {
-    pub steps: &'a [Placed],
-    pub finally: &'a [Placed],
-    /// As they were written.
-    pub loops: Loops,
-    pub order: Order,
-    /// Conditions that were asked whether they held where a step had ended in some way: many readers ask the same.
-    pub contradicted: RefCell<BTreeMap<Asked, bool>>,
-    /// What the conditions make known: which of the uses, and what it gave.
-    pub implied: RefCell<BTreeMap<(usize, bool), Rc<Facts>>>,
-    /// Conditions that such facts name, by their text. None: it cannot be read again.
-    pub read: RefCell<BTreeMap<String, Option<Rc<Parsed>>>>,
-}
-
-/// Which of the uses, what it gave, which step, how it stood, how one of its tasks had ended, whether all had, and whether
-/// it says so itself.
-pub(super) type Asked = (usize, bool, usize, &'static str, Option<&'static str>, bool, bool);
-
-impl Steps<'_> {
-    /// Of this step, or of one before it, it is not known what it needed.
-    pub fn is_unknown_before(&self, at: usize) -> bool {
-        let mut all = self.order.before[at].iter().chain([&at]);
-        all.any(|&step| is_unknown(&self.steps[step].step))
-    }
-}
-
-/// The step did not compile, which is told. A `decide` without rules keeps its place.
+/// Whether this is the placeholder of a step that did not compile: a `decide` without rules.
 pub(super) fn is_unknown(step: &Step) -> bool {
     matches!(&step.kind, Kind::Decide { rules } if rules.is_empty())
 }
@@ -70,20 +40,13 @@ impl Compiler {
             return;
         }
         let has_circle = self.circles(steps);
-        let steps = Steps {
-            order: order_of(steps),
-            steps,
-            finally,
-            loops: self.written.clone(),
-            contradicted: RefCell::default(),
-            implied: RefCell::default(),
-            read: RefCell::default(),
-        };
+        let order = Order::of(steps, has_circle);
+        let steps = Steps::new(steps, finally, self.written.clone(), order, &self.uses);
         for placed in steps.steps.iter().chain(steps.finally) {
             self.check_over(manifest, placed);
         }
         if !has_circle {
-            self.check_reach(steps.steps);
+            self.check_reach(steps.steps, &steps.order.sorted);
         }
         self.check_failures(&steps);
         self.check_undone(steps.steps);
@@ -94,17 +57,18 @@ impl Compiler {
             self.check_use(manifest, &steps, &uses, at);
             self.repeated = false;
         }
+        self.check_flow(manifest, &steps, &uses);
     }
 
     /// A text that names a value as an expression would is a forgotten `${...}`.
     fn check_plain(&mut self, manifest: &Manifest, steps: &Steps<'_>) {
         for plain in std::mem::take(&mut self.plain) {
             let path: Vec<&str> = plain.text.split('.').collect();
-            let is_step = |name: &str| steps.steps.iter().any(|placed| placed.step.name == name);
+            let is_step = |name: &str| steps.position(name).is_some();
             let is_meant = match path[0] {
                 "inputs" => manifest.inputs.contains_key(path[1]),
                 "steps" => is_step(path[1]) && path.get(2).is_some_and(|field| STEP_FIELDS.contains(field)),
-                // Here stands no text for people, which could be the name of a file.
+                // In a step, text such as `config.yaml` could be a file name.
                 "config" | "event" | "group" => plain.at.is_before_the_run(),
                 _ => false,
             };
@@ -119,11 +83,11 @@ impl Compiler {
         }
     }
 
-    /// A section was no map of names, which is told: what it was to declare is not known.
+    /// Whether a section was reported as malformed, so that its declarations are unknown.
     fn is_unreadable(&self, section: &str) -> bool {
-        let told = format!("`{section}` is a map of names");
+        let reported = format!("`{section}` is a map of names");
         let mut found = self.found.iter();
-        found.any(|problem| problem.code == "E0101" && problem.message.starts_with(&told))
+        found.any(|problem| problem.code == "E0101" && problem.message.starts_with(&reported))
     }
 
     fn check_over(&mut self, manifest: &Manifest, placed: &Placed) {
@@ -234,6 +198,7 @@ impl Compiler {
 
     /// A run that has failed begins no further step: a failure that ends the run is nothing that a step can need.
     fn check_failures(&mut self, steps: &Steps<'_>) {
+        let mut reported = BTreeSet::new();
         for placed in steps.steps {
             for need in placed
                 .step
@@ -243,8 +208,7 @@ impl Compiler {
             {
                 let other = &steps.steps[usize::from(need.step)].step;
                 // In each round of a loop it is the same.
-                let told = |problem: &Problem| (problem.code, problem.place) == ("W0402", placed.place);
-                if !is_in_vain(need, other) || self.found.iter().any(told) {
+                if !is_in_vain(need, other) || !reported.insert(placed.place) {
                     continue;
                 }
                 let name = &other.name;
@@ -268,7 +232,7 @@ impl Compiler {
         }
     }
 
-    /// What is to be undone when a step fails is something that can be.
+    /// Warns if `on_failure` compensates a step that cannot be undone.
     fn check_undone(&mut self, steps: &[Placed]) {
         for undone in std::mem::take(&mut self.undone) {
             let meant = || undone.steps.iter().map(|&step| &steps[step].step);
@@ -302,24 +266,16 @@ impl Compiler {
             | Where::Retry(n)
             | Where::FailWhen(n) => Some(n.as_str()),
         };
-        let at = steps
-            .steps
-            .iter()
-            .position(|s| Some(s.step.name.as_str()) == name);
-        let own = steps
-            .steps
-            .iter()
-            .chain(steps.finally)
-            .find(|s| Some(s.step.name.as_str()) == name);
+        let at = name.and_then(|name| steps.position(name));
+        let own = name.and_then(|name| steps.find(name));
         if name.is_some() && own.is_none_or(|own| is_unknown(&own.step)) {
-            // The step itself did not compile; that is said already.
+            // The step's own error is already reported.
             return;
         }
         let known = self.check_names(used, own);
         let view = View {
             manifest,
-            loops: &steps.loops,
-            steps: steps.steps,
+            steps,
             used,
             own,
             item: None,
@@ -329,7 +285,7 @@ impl Compiler {
             ..view
         };
         for path in &used.parsed.paths {
-            self.look_at(used, path);
+            self.focus_on(used, path);
             match path[0].as_str() {
                 "inputs" => {
                     let input = path.get(1).filter(|name| !manifest.inputs.contains_key(*name));
@@ -384,9 +340,11 @@ impl Compiler {
             .iter()
             .filter(|name| !known.contains(&name.as_str()))
         {
-            self.look_at(used, std::slice::from_ref(name));
+            self.focus_on(used, std::slice::from_ref(name));
             let message = if SCOPE.contains(&name.as_str()) {
                 format!("`{name}` is not in scope here")
+            } else if let Some(message) = crate::eval::type_as_value(name) {
+                message
             } else {
                 format!("there is no `{name}` in `{}`", short(&used.source))
             };
@@ -405,10 +363,10 @@ impl Compiler {
         path: &[String],
     ) {
         let Some(name) = path.get(1) else { return };
-        let number = steps.steps.iter().position(|s| s.step.name == *name);
+        let number = steps.position(name);
         let number = match number {
             Some(number) => number,
-            None if steps.finally.iter().any(|s| s.step.name == *name) || self.is_unreadable("steps") => {
+            None if steps.find(name).is_some() || self.is_unreadable("steps") => {
                 return;
             }
             None => {
@@ -447,14 +405,14 @@ impl Compiler {
             }
         }
         if let Some(at) = at
-            && !steps.order.before[at].contains(&number)
+            && !steps.order.before[at].contains(number)
             && !steps.is_unknown_before(at)
         {
             let reader = &steps.steps[at].step.name;
             let hint = if at == number {
                 "a step cannot read itself: `output` is in scope in `expect`, `error` in `retry.when`"
                     .to_owned()
-            } else if steps.order.before[number].contains(&at) {
+            } else if steps.order.before[number].contains(at) {
                 format!("`{name}` begins after `{reader}`: read it in a step that needs both")
             } else {
                 format!("add `{name}.done` to the needs of `{reader}`")

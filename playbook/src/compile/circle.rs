@@ -4,13 +4,9 @@ use super::Compiler;
 use super::step::Placed;
 
 impl Compiler {
-    /// Tells of each circle by itself; true: there is one.
+    /// Reports each circle. Returns whether there is one.
     pub(super) fn circles(&mut self, steps: &[Placed]) -> bool {
-        let needs: Vec<Vec<usize>> = steps
-            .iter()
-            .map(|placed| placed.step.needs.iter().map(|n| usize::from(n.step)).collect())
-            .collect();
-        let circles = circles(&needs);
+        let circles = circles(&edges(steps));
         for circle in &circles {
             let names: Vec<&str> = circle.iter().map(|&at| steps[at].step.name.as_str()).collect();
             let names = self.written.steps(&names);
@@ -26,6 +22,23 @@ impl Compiler {
         }
         !circles.is_empty()
     }
+}
+
+/// The positions of all steps. Outside of circles, each comes after those that it needs.
+pub(super) fn needs_first(steps: &[Placed]) -> Vec<usize> {
+    let needs = edges(steps);
+    let (mut is_seen, mut sorted) = (vec![false; steps.len()], Vec::new());
+    for first in 0..steps.len() {
+        walk(first, &needs, &mut is_seen, &mut sorted);
+    }
+    sorted
+}
+
+fn edges(steps: &[Placed]) -> Vec<Vec<usize>> {
+    steps
+        .iter()
+        .map(|placed| placed.step.needs.iter().map(|n| usize::from(n.step)).collect())
+        .collect()
 }
 
 /// The strongly connected parts of a graph in which there is a way round, each in order, the one that begins first before the
@@ -82,7 +95,7 @@ mod tests {
 
     #[test]
     fn each_circle_is_one_and_what_waits_behind_it_is_none() {
-        // 0 and 1, 2 by itself, 3 to 5 with a way across; 6 waits for all of them, and 7 for nobody.
+        // The circles are 0-1, 2 and 3-5. Step 6 needs all three, and step 7 has no needs.
         let needs = [
             vec![1],
             vec![0],

@@ -12,24 +12,26 @@ use crate::manifest::{Kind, Over, Step};
 impl Compiler {
     /// Marks the needs that are asked host by host.
     pub(super) fn follow(&self, steps: &mut [Placed]) {
-        let sets: Vec<(String, Option<String>, bool)> = steps
+        let sets: Vec<(Option<String>, bool)> = steps
             .iter()
             .map(|placed| {
                 let set = set_of(&placed.step.over).map(str::to_owned);
-                (placed.step.name.clone(), set, has_one_task_per_host(&placed.step))
+                (set, has_one_task_per_host(&placed.step))
             })
             .collect();
         for placed in steps {
             let step = &mut placed.step;
             let set = set_of(&step.over).map(str::to_owned);
-            let among = |name: &str| sets.iter().any(|(other, over, _)| other == name && *over == set);
+            let among = |name: &str| self.positions.get(name).is_some_and(|&at| sets[at].0 == set);
             if !has_one_task_per_host(step) {
                 continue;
             }
-            let together =
-                is_about_all(step) || self.uses.iter().any(|used| reads_all(used, &step.name, among));
+            let together = is_about_all(step)
+                || self.uses[placed.uses.clone()]
+                    .iter()
+                    .any(|used| reads_all(used, &step.name, among));
             for need in &mut step.needs {
-                let (_, over, per_host) = &sets[usize::from(need.step)];
+                let (over, per_host) = &sets[usize::from(need.step)];
                 need.by_host = *per_host && *over == set;
             }
             step.strategy.barrier |= together && step.follows();

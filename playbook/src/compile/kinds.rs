@@ -1,4 +1,4 @@
-//! What a step does: the eight kinds.
+//! The eight kinds of steps.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use crate::yaml::{Data, Node};
 
 /// Rules of one table.
 const RULES_MAX: usize = 1_000;
-/// How deep they may be nested when nothing is said.
+/// The default of `max_depth`.
 const DEPTH_DEFAULT: u32 = 4;
 /// Whom a message can be sent to.
 pub(super) const CHANNELS: &[&str] = &["log", "webhook", "email", "slack", "pagerduty", "teams"];
@@ -60,8 +60,8 @@ impl Compiler {
         Some(match kind {
             "do" => {
                 let action = self.text(node, "`do`")?;
-                let (with, places) = self.with(fields.get("with").copied(), at);
-                self.action(&action, node.place, &with, &places);
+                let (mut with, places) = self.with(fields.get("with").copied(), at);
+                self.action(&action, node.place, &mut with, &places);
                 let with = with_defaults(&action, with);
                 Kind::Do { action, with }
             }
@@ -83,7 +83,7 @@ impl Compiler {
         })
     }
 
-    /// Parameters, and where each stands.
+    /// The parameters and their places.
     pub(super) fn with(
         &mut self,
         node: Option<&Node>,
@@ -127,7 +127,7 @@ impl Compiler {
                     let asked = self.asked(when.as_ref());
                     self.assumed.push((asked, true));
                     let set = self.set(set, at);
-                    // The rules behind it are asked where this one does not hold.
+                    // Later rules are evaluated only if this one is false.
                     self.assumed.pop();
                     self.assumed.push((asked, false));
                     rules.push(Rule { when, set });
@@ -165,7 +165,7 @@ impl Compiler {
             );
         }
         if !is_known {
-            // Nor is it what the step gives.
+            // The step's output is then unknown.
             rules.clear();
         }
         rules

@@ -28,11 +28,11 @@ use crate::yaml::{Data, Node};
 pub(super) const ROUNDS_MAX: u32 = 100;
 /// Steps that all loops of a playbook may become.
 const UNROLLED_MAX: usize = 1_000;
-/// What a step of the body is before its first round.
+/// The value of a step of the body before the first round.
 const NEVER: &str =
     r#"{"status": "pending", "output": null, "items": [], "ok": [], "failed": [], "unknown": []}"#;
 
-/// What names of a loop stand for in one of its rounds.
+/// The meaning of a loop's names in one round.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Round {
     /// Steps of the body, and the step of this round. None: there was no round yet.
@@ -81,13 +81,13 @@ pub(super) struct Raw<'a> {
     pub place: Place,
     pub what: What<'a>,
     pub round: Round,
-    /// What it needs besides what it says.
+    /// Needs that the compiler adds.
     pub after: Vec<Need>,
 }
 
-/// What a raw step comes from.
+/// The source of a raw step.
 pub(super) enum What<'a> {
-    /// A step as it stands.
+    /// A step that the author wrote.
     Step(&'a Node),
     /// Whether a round is made.
     Asked {
@@ -95,7 +95,7 @@ pub(super) enum What<'a> {
         /// The loop; for the first round only.
         node: Option<&'a Node>,
     },
-    /// What the rounds came to.
+    /// The step that gathers the loop's output.
     Gathered {
         condition: &'a Node,
         node: &'a Node,
@@ -222,7 +222,7 @@ impl Compiler {
         }
         *loops += max as usize * (body.len() + 1) + 1;
         if *loops > UNROLLED_MAX {
-            // It is told when all have been counted.
+            // `all_steps` reports the total.
             return;
         }
         let source = |node: &Node| match &node.data {
@@ -365,7 +365,7 @@ impl Compiler {
         })
     }
 
-    /// What the rounds came to: the last one that was made.
+    /// Builds the step whose output is that of the last round.
     pub(super) fn round_ends(
         &mut self,
         raw: &Raw<'_>,
@@ -376,7 +376,7 @@ impl Compiler {
     ) -> Option<Placed> {
         let at = Where::Step(raw.name.clone());
         let was_made = |round: &Made| format!("steps.{}.status == \"succeeded\"", round.asked);
-        // It is asked of a last round that was made.
+        // The condition is evaluated only if the last round ran.
         let last = made
             .first()
             .and_then(|last| self.parse(&was_made(last), raw.place, &at, None));
@@ -445,5 +445,6 @@ pub(super) fn placed(raw: &Raw<'_>, rules: Vec<Rule>, needs: Vec<Need>, when: Op
         targets: None,
         item: None,
         asked: Vec::new(),
+        uses: 0..0,
     }
 }

@@ -1,13 +1,17 @@
 //! Text to manifest. Every problem is reported, not only the first.
 
 mod action;
+mod bits;
 mod check;
 mod circle;
 mod fields;
+mod flow;
 mod follow;
 mod guards;
+mod index;
 mod kinds;
 mod looping;
+mod order;
 mod policy;
 mod reach;
 mod schema;
@@ -18,7 +22,10 @@ mod template;
 mod top;
 mod triggers;
 mod types;
+mod view;
 mod written;
+
+use std::collections::BTreeMap;
 
 use crate::loops::Loops;
 use crate::manifest::{
@@ -35,12 +42,26 @@ pub const TEXT_BYTES_MAX: usize = 512 << 10;
 /// A playbook that compiled.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Compiled {
-    /// What runs.
+    /// The compiled form, from which runs start.
     pub manifest: Manifest,
-    /// What a reviewer should look at.
+    /// Problems that do not keep it from running. See [`Compiled::validated`].
     pub warnings: Vec<Problem>,
     /// The loops as they were written.
     pub loops: Loops,
+}
+
+impl Compiled {
+    /// Applies the stricter rule of `validate`. `text` is the playbook.
+    ///
+    /// # Errors
+    /// A literal is not a value of its type. [`compile`] only warns about that: published playbooks are compiled again
+    /// for each run, and must keep starting.
+    pub fn validated(self, text: &str) -> Result<Compiled, Problems> {
+        match self.warnings.iter().all(Problem::is_warning) {
+            true => Ok(self),
+            false => Err(Problems::new(self.warnings, text)),
+        }
+    }
 }
 
 /// Compiles a playbook.
@@ -62,13 +83,34 @@ pub fn compile(text: &str) -> Result<Compiled, Problems> {
     }
     let root = yaml::read(text).map_err(|problem| Problems::new(vec![*problem], text))?;
     let mut compiler = Compiler {
-        text: text.to_owned(),
+        lines: text.lines().map(str::to_owned).collect(),
         ..Compiler::default()
     };
-    let manifest = compiler.playbook(&root);
+    let mut manifest = compiler.playbook(&root).map(|(manifest, steps, finally)| {
+        compiler.check(&manifest, &steps, &finally);
+        compiler.secrets(&root);
+        manifest
+    });
+    let can_run = |found: &[Problem]| {
+        found
+            .iter()
+            .all(|problem| problem.is_warning() || problem.code == flow::INVALID_LITERAL)
+    };
+    // The types of literals are known only after the checks, so a second pass puts their canonical form in.
+    if can_run(&compiler.found) && !compiler.respelled.is_empty() {
+        let mut second = Compiler {
+            respelled: compiler.respelled,
+            ..Compiler::default()
+        };
+        manifest = second.playbook(&root).map(|(manifest, ..)| manifest);
+        compiler
+            .found
+            .extend(second.found.into_iter().filter(|problem| !problem.is_warning()));
+    }
     compiler.found.sort_by_key(|p| (p.place, p.code));
+    compiler.found.dedup();
     match manifest {
-        Some(manifest) if compiler.found.iter().all(Problem::is_warning) => Ok(Compiled {
+        Some(manifest) if can_run(&compiler.found) => Ok(Compiled {
             manifest,
             warnings: compiler.found,
             loops: compiler.written,
@@ -77,26 +119,30 @@ pub fn compile(text: &str) -> Result<Compiled, Problems> {
     }
 }
 
-/// What is found on the way.
+/// The state of one compilation.
 #[derive(Default)]
 struct Compiler {
     found: Vec<Problem>,
     uses: Vec<template::Use>,
-    /// Conditions of which it is known what they gave where the next expression is evaluated: which of `uses`, and what.
+    /// The conditions that precede the next expression, each as its use and its result.
     assumed: Vec<(usize, bool)>,
     /// Texts that are spelt like a reference.
     plain: Vec<template::Plain>,
-    /// What is undone when a step fails.
+    /// The steps that an `on_failure` compensates.
     undone: Vec<policy::Undone>,
-    /// What the names of a loop's body stand for while one of its rounds is compiled.
+    /// The round of a loop that is being compiled.
     round: looping::Round,
     /// The name that an item of the step has that is being compiled.
     item: Option<String>,
-    /// What is compiled or checked was before, in an earlier round of the same loop: its problems are told.
+    /// An earlier round of the loop has already reported the same problems.
     repeated: bool,
-    /// The playbook.
-    text: String,
-    /// The names that people gave to what a loop was unrolled to.
+    /// The lines of the playbook.
+    lines: Vec<String>,
+    /// The positions of the steps by name, without `finally`.
+    positions: BTreeMap<String, usize>,
+    /// The source with canonical literals, for each use that has others.
+    respelled: BTreeMap<usize, String>,
+    /// The loops, with the written names of their unrolled steps.
     written: Loops,
     /// The steps of `finally`, by name.
     finally: Vec<String>,
@@ -118,11 +164,11 @@ impl Compiler {
         }
         let message = self.written.text(message.into());
         let hint = self.written.text(hint.into());
-        self.tell(code, self.place_of(place), message, hint);
+        self.report(code, self.place_of(place), message, hint);
     }
 
     /// Notes a problem as it is given.
-    fn tell(&mut self, code: &'static str, place: Place, message: String, hint: String) {
+    fn report(&mut self, code: &'static str, place: Place, message: String, hint: String) {
         if !self.repeated {
             self.found.push(Problem {
                 code,
@@ -133,7 +179,8 @@ impl Compiler {
         }
     }
 
-    fn playbook(&mut self, root: &Node) -> Option<Manifest> {
+    /// Builds the manifest. Also returns `steps` and `finally` with their places.
+    fn playbook(&mut self, root: &Node) -> Option<(Manifest, Vec<step::Placed>, Vec<step::Placed>)> {
         let fields = self.fields(root, "a playbook", fields::TOP)?;
         let playbook = self.name_of(root, &fields);
         let version = self.version_of(root, &fields);
@@ -180,13 +227,11 @@ impl Compiler {
             finally: finally.iter().map(|s| s.step.clone()).collect(),
             outputs,
         };
-        self.check(&manifest, &steps, &finally);
-        self.secrets(root);
-        Some(manifest)
+        Some((manifest, steps, finally))
     }
 }
 
-/// The first format in which this step is what it says.
+/// The oldest manifest format that can express this step.
 fn format_of(step: &Step) -> u32 {
     let strategy = &step.strategy;
     let in_groups = strategy.has_groups();

@@ -1,4 +1,4 @@
-//! How a step's tasks are let go, who is asked first, what happens when they fail, and what undoes them.
+//! The policies of a step: strategy, gate, retries, timeouts, failure and compensation.
 
 use std::collections::BTreeSet;
 
@@ -14,15 +14,15 @@ use crate::yaml::{Data, Node};
 
 /// Retries of one task.
 pub(super) const RETRIES_MAX: u32 = 100;
-/// People who must agree.
+/// The largest quorum.
 pub(super) const QUORUM_MAX: u32 = 20;
 /// Groups of tasks.
 pub(super) const WAVES_MAX: usize = 100;
 
-/// What is undone when a step fails.
+/// An entry of `on_failure.compensate`.
 pub(super) struct Undone {
     pub place: Place,
-    /// As it is named there.
+    /// The name as written.
     pub name: String,
     /// The positions of the steps that are meant.
     pub steps: Vec<usize>,
@@ -279,8 +279,8 @@ impl Compiler {
         };
         let place = action.place;
         let action = self.text(action, "`do`")?;
-        let (with, places) = self.with(fields.get("with").copied(), &Where::Compensate(name.to_owned()));
-        self.action(&action, place, &with, &places);
+        let (mut with, places) = self.with(fields.get("with").copied(), &Where::Compensate(name.to_owned()));
+        self.action(&action, place, &mut with, &places);
         let with = with_defaults(&action, with);
         Some(Compensate { action, with })
     }
@@ -298,8 +298,8 @@ impl Compiler {
         };
         let place = action.place;
         let action = self.text(action, "`do`")?;
-        let (with, places) = self.with(fields.get("with").copied(), &Where::Task(name.to_owned()));
-        self.action(&action, place, &with, &places);
+        let (mut with, places) = self.with(fields.get("with").copied(), &Where::Task(name.to_owned()));
+        self.action(&action, place, &mut with, &places);
         let with = with_defaults(&action, with);
         let looks = catalogue::find(&action)
             .is_none_or(|declared| impact_of(declared, &with) == catalogue::Impact::Observe);

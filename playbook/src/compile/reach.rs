@@ -3,25 +3,33 @@
 use std::collections::BTreeSet;
 
 use super::Compiler;
+use super::bits::Bits;
 use super::step::Placed;
 use crate::eval::Scope;
 use crate::manifest::{Need, NeedState, OnFailure, Step};
 
-/// What must have been before a step begins.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Fact {
-    step: usize,
-    /// It failed; otherwise it succeeded.
-    failed: bool,
-    /// On the host of a task. Of two hosts one may fail and the other not.
-    by_host: bool,
+/// The steps that must have succeeded, and those that must have failed, before a step begins.
+#[derive(Clone, Default)]
+struct Required {
+    succeeded: Bits,
+    failed: Bits,
+}
+
+impl Required {
+    fn inherit(&mut self, other: &Required) {
+        self.succeeded.add(&other.succeeded);
+        self.failed.add(&other.failed);
+    }
+
+    fn conflict(&self) -> Option<usize> {
+        self.succeeded.intersection(&self.failed).iter().next()
+    }
 }
 
 impl Compiler {
-    /// Warns of each step that never begins. That one needs a failure that ends the run is told by itself.
-    pub(super) fn check_reach(&mut self, steps: &[Placed]) {
-        let facts = facts(steps);
-        let both: Vec<Option<usize>> = facts.iter().map(both).collect();
+    /// Warns of steps that never begin, except those that W0402 reports.
+    pub(super) fn check_reach(&mut self, steps: &[Placed], sorted: &[usize]) {
+        let both = conflicts(steps, sorted);
         let is_false: Vec<bool> = steps.iter().map(|placed| is_false(&placed.step)).collect();
         let is_in_vain = |at: usize| {
             let mut needs = steps[at].step.needs.iter();
@@ -36,19 +44,14 @@ impl Compiler {
             let mut needs = steps[at].step.needs.iter();
             needs.find(|need| need.state != NeedState::Done && never[usize::from(need.step)])
         };
-        loop {
-            let more: Vec<usize> = (0..steps.len())
-                .filter(|&at| !never[at] && dead_need(&never, at).is_some())
-                .collect();
-            if more.is_empty() {
-                break;
-            }
-            more.into_iter().for_each(|at| never[at] = true);
+        for &at in sorted {
+            never[at] = never[at] || dead_need(&never, at).is_some();
         }
+        let mut reported = BTreeSet::new();
         for (at, placed) in steps.iter().enumerate().filter(|&(at, _)| never[at]) {
             let name = &placed.step.name;
             // A loop of fewer rounds than it may have is as it should be.
-            if is_in_vain(at) || self.written.is_later_round(name) || self.is_told("W0404", placed) {
+            if is_in_vain(at) || self.written.is_later_round(name) || !reported.insert(placed.place) {
                 continue;
             }
             let (why, hint) = if is_false[at] {
@@ -86,7 +89,7 @@ pub(super) fn is_in_vain(need: &Need, other: &Step) -> bool {
     other.on_failure != OnFailure::Continue && !in_part
 }
 
-/// The step's condition reads nothing, and is false. One that calls something could take long to tell.
+/// Whether the condition is constant and false. Method calls could be slow, so they are not evaluated.
 fn is_false(step: &Step) -> bool {
     let scope = Scope::new();
     step.when
@@ -94,53 +97,33 @@ fn is_false(step: &Step) -> bool {
         .is_some_and(|when| !when.0.contains('.') && scope.knows(when) && scope.test(when) == Ok(false))
 }
 
-fn facts(steps: &[Placed]) -> Vec<BTreeSet<Fact>> {
-    let mut facts = vec![BTreeSet::new(); steps.len()];
-    let mut needs = steps.iter().flat_map(|placed| &placed.step.needs);
-    if needs.all(|need| need.state != NeedState::Failed) {
-        // Nothing can contradict anything.
-        return facts;
-    }
-    // Without circles, as many rounds as there are steps reach the end; few are needed.
-    loop {
-        let mut changed = false;
-        for (at, placed) in steps.iter().enumerate() {
-            for need in placed
-                .step
-                .needs
-                .iter()
-                .filter(|need| need.state != NeedState::Done)
-            {
-                let step = usize::from(need.step);
-                // Whoever ended so began, and so what it needs was so as well.
-                let behind = facts[step]
-                    .iter()
-                    .filter(|fact: &&Fact| need.by_host || !fact.by_host);
-                let mut more: Vec<Fact> = behind.copied().collect();
-                more.push(Fact {
-                    step,
-                    failed: need.state == NeedState::Failed,
-                    by_host: need.by_host,
-                });
-                let size = facts[at].len();
-                facts[at].extend(more);
-                changed |= size != facts[at].len();
+/// For each step, another step that would have to both succeed and fail before it.
+fn conflicts(steps: &[Placed], sorted: &[usize]) -> Vec<Option<usize>> {
+    // A step may fail on one host and succeed on another, so needs by host are kept apart.
+    let mut all = vec![(Required::default(), Required::default()); steps.len()];
+    for &at in sorted {
+        let (mut whole, mut by_host) = (Required::default(), Required::default());
+        for need in steps[at]
+            .step
+            .needs
+            .iter()
+            .filter(|need| need.state != NeedState::Done)
+        {
+            let other = usize::from(need.step);
+            // The other step began, so its own needs were met.
+            whole.inherit(&all[other].0);
+            if need.by_host {
+                by_host.inherit(&all[other].1);
+            }
+            let required = if need.by_host { &mut by_host } else { &mut whole };
+            match need.state {
+                NeedState::Failed => required.failed.insert(other),
+                _ => required.succeeded.insert(other),
             }
         }
-        if !changed {
-            return facts;
-        }
+        all[at] = (whole, by_host);
     }
-}
-
-/// A step that would have to succeed and to fail.
-fn both(facts: &BTreeSet<Fact>) -> Option<usize> {
-    let is_both = |fact: &&Fact| {
-        !fact.failed
-            && facts.contains(&Fact {
-                failed: true,
-                ..**fact
-            })
-    };
-    facts.iter().find(is_both).map(|fact| fact.step)
+    all.iter()
+        .map(|(whole, by_host)| whole.conflict().into_iter().chain(by_host.conflict()).min())
+        .collect()
 }

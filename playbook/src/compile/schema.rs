@@ -8,13 +8,13 @@
 //! (names, order, expressions) is `validate`'s. Beyond what `validate` asks, it wants `info` to be of its types.
 
 use catalogue::RunsOn;
-use catalogue::schema::{DURATION_PATTERN, SIZE_PATTERN};
+
 use serde_json::{Map, Value, json};
 
 use super::fields::{self, Known};
 use super::{kinds, policy, triggers};
 
-/// What `parse_type` takes beside `list<T>`, `map<T>` and an enum.
+/// The names of the scalar types.
 const TYPES: &[&str] = &[
     "string",
     "int",
@@ -22,6 +22,7 @@ const TYPES: &[&str] = &[
     "bool",
     "timestamp",
     "duration",
+    "size",
     "ip",
     "cidr",
     "url",
@@ -32,6 +33,10 @@ const TYPES: &[&str] = &[
     "artifact",
     "json",
 ];
+// Typed values have many spellings. These patterns catch plain slips, and `validate` judges the rest.
+const DURATION_PATTERN: &str = "[0-9].*[A-Za-z]";
+const SIZE_PATTERN: &str = "[0-9]";
+const SHA256_PATTERN: &str = "(^|[^0-9A-Fa-f])([0-9A-Fa-f]{2}[ :-]?){31}[0-9A-Fa-f]{2}([^0-9A-Fa-f]|$)";
 const PLAYBOOK_NAME: &str = "^[a-z0-9-]{1,63}$";
 const IDENTIFIER: &str = "^[a-z][a-z0-9_]{0,62}$";
 
@@ -369,12 +374,12 @@ fn step_field(field: &str) -> Value {
                 _ => missing("loop", field),
             }),
         ),
-        other => around(other),
+        other => common_field(other),
     }
 }
 
-/// What stands around whatever a step does.
-fn around(field: &str) -> Value {
+/// The fields that all kinds of steps share.
+fn common_field(field: &str) -> Value {
     match field {
         "needs" => about(
             "`a`: a succeeded; `b.done`: b ended, in whatever way; `c.failed`: c failed. Without: starts at once.",
@@ -541,7 +546,7 @@ fn action(field: &str) -> Value {
     }
 }
 
-/// What stands under `with` is what the action takes; an action of an agent needs hosts, and no other has them.
+/// Adds the rules of each action: its parameters, and whether it needs `targets`.
 fn doing(mut schema: Value) -> Value {
     let is_step = schema["properties"].get("targets").is_some();
     let rules: Vec<Value> = catalogue::all()
@@ -565,9 +570,17 @@ fn doing(mut schema: Value) -> Value {
     schema
 }
 
-/// The schema of a value, for text in which an expression may stand in its place or in that of any part of it.
+/// Relaxes a schema to accept other spellings, and an expression in place of any part.
 fn or_expressions(schema: &Value) -> Value {
     let mut relaxed = schema.clone();
+    if let Some(kind) = catalogue::kind_of(schema) {
+        relaxed["pattern"] = Value::from(match kind {
+            values::Kind::Duration => DURATION_PATTERN,
+            values::Kind::Size => SIZE_PATTERN,
+            values::Kind::Sha256 => SHA256_PATTERN,
+            _ => r"\S",
+        });
+    }
     if let Some(properties) = relaxed.get_mut("properties").and_then(Value::as_object_mut) {
         for property in properties.values_mut() {
             *property = in_place_of(property);
@@ -633,7 +646,7 @@ fn flag() -> Value {
     json!({"type": "boolean"})
 }
 
-/// A test makes the schema, so this is met by whoever adds a field, and by nobody else.
+/// A test builds the schema, so only a developer who adds a field sees this panic.
 fn missing(construct: &str, field: &str) -> Value {
     panic!("the field `{field}` of `{construct}` has no schema")
 }

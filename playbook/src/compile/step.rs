@@ -1,11 +1,12 @@
 //! The steps.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use super::Compiler;
 use super::fields::{self, Fields};
 use super::looping::{self, Raw, Round, What};
-use super::template::{Place as Where, Wanted};
+use super::template::{Place as Where, Use, Wanted};
 use crate::manifest::{ItemHost, Kind, Need, NeedState, Over, STEPS_MAX, Step};
 use crate::problem::Place;
 use crate::yaml::{Data, Node};
@@ -13,7 +14,7 @@ use crate::yaml::{Data, Node};
 /// Rules of all steps, those of each round counted.
 const RULES_MAX: usize = 5_000;
 
-/// A step and where it stands.
+/// A step with its places in the text.
 pub(super) struct Placed {
     pub step: Step,
     pub place: Place,
@@ -23,10 +24,21 @@ pub(super) struct Placed {
     pub item: Option<String>,
     /// The conditions that held if it began: which of the uses.
     pub asked: Vec<usize>,
+    /// The uses that are its expressions.
+    pub uses: Range<usize>,
+}
+
+impl Placed {
+    /// The expression of its `foreach.in`.
+    pub fn list<'a>(&self, uses: &'a [Use]) -> Option<&'a Use> {
+        uses[self.uses.clone()]
+            .iter()
+            .find(|used| used.wanted == Some(Wanted::List))
+    }
 }
 
 impl Compiler {
-    /// `steps` and `finally`. None: there are too many, which is told.
+    /// Compiles `steps` and `finally`. None: a limit is exceeded.
     pub(super) fn all_steps(
         &mut self,
         root: &Node,
@@ -96,10 +108,13 @@ impl Compiler {
             if !seen.insert(raw.name.as_str()) {
                 let hint = "a step's name is unique, `finally` and the rounds of loops included";
                 let message = format!("there are two steps `{}`", raw.name);
-                self.tell("E0114", raw.place, message, hint.to_owned());
+                self.report("E0114", raw.place, message, hint.to_owned());
             }
         }
         let names: Vec<String> = steps.iter().map(|raw| raw.name.clone()).collect();
+        for (at, name) in names.iter().enumerate() {
+            self.positions.entry(name.clone()).or_insert(at);
+        }
         self.finally = finally.iter().map(|raw| raw.name.clone()).collect();
         let mut compile = |list: &[Raw<'_>], finally| {
             let placed = list.iter().map(|raw| self.raw_step(raw, finally, &names));
@@ -111,6 +126,7 @@ impl Compiler {
     }
 
     fn raw_step(&mut self, raw: &Raw<'_>, finally: bool, names: &[String]) -> Placed {
+        let first_use = self.uses.len();
         self.round = raw.round.clone();
         self.repeated = self.round.is_repeated();
         let placed = match &raw.what {
@@ -125,8 +141,9 @@ impl Compiler {
         self.round = Round::default();
         self.item = None;
         self.repeated = false;
-        // What did not compile keeps its place: needs are positions.
+        // Needs are positions, so a step that did not compile gets a placeholder.
         let mut placed = placed.unwrap_or_else(|| looping::placed(raw, Vec::new(), Vec::new(), None));
+        placed.uses = first_use..self.uses.len();
         placed.step.needs.extend(
             raw.after
                 .iter()
@@ -213,6 +230,7 @@ impl Compiler {
             targets,
             item,
             asked,
+            uses: 0..0,
         })
     }
 
@@ -243,7 +261,7 @@ impl Compiler {
             ),
         }
         let without: &[&str] = match kind {
-            // What its run did is undone by that run.
+            // A child run undoes its own steps.
             Kind::Playbook { .. } => &["compensate", "probe"],
             Kind::Notify { .. } if *over != Over::Once => &["gate", "expect", "compensate", "probe"],
             Kind::Notify { .. } => &["strategy", "gate", "expect", "compensate", "probe"],

@@ -1,4 +1,4 @@
-//! Values in which `${expressions}` may stand, and the expressions themselves.
+//! Compiles expressions, and values that contain `${expressions}`.
 
 use std::collections::BTreeMap;
 
@@ -9,12 +9,12 @@ use crate::manifest::{Expression, Template, TextPart};
 use crate::problem;
 use crate::yaml::{Data, Node};
 
-/// Where in a playbook an expression stands: decides what it may read.
+/// The context of an expression, which decides the names in scope.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Place {
     /// `inputs.*.from`: the event or group that started the run.
     From,
-    /// Of a trigger: the event, or the group.
+    /// A trigger: the event or the group.
     Trigger,
     /// `limits`: inputs, config, and what started the run.
     Limits,
@@ -22,17 +22,17 @@ pub(super) enum Place {
     Targets,
     /// `targets.*.select`: those and `agent`.
     Select,
-    /// Of a step as a whole: no host, no item.
+    /// A whole step: no host and no item.
     Step(String),
-    /// Of each task of a step: its host and its item too.
+    /// A task: also its host and its item.
     Task(String),
     /// `expect`: those and `output`.
     Expect(String),
-    /// `compensate`: what the task saw, and its `output`.
+    /// `compensate`: the task's scope and its `output`.
     Compensate(String),
-    /// `probe.expect`: what the task saw, and the probe's `output`.
+    /// `probe.expect`: the task's scope and the probe's `output`.
     Probe(String),
-    /// `wait_event.when`: what the step sees, and the `event`.
+    /// `wait_event.when`: the step's scope and the `event`.
     Event(String),
     /// `retry.when`: `error`.
     Retry(String),
@@ -51,7 +51,7 @@ impl Place {
         )
     }
 
-    /// It is asked for each task of a step.
+    /// Whether the expression is evaluated for each task.
     pub fn is_of_a_task(&self) -> bool {
         matches!(
             self,
@@ -60,20 +60,22 @@ impl Place {
     }
 }
 
-/// One expression, and where it stands: checked when all steps are known.
+/// One occurrence of an expression. It is checked when all steps are known.
 pub(super) struct Use {
     pub at: Place,
     pub place: problem::Place,
     /// As it was written; `parsed` has the names of its round, within a loop.
     pub source: String,
     pub parsed: Parsed,
+    /// The expression as the manifest has it.
+    pub compiled: Expression,
     /// Steps whose `here` it reads.
     pub here: Vec<String>,
-    /// In a later round of a loop: what is wrong with it was told.
+    /// An earlier round of the loop has already reported its problems.
     pub repeated: bool,
-    /// What it has to give, where its field says so.
+    /// The type that its field requires, if any.
     pub wanted: Option<Wanted>,
-    /// What is known to hold where it is evaluated: which of the uses, and what it gave.
+    /// The conditions that precede it, each as its use and its result.
     pub assumed: Vec<(usize, bool)>,
 }
 
@@ -84,7 +86,7 @@ pub(super) struct Plain {
     pub text: String,
 }
 
-/// What an expression has to give.
+/// The required type of an expression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Wanted {
     /// True or false.
@@ -188,7 +190,7 @@ impl Compiler {
             Template::Literal(value) => value.is_array(),
             Template::Text(_) | Template::Map(_) => false,
         };
-        // A forgotten `${...}` is told as that.
+        // E0206 reports a forgotten `${...}`.
         let is_plain = matches!(&node.data, Data::Text(text) if is_spelt_as_path(text));
         if !is_list && !is_plain {
             let hint = match &node.data {
@@ -253,7 +255,7 @@ impl Compiler {
         }
     }
 
-    /// Here no expression stands. Other programs write `${...}` too, so only what names a value of a playbook is meant as one.
+    /// Reports `${...}` where it is not evaluated. Other programs use that syntax too, so only names in scope count.
     pub(super) fn refuse_reference(&mut self, text: &str, place: problem::Place, hint: &str) {
         let read = text.match_indices("${").find_map(|(at, _)| {
             let read = &text[at + 2..][..closing(&text[at + 2..])?];
@@ -278,8 +280,8 @@ impl Compiler {
         }
     }
 
-    /// `{{ inputs.name }}` is a value in other tools, and only text here. Texts of many lines are rules and scripts, which may look
-    /// for such things, and `config` is what attackers ask for.
+    /// Reports `{{ inputs.name }}`. Multi-line texts and `config` are exempt, because detection rules search for such
+    /// text.
     fn refuse_braces(&mut self, literal: &str, place: problem::Place) {
         let is_meant = |name: &str| {
             let is_in_scope = SCOPE.contains(&name) && name != "config";
@@ -331,7 +333,8 @@ impl Compiler {
             return None;
         }
         let written = source.to_owned();
-        let (source, parsed) = match self.round.rewrite(source, &parsed) {
+        let respelled = self.respelled.remove(&self.uses.len());
+        let (source, parsed) = match respelled.or_else(|| self.round.rewrite(source, &parsed)) {
             None => (source.to_owned(), parsed),
             Some(source) => match eval::parse(&source) {
                 Ok(parsed) => (source, parsed),
@@ -347,18 +350,19 @@ impl Compiler {
             },
         };
         let here = here_of(&parsed);
-        let rewritten = rewrite(&source, &parsed);
+        let compiled = Expression(rewrite(&source, &parsed));
         self.uses.push(Use {
             at: at.clone(),
             place,
             source: written,
             parsed,
+            compiled: compiled.clone(),
             here,
             repeated: self.repeated,
             wanted,
             assumed: self.assumed.clone(),
         });
-        Some(Expression(rewritten))
+        Some(compiled)
     }
 }
 
@@ -426,20 +430,15 @@ fn rewrite(source: &str, parsed: &Parsed) -> String {
     })
 }
 
-/// Replaces chains of names: for a path, how many of its names, and by what.
+/// Replaces the beginnings of paths. `by` returns the number of names to replace, and the new text.
 pub(super) fn replace(
     source: &str,
     parsed: &Parsed,
     by: impl Fn(&[String]) -> Option<(usize, String)>,
 ) -> String {
     let mut cuts: Vec<(usize, usize, String)> = Vec::new();
-    for (at, path) in &parsed.places {
+    for &(start, ref path) in &parsed.places {
         let Some((count, text)) = by(path) else { continue };
-        // Places are counted in characters.
-        let start = source
-            .char_indices()
-            .nth(*at)
-            .map_or(source.len(), |(byte, _)| byte);
         let names: Vec<&str> = path[..count].iter().map(String::as_str).collect();
         if let Some(end) = chain_end(source, start, &names) {
             cuts.push((start, end, text));

@@ -1,4 +1,4 @@
-//! What stands at the top of a playbook, but for the steps.
+//! The top-level sections of a playbook, except the steps.
 
 use std::collections::BTreeMap;
 
@@ -98,7 +98,7 @@ impl Compiler {
             input.default = self.default_of(name, &input, &default.to_json(), default.place);
         }
         if input.from.is_none() && (fields.contains_key("from") || fields.contains_key("default")) {
-            // It is given, also where that did not compile.
+            // This avoids a second error about a missing value.
             input.default.get_or_insert(Value::Null);
         }
         let of_artifact = input.kind == Type::Artifact;
@@ -134,7 +134,7 @@ impl Compiler {
         }
     }
 
-    /// What inputs and the fields of forms have in common.
+    /// Compiles the fields that inputs and forms share.
     pub(super) fn input_of(&mut self, name: &str, place: Place, fields: &Fields<'_>) -> Option<Input> {
         let Some(kind) = fields.get("type") else {
             self.problem(
@@ -207,7 +207,7 @@ impl Compiler {
                 "E0110",
                 node.place,
                 format!("unknown type {}", node.to_json()),
-                "string, int, float, bool, timestamp, duration, ip, cidr, url, email, host, sha256, path, artifact, json, \
+                "string, int, float, bool, timestamp, duration, size, ip, cidr, url, email, host, sha256, path, artifact, json, \
                  list<T>, map<T> or {enum: [a, b]}",
             );
         }
@@ -287,7 +287,7 @@ impl Compiler {
     }
 }
 
-/// Stands for an input that was declared wrongly, which is told: it may be anything, and is given.
+/// The placeholder of an input that did not compile. It causes no further errors.
 pub(super) fn undeclared() -> Input {
     Input {
         kind: Type::Json,

@@ -1,8 +1,7 @@
-//! What people wrote, where the compiler works with something else: the names of steps that a loop was unrolled to, and the
-//! places of what stands within an expression.
+//! Maps unrolled steps and parts of expressions back to their names and places in the text.
 
 use super::Compiler;
-use super::step::Placed;
+
 use super::template::Use;
 use crate::loops::{Unrolled, is_of_name};
 use crate::nearest;
@@ -10,7 +9,7 @@ use crate::problem::Place;
 
 /// A part of an expression that is looked at.
 pub(super) struct Focus {
-    /// Of the expression.
+    /// The place of the expression.
     place: Place,
     source: String,
     part: String,
@@ -21,9 +20,9 @@ impl Compiler {
     pub(super) fn step_number(&mut self, name: &str, place: Place, names: &[String]) -> Option<usize> {
         let of_round = self.round.step(name);
         let found = match &of_round {
-            Some(step) => names.iter().position(|known| known == step),
+            Some(step) => self.positions.get::<str>(step).copied(),
             None if self.written.is_unrolled(name) => None,
-            None => names.iter().position(|known| known == name),
+            None => self.positions.get(name).copied(),
         };
         if found.is_none() {
             let (message, hint) = if self.finally.iter().any(|known| known == name) {
@@ -35,12 +34,12 @@ impl Compiler {
                 let message = format!("there is no step `{name}`");
                 (message, self.step_hint(name, self.round.any(), names))
             };
-            self.tell("E0118", place, message, hint);
+            self.report("E0118", place, message, hint);
         }
         found
     }
 
-    /// What to write instead of a step's name that there is not. `reader`: the step that names it.
+    /// The hint for an unknown step name. `reader` is the step that uses it.
     pub(super) fn step_hint(&self, name: &str, reader: Option<&str>, names: &[String]) -> String {
         if let Some(unrolled) = self.written.find(name) {
             return unrolled.hint();
@@ -53,12 +52,12 @@ impl Compiler {
     pub(super) fn refuse_unrolled(&mut self, source: &str, place: Place) {
         if let Some(name) = self.written.read_by(source) {
             let hint = self.written.find(name).map_or(String::new(), Unrolled::hint);
-            self.tell("E0307", place, format!("there is no step `{name}`"), hint);
+            self.report("E0307", place, format!("there is no step `{name}`"), hint);
         }
     }
 
     /// Problems of this expression are from now on those of this chain of names in it.
-    pub(super) fn look_at(&mut self, used: &Use, path: &[String]) {
+    pub(super) fn focus_on(&mut self, used: &Use, path: &[String]) {
         if !self.repeated {
             self.focus = Some(Focus {
                 place: used.place,
@@ -68,7 +67,7 @@ impl Compiler {
         }
     }
 
-    /// The place of a problem: that of what is looked at, where it is about an expression.
+    /// Narrows the place of an expression to the part in focus.
     pub(super) fn place_of(&self, place: Place) -> Place {
         let Some(focus) = self.focus.as_ref().filter(|focus| focus.place == place) else {
             return place;
@@ -79,16 +78,15 @@ impl Compiler {
             .unwrap_or(place)
     }
 
-    /// Where a character of an expression stands, counted from 0. `place`: of the value that holds the expression. None: it is
-    /// written otherwise there, as with escapes.
+    /// The place of character `at` of an expression whose YAML value begins at `place`. None: escapes hide it.
     pub(super) fn place_within(&self, place: Place, source: &str, at: usize) -> Option<Place> {
         let is_ink = |c: &char| !c.is_whitespace() && *c != '\\';
         let wanted: String = source.chars().filter(is_ink).collect();
         let before = source.chars().take(at).filter(is_ink).count();
-        // YAML folds lines, takes their indentation off, and escapes quotes: what remains is compared.
+        // YAML changes whitespace and escapes, so the search ignores both.
         let (mut ink, mut places) = (String::new(), Vec::new());
         let above = place.line.checked_sub(1)?;
-        for (line, text) in (place.line..).zip(self.text.lines().skip(above as usize)) {
+        for (line, text) in (place.line..).zip(self.lines.get(above as usize..)?) {
             let skipped = if line == place.line {
                 place.column.saturating_sub(1)
             } else {
@@ -100,7 +98,8 @@ impl Compiler {
                     places.push(Place { line, column });
                 }
             }
-            if ink.len() > wanted.len() + BEFORE_BYTES_MAX {
+            let is_found = ink.find(&wanted).is_some_and(|at| at + wanted.len() < ink.len());
+            if is_found || ink.len() > wanted.len() + BEFORE_BYTES_MAX {
                 break;
             }
         }
@@ -108,16 +107,9 @@ impl Compiler {
         let first = ink[..found].chars().count();
         places.get(first + before).or(places.last()).copied()
     }
-
-    /// The step of a problem, for it is told once of all rounds.
-    pub(super) fn is_told(&self, code: &str, placed: &Placed) -> bool {
-        self.found
-            .iter()
-            .any(|problem| (problem.code, problem.place) == (code, placed.place))
-    }
 }
 
-/// Of a text for people that stands before an expression in it, without its spaces.
+/// How far into a value an expression is searched for, without whitespace.
 const BEFORE_BYTES_MAX: usize = 4_096;
 
 /// Where a chain of names stands in an expression, in characters.

@@ -1,6 +1,6 @@
-//! What people write who know another language: `a and not b`, `failed > 50%`, `{{ inputs.name }}`.
+//! Hints for the syntax of other languages: `a and not b`, `failed > 50%`, `{{ inputs.name }}`.
 
-/// The first sign or word of an expression that is none of the language: of which character, and what is written for it.
+/// The character offset of the first foreign token, and its hint.
 pub(super) fn first(source: &str) -> Option<(usize, &'static str)> {
     let chars: Vec<char> = source.chars().collect();
     let mut quote = None;
@@ -34,7 +34,7 @@ pub(super) fn first(source: &str) -> Option<(usize, &'static str)> {
 const SHARE: &str =
     "`%` is what a division leaves, not a share; for more than half write `failed * 2 > total`";
 
-/// What is written for a word that is none of the language.
+/// The hint for a foreign keyword.
 pub(super) fn instead_of(word: &str) -> Option<&'static str> {
     Some(match word {
         "and" | "AND" => "for `and` write `&&`",
@@ -42,6 +42,25 @@ pub(super) fn instead_of(word: &str) -> Option<&'static str> {
         "not" | "NOT" => "for `not` write `!`, as in `!(a in b)`",
         _ => return None,
     })
+}
+
+/// The refusal for an unbound name that is a type in CEL.
+pub(crate) fn type_as_value(name: &str) -> Option<String> {
+    let types = [
+        "bool",
+        "bytes",
+        "double",
+        "int",
+        "list",
+        "map",
+        "null_type",
+        "string",
+        "type",
+        "uint",
+    ];
+    types
+        .contains(&name)
+        .then(|| format!("there is no `{name}`: types as values are not supported"))
 }
 
 fn is_of_name(c: char) -> bool {
@@ -59,11 +78,11 @@ pub(crate) struct Braced<'t> {
     pub at: usize,
     /// The first of the names.
     pub name: &'t str,
-    /// What is read, without filters: `inputs.name`.
+    /// The path without filters: `inputs.name`.
     pub read: &'t str,
 }
 
-/// Every `{{ name.field }}` of a text; not `${{`, which nobody writes by habit here.
+/// Every `{{ name.field }}` of a text, except `${{`.
 pub(crate) fn braced(text: &str) -> impl Iterator<Item = Braced<'_>> {
     text.match_indices("{{").filter_map(|(at, _)| {
         let (inner, _) = text[at + 2..].split_once("}}")?;

@@ -1,4 +1,4 @@
-//! What an expression gives, as far as its form tells, in the words of JSON Schema; and what in it can never be right.
+//! Infers the type of an expression as a JSON Schema, and finds type errors.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -6,12 +6,15 @@ use std::collections::BTreeSet;
 use cel::common::ast::{CallExpr, ComprehensionExpr, Expr, IdedExpr, LiteralValue, operators};
 use serde_json::{Value, json};
 
-use super::machine::Shape;
 use super::operands;
 use super::program::{Parsed, path_of};
+use super::shape::Shape;
 use crate::nearest;
 
-/// What a path reads.
+/// The JSON Schema of a value, if it is known. Schemas of outputs are large, so they are borrowed.
+pub(crate) type Schema<'s> = Option<Cow<'s, Value>>;
+
+/// The result of following a path through a schema.
 pub(crate) enum Read<'a> {
     /// Something of this schema, or anything.
     Known(Option<Cow<'a, Value>>),
@@ -32,11 +35,11 @@ pub(crate) enum Mistake {
     Share { message: String, hint: String },
 }
 
-/// What an expression gives (None: its form does not tell) and what is wrong in it. `read` gives the schema of a path.
-pub(crate) fn form_of(
+/// The schema of an expression's result, and its type errors. `read` returns the schema of a path.
+pub(crate) fn form_of<'s>(
     parsed: &Parsed,
-    read: &dyn Fn(&[String]) -> Option<Value>,
-) -> (Option<Value>, Vec<Mistake>) {
+    read: &dyn Fn(&[String]) -> Schema<'s>,
+) -> (Schema<'s>, Vec<Mistake>) {
     let mut form = Form {
         read,
         bound: Vec::new(),
@@ -48,27 +51,35 @@ pub(crate) fn form_of(
 
 /// Follows a path from this place on.
 pub(crate) fn follow<'a>(schema: Option<Cow<'a, Value>>, path: &[String], from: usize) -> Read<'a> {
-    let Some(mut schema) = schema else {
-        return Read::Known(None);
-    };
+    match schema {
+        None => Read::Known(None),
+        Some(schema) if from >= path.len() => Read::Known(Some(schema)),
+        Some(Cow::Borrowed(schema)) => descend(schema, path, from),
+        Some(Cow::Owned(schema)) => match descend(&schema, path, from) {
+            Read::Known(found) => Read::Known(found.map(|found| Cow::Owned(found.into_owned()))),
+            Read::Missing(at, fields) => Read::Missing(at, fields),
+        },
+    }
+}
+
+fn descend<'a>(mut schema: &'a Value, path: &[String], from: usize) -> Read<'a> {
     for (at, field) in path.iter().enumerate().skip(from) {
         let fields = schema.get("properties").and_then(Value::as_object);
         let others = schema.get("additionalProperties");
         let next = fields
             .and_then(|fields| fields.get(field))
-            .or(others.filter(|others| others.is_object()))
-            .cloned();
+            .or(others.filter(|others| others.is_object()));
         let is_closed = others == Some(&Value::Bool(false));
         schema = match (next, fields) {
-            (Some(next), _) => Cow::Owned(next),
+            (Some(next), _) => next,
             (None, Some(fields)) if is_closed => {
                 return Read::Missing(at, fields.keys().cloned().collect());
             }
-            (None, None) if is_plain(&schema) => return Read::Missing(at, Vec::new()),
+            (None, None) if is_plain(schema) => return Read::Missing(at, Vec::new()),
             (None, _) => return Read::Known(None),
         };
     }
-    Read::Known(Some(schema))
+    Read::Known(Some(Cow::Borrowed(schema)))
 }
 
 /// `.name`, or `["other name"]`.
@@ -79,7 +90,7 @@ fn spelt(field: &str) -> String {
     }
 }
 
-/// What is said of a field that is not there: the message, and the hint.
+/// The message and the hint for an unknown field.
 pub(crate) fn missing(path: &[String], at: usize, fields: &[String]) -> (String, String) {
     let before: String = path[1..at].iter().map(|field| spelt(field)).collect();
     let (before, field) = (format!("{}{before}", path[0]), &path[at]);
@@ -127,36 +138,48 @@ fn is_plain(schema: &Value) -> bool {
     types(schema).is_some_and(|types| !types.contains("object") && !types.contains("null"))
 }
 
-fn of_type(name: &str) -> Option<Value> {
-    Some(json!({"type": name}))
+fn of_type<'s>(name: &str) -> Schema<'s> {
+    Some(Cow::Owned(json!({"type": name})))
 }
 
-pub(super) fn items_of(list: Option<&Value>) -> Option<Value> {
-    list?.get("items").cloned()
+/// The schema of a list of these items.
+pub(crate) fn list_of(items: Value) -> Value {
+    let mut list = json!({"type": "array"});
+    list["items"] = items;
+    list
 }
 
-struct Form<'a> {
-    read: &'a dyn Fn(&[String]) -> Option<Value>,
+fn items_of<'s>(list: &Schema<'s>) -> Schema<'s> {
+    match list.as_ref()? {
+        Cow::Borrowed(list) => list.get("items").map(Cow::Borrowed),
+        Cow::Owned(list) => list.get("items").cloned().map(Cow::Owned),
+    }
+}
+
+struct Form<'a, 's> {
+    read: &'a dyn Fn(&[String]) -> Schema<'s>,
     /// The names that the comprehensions around bind.
-    bound: Vec<(String, Option<Value>)>,
+    bound: Vec<(String, Schema<'s>)>,
     mistakes: Vec<Mistake>,
 }
 
-impl Form<'_> {
+impl<'s> Form<'_, 's> {
     /// Once, for a part can be looked at twice.
-    fn tell(&mut self, mistake: Option<Mistake>) {
+    fn report(&mut self, mistake: Option<Mistake>) {
         let new = mistake.filter(|mistake| !self.mistakes.contains(mistake));
         self.mistakes.extend(new);
     }
 
-    fn of(&mut self, node: &IdedExpr) -> Option<Value> {
+    fn of(&mut self, node: &IdedExpr) -> Schema<'s> {
         match &node.expr {
             Expr::Literal(literal) => match literal {
                 LiteralValue::Boolean(_) => of_type("boolean"),
                 LiteralValue::Double(_) => of_type("number"),
                 LiteralValue::Int(_) | LiteralValue::UInt(_) => of_type("integer"),
                 LiteralValue::Null => of_type("null"),
-                LiteralValue::String(text) => Some(json!({"type": "string", "const": text.inner()})),
+                LiteralValue::String(text) => {
+                    Some(Cow::Owned(json!({"type": "string", "const": text.inner()})))
+                }
                 LiteralValue::Bytes(_) => None,
             },
             Expr::List(list) => {
@@ -186,7 +209,7 @@ impl Form<'_> {
         }
     }
 
-    fn path(&mut self, path: &[String]) -> Option<Value> {
+    fn path(&mut self, path: &[String]) -> Schema<'s> {
         let bound = self.bound.iter().rev().find(|(name, _)| *name == path[0]);
         match bound.map(|(_, schema)| schema.clone()) {
             Some(schema) => self.followed(schema, path),
@@ -195,26 +218,34 @@ impl Form<'_> {
     }
 
     /// From the second name of the path on.
-    fn followed(&mut self, schema: Option<Value>, path: &[String]) -> Option<Value> {
-        match follow(schema.map(Cow::Owned), path, 1) {
-            Read::Known(schema) => schema.map(Cow::into_owned),
+    fn followed(&mut self, schema: Schema<'s>, path: &[String]) -> Schema<'s> {
+        match follow(schema, path, 1) {
+            Read::Known(schema) => schema,
             Read::Missing(at, fields) => {
                 let (message, hint) = missing(path, at, &fields);
-                self.tell(Some(Mistake::Field { message, hint }));
+                self.report(Some(Mistake::Field { message, hint }));
                 None
             }
         }
     }
 
-    fn comprehension(&mut self, each: &ComprehensionExpr) -> Option<Value> {
+    fn comprehension(&mut self, each: &ComprehensionExpr) -> Schema<'s> {
         let list = self.of(&each.iter_range);
-        self.tell(operands::range((&each.iter_range, list.as_ref())));
-        self.bound.push((each.iter_var.clone(), items_of(list.as_ref())));
+        self.report(operands::range((&each.iter_range, list.as_deref())));
+        self.bound.push((each.iter_var.clone(), items_of(&list)));
         let gives = match Shape::of(each) {
             Shape::Append { guard, item } => {
                 guard.into_iter().for_each(|guard| self.condition(guard));
                 match self.of(item) {
-                    Some(item) => Some(json!({"type": "array", "items": item})),
+                    // `filter` keeps the type of its list.
+                    Some(Cow::Borrowed(item))
+                        if list
+                            .as_deref()
+                            .is_some_and(|list| std::ptr::eq(&list["items"], item)) =>
+                    {
+                        list
+                    }
+                    Some(item) => Some(Cow::Owned(list_of(item.into_owned()))),
                     None => of_type("array"),
                 }
             }
@@ -230,18 +261,18 @@ impl Form<'_> {
 
     fn condition(&mut self, node: &IdedExpr) {
         let gives = self.of(node);
-        self.tell(operands::condition((node, gives.as_ref())));
+        self.report(operands::condition((node, gives.as_deref())));
     }
 
-    fn call(&mut self, call: &CallExpr) -> Option<Value> {
+    fn call(&mut self, call: &CallExpr) -> Schema<'s> {
         let nodes: Vec<&IdedExpr> = call.target.as_deref().into_iter().chain(&call.args).collect();
-        let given: Vec<Option<Value>> = nodes.iter().map(|node| self.of(node)).collect();
+        let given: Vec<Schema<'s>> = nodes.iter().map(|node| self.of(node)).collect();
         let sides: Vec<Side<'_>> = nodes
             .iter()
             .copied()
-            .zip(given.iter().map(Option::as_ref))
+            .zip(given.iter().map(Option::as_deref))
             .collect();
-        self.tell(operands::mistake(&call.func_name, &sides));
+        self.report(operands::mistake(&call.func_name, &sides));
         let first = || given.first().cloned().flatten();
         match (call.func_name.as_str(), nodes.as_slice()) {
             (
@@ -274,24 +305,25 @@ impl Form<'_> {
                 _,
             ) => of_type("boolean"),
             ("join" | "lowerAscii" | "string" | "trim" | "upperAscii", _) => of_type("string"),
-            ("distinct" | "sort", _) => first().or_else(|| of_type("array")),
+            ("distinct" | "sort" | "take", _) => first().or_else(|| of_type("array")),
             ("flatten", _) => {
-                let items = items_of(first().as_ref());
-                match items.as_ref().and_then(types) {
+                let items = given.first().and_then(items_of);
+                match items.as_deref().and_then(types) {
                     Some(types) if types.iter().eq(["array"]) => items,
                     // Items that are no lists stay.
                     Some(types) if !types.contains("array") => first(),
                     _ => of_type("array"),
                 }
             }
-            ("min" | "max", _) => items_of(first().as_ref()),
-            ("split", _) => Some(json!({"type": "array", "items": {"type": "string"}})),
+            ("min" | "max", _) => given.first().and_then(items_of),
+            ("split", _) => Some(Cow::Owned(list_of(json!({"type": "string"})))),
             ("int" | "size", _) => of_type("integer"),
+            (name, _) if super::time::is_accessor(name) => of_type("integer"),
             ("double", _) => of_type("number"),
             ("timestamp", _) => of_type("timestamp"),
             ("duration", _) => of_type("duration"),
             (operators::NEGATE, _) => first(),
-            (operators::INDEX, _) => items_of(first().as_ref()),
+            (operators::INDEX, _) => given.first().and_then(items_of),
             (
                 operator @ (operators::ADD
                 | operators::SUBSTRACT
@@ -303,15 +335,15 @@ impl Form<'_> {
                 if operator == operators::DIVIDE {
                     self.share(left, right);
                 }
-                let of = |n: usize| given[n].as_ref().and_then(types);
+                let of = |n: usize| given[n].as_deref().and_then(types);
                 let gives = operands::result(operator, &of(0)?, &of(1)?);
-                (!gives.is_empty()).then(|| json!({"type": gives}))
+                (!gives.is_empty()).then(|| Cow::Owned(json!({"type": gives})))
             }
             (operators::CONDITIONAL, _) => {
-                let of = |n: usize| given.get(n)?.as_ref().and_then(types);
+                let of = |n: usize| given.get(n)?.as_deref().and_then(types);
                 let mut either = of(1)?;
                 either.extend(of(2)?);
-                Some(json!({"type": either}))
+                Some(Cow::Owned(json!({"type": either})))
             }
             _ => None,
         }
@@ -319,9 +351,9 @@ impl Form<'_> {
 
     /// Two values that can never be equal, or that have no order.
     fn compare(&mut self, left: Side<'_>, right: Side<'_>, has_order: bool) {
-        let is_told = matches!(self.mistakes.last(), Some(Mistake::Share { .. }));
+        let is_reported = matches!(self.mistakes.last(), Some(Mistake::Share { .. }));
         let is_share = |one: Side<'_>, other: Side<'_>| is_fraction(one.0) && is_quotient(other);
-        if !is_told && (is_share(left, right) || is_share(right, left)) {
+        if !is_reported && (is_share(left, right) || is_share(right, left)) {
             self.mistakes.push(Mistake::Share {
                 message:
                     "a whole number divided by another gives a whole number, and is compared with a fraction"
@@ -334,9 +366,9 @@ impl Form<'_> {
         };
         let is_text = one.contains("string") && other.contains("string");
         if has_order && is_text {
-            return self.tell(by_letters(left, right).or_else(|| by_letters(right, left)));
+            return self.report(by_letters(left, right).or_else(|| by_letters(right, left)));
         }
-        // Whether there is a value can be asked of anything.
+        // Any value can be compared with null.
         let is_null = |types: &BTreeSet<String>| types.iter().all(|of| of == "null");
         let is_asked = !has_order && (is_null(&one) || is_null(&other));
         let number = |types: &BTreeSet<String>| types.contains("integer") || types.contains("number");
@@ -352,7 +384,7 @@ impl Form<'_> {
         let hint = convert((left.0, &one), (right.0, &other))
             .or_else(|| convert((right.0, &other), (left.0, &one)))
             .unwrap_or_else(|| "compare two values of one type".to_owned());
-        self.tell(Some(Mistake::Comparison { message, hint }));
+        self.report(Some(Mistake::Comparison { message, hint }));
     }
 
     /// A text that the other side never is.
@@ -365,13 +397,13 @@ impl Form<'_> {
             };
             if !names.iter().any(|name| name == written) {
                 let hint = nearest::hint(written, names.iter().filter_map(Value::as_str));
-                // Of what somebody set only a slip is told: people ask for what will be set some day.
+                // Authors compare with values that no rule sets yet, so only likely typos are reported.
                 let is_chosen = of.is_some_and(|of| of.get("chosen").is_some());
                 if is_chosen && (written.is_empty() || hint.starts_with(nearest::LISTED)) {
                     continue;
                 }
                 let value = name_of(node).map_or("this".to_owned(), |name| format!("`{name}`"));
-                self.tell(Some(Mistake::Comparison {
+                self.report(Some(Mistake::Comparison {
                     message: format!("{value} is never \"{written}\""),
                     hint,
                 }));
@@ -384,14 +416,14 @@ impl Form<'_> {
             let before = self.mistakes.len();
             for element in &list.elements {
                 let of = self.of(element);
-                self.compare(item, (element, of.as_ref()), false);
+                self.compare(item, (element, of.as_deref()), false);
             }
-            // One word too many among others harms nothing, unless it is one of them misspelt.
+            // An extra word in the list is harmless, unless it is a typo.
             let is_harmless = |mistake: &Mistake| matches!(mistake, Mistake::Comparison { hint, .. } if hint.starts_with(nearest::LISTED));
             if self.mistakes.len() - before < list.elements.len() {
-                let told = self.mistakes.split_off(before);
+                let reported = self.mistakes.split_off(before);
                 self.mistakes
-                    .extend(told.into_iter().filter(|mistake| !is_harmless(mistake)));
+                    .extend(reported.into_iter().filter(|mistake| !is_harmless(mistake)));
             }
             return;
         }
@@ -427,7 +459,7 @@ impl Form<'_> {
     }
 }
 
-/// A side of a comparison, and what is known of it.
+/// An operand and its schema.
 pub(super) type Side<'a> = (&'a IdedExpr, Option<&'a Value>);
 
 /// Counts of tasks, or their sum.
@@ -450,8 +482,8 @@ fn is_quotient((node, of): Side<'_>) -> bool {
             .is_some_and(|types| types.iter().eq(["integer"]))
 }
 
-/// As it is written, where that is short.
-pub(super) fn name_of(node: &IdedExpr) -> Option<String> {
+/// The source text of a simple node.
+pub(crate) fn name_of(node: &IdedExpr) -> Option<String> {
     match &node.expr {
         Expr::Literal(LiteralValue::String(text)) => Some(format!("\"{}\"", text.inner())),
         Expr::Literal(LiteralValue::Int(number)) => Some(number.inner().to_string()),
@@ -489,7 +521,7 @@ fn by_letters((node, of): Side<'_>, other: Side<'_>) -> Option<Mistake> {
     })
 }
 
-/// How a text becomes what it is compared with.
+/// A hint to convert a text to the type of the other operand.
 pub(super) fn convert(
     text: (&IdedExpr, &BTreeSet<String>),
     other: (&IdedExpr, &BTreeSet<String>),

@@ -3,162 +3,26 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use cel::common::ast::operators;
 use ipnet::IpNet;
+use jiff::tz::Offset;
 use jiff::{SignedDuration, Timestamp};
 use regex::Regex;
+use values::Kind;
 
-use super::machine::{Fault, Meter};
-use super::value::{Cel, span_text};
+use super::lists::{join, of_list, take};
+use super::meter::{Fault, Meter};
+use super::signatures::usage;
+use super::time;
+use super::value::Cel;
 
 pub(crate) const MAP_ITERATED: &str =
     "a map cannot be gone through, its order means nothing; go through a list, or ask for a key";
 
-/// How many arguments a function takes, the one before the dot included.
-pub(crate) struct Arity {
-    pub(crate) least: usize,
-    pub(crate) most: usize,
-    /// May be written `x.f()`.
-    pub(crate) member: bool,
-}
-
-const TEXT: &[&str] = &["string"];
-const LIST: &[&str] = &["array"];
-
-/// Name, least and most arguments, member, how it is written, the types that each argument can have.
-type Function = (
-    &'static str,
-    usize,
-    usize,
-    bool,
-    &'static str,
-    &'static [&'static [&'static str]],
-);
-
-/// By name.
-const FUNCTIONS: [Function; 22] = [
-    ("bool", 1, 1, false, "bool(text)", &[&["boolean", "string"]]),
-    ("contains", 2, 2, true, "text.contains(text)", &[TEXT, TEXT]),
-    (
-        "containsIP",
-        2,
-        2,
-        true,
-        "network.containsIP(address)",
-        &[TEXT, TEXT],
-    ),
-    ("distinct", 1, 1, true, "list.distinct()", &[LIST]),
-    (
-        "double",
-        1,
-        1,
-        false,
-        "double(number or text)",
-        &[&["integer", "number", "string"]],
-    ),
-    (
-        "duration",
-        1,
-        1,
-        false,
-        "duration(\"5m\")",
-        &[&["duration", "string"]],
-    ),
-    ("endsWith", 2, 2, true, "text.endsWith(text)", &[TEXT, TEXT]),
-    ("flatten", 1, 1, true, "list.flatten()", &[LIST]),
-    (
-        "int",
-        1,
-        1,
-        false,
-        "int(number, text, timestamp or duration)",
-        &[&["integer", "number", "string", "timestamp", "duration"]],
-    ),
-    ("join", 1, 2, true, "list.join(\", \")", &[LIST, TEXT]),
-    ("lowerAscii", 1, 1, true, "text.lowerAscii()", &[TEXT]),
-    ("matches", 2, 2, true, "text.matches(\"pattern\")", &[TEXT, TEXT]),
-    ("max", 1, 1, true, "list.max()", &[LIST]),
-    ("min", 1, 1, true, "list.min()", &[LIST]),
-    (
-        "size",
-        1,
-        1,
-        true,
-        "size(list, map or text)",
-        &[&["array", "object", "string"]],
-    ),
-    ("sort", 1, 1, true, "list.sort()", &[LIST]),
-    ("split", 2, 2, true, "text.split(\",\")", &[TEXT, TEXT]),
-    ("startsWith", 2, 2, true, "text.startsWith(text)", &[TEXT, TEXT]),
-    (
-        "string",
-        1,
-        1,
-        false,
-        "string(value)",
-        &[&["boolean", "integer", "number", "string", "timestamp", "duration"]],
-    ),
-    (
-        "timestamp",
-        1,
-        1,
-        false,
-        "timestamp(\"2026-01-31T12:00:00Z\")",
-        &[&["integer", "string", "timestamp"]],
-    ),
-    ("trim", 1, 1, true, "text.trim()", &[TEXT]),
-    ("upperAscii", 1, 1, true, "text.upperAscii()", &[TEXT]),
-];
-
-pub(crate) fn arity(name: &str) -> Option<Arity> {
-    let (_, least, most, member, ..) = FUNCTIONS.iter().find(|f| f.0 == name)?;
-    Some(Arity {
-        least: *least,
-        most: *most,
-        member: *member,
-    })
-}
-
-pub(crate) fn usage(name: &str) -> &'static str {
-    FUNCTIONS.iter().find(|f| f.0 == name).map_or("", |f| f.4)
-}
-
-/// The types that each argument can have, in the words of JSON Schema, the one before the dot first.
-pub(crate) fn takes(name: &str) -> &'static [&'static [&'static str]] {
-    FUNCTIONS.iter().find(|f| f.0 == name).map_or(&[], |f| f.5)
-}
-
-pub(crate) fn names() -> impl Iterator<Item = &'static str> {
-    FUNCTIONS.iter().map(|f| f.0)
-}
-
-pub(crate) fn is_operator(name: &str) -> bool {
-    [
-        operators::CONDITIONAL,
-        operators::LOGICAL_AND,
-        operators::LOGICAL_OR,
-        operators::LOGICAL_NOT,
-        operators::SUBSTRACT,
-        operators::ADD,
-        operators::MULTIPLY,
-        operators::DIVIDE,
-        operators::MODULO,
-        operators::EQUALS,
-        operators::NOT_EQUALS,
-        operators::GREATER_EQUALS,
-        operators::LESS_EQUALS,
-        operators::GREATER,
-        operators::LESS,
-        operators::NEGATE,
-        operators::INDEX,
-        operators::NOT_STRICTLY_FALSE,
-        operators::IN,
-    ]
-    .contains(&name)
-}
-
 /// Calls a function other than `matches`. Its name and the number of arguments were checked by the parser.
 pub(crate) fn call(name: &str, mut arguments: Vec<Cel>, meter: &mut Meter) -> Result<Cel, Fault> {
+    if name == "take" {
+        return take(&arguments, meter);
+    }
     let second = if arguments.len() > 1 {
         arguments.pop()
     } else {
@@ -166,6 +30,7 @@ pub(crate) fn call(name: &str, mut arguments: Vec<Cel>, meter: &mut Meter) -> Re
     };
     let first = arguments.pop().unwrap_or(Cel::Null);
     let wrong = |value: &Cel| Fault::error(format!("`{}`: cannot take {}", usage(name), value.kind()));
+    let invalid = |why: &str| Fault::error(format!("`{name}`: {why}"));
     match (name, &first, second.as_ref()) {
         ("size", Cel::Text(text), None) => {
             meter.steps(text.len() as u64 / 64)?;
@@ -182,12 +47,8 @@ pub(crate) fn call(name: &str, mut arguments: Vec<Cel>, meter: &mut Meter) -> Re
             }))
         }
         ("containsIP", Cel::Text(network), Some(Cel::Text(address))) => {
-            let network: IpNet = network.parse().map_err(|_| {
-                Fault::error("`containsIP`: the text before it is no network such as `192.0.2.0/24`")
-            })?;
-            let address: IpAddr = address
-                .parse()
-                .map_err(|_| Fault::error("`containsIP`: the text in it is no IP address"))?;
+            let network = parse_network(network).map_err(invalid)?;
+            let address = parse_address(address).map_err(invalid)?;
             Ok(Cel::Bool(network.contains(&address.to_canonical())))
         }
         ("lowerAscii", Cel::Text(text), None) => meter.text(text.to_ascii_lowercase()),
@@ -212,22 +73,29 @@ pub(crate) fn call(name: &str, mut arguments: Vec<Cel>, meter: &mut Meter) -> Re
         },
         ("bool", Cel::Bool(_), None) => Ok(first),
         ("bool", Cel::Text(text), None) => match text.as_ref() {
-            "true" => Ok(Cel::Bool(true)),
-            "false" => Ok(Cel::Bool(false)),
+            "true" | "True" | "TRUE" | "t" | "1" => Ok(Cel::Bool(true)),
+            "false" | "False" | "FALSE" | "f" | "0" => Ok(Cel::Bool(false)),
             _ => Err(Fault::error("`bool`: the text is neither `true` nor `false`")),
         },
         ("timestamp", Cel::Time(_), None) => Ok(first),
-        ("timestamp", Cel::Text(text), None) => text
-            .parse::<Timestamp>()
-            .map(Cel::Time)
-            .map_err(|_| Fault::error("`timestamp`: the text is not an RFC 3339 timestamp")),
-        ("timestamp", Cel::Int(seconds), None) => Timestamp::from_second(*seconds)
-            .map(Cel::Time)
-            .map_err(|_| Fault::error("`timestamp`: out of range")),
+        ("timestamp", Cel::Text(text), None) => time::timestamp(text).map(Cel::Time).map_err(invalid),
+        ("timestamp", Cel::Int(seconds), None) => {
+            timestamp(Timestamp::from_second(*seconds)).map_err(invalid)
+        }
         ("duration", Cel::Span(_), None) => Ok(first),
-        ("duration", Cel::Text(text), None) => catalogue::parse_duration(text)
-            .map(|ms| Cel::Span(ms as i64))
-            .map_err(|_| Fault::error("`duration`: the text is not a duration such as `5m` or `1h30m`")),
+        ("duration", Cel::Text(text), None) => time::duration(text).map(Cel::Span).map_err(invalid),
+        (_, Cel::Time(at), zone @ (None | Some(Cel::Text(_)))) if time::is_accessor(name) => {
+            let offset = match zone {
+                Some(Cel::Text(zone)) => time::offset(zone, *at).map_err(invalid)?,
+                _ => Offset::UTC,
+            };
+            time::timestamp_part(name, *at, offset)
+                .map(Cel::Int)
+                .ok_or_else(|| wrong(&first))
+        }
+        (_, Cel::Span(ms), None) => time::duration_part(name, *ms)
+            .map(Cel::Int)
+            .ok_or_else(|| wrong(&first)),
         (_, _, Some(second)) => Err(Fault::error(format!(
             "`{}`: cannot take {} and {}",
             usage(name),
@@ -236,6 +104,38 @@ pub(crate) fn call(name: &str, mut arguments: Vec<Cel>, meter: &mut Meter) -> Re
         ))),
         _ => Err(wrong(&first)),
     }
+}
+
+/// Why a function always fails for this text as an argument. Position 0 is the value before the dot, if there is one.
+pub(crate) fn argument_error(function: &str, position: usize, text: &str) -> Option<&'static str> {
+    match (function, position) {
+        ("duration", 0) => time::duration(text).err(),
+        ("timestamp", 0) => time::timestamp(text).err(),
+        ("containsIP", 0) => parse_network(text).err(),
+        ("containsIP", 1) => parse_address(text).err(),
+        (_, 1) if time::is_accessor(function) => time::offset(text, Timestamp::UNIX_EPOCH).err(),
+        _ => None,
+    }
+}
+
+fn parse_network(text: &str) -> Result<IpNet, &'static str> {
+    let network = parse_any_spelling(Kind::Cidr, text).filter(|_| text.contains('/'));
+    network.ok_or("the text before it is no network such as `192.0.2.0/24`")
+}
+
+fn parse_address(text: &str) -> Result<IpAddr, &'static str> {
+    parse_any_spelling(Kind::Ip, text).ok_or("the text in it is no IP address")
+}
+
+fn parse_any_spelling<T: std::str::FromStr>(kind: Kind, text: &str) -> Option<T> {
+    text.parse()
+        .ok()
+        .or_else(|| values::parse(kind, text).ok()?.text.parse().ok())
+}
+
+/// A computed timestamp, if it is within the range.
+fn timestamp<E>(computed: Result<Timestamp, E>) -> Result<Cel, &'static str> {
+    time::in_range(computed.map_err(|_| time::OUT_OF_RANGE)?).map(Cel::Time)
 }
 
 /// `text.matches("pattern")`: anywhere in the text, as RE2 does.
@@ -251,89 +151,6 @@ pub(crate) fn matches(text: &Cel, pattern: &Regex, meter: &mut Meter) -> Result<
     Ok(Cel::Bool(pattern.is_match(text)))
 }
 
-fn join(items: &[Cel], by: Option<&Cel>, meter: &mut Meter) -> Result<Cel, Fault> {
-    let by = match by {
-        None => "",
-        Some(Cel::Text(by)) => by.as_ref(),
-        Some(other) => return Err(Fault::error(format!("`join`: cannot join by {}", other.kind()))),
-    };
-    let mut text = String::new();
-    for (at, item) in items.iter().enumerate() {
-        let Cel::Text(item) = item else {
-            return Err(Fault::error(format!(
-                "`join`: item {at} is {}, not text",
-                item.kind()
-            )));
-        };
-        meter.bytes((item.len() + by.len()) as u64)?;
-        meter.steps(1)?;
-        if at > 0 {
-            text.push_str(by);
-        }
-        text.push_str(item);
-    }
-    Ok(Cel::Text(Arc::from(text)))
-}
-
-fn of_list(name: &str, items: &[Cel], meter: &mut Meter) -> Result<Cel, Fault> {
-    let steps = items.len() as u64 * u64::from(items.len().max(1).ilog2() + 1);
-    meter.steps(steps)?;
-    let no_order = || Fault::error(format!("`{name}`: the items have no order among each other"));
-    match name {
-        "flatten" => {
-            let mut flat = Vec::new();
-            for item in items {
-                match item {
-                    Cel::List(inner) => {
-                        meter.steps(inner.len() as u64)?;
-                        meter.items(inner.len() as u64)?;
-                        flat.extend(inner.iter().cloned());
-                    }
-                    other => flat.push(other.clone()),
-                }
-            }
-            meter.list(flat)
-        }
-        "distinct" => {
-            // Texts, the usual case, by hash order; anything else one against the others.
-            let mut seen = std::collections::BTreeSet::new();
-            let mut kept: Vec<Cel> = Vec::new();
-            for item in items {
-                let new = match item {
-                    Cel::Text(text) => seen.insert(text.clone()),
-                    other => {
-                        let mut steps = 0;
-                        let new = !kept.iter().any(|k| k.equals(other, &mut steps));
-                        meter.steps(steps)?;
-                        new
-                    }
-                };
-                if new {
-                    kept.push(item.clone());
-                }
-            }
-            meter.list(kept)
-        }
-        _ => {
-            if items.iter().any(|item| items[0].compare(item).is_none()) {
-                return Err(no_order());
-            }
-            let mut sorted = items.to_vec();
-            sorted.sort_by(|a, b| a.compare(b).unwrap_or(std::cmp::Ordering::Equal));
-            match name {
-                "sort" => meter.list(sorted),
-                "min" => sorted
-                    .into_iter()
-                    .next()
-                    .ok_or_else(|| Fault::error("`min`: the list is empty")),
-                _ => sorted
-                    .pop()
-                    .ok_or_else(|| Fault::error("`max`: the list is empty")),
-            }
-        }
-    }
-}
-
 fn string(value: &Cel, meter: &mut Meter) -> Option<Result<Cel, Fault>> {
     Some(match value {
         Cel::Text(_) => Ok(value.clone()),
@@ -341,7 +158,7 @@ fn string(value: &Cel, meter: &mut Meter) -> Option<Result<Cel, Fault>> {
         Cel::Int(i) => meter.text(i.to_string()),
         Cel::Float(f) => meter.text(f.to_string()),
         Cel::Time(at) => meter.text(at.to_string()),
-        Cel::Span(ms) => meter.text(span_text(*ms)),
+        Cel::Span(ms) => meter.text(time::in_seconds(*ms)),
         Cel::Null | Cel::List(_) | Cel::Map(_) => return None,
     })
 }
@@ -420,10 +237,10 @@ pub(crate) fn arithmetic(operator: &str, left: &Cel, right: &Cel, meter: &mut Me
             } else {
                 a.checked_sub(span(*b))
             };
-            moved.map(Cel::Time).map_err(|_| overflow())
+            timestamp(moved).map_err(Fault::error)
         }
         (Cel::Span(a), Cel::Time(b)) if sign == "+" => {
-            b.checked_add(span(*a)).map(Cel::Time).map_err(|_| overflow())
+            timestamp(b.checked_add(span(*a))).map_err(Fault::error)
         }
         (Cel::Time(a), Cel::Time(b)) if sign == "-" => a
             .as_millisecond()

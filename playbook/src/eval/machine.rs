@@ -8,99 +8,26 @@ use cel::common::ast::{CallExpr, ComprehensionExpr, EntryExpr, Expr, IdedExpr, L
 
 use super::functions::{self, MAP_ITERATED};
 use super::here::PREFIX;
+use super::meter::{Fault, Meter};
 use super::program::{Parsed, path_of};
+use super::shape::Shape;
+use super::typed::{Lookups, respelled};
 use super::value::Cel;
-use super::{ALLOCATED_BYTES_MAX, STEPS_MAX, STEPS_TAKEN, Scope, Shared};
+use super::{STEPS_MAX, STEPS_TAKEN, Scope, Shared};
 
-/// What one item of a list takes.
-const ITEM_BYTES: u64 = size_of::<Cel>() as u64;
+const NEGATIVE_UNSIGNED: &str = "an unsigned integer cannot be negative; leave out the `u`";
 
-/// Why an evaluation stopped.
-#[derive(Clone, Debug)]
-pub(crate) enum Fault {
-    /// The expression is wrong for these values. `false && error` is still false.
-    Error {
-        message: String,
-        /// The node, once known.
-        node: Option<u64>,
-    },
-    /// A limit was reached. Nothing absorbs this.
-    Limit(String),
-}
-
-impl Fault {
-    pub(crate) fn error(message: impl Into<String>) -> Fault {
-        Fault::Error {
-            message: message.into(),
-            node: None,
-        }
-    }
-
-    fn at(self, id: u64) -> Fault {
-        match self {
-            Fault::Error { message, node: None } => Fault::Error {
-                message,
-                node: Some(id),
-            },
-            other => other,
-        }
-    }
-}
-
-/// What an evaluation may still spend.
-pub(crate) struct Meter {
-    steps_left: u64,
-    bytes_left: u64,
-}
-
-impl Meter {
-    pub(crate) fn steps(&mut self, steps: u64) -> Result<(), Fault> {
-        let left = self.steps_left.checked_sub(steps);
-        self.steps_left = left.unwrap_or(0);
-        match left {
-            Some(_) => Ok(()),
-            None => Err(Fault::Limit(format!(
-                "takes more than {STEPS_MAX} steps; go through smaller lists, or split it"
-            ))),
-        }
-    }
-
-    pub(crate) fn bytes(&mut self, bytes: u64) -> Result<(), Fault> {
-        self.bytes_left = self
-            .bytes_left
-            .checked_sub(bytes)
-            .ok_or_else(|| Fault::Limit(format!("makes more than {ALLOCATED_BYTES_MAX} bytes of values")))?;
-        Ok(())
-    }
-
-    pub(crate) fn items(&mut self, items: u64) -> Result<(), Fault> {
-        self.bytes(items * ITEM_BYTES)
-    }
-
-    pub(crate) fn text(&mut self, text: String) -> Result<Cel, Fault> {
-        self.steps(text.len() as u64 / 64)?;
-        self.bytes(text.len() as u64)?;
-        Ok(Cel::Text(Arc::from(text)))
-    }
-
-    pub(crate) fn list(&mut self, items: Vec<Cel>) -> Result<Cel, Fault> {
-        self.items(items.len() as u64)?;
-        Ok(Cel::list(items))
-    }
-}
-
-/// Evaluates; an error says what and where, in characters from one.
+/// Evaluates an expression. An error names its character, counted from 1.
 pub(crate) fn run(program: &Parsed, scope: &Scope<'_>) -> Result<Cel, String> {
+    let steps_max = STEPS_MAX + scope.extra_steps;
     let mut machine = Machine {
         program,
         scope,
-        meter: Meter {
-            steps_left: STEPS_MAX,
-            bytes_left: ALLOCATED_BYTES_MAX,
-        },
+        lookups: Lookups::default(),
+        meter: Meter::new(steps_max),
     };
     let value = machine.eval(program.program.expression(), None);
-    STEPS_TAKEN.set(STEPS_TAKEN.get() + STEPS_MAX - machine.meter.steps_left);
+    STEPS_TAKEN.set(STEPS_TAKEN.get() + steps_max - machine.meter.steps_left);
     value.map_err(|fault| match fault {
         Fault::Limit(message) => message,
         Fault::Error { message, node } => match node.and_then(|id| place(program, id)) {
@@ -110,16 +37,18 @@ pub(crate) fn run(program: &Parsed, scope: &Scope<'_>) -> Result<Cel, String> {
     })
 }
 
-/// Where a node stands in the source, in characters, as its author wrote it.
+/// The character offset of a node in the author's source.
 fn place(program: &Parsed, id: u64) -> Option<u32> {
-    let (start, _) = program.program.source_info().offset_for(id)?;
+    let info = program.program.source_info();
+    let (start, _) = info.offset_for(id)?;
+    let characters = info.source.get(..start as usize)?.chars().count();
     // `steps.NAME.here` is longer than the variable that it was compiled to.
     let longer = "steps..here".len() - PREFIX.len();
     let before = program
         .places
         .iter()
         .filter(|(at, path)| (*at as u32) < start && path[0].starts_with(PREFIX));
-    Some(start + (before.count() * longer) as u32)
+    Some((characters + before.count() * longer) as u32)
 }
 
 /// A variable of a comprehension, and those around it.
@@ -133,13 +62,14 @@ struct Machine<'p, 's> {
     program: &'p Parsed,
     scope: &'s Scope<'s>,
     meter: Meter,
+    lookups: Lookups,
 }
 
 impl<'p> Machine<'p, '_> {
     fn eval(&mut self, node: &'p IdedExpr, frame: Option<&Frame<'_>>) -> Result<Cel, Fault> {
         self.meter.steps(1)?;
         match &node.expr {
-            Expr::Literal(literal) => Ok(literal_value(literal)),
+            Expr::Literal(literal) => literal_value(literal).map_err(|f| f.at(node.id)),
             Expr::Ident(name) => self.variable(name, frame).map_err(|f| f.at(node.id)),
             Expr::Select(select) if select.test => self.has(&select.operand, &select.field, frame),
             Expr::Select(select) => {
@@ -163,7 +93,7 @@ impl<'p> Machine<'p, '_> {
                         return Err(Fault::error("the keys of a map must be text").at(entry.key.id));
                     };
                     let value = self.eval(&entry.value, frame)?;
-                    self.meter.bytes(ITEM_BYTES * 2)?;
+                    self.meter.items(2)?;
                     if entries.insert(key, value).is_some() {
                         return Err(Fault::error("the map has a key twice").at(entry.key.id));
                     }
@@ -186,11 +116,13 @@ impl<'p> Machine<'p, '_> {
         }
         match self.scope.find(name) {
             Some(Shared(value)) => Ok(value.clone()),
-            None => Err(Fault::error(format!("`{name}` is not known here"))),
+            None => Err(Fault::error(
+                super::type_as_value(name).unwrap_or_else(|| format!("`{name}` is not known here")),
+            )),
         }
     }
 
-    /// `has(a.b.c)`: whether it is there. What is absent, or null, on the way is an answer, not an error.
+    /// `has(a.b.c)` is false if any part of the path is missing or null.
     fn has(&mut self, operand: &'p IdedExpr, name: &str, frame: Option<&Frame<'_>>) -> Result<Cel, Fault> {
         let holds = match &operand.expr {
             Expr::Select(select) if !select.test => {
@@ -233,6 +165,7 @@ impl<'p> Machine<'p, '_> {
                 Cel::Bool(b) => Ok(Cel::Bool(!b)),
                 other => Err(Fault::error(format!("`!`: cannot take {}", other.kind()))),
             },
+            (operators::NEGATE, [operand]) if is_unsigned(operand) => Err(Fault::error(NEGATIVE_UNSIGNED)),
             (operators::NEGATE, [operand]) => match self.eval(operand, frame)? {
                 Cel::Int(i) => i
                     .checked_neg()
@@ -247,6 +180,7 @@ impl<'p> Machine<'p, '_> {
                 let mut steps = 0;
                 let equal = left.equals(&right, &mut steps);
                 self.meter.steps(steps)?;
+                let equal = equal || self.equal_respelled(id, &left, &right)?;
                 Ok(Cel::Bool(equal == (operator == operators::EQUALS)))
             }
             (
@@ -274,10 +208,19 @@ impl<'p> Machine<'p, '_> {
             }
             (operators::IN, [item, container]) => {
                 let (item, container) = (self.eval(item, frame)?, self.eval(container, frame)?);
-                self.contains(&item, &container)
+                Ok(Cel::Bool(
+                    self.contains(&item, &container)? || self.contains_respelled(id, &item, &container)?,
+                ))
             }
             (operators::INDEX, [operand, index]) => {
                 let (value, index) = (self.eval(operand, frame)?, self.eval(index, frame)?);
+                if let (Some(&[read, _]), Cel::Map(entries), Cel::Text(key)) =
+                    (self.program.typed.get(&id), &value, &index)
+                    && !entries.contains_key(key)
+                    && let Some(found) = self.lookups.find(id, &value, read, &index, &mut self.meter)?
+                {
+                    return Ok(found);
+                }
                 match (&value, &index) {
                     (Cel::Map(_) | Cel::Null, Cel::Text(key)) => named(operand, &value, key),
                     _ => item(&value, &index),
@@ -292,7 +235,12 @@ impl<'p> Machine<'p, '_> {
                 [left, right],
             ) => {
                 let (left, right) = (self.eval(left, frame)?, self.eval(right, frame)?);
-                functions::arithmetic(operator, &left, &right, &mut self.meter)
+                match functions::arithmetic(operator, &left, &right, &mut self.meter)? {
+                    Cel::Int(..0) if call.args.iter().all(is_unsigned) => {
+                        Err(Fault::error(NEGATIVE_UNSIGNED))
+                    }
+                    result => Ok(result),
+                }
             }
             (_, arguments) => {
                 let mut values = Vec::with_capacity(arguments.len());
@@ -304,10 +252,18 @@ impl<'p> Machine<'p, '_> {
         }
     }
 
-    fn function(&mut self, id: u64, call: &CallExpr, arguments: Vec<Cel>) -> Result<Cel, Fault> {
+    fn function(&mut self, id: u64, call: &CallExpr, mut arguments: Vec<Cel>) -> Result<Cel, Fault> {
         if let Some(pattern) = self.program.patterns.get(&id) {
             let text = arguments.first().unwrap_or(&Cel::Null);
             return functions::matches(text, pattern, &mut self.meter);
+        }
+        if self.program.typed.contains_key(&id)
+            && let [Cel::Text(text), Cel::Text(part)] = arguments.as_slice()
+            && part.bytes().any(|byte| byte.is_ascii_uppercase())
+            && !text.bytes().any(|byte| byte.is_ascii_uppercase())
+        {
+            // The canonical spelling is in lower case.
+            arguments[1] = self.meter.text(part.to_ascii_lowercase())?;
         }
         functions::call(&call.func_name, arguments, &mut self.meter)
     }
@@ -335,16 +291,50 @@ impl<'p> Machine<'p, '_> {
         }
     }
 
-    fn contains(&mut self, item: &Cel, container: &Cel) -> Result<Cel, Fault> {
+    fn equal_respelled(&mut self, id: u64, left: &Cel, right: &Cel) -> Result<bool, Fault> {
+        let Some(&[read_left, read_right]) = self.program.typed.get(&id) else {
+            return Ok(false);
+        };
+        let new_left = respelled(left, read_left, &mut self.meter)?;
+        let new_right = respelled(right, read_right, &mut self.meter)?;
+        let sides = (
+            new_left.as_ref().unwrap_or(left),
+            new_right.as_ref().unwrap_or(right),
+        );
+        Ok(matches!(sides, (Cel::Text(left), Cel::Text(right)) if left == right))
+    }
+
+    fn contains_respelled(&mut self, id: u64, item: &Cel, container: &Cel) -> Result<bool, Fault> {
+        let Some(&[read_item, read_container]) = self.program.typed.get(&id) else {
+            return Ok(false);
+        };
+        let new_item = respelled(item, read_item, &mut self.meter)?;
+        if let Some(item) = &new_item
+            && self.contains(item, container)?
+        {
+            return Ok(true);
+        }
+        let item = new_item.as_ref().unwrap_or(item);
+        Ok(self
+            .lookups
+            .find(id, container, read_container, item, &mut self.meter)?
+            .is_some())
+    }
+
+    fn contains(&mut self, item: &Cel, container: &Cel) -> Result<bool, Fault> {
         match (item, container) {
             (_, Cel::List(items)) => {
                 let mut steps = 0;
                 let found = items.iter().any(|candidate| candidate.equals(item, &mut steps));
                 // Comparing short texts is far cheaper than visiting a node.
                 self.meter.steps(steps / 16)?;
-                Ok(Cel::Bool(found))
+                Ok(found)
             }
-            (Cel::Text(key), Cel::Map(entries)) => Ok(Cel::Bool(entries.contains_key(key))),
+            (Cel::Text(key), Cel::Map(entries)) => Ok(entries.contains_key(key)),
+            (_, Cel::Map(_)) => Err(Fault::error(format!(
+                "`in`: the keys of a map must be text, this is {}",
+                item.kind()
+            ))),
             _ => Err(Fault::error(format!(
                 "`in`: cannot look for {} in {}",
                 item.kind(),
@@ -445,61 +435,6 @@ impl<'p> Machine<'p, '_> {
     }
 }
 
-/// What the parser's macros make of `map`, `filter`, `exists`, `all` and `exists_one`.
-pub(super) enum Shape<'p> {
-    /// `@result + [item]`, perhaps under a condition.
-    Append {
-        guard: Option<&'p IdedExpr>,
-        item: &'p IdedExpr,
-    },
-    /// `@result || x` or `@result && x`.
-    Fold {
-        absorbing: bool,
-        operand: &'p IdedExpr,
-    },
-    /// `x ? @result + 1 : @result`.
-    Count {
-        condition: &'p IdedExpr,
-    },
-    Unknown,
-}
-
-impl<'p> Shape<'p> {
-    pub(super) fn of(loop_: &'p ComprehensionExpr) -> Shape<'p> {
-        let Expr::Call(step) = &loop_.loop_step.expr else {
-            return Shape::Unknown;
-        };
-        match (step.func_name.as_str(), step.args.as_slice()) {
-            (operators::LOGICAL_OR, [_, operand]) => Shape::Fold {
-                absorbing: true,
-                operand,
-            },
-            (operators::LOGICAL_AND, [_, operand]) => Shape::Fold {
-                absorbing: false,
-                operand,
-            },
-            (operators::ADD, _) => Shape::append(None, &loop_.loop_step),
-            (operators::CONDITIONAL, [condition, step, _]) => match Shape::append(Some(condition), step) {
-                Shape::Unknown => Shape::Count { condition },
-                append => append,
-            },
-            _ => Shape::Unknown,
-        }
-    }
-
-    fn append(guard: Option<&'p IdedExpr>, step: &'p IdedExpr) -> Shape<'p> {
-        if let Expr::Call(call) = &step.expr
-            && call.func_name == operators::ADD
-            && let [_, added] = call.args.as_slice()
-            && let Expr::List(list) = &added.expr
-            && let [item] = list.elements.as_slice()
-        {
-            return Shape::Append { guard, item };
-        }
-        Shape::Unknown
-    }
-}
-
 fn bool_of(value: Cel) -> Result<bool, Fault> {
     match value {
         Cel::Bool(b) => Ok(b),
@@ -510,20 +445,30 @@ fn bool_of(value: Cel) -> Result<bool, Fault> {
     }
 }
 
-fn literal_value(literal: &LiteralValue) -> Cel {
-    match literal {
+fn literal_value(literal: &LiteralValue) -> Result<Cel, Fault> {
+    Ok(match literal {
         LiteralValue::Boolean(b) => Cel::Bool(*b.inner()),
         LiteralValue::Double(f) => Cel::Float(*f.inner()),
         LiteralValue::Int(i) => Cel::Int(*i.inner()),
         // `5u` is an int like any other: JSON has one kind of integer.
-        LiteralValue::UInt(u) => i64::try_from(*u.inner()).map_or(Cel::Float(*u.inner() as f64), Cel::Int),
+        LiteralValue::UInt(u) => i64::try_from(*u.inner())
+            .map(Cel::Int)
+            .map_err(|_| Fault::error("unsigned integers above 9223372036854775807 are not supported"))?,
         LiteralValue::String(s) => Cel::text(s.inner()),
         LiteralValue::Null | LiteralValue::Bytes(_) => Cel::Null,
+    })
+}
+
+/// Whether a node is an unsigned literal, or is computed only from such literals.
+fn is_unsigned(node: &IdedExpr) -> bool {
+    match &node.expr {
+        Expr::Literal(literal) => matches!(literal, LiteralValue::UInt(_)),
+        Expr::Call(call) => call.args.len() == 2 && call.args.iter().all(is_unsigned),
+        _ => false,
     }
 }
 
-/// A field of what this node gave. A label that a host does not have is null: hosts are labelled one by one, and a condition
-/// is asked of all of them.
+/// Reads a field. A missing label is null, because one condition covers hosts with different labels.
 fn named(node: &IdedExpr, value: &Cel, name: &str) -> Result<Cel, Fault> {
     let is_absent = match value {
         Cel::Map(entries) => !entries.contains_key(name),

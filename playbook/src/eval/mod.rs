@@ -20,11 +20,18 @@ mod form;
 mod functions;
 mod here;
 mod known;
+mod lists;
 mod machine;
+mod meter;
 mod operands;
+mod pattern;
 mod preview;
 mod program;
+mod shape;
+mod signatures;
 mod spelling;
+mod time;
+mod typed;
 mod value;
 
 use std::cell::{Cell, RefCell};
@@ -36,19 +43,22 @@ use serde_json::Value;
 
 use crate::manifest::{Expression, Template, TextPart};
 
-pub(crate) use foreign::braced;
-pub(crate) use form::{Mistake, Read, follow, form_of, in_words, missing, types};
+pub(crate) use foreign::{braced, type_as_value};
+pub(crate) use form::{Mistake, Read, Schema, follow, form_of, in_words, list_of, missing, name_of, types};
+pub(crate) use functions::argument_error;
 pub(crate) use here::PREFIX as HERE_PREFIX;
 pub use here::{as_written, here_variables, here_variables_of};
 pub(crate) use known::{Fact, Facts, STATUSES, follows, implied, left_over, reads};
+pub(crate) use pattern::ascii_classes;
 pub(crate) use program::{Parsed, parse};
+pub(crate) use shape::Shape;
 use value::Cel;
 
-/// Of one expression.
+/// The length of an expression's source.
 pub const SOURCE_BYTES_MAX: usize = 4_096;
 /// Characters in the source that make the parser go deeper.
 pub const BRANCHES_MAX: usize = 200;
-/// Of the syntax tree.
+/// Nodes of the syntax tree.
 pub const NODES_MAX: usize = 1_500;
 /// Levels of the syntax tree.
 pub const DEPTH_MAX: usize = 64;
@@ -56,7 +66,7 @@ pub const DEPTH_MAX: usize = 64;
 pub const STEPS_MAX: u64 = 5_000_000;
 /// Bytes of new values that one evaluation makes.
 pub const ALLOCATED_BYTES_MAX: u64 = 64 << 20;
-/// Of a result, as JSON.
+/// The size of a result as JSON.
 pub const RESULT_BYTES_MAX: usize = 4 << 20;
 /// Compiled programs that a thread keeps.
 const CACHED_MAX: usize = 1_024;
@@ -67,7 +77,7 @@ const CACHED_MAX: usize = 1_024;
 pub struct EvalError {
     /// The source text, as its author wrote it.
     pub expression: String,
-    /// What went wrong, for people.
+    /// The cause, for people.
     pub reason: String,
 }
 
@@ -80,6 +90,27 @@ impl Shared {
     pub fn new(value: &Value) -> Shared {
         Shared(Cel::from_json(value))
     }
+
+    /// A list of values, which are not copied.
+    pub fn list(items: impl IntoIterator<Item = Shared>) -> Shared {
+        Shared(Cel::list(items.into_iter().map(|item| item.0).collect()))
+    }
+
+    /// This map with one field added or replaced. Any other value stays as it is.
+    #[must_use]
+    pub fn with(mut self, name: &str, value: Shared) -> Shared {
+        if let Cel::Map(entries) = &mut self.0 {
+            std::sync::Arc::make_mut(entries).insert(name.into(), value.0);
+        }
+        self
+    }
+
+    /// This map with a short form, which replaces the map where a result contains all of it.
+    #[must_use]
+    pub fn with_short_form(self, short: Shared) -> Shared {
+        // JSON has no durations, so data from outside cannot imitate this entry.
+        self.with(value::SHORT_FORM, Shared(Cel::list(vec![Cel::Span(0), short.0])))
+    }
 }
 
 /// The names that are in scope. A child holds only what it adds.
@@ -87,15 +118,15 @@ impl Shared {
 pub struct Scope<'a> {
     parent: Option<&'a Scope<'a>>,
     names: BTreeMap<String, Shared>,
+    /// Names that are left unbound, each with the reason.
+    withheld: Vec<(String, String)>,
+    extra_steps: u64,
 }
 
 impl<'a> Scope<'a> {
     /// An empty scope.
     pub fn new() -> Scope<'static> {
-        Scope {
-            parent: None,
-            names: BTreeMap::new(),
-        }
+        Scope::default()
     }
 
     /// Adds a name, or replaces it.
@@ -108,11 +139,23 @@ impl<'a> Scope<'a> {
         self.names.insert(name.to_owned(), value.clone());
     }
 
+    /// Leaves a name unbound for a reason. An expression that names it and fails gives this reason.
+    pub fn withhold(&mut self, name: &str, reason: String) {
+        self.withheld.push((name.to_owned(), reason));
+    }
+
+    /// Lets each evaluation take this many steps more than [`STEPS_MAX`].
+    pub fn allow_extra_steps(&mut self, steps: u64) {
+        self.extra_steps = steps;
+    }
+
     /// A scope in which everything of this one is visible and more can be bound, without copying.
     pub fn child<'b>(&'b self) -> Scope<'b> {
         Scope {
             parent: Some(self),
             names: BTreeMap::new(),
+            withheld: self.withheld.clone(),
+            extra_steps: self.extra_steps,
         }
     }
 
@@ -136,7 +179,11 @@ impl<'a> Scope<'a> {
 
     fn run(&self, expression: &Expression) -> Result<Cel, EvalError> {
         let parsed = cached(expression).map_err(|reason| failed(expression, reason))?;
-        machine::run(&parsed, self).map_err(|reason| failed(expression, reason))
+        machine::run(&parsed, self).map_err(|reason| {
+            let mut withheld = self.withheld.iter();
+            let withheld = withheld.find(|(name, _)| parsed.names.iter().any(|read| read == name));
+            failed(expression, withheld.map_or(reason, |(_, why)| why.clone()))
+        })
     }
 
     /// Renders a template.
@@ -179,7 +226,7 @@ impl<'a> Scope<'a> {
     /// # Errors
     /// As [`Scope::render`], and where a part is empty: the path would be that of something else.
     pub fn render_path(&self, template: &Template) -> Result<Value, EvalError> {
-        /// All but what stands in a part of a path as it is (RFC 3986, `pchar`).
+        /// The characters to encode in a path segment (all but `pchar` of RFC 3986).
         const PART: &AsciiSet = &NON_ALPHANUMERIC
             .remove(b'-')
             .remove(b'.')
@@ -252,8 +299,8 @@ fn failed(expression: &Expression, reason: String) -> EvalError {
     }
 }
 
-/// The steps that evaluations on this thread have taken so far. Who makes many compares two readings, for the limits
-/// are of one evaluation each. The same evaluations over the same values take the same steps everywhere.
+/// The total steps of all evaluations on this thread. The difference of two readings is the deterministic cost of a
+/// batch.
 pub fn steps_taken() -> u64 {
     STEPS_TAKEN.get()
 }

@@ -1,17 +1,16 @@
-//! What operators and functions can take, as far as types tell: what [`super::machine`] and [`super::functions`] would
-//! refuse whatever the values are.
+//! Finds operands whose type [`super::machine`] and [`super::functions`] always refuse.
 
 use std::collections::BTreeSet;
 
 use cel::common::ast::{IdedExpr, operators};
 use serde_json::Value;
 
-use super::form::{Mistake, Side, convert, described, in_words, is_what, items_of, name_of, types};
-use super::functions;
+use super::form::{Mistake, Side, convert, described, in_words, is_what, name_of, types};
+use super::{signatures, time};
 
 type Types = BTreeSet<String>;
 
-/// What is wrong with a condition: of an operator, or of `filter`, `exists` and their like.
+/// Checks that a condition is a bool.
 pub(super) fn condition((node, of): Side<'_>) -> Option<Mistake> {
     let types = of.and_then(types)?;
     if types.contains("boolean") {
@@ -29,7 +28,7 @@ pub(super) fn condition((node, of): Side<'_>) -> Option<Mistake> {
     })
 }
 
-/// What is wrong with a list that is gone through. Maps are told of elsewhere.
+/// Checks that a comprehension goes over a list. E0305 reports maps.
 pub(super) fn range((node, of): Side<'_>) -> Option<Mistake> {
     let types = of.and_then(types)?;
     (!types.contains("array") && !types.contains("object")).then(|| Mistake::Operand {
@@ -39,7 +38,7 @@ pub(super) fn range((node, of): Side<'_>) -> Option<Mistake> {
     })
 }
 
-/// What is wrong with what an operator or a function is given.
+/// Checks the operands of an operator or a function.
 pub(super) fn mistake(name: &str, given: &[Side<'_>]) -> Option<Mistake> {
     match (name, given) {
         (operators::LOGICAL_AND | operators::LOGICAL_OR | operators::LOGICAL_NOT, _) => {
@@ -56,7 +55,7 @@ pub(super) fn mistake(name: &str, given: &[Side<'_>]) -> Option<Mistake> {
                 hint: "give it a number".to_owned(),
             })
         }
-        (_, [left, right]) if functions::is_operator(name) => of_two(name, *left, *right),
+        (_, [left, right]) if signatures::is_operator(name) => of_two(name, *left, *right),
         _ => of_function(name, given),
     }
 }
@@ -91,7 +90,7 @@ fn of_pair(operator: &str, left: &str, right: &str) -> Option<&'static str> {
 }
 
 fn of_two(operator: &str, left: Side<'_>, right: Side<'_>) -> Option<Mistake> {
-    let is_told = [
+    let is_checked = [
         operators::ADD,
         operators::SUBSTRACT,
         operators::MULTIPLY,
@@ -101,7 +100,7 @@ fn of_two(operator: &str, left: Side<'_>, right: Side<'_>) -> Option<Mistake> {
     ]
     .contains(&operator);
     let (one, other) = (left.1.and_then(types)?, right.1.and_then(types)?);
-    if !is_told || !result(operator, &one, &other).is_empty() {
+    if !is_checked || !result(operator, &one, &other).is_empty() {
         return None;
     }
     let read = match (read_as(left), read_as(right)) {
@@ -155,7 +154,7 @@ fn is_plain(types: &Types) -> bool {
 }
 
 fn of_function(name: &str, given: &[Side<'_>]) -> Option<Mistake> {
-    let takes = functions::takes(name);
+    let takes = signatures::takes(name);
     // A moment is no span, though both are text.
     let moments = ["timestamp", "duration"];
     let format = |of: &Value| Some(of.get("format")?.as_str()?.to_owned());
@@ -174,7 +173,7 @@ fn of_function(name: &str, given: &[Side<'_>]) -> Option<Mistake> {
             return Some(Mistake::Operand {
                 message: format!(
                     "`{}` cannot take {}",
-                    functions::usage(name),
+                    signatures::usage(name),
                     described(node, &types)
                 ),
                 hint: instead(name, given, node, &types).unwrap_or_else(|| {
@@ -188,7 +187,7 @@ fn of_function(name: &str, given: &[Side<'_>]) -> Option<Mistake> {
     }
     // Texts are joined, and nothing else.
     let (list, of) = given.first().filter(|_| name == "join")?;
-    let items = items_of(*of).as_ref().and_then(types)?;
+    let items = types((*of)?.get("items")?)?;
     let list = name_of(list)?;
     (!items.contains("string")).then(|| Mistake::Operand {
         message: format!(
@@ -199,10 +198,15 @@ fn of_function(name: &str, given: &[Side<'_>]) -> Option<Mistake> {
     })
 }
 
-/// What is written for a call with something that it cannot take.
+/// A specific hint for an argument of the wrong type.
 fn instead(name: &str, given: &[Side<'_>], node: &IdedExpr, types: &Types) -> Option<String> {
     let value = name_of(node)?;
     match (name, types.first()?.as_str()) {
+        (_, "string") if time::is_accessor(name) => {
+            let converted = read_as(*given.first()?).unwrap_or_else(|| format!("`timestamp({value})`"));
+            Some(format!("convert it first: {converted}"))
+        }
+        _ if time::is_accessor(name) => None,
         ("contains", "array") => {
             let part = given.get(1).and_then(|(part, _)| name_of(part))?;
             Some(format!("write `{part} in {value}`"))
@@ -210,7 +214,7 @@ fn instead(name: &str, given: &[Side<'_>], node: &IdedExpr, types: &Types) -> Op
         ("startsWith" | "endsWith" | "matches", "array") => {
             Some(format!("ask it of the items: `{value}.exists(i, i.{name}(...))`"))
         }
-        ("size" | "join" | "distinct" | "sort" | "flatten" | "min" | "max", _) => None,
+        ("size" | "join" | "distinct" | "sort" | "take" | "flatten" | "min" | "max", _) => None,
         _ if is_plain(types) => Some(format!("write `string({value})`")),
         _ => None,
     }

@@ -1,4 +1,4 @@
-//! Parsing an expression under limits, and what can be told from its tree.
+//! Parses an expression under limits, and collects the names that it reads.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,9 +7,9 @@ use cel::common::ast::{
 };
 use regex::{Regex, RegexBuilder};
 
-use super::foreign;
-use super::functions::{self, Arity};
+use super::signatures::{self, Arity};
 use super::{BRANCHES_MAX, DEPTH_MAX, NODES_MAX, SOURCE_BYTES_MAX};
+use super::{foreign, typed};
 
 /// The memory that one compiled regular expression may take.
 const PATTERN_BYTES_MAX: usize = 256 * 1024;
@@ -19,6 +19,8 @@ pub(crate) struct Parsed {
     pub program: Program,
     /// The patterns of `matches`, compiled, by the id of the call.
     pub patterns: BTreeMap<u64, Regex>,
+    /// The calls whose operands may be other spellings of typed values, by id.
+    pub typed: BTreeMap<u64, typed::Operands>,
     /// Free names, without the dots.
     pub names: BTreeSet<String>,
     /// Every chain of fields on a free name, the name first; the longest ones only.
@@ -31,16 +33,17 @@ pub(crate) struct Parsed {
 
 /// A syntax tree in which `x["name"]` is `x.name`: whoever looks at fields looks at both.
 pub(crate) struct Program {
-    /// As it was parsed.
-    written: cel::Program,
+    source_info: SourceInfo,
     expression: IdedExpr,
 }
 
 impl Program {
-    fn new(written: cel::Program) -> Program {
-        let mut expression = written.expression().clone();
+    fn new(mut expression: IdedExpr, source_info: SourceInfo) -> Program {
         name_fields(&mut expression, 0);
-        Program { written, expression }
+        Program {
+            source_info,
+            expression,
+        }
     }
 
     pub fn expression(&self) -> &IdedExpr {
@@ -48,7 +51,7 @@ impl Program {
     }
 
     pub fn source_info(&self) -> &SourceInfo {
-        self.written.source_info()
+        &self.source_info
     }
 }
 
@@ -56,7 +59,7 @@ impl Program {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ParseError {
     pub message: String,
-    /// Of which character of the source, counted from 0, where that is known.
+    /// The character offset in the source, if known.
     pub at: Option<usize>,
 }
 
@@ -77,9 +80,9 @@ pub(crate) fn parse(source: &str) -> Result<Parsed, ParseError> {
             "an expression with {branches} branches has more than {BRANCHES_MAX}"
         ));
     }
-    let parsed = std::panic::catch_unwind(|| cel::Program::compile(source));
+    let parsed = std::panic::catch_unwind(|| cel::parser::Parser::default().parse_with_source_info(source));
     let program = match parsed {
-        Ok(Ok(program)) => Program::new(program),
+        Ok(Ok((expression, source_info))) => Program::new(expression, source_info),
         Ok(Err(_)) if let Some((at, message)) = foreign::first(source) => {
             return Err(ParseError {
                 message: message.to_owned(),
@@ -91,7 +94,7 @@ pub(crate) fn parse(source: &str) -> Result<Parsed, ParseError> {
             let of_syntax = errors
                 .errors
                 .iter()
-                .find(|error| error.msg.starts_with(OF_SYNTAX));
+                .find(|error| error.msg.starts_with(SYNTAX_ERROR));
             let Some(first) = of_syntax.or(errors.errors.first()) else {
                 return refused("it cannot be read".to_owned());
             };
@@ -136,6 +139,7 @@ pub(crate) fn parse(source: &str) -> Result<Parsed, ParseError> {
         .collect();
     Ok(Parsed {
         patterns: walk.patterns,
+        typed: walk.typed,
         names: walk.names,
         paths: walk.paths,
         ranges: walk.ranges,
@@ -193,13 +197,22 @@ fn offset(source: &str, (line, column): (isize, isize)) -> Option<usize> {
     Some(lines.iter().map(|line| line.chars().count()).sum::<usize>() + column)
 }
 
-/// What the parser's own errors begin with.
-const OF_SYNTAX: &str = "Syntax error: ";
+/// The prefix of the parser's syntax errors.
+const SYNTAX_ERROR: &str = "Syntax error: ";
 
-/// What the parser says, without its list of all that it could have taken instead.
+/// Rewords the parser's message, without its list of expected tokens.
 fn in_words(message: &str) -> String {
     let message = message.lines().next().unwrap_or_default();
-    let message = message.strip_prefix(OF_SYNTAX).unwrap_or(message);
+    let message = message.strip_prefix(SYNTAX_ERROR).unwrap_or(message);
+    if let Some(syntax) = message.strip_prefix("unsupported syntax") {
+        return match syntax.contains('`') {
+            true => "names in backticks are not supported; write `x[\"name\"]`".to_owned(),
+            false => "optional values are not supported; ask with `has(...)`".to_owned(),
+        };
+    }
+    if message.contains("must be a simple name") {
+        return "a computed variable is not supported; name it, as in `list.map(x, x + 1)`".to_owned();
+    }
     if message.contains("Recursion limit") {
         return "it nests too deep; split it".to_owned();
     }
@@ -235,13 +248,15 @@ fn in_words(message: &str) -> String {
     }
 }
 
-/// The walk over a tree: what it reads, how large it is, and the first thing that is not of the language.
+/// Collects a tree's paths, its size, and its first unsupported construct.
 #[derive(Default)]
 struct Walk {
     nodes: usize,
     depth: usize,
     level: usize,
     refusal: Option<String>,
+    typed: BTreeMap<u64, typed::Operands>,
+    variables: Vec<(String, Vec<String>)>,
     patterns: BTreeMap<u64, Regex>,
     names: BTreeSet<String>,
     paths: BTreeSet<Vec<String>>,
@@ -274,6 +289,8 @@ impl Walk {
         }
         match &node.expr {
             Expr::Call(call) => {
+                self.typed
+                    .extend(typed::operands(call, &self.variables).map(|read| (node.id, read)));
                 self.function(node.id, call);
                 if let Some(target) = &call.target {
                     self.expr(target, bound);
@@ -301,22 +318,30 @@ impl Walk {
     /// A call must be of a function that exists, as it is written.
     fn function(&mut self, id: u64, call: &CallExpr) {
         let name = call.func_name.as_str();
-        if call.target.is_none() && functions::is_operator(name) {
+        if call.target.is_none() && signatures::is_operator(name) {
             return;
         }
-        let Some(Arity { least, most, member }) = functions::arity(name) else {
+        let Some(Arity { least, most, member }) = signatures::arity(name) else {
             if let Some(sign) = foreign::instead_of(name) {
                 return self.refuse(sign);
             }
-            let near = crate::nearest::nearest(name, functions::names());
+            if ["all", "exists", "exists_one", "existsOne", "filter", "map"].contains(&name) {
+                return self.refuse(format!(
+                    "this form of `{name}` is not supported; it has one variable, as in `list.{name}(x, ...)`"
+                ));
+            }
+            let near = crate::nearest::nearest(name, signatures::names());
             let hint = near
                 .map(|near| format!("; did you mean `{near}`?"))
                 .unwrap_or_default();
             return self.refuse(format!("there is no function `{name}`{hint}"));
         };
         let given = call.args.len() + usize::from(call.target.is_some());
+        if name == "split" && given == 3 {
+            return self.refuse("`split` with a limit is not supported; write `text.split(\",\")`");
+        }
         if given < least || given > most || (call.target.is_some() && !member) {
-            return self.refuse(format!("`{name}` is called as `{}`", functions::usage(name)));
+            return self.refuse(format!("`{name}` is called as `{}`", signatures::usage(name)));
         }
         if name == "matches" {
             self.pattern(id, call);
@@ -328,7 +353,8 @@ impl Walk {
         let Some(Expr::Literal(LiteralValue::String(pattern))) = call.args.last().map(|a| &a.expr) else {
             return self.refuse("the pattern of `matches` must be written out in quotes");
         };
-        match RegexBuilder::new(pattern.inner())
+        match RegexBuilder::new(&super::ascii_classes(pattern.inner()))
+            .case_insensitive(self.typed.contains_key(&id))
             .size_limit(PATTERN_BYTES_MAX)
             .build()
         {
@@ -368,7 +394,10 @@ impl Walk {
         inner.push(it.iter_var.clone());
         self.expr(&it.accu_init, bound);
         self.expr(&it.loop_cond, &inner);
+        let list = typed::names_of(&it.iter_range, &self.variables);
+        self.variables.push((it.iter_var.clone(), list));
         self.expr(&it.loop_step, &inner);
+        self.variables.pop();
         self.expr(&it.result, &inner);
     }
 }

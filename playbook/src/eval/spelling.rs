@@ -2,7 +2,7 @@
 
 use cel::common::ast::{Expr, IdedExpr, LiteralValue, operators};
 
-use super::functions::is_operator;
+use super::signatures::is_operator;
 
 /// Conditions that are longer are not compared with others, bytes.
 const WRITTEN_MAX: usize = 400;

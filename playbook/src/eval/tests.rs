@@ -204,7 +204,7 @@ fn functions_that_do_not_exist_and_patterns_from_data_are_refused() {
         ("'aa'.matches('(')", "no regular expression"),
         ("b'abc'", "bytes"),
         ("Msg{a: 1}", "message types"),
-        ("[1].map(x, x.?y)", "unsupported"),
+        ("[1].map(x, x.?y)", "optional values are not supported"),
     ] {
         let error = scope.eval(&expression(source)).expect_err(source);
         assert!(error.reason.contains(said), "{source}: {}", error.reason);

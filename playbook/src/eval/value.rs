@@ -9,6 +9,9 @@ use serde_json::{Number, Value};
 
 use super::{DEPTH_MAX, RESULT_BYTES_MAX};
 
+/// The key under which a map holds its short form.
+pub(super) const SHORT_FORM: &str = "";
+
 /// A value of the expression language.
 #[derive(Clone, Debug)]
 pub(crate) enum Cel {
@@ -82,6 +85,11 @@ impl Cel {
                 .map(|item| item.json_within(left, depth + 1))
                 .collect::<Result<_, _>>()?,
             Cel::Map(entries) => {
+                if let Some(Cel::List(entry)) = entries.get(SHORT_FORM)
+                    && let [Cel::Span(_), short] = entry.as_slice()
+                {
+                    return short.json_within(left, depth);
+                }
                 let mut object = serde_json::Map::new();
                 for (key, value) in entries.iter() {
                     *left = left.saturating_sub(key.len() as u64);

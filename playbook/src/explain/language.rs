@@ -97,7 +97,7 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0110",
         "The input has no type, or one that does not exist",
-        "Inputs are checked before anything runs, so each has a type: string, int, float, bool, timestamp, duration, ip, cidr, \
+        "Inputs are checked before anything runs, so each has a type: string, int, float, bool, timestamp, duration, size, ip, cidr, \
          url, email, host, sha256, path, artifact, json, list<T>, map<T> or {enum: [a, b]}.",
         Top,
         "inputs: {hosts: {type: list<server>}}",
@@ -651,6 +651,16 @@ pub(super) const ALL: &[Explanation] = &[
         "targets: {all: {select: \"agent.labels.os == 'linux'\"}}\nfinally:\n  cut: {do: host.isolate, with: {mode: network, ttl: 1h}, targets: all}",
     ),
     shown(
+        "E0320",
+        "The literal is not a value of its type",
+        "It can never equal the hash, address or other typed value that it is compared with, or a function such as `duration` \
+         cannot read it. A literal in a `decide` or a `foreach` is not respelled for a typed input. `validate` refuses the \
+         playbook; planning and publishing only warn.",
+        Steps,
+        "look: {do: host.info, targets: all, when: \"duration('5 parsecs') > duration('1m')\"}",
+        "look: {do: host.info, targets: all, when: \"duration('5m') > duration('1m')\"}",
+    ),
+    shown(
         "W0401",
         "The action cannot be undone",
         "A warning: the action changes the host and the catalogue knows no inverse of it. Have the step reviewed by a second \
@@ -711,6 +721,15 @@ pub(super) const ALL: &[Explanation] = &[
          look: {do: host.info, targets: all, needs: [a], on_failure: {compensate: [a]}}",
         "cut: {do: host.isolate, targets: all, with: {mode: network, ttl: 1h}}\n\
          look: {do: host.info, targets: all, needs: [cut], on_failure: {compensate: [cut]}}",
+    ),
+    shown(
+        "W0407",
+        "The field of the output is optional",
+        "A warning: the action leaves the field out in some cases, and the expression then fails. For example, a zombie process \
+         has no `exe_sha256`. Ask `has(...)` in the same expression, in a `filter`, or in a `when` before it.",
+        Steps,
+        "look: {do: process.list, targets: all, expect: \"output.unseen == 0\"}",
+        "look: {do: process.list, targets: all, expect: \"!has(output.unseen) || output.unseen == 0\"}",
     ),
     plain(
         "E0501",

@@ -1,4 +1,4 @@
-//! What is known of a step by what was asked about others behind it.
+//! Facts about a step that follow from conditions on later steps.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -8,18 +8,18 @@ use super::{Reader, goes_on, succeeded};
 use crate::eval::{self, Fact, Facts, Parsed};
 use crate::manifest::{Kind, NeedState};
 
-/// What a `decide` has come to is looked for in so many rules.
+/// No facts are derived from a `decide` with more rules.
 const RULES_MAX: usize = 50;
 
 impl Reader<'_> {
-    /// What conditions about other steps tell of those before them: that one began, for which others had to succeed, or what a
-    /// `decide` had asked, of which only some rules give such an output.
+    /// Derives further facts. A step that began had its needs and its condition met. The output of a `decide` shows
+    /// which rules may have fired.
     pub(super) fn derived(&self, known: &Facts) -> Facts {
-        // By the step that they are about.
+        // The conditions with their results, by the step that they read.
         let mut gave: BTreeMap<String, Vec<(Rc<Parsed>, bool)>> = BTreeMap::new();
         for fact in known
             .iter()
-            .chain(self.facts.iter().flat_map(|facts| facts.iter()))
+            .chain(self.facts().iter().flat_map(|facts| facts.iter()))
         {
             let Fact::Gave(text, gives) = fact else { continue };
             let Some(condition) = self.condition(text) else {
@@ -35,7 +35,7 @@ impl Reader<'_> {
         let mut derived = Facts::new();
         for (name, gave) in &gave {
             let all = &self.steps.steps;
-            let Some(number) = all.iter().position(|placed| placed.step.name == *name) else {
+            let Some(number) = self.steps.position(name) else {
                 continue;
             };
             let contradict = |end: &End<'_>| {
@@ -43,7 +43,7 @@ impl Reader<'_> {
                 gave.any(|(condition, gives)| end.contradicts(condition, *gives, None))
             };
             if contradict(&End::without_output(name, "skipped", false)) {
-                // What it had asked held.
+                // The step began, so its condition held.
                 let asked = all[number]
                     .asked
                     .iter()
@@ -52,9 +52,9 @@ impl Reader<'_> {
                     derived.extend(eval::implied(&condition.parsed, true));
                 }
                 let needed = self.steps.order.sure[number].iter();
-                derived.extend(needed.flat_map(|&other| succeeded(&all[other].step.name)));
+                derived.extend(needed.flat_map(|other| succeeded(&all[other].step.name)));
             }
-            // Of its tasks nothing is supposed.
+            // The assumed end says nothing about tasks.
             let is_of_tasks = |path: &Vec<String>| {
                 path[0] == "steps"
                     && path.get(1) == Some(name)
@@ -70,7 +70,7 @@ impl Reader<'_> {
                     && succeeded.contradicts(condition, *gives, None)
             });
             if has_not {
-                derived.extend(self.was_not_to_begin(number, known));
+                derived.extend(self.facts_of_skip(number, known));
             }
             let rules = match &all[number].step.kind {
                 Kind::Decide { rules } if rules.len() <= RULES_MAX => rules,
@@ -99,9 +99,8 @@ impl Reader<'_> {
         derived
     }
 
-    /// Of a step that did not succeed, and without which the run would have failed: it was skipped, and if for nothing else, then for
-    /// its own condition.
-    fn was_not_to_begin(&self, number: usize, known: &Facts) -> Facts {
+    /// The facts that follow if only its own false condition can have kept a step from succeeding.
+    fn facts_of_skip(&self, number: usize, known: &Facts) -> Facts {
         let placed = &self.steps.steps[number];
         let only_by_itself = placed.step.needs.iter().all(|need| match need.state {
             NeedState::Succeeded => {
@@ -129,7 +128,7 @@ impl Reader<'_> {
         }
     }
 
-    /// A condition of which it is known what it gave, if it is about a step.
+    /// Parses the condition of a fact, if it reads a step.
     fn condition(&self, text: &str) -> Option<Rc<Parsed>> {
         if !text.contains("steps.") {
             return None;

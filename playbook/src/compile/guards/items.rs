@@ -1,15 +1,15 @@
-//! Reads of what the tasks of a step gave, one by one: a task that was skipped or failed gave nothing, and a step may have none.
+//! Checks reads of task lists. A list may be empty, and skipped or failed tasks have no output.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use cel::common::ast::Expr;
 
 use super::supposed::{End, Item, path_of};
-use super::{Lack, Reader, goes_on};
+use super::{Absence, Reader, goes_on};
 use crate::compile::Compiler;
-use crate::compile::check::Steps;
+use crate::compile::index::Steps;
 use crate::compile::step::{Placed, set_of};
-use crate::compile::template::{Place as Where, Use, Wanted};
+use crate::compile::template::Use;
 use crate::eval::{self, Facts, Scope};
 use crate::manifest::{Expression, Manifest, Over, Step, TargetSource, Template};
 
@@ -17,7 +17,7 @@ use crate::manifest::{Expression, Manifest, Over, Step, TargetSource, Template};
 const LISTS: [&str; 4] = ["items", "ok", "failed", "unknown"];
 
 impl Compiler {
-    /// Tells of each step of whose tasks this expression needs what there may not be. `at`: which of `uses`.
+    /// Reports the unguarded reads of task lists in `uses[at]`.
     pub(in crate::compile) fn check_items(
         &mut self,
         manifest: &Manifest,
@@ -30,7 +30,7 @@ impl Compiler {
         if used.at.is_before_the_run() || used.repeated {
             return;
         }
-        let item = own.and_then(|own| item_of(uses, &own.step));
+        let item = own.and_then(|own| item_of(uses, own));
         let item: Item<'_> = item.filter(|(name, _)| used.parsed.names.contains(*name));
         let of_item = item.iter().flat_map(|(_, list)| &list.paths);
         let names: BTreeSet<&String> = of_item
@@ -43,7 +43,7 @@ impl Compiler {
         let Some(reader) = Reader::new(steps, uses, at, own) else {
             return;
         };
-        // What is known wherever the step's tasks are read.
+        // For each step, the facts that hold at every read of its tasks.
         let mut known: BTreeMap<String, Facts> = BTreeMap::new();
         eval::reads(&used.parsed, &mut |path, now| {
             let Some(name) = list_of(path) else { return };
@@ -55,7 +55,7 @@ impl Compiler {
             }
         });
         for name in names {
-            let Some(number) = steps.steps.iter().position(|s| s.step.name == *name) else {
+            let Some(number) = steps.position(name) else {
                 continue;
             };
             let known = known.remove(name).unwrap_or_default();
@@ -64,7 +64,7 @@ impl Compiler {
             let found = ends.find(|(end, _)| {
                 !reader.rules_out(end, uses, number, item) && !reader.goes_over_nothing(end, used)
             });
-            let Some((end, lack)) = found else { continue };
+            let Some((end, absence)) = found else { continue };
             let mut paths = used.parsed.paths.iter();
             let path = paths
                 .find(|path| list_of(path) == Some(name) || item.is_some_and(|(item, _)| path[0] == item));
@@ -74,44 +74,44 @@ impl Compiler {
                 Some("succeeded") if !["failed", "unknown"].contains(&list) => {
                     "ask each first, as in `i.error != null`".to_owned()
                 }
-                // What was sifted may have nothing left.
-                None | Some("succeeded") if is_sifted(&used.source) => {
+                // A filtered list may be empty.
+                None | Some("succeeded") if reads_filtered_list(&used.source) => {
                     "ask first whether anything is left of the list, as in `size(x.filter(...)) > 0`"
                         .to_owned()
                 }
                 None | Some("succeeded") => format!("ask `size(steps.{name}.{list}) > 0` first"),
-                Some(_) if end.is_alone && ["failed", "unknown"].contains(&list) => {
+                Some(_) if end.all_alike && ["failed", "unknown"].contains(&list) => {
                     format!("ask `size(steps.{name}.{list}) > 0` first")
                 }
-                Some(_) if end.is_alone => format!("ask `size(steps.{name}.ok) > 0` first"),
-                Some(_) if end.is_mute => {
+                Some(_) if end.all_alike => format!("ask `size(steps.{name}.ok) > 0` first"),
+                Some(_) if end.never_began => {
                     format!("go over `steps.{name}.failed`, or ask each first, as in `i.error != null`")
                 }
                 Some(_) => {
                     format!("go over `steps.{name}.ok`, or ask each first, as in `i.status == \"succeeded\"`")
                 }
             };
-            self.look_at(used, path.map_or(&[], Vec::as_slice));
-            self.problem(lack.code(), used.place, lack.why, hint);
+            self.focus_on(used, path.map_or(&[], Vec::as_slice));
+            self.problem(absence.code(), used.place, absence.why, hint);
         }
         self.focus = None;
     }
 }
 
 impl Reader<'_> {
-    /// The ways in which a step may have ended that leave something out, each with what is said of it.
+    /// The ends of a step that leave a value missing, each with its message.
     fn ends<'a>(
         &'a self,
         manifest: &'a Manifest,
         uses: &'a [Use],
         number: usize,
         known: &Facts,
-    ) -> Vec<(End<'a>, Lack)> {
+    ) -> Vec<(End<'a>, Absence)> {
         let (step, order) = (&self.steps.steps[number].step, &self.steps.order);
         let is_sure = self.has_succeeded(number, known);
         let has_failed = self.needs_failure_of(&step.name);
-        if self.at.is_some_and(|at| !order.before[at].contains(&number)) {
-            // What may not even have ended is told elsewhere.
+        if self.at.is_some_and(|at| !order.before[at].contains(number)) {
+            // E0310 reports reads of steps that may not have ended.
             return Vec::new();
         }
         let each = match (&step.over, set_of(&step.over)) {
@@ -121,13 +121,13 @@ impl Reader<'_> {
         };
         let (goes_on, in_part) = (goes_on(step), step.strategy.fail_when.is_some());
         let is_finally = self.own.is_some() && self.at.is_none();
-        // Whether the playbook itself has it so, how a task ended, how the step stands then, and what is said.
+        // `is_planned`, the task's status, the step's possible statuses, and the message.
         let mut ways: Vec<(bool, Option<&'static str>, &[&'static str], String)> = Vec::new();
         if self.may_be_skipped(number, known, &mut BTreeSet::new()) {
             let why = "can be skipped, and then has no items".to_owned();
             ways.push((true, None, &["skipped"], why));
         }
-        if may_be_empty(manifest, uses, step) {
+        if may_be_empty(manifest, uses, &self.steps.steps[number]) {
             let why = "may have nothing to go over, and then has no items".to_owned();
             ways.push((true, None, &["succeeded"], why));
         }
@@ -161,7 +161,7 @@ impl Reader<'_> {
                 "has no items where the run went wrong before it, and `finally` runs then too".to_owned();
             ways.push((false, None, &["skipped", "cancelled"], why));
         }
-        let over = path_over(manifest, uses, step);
+        let over = path_over(manifest, uses, &self.steps.steps[number]);
         let (mut ends, mut mute) = (Vec::new(), Vec::new());
         for (is_planned, task, statuses, why_so) in ways {
             for &status in statuses
@@ -169,33 +169,33 @@ impl Reader<'_> {
                 .filter(|status| !is_sure || **status == "succeeded")
                 .filter(|status| !has_failed || **status == "failed")
             {
-                let end = |is_alone| End {
+                let end = |all_alike| End {
                     step: &step.name,
                     status,
                     task,
-                    is_alone: is_alone || task == Some("succeeded"),
+                    all_alike: all_alike || task == Some("succeeded"),
                     over: over.clone(),
                     is_empty: task.is_none() && status == "succeeded",
                     output: None,
                     is_lost: false,
-                    is_mute: false,
+                    never_began: false,
                     is_clean: task == Some("succeeded"),
                 };
-                let why = |why: &str| Lack {
+                let why = |why: &str| Absence {
                     is_planned,
                     why: format!("`{}` {why}", step.name),
                 };
                 ends.push((end(false), why(&why_so)));
                 if task == Some("skipped") {
                     let end = End {
-                        is_mute: true,
+                        never_began: true,
                         ..end(false)
                     };
-                    let lack = Lack {
+                    let absence = Absence {
                         is_planned: false,
                         ..why(&format!("can be skipped{each}, and then has no `error`"))
                     };
-                    mute.push((end, lack));
+                    mute.push((end, absence));
                 }
                 if task.is_some_and(|task| task != "succeeded")
                     && (status != "succeeded" || forgives_all(step))
@@ -221,7 +221,7 @@ impl Reader<'_> {
             .iter()
             .filter(|_| began)
             .map(|&condition| (condition, true));
-        let mut held = self.held.iter().copied().chain(asked);
+        let mut held = self.held().iter().copied().chain(asked);
         held.any(|(condition, gave)| {
             let ask = || {
                 let condition = uses.get(condition);
@@ -236,8 +236,8 @@ impl Reader<'_> {
                 number,
                 end.status,
                 end.task,
-                end.is_alone,
-                end.is_mute,
+                end.all_alike,
+                end.never_began,
             );
             let known = self.steps.contradicted.borrow().get(&asked).copied();
             known.unwrap_or_else(|| {
@@ -249,8 +249,8 @@ impl Reader<'_> {
     }
 }
 
-/// One of a list is read, or its greatest, that may have lost all that it had.
-fn is_sifted(source: &str) -> bool {
+/// Whether the source indexes a computed list, or takes the minimum or maximum of a filtered one.
+fn reads_filtered_list(source: &str) -> bool {
     let reads_one = [".max()", ".min()"].iter().any(|of| source.contains(of));
     source.contains(")[") || (source.contains(".filter(") && reads_one)
 }
@@ -277,20 +277,12 @@ fn list_of(path: &[String]) -> Option<&String> {
     }
 }
 
-/// What a step goes over item by item.
-pub(in crate::compile) fn foreach_of<'a>(uses: &'a [Use], step: &Step) -> Option<&'a Use> {
-    let is_its = |used: &&Use| {
-        used.wanted == Some(Wanted::List) && matches!(&used.at, Where::Step(name) if *name == step.name)
-    };
-    uses.iter().find(is_its)
-}
-
 /// The list that a step goes over, or whose hosts are its set, where it is one that has a name.
-fn path_over<'a>(manifest: &'a Manifest, uses: &'a [Use], step: &Step) -> Option<Vec<&'a str>> {
-    if let Some(list) = foreach_of(uses, step) {
+fn path_over<'a>(manifest: &'a Manifest, uses: &'a [Use], placed: &Placed) -> Option<Vec<&'a str>> {
+    if let Some(list) = placed.list(uses) {
         return path_of(list.parsed.program.expression());
     }
-    match &manifest.targets.get(set_of(&step.over)?)?.source {
+    match &manifest.targets.get(set_of(&placed.step.over)?)?.source {
         TargetSource::Hosts(Template::Expression(Expression(list))) => {
             let list: Vec<&str> = list.split('.').map(str::trim).collect();
             (list.first() == Some(&"inputs")).then_some(list)
@@ -299,19 +291,19 @@ fn path_over<'a>(manifest: &'a Manifest, uses: &'a [Use], step: &Step) -> Option
     }
 }
 
-fn item_of<'a>(uses: &'a [Use], step: &'a Step) -> Item<'a> {
-    match &step.over {
-        Over::ForEach { name, .. } => Some((name, &foreach_of(uses, step)?.parsed)),
+fn item_of<'a>(uses: &'a [Use], placed: &'a Placed) -> Item<'a> {
+    match &placed.step.over {
+        Over::ForEach { name, .. } => Some((name, &placed.list(uses)?.parsed)),
         _ => None,
     }
 }
 
 /// A step can begin and have nothing to go over.
-fn may_be_empty(manifest: &Manifest, uses: &[Use], step: &Step) -> bool {
-    match &step.over {
+fn may_be_empty(manifest: &Manifest, uses: &[Use], placed: &Placed) -> bool {
+    match &placed.step.over {
         Over::Once => false,
         Over::Targets(set) => manifest.targets.get(set).is_some_and(|set| set.allow_empty),
-        Over::ForEach { .. } => foreach_of(uses, step).is_some_and(|list| {
+        Over::ForEach { .. } => placed.list(uses).is_some_and(|list| {
             let list = list.parsed.program.expression();
             match path_of(list).as_deref() {
                 Some(["inputs", name]) => {

@@ -1,18 +1,17 @@
-//! Reads of what a step gives in some cases only: what not every rule of a `decide` sets, and what a loop has not done, before its
-//! first round or because its last one failed.
+//! Checks reads of values that only some rules of a `decide` set, and of loops whose round is missing or failed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::supposed::{End, Value, fails, given, holds};
 use super::{Reader, goes_on};
 use crate::compile::Compiler;
-use crate::compile::check::Steps;
+use crate::compile::index::Steps;
 use crate::compile::step::Placed;
-use crate::compile::template::{Place as Where, Use, Wanted, short};
+use crate::compile::template::{Place as Where, Use, short};
 use crate::eval::{self, Fact};
 use crate::manifest::{Expression, Kind, Manifest, Rule, Template};
 
-/// A way in which a step may have ended that leaves out some of what it gives otherwise.
+/// An end of a step in which some output fields are missing.
 struct Outcome<'a> {
     end: End<'a>,
     /// The fields that are left out.
@@ -25,18 +24,19 @@ enum Why<'a> {
     Rules,
     /// This is false from the beginning.
     NoRound(&'a Use),
-    /// Its step failed.
+    /// The step failed in the last round.
     LastRound,
 }
 
 impl Outcome<'_> {
-    /// What it depends on whether the step ended so: the first names of what was asked.
+    /// The inputs and steps on which this outcome depends.
     fn about<'u>(&self, uses: &'u [Use], steps: &Steps<'_>) -> BTreeSet<&'u [String]> {
-        // Whether it begins says nothing of what it comes to.
-        let own = steps
-            .steps
-            .iter()
-            .find(|placed| placed.step.name == self.end.step);
+        // The step's own `when` does not choose the rule.
+        let own = steps.find(self.end.step);
+        let candidates = match (&self.why, own) {
+            (Why::Rules, Some(own)) => &uses[own.uses.clone()],
+            _ => uses,
+        };
         let own = own.map_or(&[][..], |placed| &placed.asked);
         let begins = |used: &Use| {
             own.iter()
@@ -48,7 +48,10 @@ impl Outcome<'_> {
             Why::NoRound(first) => std::ptr::eq(*used, first),
             Why::LastRound => false,
         };
-        let paths = uses.iter().filter(is_asked).flat_map(|used| &used.parsed.paths);
+        let paths = candidates
+            .iter()
+            .filter(is_asked)
+            .flat_map(|used| &used.parsed.paths);
         paths.map(|path| head(path)).collect()
     }
 }
@@ -83,7 +86,7 @@ impl Compiler {
             path[1],
             made.of
         );
-        self.look_at(used, &path);
+        self.focus_on(used, &path);
         self.problem(
             "E0311",
             used.place,
@@ -93,7 +96,7 @@ impl Compiler {
         self.focus = None;
     }
 
-    /// Tells where this expression needs what a step gives in some cases only. `at`: which of `uses`.
+    /// Reports the unguarded reads of such values in `uses[at]`.
     pub(in crate::compile) fn check_outcomes(
         &mut self,
         manifest: &Manifest,
@@ -113,7 +116,7 @@ impl Compiler {
             .filter_map(|path| field_of(path))
             .collect();
         for name in read {
-            let number = steps.steps.iter().position(|placed| placed.step.name == *name);
+            let number = steps.position(name);
             let Some(number) = number else { continue };
             let outcomes = self.outcomes(manifest, steps, uses, number);
             let mut outcomes = outcomes
@@ -156,7 +159,7 @@ impl Compiler {
                     format!("ask `has({read})` first"),
                 ),
             };
-            self.look_at(used, path);
+            self.focus_on(used, path);
             self.problem("E0311", used.place, why, hint);
         }
         self.focus = None;
@@ -182,7 +185,7 @@ impl Compiler {
             .map(String::as_str)
             .collect();
         let mut outcomes = Vec::new();
-        // One that sets nothing is for what cannot be.
+        // An empty rule marks a case that the author considers impossible.
         for rule in rules.iter().filter(|rule| !rule.set.is_empty()) {
             let output: BTreeMap<&str, Value<'_>> = rule
                 .set
@@ -215,7 +218,7 @@ fn of_loop<'a>(
         return Vec::new();
     };
     let mut outcomes = Vec::new();
-    let step_of = |name: &str| steps.steps.iter().find(|placed| placed.step.name == name);
+    let step_of = |name: &str| steps.find(name);
     let first = step_of(&format!("{name}_1"));
     let first = first.and_then(|first| uses.get(*first.asked.last()?));
     // A count that is at least something is taken to be enough for a round.
@@ -262,20 +265,15 @@ fn of_loop<'a>(
 }
 
 impl Reader<'_> {
-    /// Something that was asked may rule this out. What a condition comes to is often not known, so one that is about the same
-    /// things is believed.
+    /// Whether a condition may rule out this outcome. Any condition over the same values is trusted.
     fn may_know(&self, outcome: &Outcome<'_>, uses: &[Use], at: usize, number: usize) -> bool {
         let about = outcome.about(uses, self.steps);
         let is_later = |name: &String| {
-            let position = self
-                .steps
-                .steps
-                .iter()
-                .position(|placed| placed.step.name == *name);
-            position.is_some_and(|step| step == number || self.steps.order.before[step].contains(&number))
+            let position = self.steps.position(name);
+            position.is_some_and(|step| step == number || self.steps.order.before[step].contains(number))
         };
         let is_about = |path: &Vec<String>| {
-            // How it ended, or that it gave something, does not say what.
+            // Reads of the status or of a missing field do not identify the rule.
             let is_left_out = path
                 .get(3)
                 .is_none_or(|field| outcome.without.contains(field.as_str()));
@@ -293,18 +291,17 @@ impl Reader<'_> {
                     || (reads(condition) && !outcome.end.contradicts(&condition.parsed, !gave, None))
             })
         };
-        if reads(&uses[at]) || self.held.iter().any(rules_out) {
+        if reads(&uses[at]) || self.held().iter().any(rules_out) {
             return true;
         }
         let Some(own) = self.own else { return false };
         // Where there is nothing to go over, nothing is read.
-        let mut lists = uses.iter().filter(|used| {
-            used.wanted == Some(Wanted::List)
-                && matches!(&used.at, Where::Step(name) if *name == own.step.name)
-        });
-        let sure = self.at.iter().flat_map(|&at| &self.steps.order.sure[at]);
-        let mut conditions = sure.flat_map(|&step| &self.steps.steps[step].asked);
-        lists.any(reads) || conditions.any(|&condition| rules_out(&(condition, true)))
+        if own.list(uses).is_some_and(reads) {
+            return true;
+        }
+        let sure = self.at.iter().flat_map(|&at| self.steps.order.sure[at].iter());
+        let mut conditions = sure.flat_map(|step| &self.steps.steps[step].asked);
+        conditions.any(|&condition| rules_out(&(condition, true)))
     }
 }
 

@@ -1,5 +1,4 @@
-//! What an expression comes to if a step has ended in a certain way, as far as that alone tells: what then fails in it, and
-//! which conditions do not hold.
+//! Evaluates an expression abstractly, assuming one end of a step, to find errors and false conditions.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -11,33 +10,33 @@ use serde_json::Value as Json;
 use crate::eval::Parsed;
 use crate::manifest::Template;
 
-/// A way in which a step may have ended that leaves out what others look for.
+/// An assumed end of a step.
 pub(super) struct End<'a> {
     pub step: &'a str,
-    /// How it stands then.
+    /// The step's status.
     pub status: &'static str,
-    /// How one of its tasks ended, which gave no output. None: it has no tasks.
+    /// The status of one of its tasks. None: the step has no tasks.
     pub task: Option<&'static str>,
-    /// So did all others of them.
-    pub is_alone: bool,
+    /// All other tasks have the same status.
+    pub all_alike: bool,
     /// The list that it went over, or whose hosts its set has: it has no more tasks than that.
     pub over: Option<Vec<&'a str>>,
     /// That list was empty.
     pub is_empty: bool,
-    /// What it gave, by name; None: nothing is said of that.
+    /// The fields of the output, if they are assumed.
     pub output: Option<BTreeMap<&'a str, Value<'a>>>,
-    /// It gave nothing; with `task`: the one on the reader's own host did not, and no more is said of the step.
+    /// The step has no output. With `task`, only the task on the reader's host has none.
     pub is_lost: bool,
-    /// The task was skipped, and what it says of itself is looked at too: it has no error, and never began.
-    pub is_mute: bool,
-    /// All of its tasks succeeded, with `task` saying so: none is in `failed` or `unknown`.
+    /// The task was skipped, so it has no error and no start time.
+    pub never_began: bool,
+    /// All tasks succeeded, so `failed` and `unknown` are empty.
     pub is_clean: bool,
 }
 
 /// The name that an item of a `foreach` has, and the list that it is of.
 pub(super) type Item<'a> = Option<(&'a str, &'a Parsed)>;
 
-/// The expression needs what is not there, whatever happened before.
+/// Whether the expression always reads a missing value.
 pub(super) fn fails(parsed: &Parsed) -> bool {
     End::of("", None).breaks(parsed, None)
 }
@@ -48,23 +47,23 @@ pub(super) fn holds(condition: &Parsed) -> bool {
 }
 
 impl<'a> End<'a> {
-    /// Of a step without tasks that succeeded.
+    /// The end of a successful step without tasks.
     pub fn of(step: &'a str, output: Option<BTreeMap<&'a str, Value<'a>>>) -> End<'a> {
         End {
             step,
             status: "succeeded",
             task: None,
-            is_alone: false,
+            all_alike: false,
             over: None,
             is_empty: false,
             output,
             is_lost: false,
-            is_mute: false,
+            never_began: false,
             is_clean: false,
         }
     }
 
-    /// Of a step that has no output, or (`is_here`) whose task on the reader's host has none.
+    /// The end of a step without output. With `is_here`, of its task on the reader's host.
     pub fn without_output(step: &'a str, ended: &'static str, is_here: bool) -> End<'a> {
         End {
             status: ended,
@@ -76,7 +75,7 @@ impl<'a> End<'a> {
 }
 
 impl End<'_> {
-    /// The expression needs what is not there then.
+    /// Whether the expression reads a missing value after this end.
     pub fn breaks(&self, parsed: &Parsed, item: Item<'_>) -> bool {
         let mut walk = Walk::new(self, item);
         walk.of(parsed.program.expression());
@@ -94,7 +93,7 @@ impl End<'_> {
     }
 }
 
-/// What is known of a value.
+/// An abstract value.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Value<'a> {
     Any,
@@ -192,7 +191,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// What is supposed of this path; None: nothing.
+    /// The assumed value at this path, if any.
     fn read(&self, path: &[&str]) -> Option<Value<'a>> {
         if self.end.is_empty && self.end.over.as_deref() == Some(path) {
             return Some(EmptyList);
@@ -215,12 +214,12 @@ impl<'a> Walk<'a> {
                 List(Box::new(Task), true)
             }
             ("items" | "ok" | "failed" | "unknown", None) => EmptyList,
-            ("ok", Some(_)) if self.end.is_alone => EmptyList,
-            ("failed", Some("unknown" | "skipped")) if self.end.is_alone && self.end.status != "failed" => {
+            ("ok", Some(_)) if self.end.all_alike => EmptyList,
+            ("failed", Some("unknown" | "skipped")) if self.end.all_alike && self.end.status != "failed" => {
                 EmptyList
             }
             ("unknown", Some("failed" | "expired" | "skipped"))
-                if self.end.is_alone && self.end.status != "unknown" =>
+                if self.end.all_alike && self.end.status != "unknown" =>
             {
                 EmptyList
             }
@@ -245,15 +244,15 @@ impl<'a> Walk<'a> {
             (Task, "output") => Null,
             (Task, "status") => self.end.task.map_or(Any, Text),
             (Task, "error") if self.went_wrong() => Something,
-            (Task, "error" | "started_at") if self.end.is_mute => Null,
-            (Task, "attempts") if self.end.is_mute => Number(0, 0),
+            (Task, "error" | "started_at") if self.end.never_began => Null,
+            (Task, "attempts") if self.end.never_began => Number(0, 0),
             (Null, _) => self.failed(),
             (Map(mut fields), _) => fields.remove(name).unwrap_or_else(|| self.failed()),
             _ => Any,
         }
     }
 
-    /// What is not there on the way is an answer too.
+    /// `has` is false if any part of its path is missing.
     fn has(&mut self, operand: &'a IdedExpr, name: &str) -> Value<'a> {
         if let Expr::Select(select) = &operand.expr
             && !select.test
@@ -272,7 +271,7 @@ impl<'a> Walk<'a> {
             },
             (Something, "code" | "message") => Truth(true),
             (Task, "error") if self.went_wrong() => Truth(true),
-            (Task, "error") if self.end.is_mute => Truth(false),
+            (Task, "error") if self.end.never_began => Truth(false),
             _ => Any,
         }
     }
@@ -337,14 +336,13 @@ impl<'a> Walk<'a> {
             ("size", [EmptyList]) => Number(0, 0),
             ("size", [List(_, true)]) => Number(1, i64::MAX),
             ("size", [_]) => Number(0, i64::MAX),
-            ("distinct" | "sort", [list]) => list.clone(),
+            ("distinct" | "sort" | "take", [list, ..]) => list.clone(),
             ("min" | "max", [EmptyList]) => self.failed(),
             _ => Any,
         }
     }
 
-    /// How `size(steps.a.ok)` compares with `size(steps.a.items)`, or with the size of what `a` goes over: not every task is one of
-    /// those that succeeded, unless all did. None: they are something else.
+    /// Compares `size(steps.a.ok)` with the number of all tasks of `a`. None: the operands are something else.
     fn ok_and_all(&self, left: &'a IdedExpr, right: &'a IdedExpr) -> Option<Ordering> {
         let of = |node: &'a IdedExpr| match (&node.expr, self.end.task) {
             (Expr::Call(call), Some(_)) if call.func_name == "size" => {
@@ -364,7 +362,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// The side that decides makes up for what is wrong with the other.
+    /// The deciding side absorbs an error of the other.
     fn logical(&mut self, left: &'a IdedExpr, right: &'a IdedExpr, decides: bool) -> Value<'a> {
         let failed = self.fails;
         match (self.of(left), self.of(right)) {
@@ -379,10 +377,10 @@ impl<'a> Walk<'a> {
 
     /// The tasks, all of which ended alike.
     fn is_all(&self, list: &'a IdedExpr) -> bool {
-        self.end.is_alone && path_of(list).is_some_and(|path| path == ["steps", self.end.step, "items"])
+        self.end.all_alike && path_of(list).is_some_and(|path| path == ["steps", self.end.step, "items"])
     }
 
-    /// One round, for the item that is known to be in the list. Of the others nothing is known.
+    /// Evaluates the body once, for the item that is known to be in the list.
     fn comprehension(&mut self, each: &'a ComprehensionExpr) -> Value<'a> {
         let first = self.of(&each.accu_init);
         let (item, is_there) = match self.of(&each.iter_range) {
@@ -396,9 +394,9 @@ impl<'a> Walk<'a> {
         if let Some(item) = item {
             self.bound.push((&each.iter_var, item));
             let after = match self.of(&each.loop_step) {
-                // All others are like it.
+                // All items are alike.
                 value if is_there && self.is_all(&each.iter_range) => value,
-                // Only what decides stands, whatever the others give.
+                // A deciding result holds regardless of the other items.
                 Truth(value) if is_there && Truth(value) != first => Truth(value),
                 List(item, is_in_it) => List(item, is_in_it && is_there),
                 _ => Any,
@@ -412,7 +410,7 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// What is known of a value by how it is written.
+/// The abstract value of a template.
 pub(super) fn given(template: &Template) -> Value<'_> {
     let Template::Literal(value) = template else {
         return Any;
@@ -453,7 +451,7 @@ fn less(left: &Value<'_>, right: &Value<'_>) -> Option<bool> {
     }
 }
 
-/// One list behind the other.
+/// Concatenates two lists.
 fn joined<'a>(left: Value<'a>, right: Value<'a>) -> Value<'a> {
     match (left, right) {
         (List(item, _), more @ List(..)) if *item == Any => more,
@@ -497,12 +495,12 @@ mod tests {
             step: "a",
             status,
             task,
-            is_alone: false,
+            all_alike: false,
             over: Some(vec!["inputs", "all"]),
             is_empty: task.is_none(),
             output: None,
             is_lost: false,
-            is_mute: false,
+            never_began: false,
             is_clean: false,
         };
         let failed = end("failed", Some("failed")).breaks(&parsed, None);

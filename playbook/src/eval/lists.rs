@@ -1,0 +1,152 @@
+//! The functions on lists.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::meter::{Fault, Meter};
+use super::signatures::usage;
+use super::value::Cel;
+
+/// The first items of a list: at most `count`, and as many as fit `bytes` as a JSON list.
+pub(super) fn take(arguments: &[Cel], meter: &mut Meter) -> Result<Cel, Fault> {
+    let (items, count, bytes_max) = match arguments {
+        [Cel::List(items), Cel::Int(count @ 0..)] => (items, *count, None),
+        [Cel::List(items), Cel::Int(count @ 0..), Cel::Int(bytes @ 0..)] => {
+            (items, *count, Some(*bytes as u64))
+        }
+        _ => {
+            return Err(Fault::error(format!(
+                "`{}`: takes a list, and whole numbers that are not negative",
+                usage("take")
+            )));
+        }
+    };
+    let mut taken = Vec::new();
+    // The opening bracket. Each item adds a comma or the closing bracket.
+    let mut bytes = 1;
+    for item in items.iter().take(usize::try_from(count).unwrap_or(usize::MAX)) {
+        meter.steps(1)?;
+        if let Some(bytes_max) = bytes_max {
+            let item_bytes = item.to_json().map_err(Fault::Limit)?.to_string().len() as u64;
+            meter.steps(item_bytes / 8)?;
+            bytes += item_bytes + 1;
+            if bytes > bytes_max {
+                break;
+            }
+        }
+        taken.push(item.clone());
+    }
+    meter.list(taken)
+}
+
+pub(super) fn join(items: &[Cel], by: Option<&Cel>, meter: &mut Meter) -> Result<Cel, Fault> {
+    let by = match by {
+        None => "",
+        Some(Cel::Text(by)) => by.as_ref(),
+        Some(other) => return Err(Fault::error(format!("`join`: cannot join by {}", other.kind()))),
+    };
+    let mut text = String::new();
+    for (at, item) in items.iter().enumerate() {
+        let Cel::Text(item) = item else {
+            return Err(Fault::error(format!(
+                "`join`: item {at} is {}, not text",
+                item.kind()
+            )));
+        };
+        meter.bytes((item.len() + by.len()) as u64)?;
+        meter.steps(1)?;
+        if at > 0 {
+            text.push_str(by);
+        }
+        text.push_str(item);
+    }
+    Ok(Cel::Text(Arc::from(text)))
+}
+
+pub(super) fn of_list(name: &str, items: &[Cel], meter: &mut Meter) -> Result<Cel, Fault> {
+    let steps = items.len() as u64 * u64::from(items.len().max(1).ilog2() + 1);
+    meter.steps(steps)?;
+    let no_order = || Fault::error(format!("`{name}`: the items have no order among each other"));
+    match name {
+        "flatten" => {
+            let mut flat = Vec::new();
+            for item in items {
+                match item {
+                    Cel::List(inner) => {
+                        meter.steps(inner.len() as u64)?;
+                        meter.items(inner.len() as u64)?;
+                        flat.extend(inner.iter().cloned());
+                    }
+                    other => flat.push(other.clone()),
+                }
+            }
+            meter.list(flat)
+        }
+        "distinct" => distinct(items, meter),
+        _ => {
+            if items.iter().any(|item| items[0].compare(item).is_none()) {
+                return Err(no_order());
+            }
+            let mut sorted = items.to_vec();
+            sorted.sort_by(|a, b| a.compare(b).unwrap_or(std::cmp::Ordering::Equal));
+            match name {
+                "sort" => meter.list(sorted),
+                "min" => sorted
+                    .into_iter()
+                    .next()
+                    .ok_or_else(|| Fault::error("`min`: the list is empty")),
+                _ => sorted
+                    .pop()
+                    .ok_or_else(|| Fault::error("`max`: the list is empty")),
+            }
+        }
+    }
+}
+
+fn distinct(items: &[Cel], meter: &mut Meter) -> Result<Cel, Fault> {
+    let mut texts = BTreeSet::new();
+    let mut others: BTreeMap<u64, Vec<&Cel>> = BTreeMap::new();
+    let mut kept = Vec::new();
+    for item in items {
+        let is_new = match item {
+            Cel::Text(text) => texts.insert(text),
+            _ => {
+                let alike = others.entry(fingerprint(item, meter)?).or_default();
+                let mut steps = 0;
+                let is_new = !alike.iter().any(|other| other.equals(item, &mut steps));
+                meter.steps(steps)?;
+                alike.extend(is_new.then_some(item));
+                is_new
+            }
+        };
+        if is_new {
+            kept.push(item.clone());
+        }
+    }
+    meter.list(kept)
+}
+
+/// A hash that equal values share. It is the same on every machine, so the steps of `distinct` are too.
+fn fingerprint(value: &Cel, meter: &mut Meter) -> Result<u64, Fault> {
+    let mix = |hash: u64, part: u64| (hash.rotate_left(23) ^ part).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    meter.steps(1)?;
+    Ok(match value {
+        Cel::Null => 0,
+        Cel::Bool(flag) => u64::from(*flag),
+        Cel::Int(number) | Cel::Span(number) => *number as u64,
+        // `1.0` equals `1`.
+        Cel::Float(number) if number.fract() == 0.0 => *number as i64 as u64,
+        Cel::Float(number) => number.to_bits(),
+        Cel::Time(at) => at.as_nanosecond() as u64,
+        Cel::Text(text) => {
+            meter.steps(text.len() as u64 / 64)?;
+            text.bytes().map(u64::from).fold(1, mix)
+        }
+        Cel::List(items) => items.iter().try_fold(2, |hash, item| {
+            fingerprint(item, meter).map(|part| mix(hash, part))
+        })?,
+        Cel::Map(entries) => entries.values().try_fold(3, |hash, item| {
+            fingerprint(item, meter).map(|part| mix(hash, part))
+        })?,
+    })
+}

@@ -1,0 +1,173 @@
+//! The names and argument types of the functions and operators.
+
+use cel::common::ast::operators;
+
+/// How many arguments a function takes, the one before the dot included.
+pub(crate) struct Arity {
+    pub(crate) least: usize,
+    pub(crate) most: usize,
+    /// May be written `x.f()`.
+    pub(crate) member: bool,
+}
+
+const TEXT: &[&str] = &["string"];
+const LIST: &[&str] = &["array"];
+const DATE: &[&[&str]] = &[&["timestamp"], TEXT];
+const CLOCK: &[&[&str]] = &[&["timestamp", "duration"], TEXT];
+
+/// Name, least and most arguments, member, how it is written, the types that each argument can have.
+type Function = (
+    &'static str,
+    usize,
+    usize,
+    bool,
+    &'static str,
+    &'static [&'static [&'static str]],
+);
+
+/// Sorted by name.
+const FUNCTIONS: &[Function] = &[
+    ("bool", 1, 1, false, "bool(text)", &[&["boolean", "string"]]),
+    ("contains", 2, 2, true, "text.contains(text)", &[TEXT, TEXT]),
+    (
+        "containsIP",
+        2,
+        2,
+        true,
+        "network.containsIP(address)",
+        &[TEXT, TEXT],
+    ),
+    ("distinct", 1, 1, true, "list.distinct()", &[LIST]),
+    (
+        "double",
+        1,
+        1,
+        false,
+        "double(number or text)",
+        &[&["integer", "number", "string"]],
+    ),
+    (
+        "duration",
+        1,
+        1,
+        false,
+        "duration(\"5m\")",
+        &[&["duration", "string"]],
+    ),
+    ("endsWith", 2, 2, true, "text.endsWith(text)", &[TEXT, TEXT]),
+    ("flatten", 1, 1, true, "list.flatten()", &[LIST]),
+    ("getDate", 1, 2, true, "timestamp.getDate(zone)", DATE),
+    ("getDayOfMonth", 1, 2, true, "timestamp.getDayOfMonth(zone)", DATE),
+    ("getDayOfWeek", 1, 2, true, "timestamp.getDayOfWeek(zone)", DATE),
+    ("getDayOfYear", 1, 2, true, "timestamp.getDayOfYear(zone)", DATE),
+    ("getFullYear", 1, 2, true, "timestamp.getFullYear(zone)", DATE),
+    ("getHours", 1, 2, true, "timestamp.getHours(zone)", CLOCK),
+    (
+        "getMilliseconds",
+        1,
+        2,
+        true,
+        "timestamp.getMilliseconds(zone)",
+        CLOCK,
+    ),
+    ("getMinutes", 1, 2, true, "timestamp.getMinutes(zone)", CLOCK),
+    ("getMonth", 1, 2, true, "timestamp.getMonth(zone)", DATE),
+    ("getSeconds", 1, 2, true, "timestamp.getSeconds(zone)", CLOCK),
+    (
+        "int",
+        1,
+        1,
+        false,
+        "int(number, text, timestamp or duration)",
+        &[&["integer", "number", "string", "timestamp", "duration"]],
+    ),
+    ("join", 1, 2, true, "list.join(\", \")", &[LIST, TEXT]),
+    ("lowerAscii", 1, 1, true, "text.lowerAscii()", &[TEXT]),
+    ("matches", 2, 2, true, "text.matches(\"pattern\")", &[TEXT, TEXT]),
+    ("max", 1, 1, true, "list.max()", &[LIST]),
+    ("min", 1, 1, true, "list.min()", &[LIST]),
+    (
+        "size",
+        1,
+        1,
+        true,
+        "size(list, map or text)",
+        &[&["array", "object", "string"]],
+    ),
+    ("sort", 1, 1, true, "list.sort()", &[LIST]),
+    ("split", 2, 2, true, "text.split(\",\")", &[TEXT, TEXT]),
+    ("startsWith", 2, 2, true, "text.startsWith(text)", &[TEXT, TEXT]),
+    (
+        "string",
+        1,
+        1,
+        false,
+        "string(value)",
+        &[&["boolean", "integer", "number", "string", "timestamp", "duration"]],
+    ),
+    (
+        "take",
+        2,
+        3,
+        true,
+        "list.take(count, bytes)",
+        &[LIST, &["integer"], &["integer"]],
+    ),
+    (
+        "timestamp",
+        1,
+        1,
+        false,
+        "timestamp(\"2026-01-31T12:00:00Z\")",
+        &[&["integer", "string", "timestamp"]],
+    ),
+    ("trim", 1, 1, true, "text.trim()", &[TEXT]),
+    ("upperAscii", 1, 1, true, "text.upperAscii()", &[TEXT]),
+];
+
+pub(crate) fn arity(name: &str) -> Option<Arity> {
+    let (_, least, most, member, ..) = FUNCTIONS.iter().find(|f| f.0 == name)?;
+    Some(Arity {
+        least: *least,
+        most: *most,
+        member: *member,
+    })
+}
+
+pub(crate) fn usage(name: &str) -> &'static str {
+    FUNCTIONS.iter().find(|f| f.0 == name).map_or("", |f| f.4)
+}
+
+/// The types that each argument can have, in the words of JSON Schema, the one before the dot first.
+pub(crate) fn takes(name: &str) -> &'static [&'static [&'static str]] {
+    FUNCTIONS.iter().find(|f| f.0 == name).map_or(&[], |f| f.5)
+}
+
+pub(crate) fn names() -> impl Iterator<Item = &'static str> {
+    FUNCTIONS.iter().map(|f| f.0)
+}
+
+pub(crate) fn is_operator(name: &str) -> bool {
+    [
+        operators::CONDITIONAL,
+        operators::LOGICAL_AND,
+        operators::LOGICAL_OR,
+        operators::LOGICAL_NOT,
+        operators::SUBSTRACT,
+        operators::ADD,
+        operators::MULTIPLY,
+        operators::DIVIDE,
+        operators::MODULO,
+        operators::EQUALS,
+        operators::NOT_EQUALS,
+        operators::GREATER_EQUALS,
+        operators::LESS_EQUALS,
+        operators::GREATER,
+        operators::LESS,
+        operators::NEGATE,
+        operators::INDEX,
+        operators::NOT_STRICTLY_FALSE,
+        operators::IN,
+    ]
+    .contains(&name)
+}

@@ -1,0 +1,212 @@
+//! Comparisons in which one side may be another spelling of a typed value.
+//!
+//! The compiler respells literals, but it never sees constants and labels, and stored triggers are not compiled again.
+//! So these rules depend only on the text of the expression, and apply when an exact comparison finds nothing.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use cel::common::ast::{CallExpr, Expr, IdedExpr, operators};
+use values::Kind;
+
+use super::meter::{Fault, Meter};
+use super::shape::Shape;
+use super::value::Cel;
+
+/// The types that a text shows by its form alone.
+const EVIDENT: [Kind; 7] = [
+    Kind::Sha256,
+    Kind::Sha1,
+    Kind::Md5,
+    Kind::Ip,
+    Kind::Cidr,
+    Kind::Url,
+    Kind::Email,
+];
+
+/// How an operand is read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ReadAs {
+    Kind(Kind),
+    /// As the first type that its form fits.
+    Evident,
+    /// The same, or else as a host.
+    Observable,
+}
+
+/// For both operands of a call. None: as it is written.
+pub(crate) type Operands = [Option<ReadAs>; 2];
+
+/// The variables of the enclosing comprehensions, each with the names that lead to its list.
+pub(super) type Variables = [(String, Vec<String>)];
+
+/// The names that lead to a value, through indexes, filters and variables. Empty: the value is computed.
+pub(super) fn names_of(node: &IdedExpr, variables: &Variables) -> Vec<String> {
+    let (mut node, mut fields) = (node, Vec::new());
+    loop {
+        node = match &node.expr {
+            Expr::Ident(name) => {
+                let bound = variables.iter().rev().find(|(variable, _)| variable == name);
+                let mut names = bound.map_or_else(|| vec![name.clone()], |(_, names)| names.clone());
+                names.extend(fields.into_iter().rev());
+                return names;
+            }
+            Expr::Select(select) => {
+                fields.push(select.field.clone());
+                &select.operand
+            }
+            Expr::Call(call) if call.func_name == operators::INDEX => &call.args[0],
+            // `has(config.x) ? config.x : []`
+            Expr::Call(call) if call.func_name == operators::CONDITIONAL => &call.args[1],
+            Expr::Comprehension(each) => {
+                let Shape::Append { item, .. } = Shape::of(each) else {
+                    return Vec::new();
+                };
+                match super::program::path_of(item) {
+                    Some((_, path)) if path[0] == each.iter_var => {
+                        fields.extend(path.into_iter().skip(1).rev())
+                    }
+                    _ => return Vec::new(),
+                }
+                &each.iter_range
+            }
+            _ => return Vec::new(),
+        };
+    }
+}
+
+/// How the operands of a call are read, if either may have another spelling.
+pub(super) fn operands(call: &CallExpr, variables: &Variables) -> Option<Operands> {
+    let mut names = call
+        .target
+        .as_deref()
+        .into_iter()
+        .chain(&call.args)
+        .map(|node| names_of(node, variables));
+    let operands = match call.func_name.as_str() {
+        operators::EQUALS | operators::NOT_EQUALS | operators::IN | operators::INDEX => {
+            let (left, right) = (names.next()?, names.next()?);
+            [(&left, &right), (&right, &left)]
+                .map(|(own, other)| type_of(other).or(is_constant_or_label(own).then_some(ReadAs::Evident)))
+        }
+        "contains" | "startsWith" | "endsWith" | "matches" => {
+            let is_lower_case = |read: &ReadAs| !matches!(read, ReadAs::Kind(Kind::Url | Kind::Timestamp));
+            // Case may count in the key of a group and in a `string` input. The compiler handles typed inputs.
+            let text = names.next()?;
+            if text == ["group", "key"] || text.first()? == "inputs" {
+                return None;
+            }
+            [None, type_of(&text).filter(is_lower_case)]
+        }
+        _ => return None,
+    };
+    (operands != [None, None]).then_some(operands)
+}
+
+fn type_of(names: &[String]) -> Option<ReadAs> {
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
+    match names.as_slice() {
+        [.., "sha256" | "exe_sha256"] => Some(ReadAs::Kind(Kind::Sha256)),
+        ["group", "key"] => Some(ReadAs::Evident),
+        ["event" | "group", .., "observables", "value"] => Some(ReadAs::Observable),
+        ["event" | "group", .., object, "value"]
+            if object.contains("hash") || object.starts_with("fingerprint") =>
+        {
+            Some(ReadAs::Evident)
+        }
+        ["event" | "group", .., field] => crate::ocsf::kind_of_field(field).map(ReadAs::Kind),
+        _ => None,
+    }
+}
+
+fn is_constant_or_label(names: &[String]) -> bool {
+    match names {
+        [root, _, ..] if root == "config" => true,
+        [root, field, _] => (root == "target" || root == "agent") && field == "labels",
+        _ => false,
+    }
+}
+
+/// The canonical spelling of a text, if that is another one.
+fn respell(text: &str, read: ReadAs, meter: &mut Meter) -> Result<Option<String>, Fault> {
+    // Most hashes, IPv4 addresses and names need no parsing.
+    let is_plain = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'.' | b'-' | b'_' | b'@');
+    meter.steps(text.len() as u64 / 128)?;
+    if text.bytes().all(is_plain) && !text.ends_with('.') && !text.starts_with("0x") {
+        return Ok(None);
+    }
+    meter.steps(4 + text.len() as u64 / 16)?;
+    let parse = |kind| values::parse(kind, text).ok();
+    let parsed = match read {
+        ReadAs::Kind(kind) => parse(kind),
+        // Words such as the label `Production` have no type.
+        ReadAs::Evident if text.len() < 32 && !text.contains(['.', ':', '(', '[']) => None,
+        ReadAs::Evident => EVIDENT.into_iter().find_map(parse),
+        ReadAs::Observable => EVIDENT.into_iter().chain([Kind::Host]).find_map(parse),
+    };
+    Ok(parsed
+        .map(|parsed| parsed.text)
+        .filter(|canonical| canonical != text))
+}
+
+/// The value in its canonical spelling, if it is text in another one.
+pub(super) fn respelled(value: &Cel, read: Option<ReadAs>, meter: &mut Meter) -> Result<Option<Cel>, Fault> {
+    match (value, read) {
+        (Cel::Text(text), Some(read)) => Ok(respell(text, read, meter)?.map(Cel::text)),
+        _ => Ok(None),
+    }
+}
+
+/// For each call, its last list or map, and those entries of it that have another canonical spelling.
+///
+/// A comprehension looks into the same list for each of its items, and so parses the list only once.
+#[derive(Default)]
+pub(super) struct Lookups(BTreeMap<u64, (Cel, BTreeMap<String, Cel>)>);
+
+impl Lookups {
+    /// The item of a list, or the value under the key of a map, that is another spelling of `wanted`.
+    pub fn find(
+        &mut self,
+        call: u64,
+        container: &Cel,
+        read: Option<ReadAs>,
+        wanted: &Cel,
+        meter: &mut Meter,
+    ) -> Result<Option<Cel>, Fault> {
+        let (Some(read), Cel::Text(wanted)) = (read, wanted) else {
+            return Ok(None);
+        };
+        let is_cached = match (self.0.get(&call), container) {
+            (Some((Cel::List(last), _)), Cel::List(list)) => Arc::ptr_eq(last, list),
+            (Some((Cel::Map(last), _)), Cel::Map(map)) => Arc::ptr_eq(last, map),
+            _ => false,
+        };
+        if !is_cached {
+            self.0
+                .insert(call, (container.clone(), index(container, read, meter)?));
+        }
+        Ok(self.0[&call].1.get(wanted.as_ref()).cloned())
+    }
+}
+
+fn index(container: &Cel, read: ReadAs, meter: &mut Meter) -> Result<BTreeMap<String, Cel>, Fault> {
+    let mut index = BTreeMap::new();
+    match container {
+        Cel::List(items) => {
+            for item in items.iter() {
+                if let Cel::Text(text) = item {
+                    index.extend(respell(text, read, meter)?.map(|text| (text, item.clone())));
+                }
+            }
+        }
+        Cel::Map(entries) => {
+            meter.steps(entries.len() as u64 / 16)?;
+            for (key, value) in entries.iter() {
+                index.extend(respell(key, read, meter)?.map(|key| (key, value.clone())));
+            }
+        }
+        _ => {}
+    }
+    meter.bytes(index.keys().map(|text| text.len() as u64).sum())?;
+    Ok(index)
+}
