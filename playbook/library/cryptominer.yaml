@@ -88,11 +88,11 @@ steps:
       - else:
           processes: >-
             ${(steps.named.ok.map(i, i.output.processes.map(p,
-            {'host': i.target.id, 'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe, 'sha256': has(p.exe_sha256) ? p.exe_sha256 : ''}))
+            {'host': i.target.id, 'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe, 'sha256': has(p.exe_sha256) ? p.exe_sha256 : ''}).take(256, 50000))
             + steps.look.ok.map(i, i.output.processes.filter(p,
             p.cmdline.exists(a, a.startsWith("stratum+") || a.startsWith("--donate-level") || a.startsWith("--randomx-"))
             || (has(p.exe_sha256) && p.exe_sha256 in steps.files.output.sha256)).map(p,
-            {'host': i.target.id, 'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe, 'sha256': has(p.exe_sha256) ? p.exe_sha256 : ''}))).flatten()}
+            {'host': i.target.id, 'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe, 'sha256': has(p.exe_sha256) ? p.exe_sha256 : ''}).take(256, 50000))).flatten()}
   coverage:                                 # hosts that were not wholly looked at, and folders that a person named and that were looked at on no host
     needs: [named.done, look.done, scan.done, default_paths]
     decide:
@@ -162,7 +162,7 @@ steps:
     with:
       paths: >-
         ${((steps.scan.here.status == "succeeded" ? steps.scan.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path) : [])
-        + (steps.starters.here.status == "succeeded" ? steps.starters.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path) : [])).distinct()}
+        + (steps.starters.here.status == "succeeded" ? steps.starters.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path) : [])).distinct().take(1000, 250000)}
       max_bytes: 512MiB
       max_files: 1000
     strategy: {fail_when: failed + unknown == total}
@@ -179,7 +179,7 @@ steps:
       processes: >-
         ${steps.miners.output.processes.filter(m, m.host == target.id && (inputs.kill_unkept
         || (steps.programs.here.status == "succeeded" && steps.programs.here.output.files.exists(f, f.sha256 == m.sha256)))).map(m,
-        {'pid': m.pid, 'start_ticks': m.start_ticks, 'exe': m.exe}).distinct()}
+        {'pid': m.pid, 'start_ticks': m.start_ticks, 'exe': m.exe}).distinct().take(256)}
       signal: KILL
       with_children: true
     gate: {approve: {roles: [incident-commander, approver], quorum: 2, expires: 1h, on_expiry: reject, not: requester}}
@@ -238,8 +238,10 @@ outputs:
   verdict: "${steps.verdict.output.verdict}"
   found_on: "${steps.verdict.output.hosts}"
   running_on: "${steps.miners.output.processes.map(m, m.host).distinct()}"
-  files: "${steps.scan.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path, 'rule': m.rule, 'sha256': m.sha256})).flatten()}"
-  starters: "${steps.starters.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path})).flatten()}"
+  files: "${steps.scan.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path, 'rule': m.rule, 'sha256': m.sha256})).flatten().take(10000, 450000)}"
+  files_total: "${size(steps.scan.ok.map(i, i.output.matches).flatten())}"
+  starters: "${steps.starters.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path})).flatten().take(10000, 300000)}"
+  starters_total: "${size(steps.starters.ok.map(i, i.output.matches).flatten())}"
   not_kept: >-
     ${steps.programs.items.filter(i, i.status != 'skipped' && (!has(i.output.skipped) || size(i.output.skipped) > 0)).map(i,
     {'host': i.target.id, 'programs': has(i.output.skipped) ? i.output.skipped.map(s, s.path)

@@ -49,7 +49,7 @@ steps:
     with:
       paths: >-
         ${((steps.hashes.here.status == "succeeded" ? steps.hashes.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path) : [])
-        + (steps.yara.here.status == "succeeded" ? steps.yara.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path) : [])).distinct()}
+        + (steps.yara.here.status == "succeeded" ? steps.yara.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path) : [])).distinct().take(1000, 250000)}
       max_bytes: 512MiB
       max_files: 200
     timeout: {queue: 5m, attempt: 30m}

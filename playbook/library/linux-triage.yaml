@@ -54,7 +54,7 @@ steps:
     targets: all
     when: inputs.collect && steps.persistence.here.status == "succeeded" && size(steps.persistence.here.output.matches) > 0
     do: file.collect
-    with: {paths: "${steps.persistence.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path)}", max_bytes: 64MiB, max_files: 1000}
+    with: {paths: "${steps.persistence.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).take(1000, 250000)}", max_bytes: 64MiB, max_files: 1000}
     strategy: {max_parallel: 50, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 15m}
     on_failure: continue
@@ -101,9 +101,13 @@ outputs:
   look_closer_at: "${steps.verdict.output.hosts}"
   systems: "${steps.host.ok.map(i, {'host': i.target.id, 'os': i.output.os, 'kernel': i.output.kernel, 'uptime_s': i.output.uptime_s})}"
   strange_processes: >-
-    ${steps.processes.ok.map(i, i.output.processes.filter(p, p.exe.matches("^/(tmp/|var/tmp/|dev/shm/|memfd:)")).map(p, {'host': i.target.id, 'pid': p.pid, 'exe': p.exe})).flatten()}
-  dropped: "${steps.dropped.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path})).flatten()}"
-  persistence: "${steps.persistence.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path})).flatten()}"
+    ${steps.processes.ok.map(i, i.output.processes.filter(p, p.exe.matches("^/(tmp/|var/tmp/|dev/shm/|memfd:)")).map(p, {'host': i.target.id, 'pid': p.pid, 'exe': p.exe})).flatten().take(10000, 150000)}
+  strange_processes_total: >-
+    ${size(steps.processes.ok.map(i, i.output.processes.filter(p, p.exe.matches("^/(tmp/|var/tmp/|dev/shm/|memfd:)"))).flatten())}
+  dropped: "${steps.dropped.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path})).flatten().take(10000, 300000)}"
+  dropped_total: "${size(steps.dropped.ok.map(i, i.output.matches).flatten())}"
+  persistence: "${steps.persistence.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path})).flatten().take(10000, 300000)}"
+  persistence_total: "${size(steps.persistence.ok.map(i, i.output.matches).flatten())}"
   not_kept: >-
     ${(steps.keep_persistence.ok + steps.keep_logs.ok).filter(i, i.output.truncated || size(i.output.skipped) > 0).map(i,
     {'host': i.target.id, 'files': i.output.skipped.map(s, s.path)})}

@@ -125,7 +125,7 @@ steps:
     when: steps.processes.here.status == "succeeded" && size(steps.processes.here.output.processes) > 0
     do: file.collect
     with:
-      processes: "${steps.processes.here.output.processes.map(p, {'pid': p.pid, 'start_ticks': p.start_ticks})}"
+      processes: "${steps.processes.here.output.processes.map(p, {'pid': p.pid, 'start_ticks': p.start_ticks}).take(1000)}"
       max_bytes: 256MiB
       max_files: 50
       missing: allow                        # one that has ended meanwhile: the others are kept all the same
@@ -140,7 +140,7 @@ steps:
       && steps.processes.here.status == "succeeded" && size(steps.processes.here.output.processes) > 0
     do: process.kill
     with:
-      processes: "${steps.processes.here.output.processes.map(p, {'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe})}"
+      processes: "${steps.processes.here.output.processes.map(p, {'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe}).take(256)}"
       signal: KILL
       with_children: true                   # what they started may encrypt as well
     strategy: {fail_when: failed + unknown == total}
@@ -154,7 +154,7 @@ steps:
       && steps.processes.here.status == "succeeded" && size(steps.processes.here.output.processes) > 0
     do: process.kill
     with:
-      processes: "${steps.processes.here.output.processes.map(p, {'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe})}"
+      processes: "${steps.processes.here.output.processes.map(p, {'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe}).take(256)}"
       signal: KILL
       with_children: true                   # what they started may encrypt as well
     gate: {approve: {roles: [incident-commander, approver], quorum: 2, expires: 1h, on_expiry: reject, not: requester}}
@@ -173,7 +173,7 @@ steps:
     with:
       paths: >-
         ${((steps.scan.here.status == "succeeded" ? steps.scan.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path) : [])
-        + (steps.scan_critical.here.status == "succeeded" ? steps.scan_critical.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path) : [])).distinct()}
+        + (steps.scan_critical.here.status == "succeeded" ? steps.scan_critical.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path) : [])).distinct().take(1000, 250000)}
       roots: "${inputs.roots}"
       globs: "${inputs.note_globs}"
       max_bytes: 10MiB
@@ -264,14 +264,14 @@ outputs:
   killed: "${(steps.kill.ok + steps.kill_asked.ok).filter(i, size(i.output.killed) > 0 && size(i.output.refused) == 0).map(i, i.target.id)}"
   not_killed: >-
     ${((steps.kill.items + steps.kill_asked.items).filter(i, i.status != 'skipped' && (i.status != 'succeeded' || size(i.output.refused) > 0))
-    + steps.processes.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || i.output.truncated
+    + steps.processes.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || i.output.truncated || size(i.output.processes) > 256
     || (has(i.output.unseen) && i.output.unseen > 0)))).map(i, i.target.id).distinct()}
   not_kept: >-
     ${steps.programs.items.filter(i, has(i.output.skipped) && size(i.output.skipped) > 0).map(i,
     {'host': i.target.id, 'programs': i.output.skipped.map(s, s.path)})
     + (size(steps.unreported.output.hosts) * size(steps.processes.ok) > 2000000 ? steps.unreported.output.hosts.map(h, {'host': h, 'programs': []})
     : steps.processes.ok.filter(i, i.target.id in steps.unreported.output.hosts).map(i,
-    {'host': i.target.id, 'programs': i.output.processes.map(p, p.exe).distinct()}))}
+    {'host': i.target.id, 'programs': i.output.processes.map(p, p.exe).distinct().take(256, 50000)}))}
   also_present: "${steps.sweep.ok.filter(i, size(i.output.matches) > 0).map(i, i.target.id)}"
   not_swept: "${steps.sweep.items.filter(i, !(i.status in ['succeeded', 'skipped'])).map(i, i.target.id)}"
   still_isolated: >-

@@ -43,7 +43,7 @@ steps:
     when: steps.look.here.status == "succeeded" && steps.look.here.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))
     do: file.collect
     with:
-      processes: "${steps.look.here.output.processes.filter(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256)).map(p, {'pid': p.pid, 'start_ticks': p.start_ticks})}"
+      processes: "${steps.look.here.output.processes.filter(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256)).map(p, {'pid': p.pid, 'start_ticks': p.start_ticks}).take(1000)}"
       max_bytes: 256MiB
       max_files: 50
       missing: allow                        # one that has ended meanwhile: the others are kept all the same
@@ -67,7 +67,7 @@ steps:
       processes: >-
         ${steps.look.here.output.processes.filter(p, (size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))
         && (inputs.kill_unkept || (steps.evidence.here.status == "succeeded" && has(p.exe_sha256)
-        && steps.evidence.here.output.files.exists(f, f.sha256 == p.exe_sha256)))).map(p, {'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe})}
+        && steps.evidence.here.output.files.exists(f, f.sha256 == p.exe_sha256)))).map(p, {'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe}).take(256, 50000)}
       signal: KILL
       with_children: true
     gate: {approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, on_expiry: reject, not: requester}}
@@ -112,7 +112,7 @@ outputs:
     {'host': i.target.id, 'programs': i.output.skipped.map(s, s.path)})
     + (size(steps.unreported.output.hosts) * size(steps.look.ok) > 2000000 ? steps.unreported.output.hosts.map(h, {'host': h, 'programs': []})
     : steps.look.ok.filter(i, i.target.id in steps.unreported.output.hosts).map(i, {'host': i.target.id, 'programs':
-    i.output.processes.filter(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256)).map(p, p.exe).distinct()}))}
+    i.output.processes.filter(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256)).map(p, p.exe).distinct().take(256, 50000)}))}
   killed: "${steps.kill.ok.filter(i, size(i.output.killed) > 0).map(i, i.target.id)}"
   came_back: "${steps.again.ok.filter(i, i.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))).map(i, i.target.id)}"
   isolated: "${steps.isolate.ok.map(i, i.target.id)}"

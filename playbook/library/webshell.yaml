@@ -129,7 +129,7 @@ steps:
             .map(h, {'host': h.host, 'all': h.all, 'from': h.from + h.all.filter(p, p.ppid in h.from).map(p, p.pid)})
             .map(h, {'host': h.host, 'all': h.all, 'from': h.from + h.all.filter(p, p.ppid in h.from).map(p, p.pid)})
             .map(h, h.all.filter(p, p.ppid in h.from).map(p,
-            {'host': h.host, 'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe})).flatten()}
+            {'host': h.host, 'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe}).take(256, 50000)).flatten()}
   coverage:                                 # hosts that were not wholly looked at, and folders that a person named and that were looked at on no host
     needs: [scan.done, processes.done, default_paths]
     decide:
@@ -169,7 +169,7 @@ steps:
     targets: all
     when: steps.scan.here.status == "succeeded" && size(steps.scan.here.output.matches) > 0
     do: file.collect
-    with: {paths: "${steps.scan.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()}", max_bytes: 256MiB, max_files: 500}
+    with: {paths: "${steps.scan.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct().take(1000, 250000)}", max_bytes: 256MiB, max_files: 500}
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 15m}
     on_failure: continue
@@ -223,7 +223,8 @@ steps:
 outputs:
   verdict: "${steps.verdict.output.verdict}"
   found_on: "${steps.verdict.output.hosts}"
-  files: "${steps.scan.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path, 'rule': m.rule, 'sha256': m.sha256})).flatten()}"
+  files: "${steps.scan.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path, 'rule': m.rule, 'sha256': m.sha256})).flatten().take(10000, 750000)}"
+  files_total: "${size(steps.scan.ok.map(i, i.output.matches).flatten())}"
   shells_on: "${steps.shells.output.processes.map(p, p.host).distinct()}"
   isolated: "${steps.isolate.ok.map(i, i.target.id)}"
   killed: "${steps.kill.ok.filter(i, size(i.output.killed) > 0).map(i, i.target.id)}"
