@@ -43,7 +43,7 @@ cases:
       approvals: {isolate: {times: 0}, choose_restore: answered}
       order: [isolate, collect, choose_restore, restore, report]
       asked:
-        - {step: incident, with: {title: Ransomware on 1 host(s), severity: critical, finding: {device: {hostname: A1.corp.example}}}, times: 1}
+        - {step: incident, with: {title: Ransomware on 1 host(s), severity: critical, finding: {device: {hostname: a1.corp.example}}}, times: 1}
         - {step: isolate, host: a1, with: {mode: network, allow: [coordinator, dns]}, times: 1}
         - {step: restore, item: a1, with: {connection: veeam, host: a1, point: "2026-01-04T00:00:00Z"}, times: 1}
       notified:
