@@ -81,7 +81,7 @@ fn signed(by: &Signer, hash: &str, form: &str) -> Value {
 }
 
 /// Exit code, standard output and standard error of an import.
-fn import(folder: &Path, document: &str, more: &[&str]) -> (i32, String, String) {
+fn import(folder: &Path, document: &(impl AsRef<[u8]> + ?Sized), more: &[&str]) -> (i32, String, String) {
     fs::write(folder.join("in.json"), document).unwrap();
     let output = Command::new(env!("CARGO_BIN_EXE_cordon"))
         .args(["playbook", "import", "--cacao", "in.json"])
@@ -181,10 +181,31 @@ fn only_the_signer_that_was_asked_for_will_do() {
     );
 
     // A signature that its signer took back, that is over, or that cannot be checked is none by that signer.
-    for (name, value, status) in [
-        ("revoked", json!(true), "revoked"),
-        ("valid_until", json!("2024-06-01T00:00:00.000Z"), "expired"),
-        ("algorithm", json!("PS256"), "unchecked"),
+    for (name, value, status, cause) in [
+        (
+            "revoked",
+            json!(true),
+            "revoked",
+            "signed this document, but the signer revoked",
+        ),
+        (
+            "valid_until",
+            json!("2024-06-01T00:00:00.000Z"),
+            "expired",
+            "signed this document, but the signature expired on 2024-06-01",
+        ),
+        (
+            "valid_from",
+            json!("2999-01-01T00:00:00.000Z"),
+            "expired",
+            "not valid before 2999-01-01",
+        ),
+        (
+            "algorithm",
+            json!("PS256"),
+            "unchecked",
+            "`PS256` is not verified",
+        ),
     ] {
         let mut document: Value = serde_json::from_str(DOCUMENT).unwrap();
         let mut signature = signed(&signer, "sha-256", "hex")["signatures"][0].clone();
@@ -200,11 +221,8 @@ fn only_the_signer_that_was_asked_for_will_do() {
             said.contains(&format!("signature of A signer: {status}")),
             "{said}"
         );
-        assert_eq!(
-            import(folder, &document.to_string(), &["--signer", "signer.pem"]).0,
-            6,
-            "{name}"
-        );
+        let (code, _, said) = import(folder, &document.to_string(), &["--signer", "signer.pem"]);
+        assert!(code == 6 && said.contains(cause), "{code}: {said}");
     }
 }
 
@@ -227,4 +245,44 @@ fn the_document_is_kept_byte_for_byte() {
     );
     // Nothing is overwritten.
     assert_eq!(import(folder, &document, &["--to", "out.yaml"]).0, 6);
+}
+
+#[test]
+fn a_signed_document_is_read_and_kept_in_every_encoding() {
+    let marked = format!("\u{feff}{}", signed(&ec(), "sha-256", "hex"));
+    for bytes in [
+        marked.clone().into_bytes(),
+        marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let (code, _, said) = import(folder.path(), &bytes, &["--to", "out.yaml"]);
+        assert!(code == 0 && said.contains("A signer: valid"), "{said}");
+        assert_eq!(fs::read(folder.path().join("out.cacao.json")).unwrap(), bytes);
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let (code, _, said) = import(folder.path(), b"{\"name\": \"caf\xe9\"}", &[]);
+    assert!(code == 7 && said.contains("UTF-8"), "{said}");
+}
+
+#[test]
+fn the_secret_of_a_login_is_reported_and_never_written() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let mut document: Value = serde_json::from_str(DOCUMENT).unwrap();
+    document["authentication_info_definitions"] = json!({
+        "user-auth--00000000-0000-4000-8000-0000000000d1": {"type": "user-auth", "password": "hunter2"},
+    });
+    assert_eq!(import(folder, &document.to_string(), &[]).0, 7);
+    let (code, wrote, said) = import(folder, &document.to_string(), &["--lenient", "--to", "out.yaml"]);
+    assert_eq!((code, wrote.as_str()), (0, "Wrote out.yaml\n"));
+    assert!(
+        said.contains("change this secret") && !said.contains("hunter2"),
+        "{said}"
+    );
+    assert!(
+        !fs::read_to_string(folder.join("out.yaml"))
+            .unwrap()
+            .contains("hunter2")
+    );
 }

@@ -125,7 +125,7 @@ fn what_can_be_repaired_is_and_is_told() {
     compiles("lenient", &imported.mapped.text);
 }
 
-/// Whatever is repaired, a secret in clear text and a reference to nothing are not.
+/// A lenient import still refuses a dangling reference, a circle, and a secret outside of a login.
 #[test]
 fn what_would_be_a_guess_is_not_repaired() {
     let cases: Vec<Value> = serde_json::from_str(&read("invalid.json")).expect("the cases are JSON");

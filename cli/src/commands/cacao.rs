@@ -1,5 +1,7 @@
 //! `playbook import --cacao` and `playbook export --cacao`, offline. Nothing that a document says is carried out.
 
+use std::fs::File;
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use certs::document::{Algorithm, PublicKey};
@@ -14,7 +16,7 @@ use crate::{
     output::{Format, Output, clean},
 };
 
-/// Who exports, where nobody is named.
+/// The author of an export without `--created-by`.
 const EXPORTER: &str = "cordon";
 
 /// Reads a document, and shows or writes what it is in our language.
@@ -22,8 +24,10 @@ const EXPORTER: &str = "cordon";
 /// # Errors
 /// What the document violates, and a signature that does not hold.
 pub fn import(out: Output, args: &Import) -> Result<u8> {
-    let document = CliError::read("read the document", &args.file)?;
     let name = args.file.display().to_string();
+    let bytes = read_document(&args.file)?;
+    let document = values::text::decode(&bytes)
+        .map_err(|error| CliError::invalid(format!("cannot read the document {name}: {error}")))?;
     let trusted = args.signer.as_deref().map(signer).transpose()?;
     let verdicts = verify(&document, trusted.as_ref())?;
     let mode = if args.lenient { Mode::Lenient } else { Mode::Strict };
@@ -38,8 +42,12 @@ pub fn import(out: Output, args: &Import) -> Result<u8> {
     let mut written = Vec::new();
     if let Some(to) = &args.to {
         written.push((to.clone(), text.as_bytes()));
-        // As it came, byte for byte: what was signed.
-        written.push((beside(to, "cacao.json"), document.as_bytes()));
+        if imported.has_secret {
+            eprintln!("The document is not copied beside the playbook, because it has a secret.");
+        } else {
+            // The signatures belong to the original, not to a repaired version.
+            written.push((beside(to, "cacao.json"), &bytes));
+        }
         for rules in &imported.mapped.rulesets {
             written.push((beside(to, &format!("{}.yml", rules.name)), rules.text.as_bytes()));
         }
@@ -66,16 +74,34 @@ pub fn import(out: Output, args: &Import) -> Result<u8> {
     Ok(exit_codes::OK)
 }
 
+fn read_document(path: &Path) -> Result<Vec<u8>> {
+    // UTF-16 takes twice the bytes, and two more for its mark.
+    const BYTES_MAX: usize = 2 * cacao::DOCUMENT_BYTES_MAX + 2;
+    let mut bytes = Vec::new();
+    File::open(path)
+        .and_then(|file| file.take(BYTES_MAX as u64 + 1).read_to_end(&mut bytes))
+        .map_err(|error| CliError::file("read the document", path, &error))?;
+    if bytes.len() > BYTES_MAX {
+        let limit = cacao::DOCUMENT_BYTES_MAX;
+        let what = format!(
+            "{} is longer than the {limit} bytes of a CACAO document",
+            path.display()
+        );
+        return Err(CliError::invalid(what).with_hint("split it into playbooks that use each other"));
+    }
+    Ok(bytes)
+}
+
 /// Writes a playbook as a document.
 ///
 /// # Errors
-/// The playbook's problems; an identity or a moment that is none.
+/// The playbook's problems; an invalid identity or timestamp.
 pub fn export(out: Output, args: &Export) -> Result<u8> {
     let yaml = read(&args.playbook)?;
     let now = jiff::Timestamp::now();
     let moment = |given: Option<&String>, otherwise| match given {
         None => Ok(otherwise),
-        Some(text) => text.parse::<jiff::Timestamp>().map_err(|_| {
+        Some(text) => parse_timestamp(text).ok_or_else(|| {
             CliError::new(exit_codes::USAGE, format!("`{text}` is not a timestamp"))
                 .with_hint("write it as in 2024-05-01T12:00:00.000Z")
         }),
@@ -98,7 +124,7 @@ pub fn export(out: Output, args: &Export) -> Result<u8> {
     };
     let document = cacao::export(&yaml, &origin)
         .map_err(|problems| CliError::invalid(format!("{} is not valid\n{problems}", args.playbook)))?;
-    // An identity that is none shows here.
+    // This finds an invalid `--created-by`.
     if let Some(violation) = cacao::check(&document)
         .into_iter()
         .find(|violation| !violation.is_warning())
@@ -119,7 +145,15 @@ pub fn export(out: Output, args: &Export) -> Result<u8> {
     Ok(exit_codes::OK)
 }
 
-/// What is known of one signature.
+fn parse_timestamp(text: &str) -> Option<jiff::Timestamp> {
+    values::parse(values::Kind::Timestamp, text)
+        .ok()?
+        .text
+        .parse()
+        .ok()
+}
+
+/// The result of checking one signature.
 struct Verdict {
     signature: Signature,
     key_sha256: Option<String>,
@@ -127,8 +161,7 @@ struct Verdict {
     why: String,
 }
 
-/// Looks at every signature. One that is checked and does not hold refuses the document; so does the absence of one
-/// by a signer that was asked for.
+/// Checks every signature. An invalid one refuses the document, and so does the lack of a valid one by `trusted`.
 fn verify(document: &str, trusted: Option<&PublicKey>) -> Result<Vec<Verdict>> {
     let signatures =
         cacao::signatures(document).map_err(|violations| CliError::invalid(violations.to_string()))?;
@@ -147,9 +180,19 @@ fn verify(document: &str, trusted: Option<&PublicKey>) -> Result<Vec<Verdict>> {
     }
     if let Some(trusted) = trusted {
         let by = trusted.sha256();
-        let holds =
-            |verdict: &Verdict| verdict.status == "valid" && verdict.key_sha256.as_deref() == Some(&by);
-        if !verdicts.iter().any(holds) {
+        let mut by_key = verdicts
+            .iter()
+            .filter(|verdict| verdict.key_sha256.as_deref() == Some(&by));
+        if !by_key.clone().any(|verdict| verdict.status == "valid") {
+            if let Some(Verdict { status, why, .. }) = by_key.next() {
+                let what = match *status {
+                    "unchecked" => format!("a signature names the key {by} of `--signer`, but {why}"),
+                    _ => format!("the key {by} of `--signer` signed this document, but {why}"),
+                };
+                return Err(
+                    CliError::new(exit_codes::REFUSED, what).with_hint("ask the signer for a new signature")
+                );
+            }
             return Err(CliError::new(
                 exit_codes::REFUSED,
                 format!("no valid signature is by the key {by} that `--signer` names"),
@@ -208,12 +251,13 @@ fn judge(
         return ("invalid", "it is not of this document by this key".to_owned());
     };
     if signature.revoked {
-        return ("revoked", "its signer took it back".to_owned());
+        return ("revoked", "the signer revoked the signature".to_owned());
     }
-    if signature.valid_from.is_some_and(|from| now < from)
-        || signature.valid_until.is_some_and(|until| now >= until)
-    {
-        return ("expired", "it does not hold at this time".to_owned());
+    if let Some(from) = signature.valid_from.filter(|from| now < *from) {
+        return ("expired", format!("the signature is not valid before {from}"));
+    }
+    if let Some(until) = signature.valid_until.filter(|until| now >= *until) {
+        return ("expired", format!("the signature expired on {until}"));
     }
     let itself = if message.covers_itself {
         ""

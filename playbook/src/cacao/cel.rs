@@ -3,6 +3,7 @@
 //! Only what means exactly the same is translated. Everything else is for a person to decide.
 
 use super::condition::{Condition, Operand, Operator};
+use super::encoded::hex_digits;
 
 /// What a variable is, for a translation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,12 +17,22 @@ pub(super) struct Known {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Text,
+    /// A hash or hex string. Capitals and `0x` make no difference.
+    Hex,
+    /// An IP address in its canonical form.
+    Ip,
     Int,
     Float,
     Bool,
 }
 
-/// The same in CEL, or why it cannot be said exactly. `known` tells of a variable.
+impl Kind {
+    pub fn is_text(self) -> bool {
+        matches!(self, Kind::Text | Kind::Hex | Kind::Ip)
+    }
+}
+
+/// Translates a condition, or says why there is no exact translation. `known` looks up a variable.
 pub(super) fn to_cel(
     condition: &Condition,
     known: &dyn Fn(&str) -> Result<Known, String>,
@@ -56,6 +67,14 @@ fn compare(
         return Err("what it compares is no variable".to_owned());
     };
     let variable = known(name)?;
+    if variable.kind == Kind::Hex && matches!(operator, Operator::Equal | Operator::Unequal | Operator::In) {
+        let equals = hex_equals(&variable, right, known)?;
+        return Ok(if operator == Operator::Unequal {
+            format!("!({equals})")
+        } else {
+            equals
+        });
+    }
     let value = |operand: &Operand| value(operand, variable.kind, known);
     let ordered = matches!(variable.kind, Kind::Int | Kind::Float);
     let sign = match operator {
@@ -83,6 +102,32 @@ fn compare(
     Ok(format!("{} {sign} {}", variable.cel, value(right)?))
 }
 
+/// Whether a hex variable equals the operand, or an item of it, in any spelling.
+fn hex_equals(
+    variable: &Known,
+    operand: &Operand,
+    known: &dyn Fn(&str) -> Result<Known, String>,
+) -> Result<String, String> {
+    let own = format!("{}.lowerAscii()", variable.cel);
+    Ok(match operand {
+        Operand::List(items) => {
+            let each: Result<Vec<_>, _> = items
+                .iter()
+                .map(|item| hex_equals(variable, item, known))
+                .collect();
+            format!("({})", each?.join(" || "))
+        }
+        Operand::Text(text) => {
+            let digits = hex_digits(text).ok_or_else(|| format!("`{text}` is not hex"))?;
+            format!(r#"{own} in ["{digits}", "0x{digits}"]"#)
+        }
+        other => {
+            let other = format!("{}.lowerAscii()", value(other, Kind::Text, known)?);
+            format!(r#"({own} in [{other}, "0x" + {other}] || "0x" + {own} == {other})"#)
+        }
+    })
+}
+
 /// An operand as a value of this kind. CACAO writes numbers and booleans as text too.
 fn value(
     operand: &Operand,
@@ -92,7 +137,7 @@ fn value(
     let text = match operand {
         Operand::Variable(name) => {
             let other = known(name)?;
-            return if other.kind == kind {
+            return if other.kind == kind || (other.kind.is_text() && kind.is_text()) {
                 Ok(other.cel)
             } else {
                 Err(format!("`{name}` is of another type"))
@@ -112,6 +157,9 @@ fn value(
     let number = matches!(operand, Operand::Int(_) | Operand::Float(_));
     match kind {
         Kind::Text if matches!(operand, Operand::Text(_)) => Ok(quoted(&text)),
+        Kind::Ip => values::parse(values::Kind::Ip, &text)
+            .map(|address| quoted(&address.text))
+            .map_err(|_| format!("`{text}` is not one IP address")),
         Kind::Int => text
             .parse::<i64>()
             .map(|int| int.to_string())
@@ -128,7 +176,7 @@ fn value(
 
 /// `%` at the ends only: then it is one of CEL's functions.
 fn like(variable: &Known, right: &Operand) -> Result<String, String> {
-    let (Operand::Text(pattern), Kind::Text) = (right, variable.kind) else {
+    let (Operand::Text(pattern), true) = (right, variable.kind.is_text()) else {
         return Err("`LIKE` compares texts".to_owned());
     };
     let (front, rest) = match pattern.strip_prefix('%') {

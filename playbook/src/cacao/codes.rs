@@ -81,7 +81,7 @@ pub(crate) const ALL: &[Explanation] = &[
     plain(
         "C0111",
         "The key of a dictionary cannot be used",
-        "Keys are 1 to 250 ASCII letters, digits, `_` and `-`.",
+        "Keys are 1 to 250 ASCII letters, digits, `_` and `-`. A case of a switch can be any line of that length.",
     ),
     plain(
         "C0112",
@@ -159,7 +159,7 @@ pub(crate) const ALL: &[Explanation] = &[
         "Two branches share a step",
         "Each branch of a parallel, if, while or switch step has steps of its own and reaches an end of its own. That is \
          how an executor knows when a branch is over and the step that opened it leads on. `--lenient` gives each branch \
-         its own end where only the end was shared.",
+         its own end, and lets branches join if the step that opened them leads nowhere else.",
     ),
     plain(
         "C0310",
@@ -241,10 +241,10 @@ pub(crate) const ALL: &[Explanation] = &[
     plain(
         "C0606",
         "There is a secret in clear text",
-        "A password, key or token in a playbook is known to everybody who ever had the file. It is refused, also by \
-         `--lenient`, wherever it stands under the name of a secret (a property, a header, a parameter, a variable) or in \
-         a URL; so is the value of a variable that is used there. Take it out, change it where it is used, and let a \
-         connection of Cordon have the new one from a file. A variable that only sounds like a secret has a better name.",
+        "A password, key or token in a playbook is known to everybody who ever had the file. It is refused under the name \
+         of a secret (a property, a header, a parameter, a variable) and in a URL; so is the value of a variable that is \
+         used there. `--lenient` accepts one only in `authentication_info_definitions`, which are never imported. Take it \
+         out, change it, and give the new one to a connection in a file. Rename a variable that only sounds like a secret.",
     ),
     plain(
         "C0607",
@@ -260,7 +260,7 @@ pub(crate) const ALL: &[Explanation] = &[
     plain(
         "C0609",
         "An activity is done by no command",
-        "Each entry of `playbook_activities` is the `playbook_activity` of a command. `--lenient` lets it stand.",
+        "Each entry of `playbook_activities` is the `playbook_activity` of a command. This is only a warning.",
     ),
     plain(
         "C0610",

@@ -1,4 +1,4 @@
-//! What stands in a document in base 64.
+//! Decodes the base 64 and hex values of a document.
 
 /// The bytes; none: it is no base 64 with its padding.
 pub(super) fn bytes(encoded: &str) -> Option<Vec<u8>> {
@@ -10,11 +10,21 @@ pub(super) fn decoded(kind: &str, encoded: &str) -> Option<String> {
     let bytes = bytes(encoded)?;
     let text = match std::str::from_utf8(&bytes) {
         // UTF-16 of ASCII is UTF-8 too, with a zero behind each character.
-        Ok(text) if !text.contains('\0') => text.to_owned(),
+        Ok(text) if !text.contains('\0') => values::text::skip_bom(text).to_owned(),
         _ if kind == "powershell" => utf16(&bytes)?,
         _ => return None,
     };
     (!text.contains('\0')).then_some(text)
+}
+
+/// The digits of a hex string, in lower case and without `0x`. None: the text is not hex.
+pub(super) fn hex_digits(text: &str) -> Option<String> {
+    let text = text.to_ascii_lowercase();
+    let digits = text.strip_prefix("0x").unwrap_or(&text);
+    digits
+        .bytes()
+        .all(|b| b.is_ascii_hexdigit())
+        .then(|| digits.to_owned())
 }
 
 fn utf16(bytes: &[u8]) -> Option<String> {

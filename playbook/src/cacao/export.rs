@@ -162,7 +162,7 @@ pub(super) fn playbook_id(name: &str) -> String {
 fn variable(input: &Input) -> Value {
     let kind = match input.kind {
         Type::Bool => "bool",
-        Type::Int => "integer",
+        Type::Int | Type::Size => "integer",
         Type::Float => "float",
         Type::Sha256 => "sha256-hash",
         Type::Url => "uri",

@@ -5,6 +5,42 @@ use serde_json::{Map, Value};
 /// The properties by which a step leads on.
 pub(super) const SEQUENCE: [&str; 3] = ["on_completion", "on_success", "on_failure"];
 
+/// How the branches of a workflow are read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Layout {
+    /// As the standard says: each branch has its own steps and its own end.
+    Nested,
+    /// As people draw them: branches may join. A step runs once if any edge to it is taken.
+    Flowchart,
+}
+
+impl Layout {
+    /// Whether the branches of a step are ordinary edges. That needs a step after which nothing waits for their end.
+    fn is_flat(self, step: &Map<String, Value>) -> bool {
+        let text = |name: &str| step.get(name).and_then(Value::as_str);
+        self == Layout::Flowchart
+            && text("type") != Some("while-condition")
+            && text("on_success").or(text("on_failure")).is_none()
+            && text("on_completion").is_none_or(|next| next.starts_with("end--"))
+    }
+
+    /// The branches that are sequences of their own.
+    pub fn nested_branches(self, step: &Map<String, Value>) -> impl Iterator<Item = Branch<'_>> {
+        branches(step).filter(move |_| !self.is_flat(step))
+    }
+
+    /// The branches that continue the step's own sequence.
+    pub fn flat_branches(self, step: &Map<String, Value>) -> impl Iterator<Item = Branch<'_>> {
+        branches(step).filter(move |_| self.is_flat(step))
+    }
+
+    /// The steps that follow this one in its own sequence.
+    pub fn successors(self, step: &Map<String, Value>) -> impl Iterator<Item = &str> {
+        let edges = SEQUENCE.into_iter().filter_map(|name| step.get(name)?.as_str());
+        edges.chain(self.flat_branches(step).map(|branch| branch.to))
+    }
+}
+
 /// One branch that a step opens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Branch<'a> {

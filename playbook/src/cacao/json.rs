@@ -1,5 +1,5 @@
-//! Reads JSON from elsewhere: bounded in size, depth and number of values, and without doubled names, because of
-//! two values with one name different readers take different ones.
+//! Reads untrusted JSON, with limits on size, depth and number of values. Duplicate names are refused, because
+//! readers differ in which value they take.
 
 use std::cell::{Cell, RefCell};
 use std::fmt;
@@ -32,7 +32,7 @@ pub(super) fn read(text: &str) -> Result<Value, Box<Violation>> {
         }));
     }
     let state = State::default();
-    let mut reader = serde_json::Deserializer::from_str(text);
+    let mut reader = serde_json::Deserializer::from_str(values::text::skip_bom(text));
     let value = Seed {
         state: &state,
         depth: 0,

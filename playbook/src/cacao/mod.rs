@@ -5,8 +5,7 @@
 //! - [`export()`]: a playbook of ours as a document, which carries the text and is imported as it was.
 //! - [`signatures`]: what the signatures of a document were made over. `certs` verifies them.
 //!
-//! The official JSON schema is no judge: it lets pass what breaks the text (dangling references, branches without an
-//! end) and, read by its newer draft, refuses what keeps it. The rules here are those of the text.
+//! The rules come from the standard's text. Its JSON schema accepts dangling references and branches without an end.
 
 mod carried;
 mod cel;
@@ -26,6 +25,8 @@ mod violation;
 mod vocabulary;
 mod yaml;
 
+use flow::Layout;
+
 pub(crate) use codes::ALL as CODES;
 pub use export::{Origin, export};
 pub use import::{Mapped, Note, Ruleset};
@@ -37,7 +38,7 @@ pub use violation::{Violation, Violations};
 /// Everything that a document violates, warnings included; empty: it is a CACAO 2.0 playbook.
 pub fn check(text: &str) -> Vec<Violation> {
     match json::read(text) {
-        Ok(document) => check::check(&document),
+        Ok(document) => check::check(&document, Layout::Nested),
         Err(violation) => vec![*violation],
     }
 }
@@ -47,7 +48,7 @@ pub fn check(text: &str) -> Vec<Violation> {
 pub enum Mode {
     /// Every rule holds.
     Strict,
-    /// What can be repaired without guessing is repaired, and told.
+    /// Faults that need no guess are repaired and reported.
     Lenient,
 }
 
@@ -62,7 +63,9 @@ pub struct Imported {
     pub warnings: Vec<Violation>,
     /// The document is an export of ours, and the playbook is the text that it carries.
     pub carried: bool,
-    /// From when on its author no longer holds it to be valid.
+    /// A login of the document has a secret in clear text. The playbook does not have it; do not copy the document.
+    pub has_secret: bool,
+    /// When the document expires.
     pub valid_until: Option<jiff::Timestamp>,
 }
 
@@ -92,8 +95,21 @@ pub fn import(text: &str, mode: Mode) -> Result<Imported, Violations> {
         Mode::Lenient if check::too_many_steps(&document).is_none() => repair::repair(&mut document),
         _ => Vec::new(),
     };
-    let mut found = check::check(&document);
+    let mut layout = Layout::Nested;
+    let mut found = check::check(&document, layout);
+    let has_secret = found.iter().any(repair::is_login_secret);
     if mode == Mode::Lenient {
+        for join in found.iter().filter(|violation| violation.code == "C0308") {
+            layout = Layout::Flowchart;
+            repairs.push(Repair {
+                path: join.path.clone(),
+                message: "branches join here: the step runs once, after all branches that reach it"
+                    .to_owned(),
+            });
+        }
+        if layout == Layout::Flowchart {
+            found = check::check(&document, layout);
+        }
         repairs.extend(repair::tolerate(&mut found));
     }
     let (warnings, list): (Vec<_>, Vec<_>) = found.into_iter().partition(Violation::is_warning);
@@ -105,10 +121,11 @@ pub fn import(text: &str, mode: Mode) -> Result<Imported, Violations> {
         carried: carried.is_some(),
         mapped: match carried {
             Some(carried) => carried,
-            None => import::map(root)?,
+            None => import::map(root, layout)?,
         },
         repairs,
         warnings,
+        has_secret,
         valid_until: root
             .get("valid_until")
             .and_then(|until| until.as_str()?.parse().ok()),

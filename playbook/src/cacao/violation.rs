@@ -20,7 +20,8 @@ pub struct Violation {
 impl Violation {
     /// A reviewer should look at it, but the document can be imported.
     pub fn is_warning(&self) -> bool {
-        self.code.starts_with("C09")
+        // The example in the standard itself breaks C0609.
+        self.code.starts_with("C09") || self.code == "C0609"
     }
 }
 

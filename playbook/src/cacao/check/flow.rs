@@ -153,12 +153,12 @@ impl<'a> Checker<'a> {
 
     /// Steps that lead back to themselves. Only a `while` repeats.
     fn circles(&mut self, steps: &BTreeMap<&'a str, &'a Map<String, Value>>) -> bool {
-        // Steps are taken away as long as nothing that is left leads to them.
+        // Kahn's algorithm: removes steps without incoming edges until there is none.
+        let layout = self.layout;
         let next = |id: &str| {
             let step = steps.get(id).copied();
-            SEQUENCE
-                .iter()
-                .filter_map(move |name| text(step?, name))
+            step.into_iter()
+                .flat_map(move |step| layout.successors(step))
                 .filter(|to| steps.contains_key(to))
         };
         let mut incoming: BTreeMap<&str, usize> = steps.keys().map(|id| (*id, 0)).collect();
@@ -180,7 +180,7 @@ impl<'a> Checker<'a> {
                 }
             }
         }
-        // What is left is in a circle or behind one; the first that leads to one of its own kind is named.
+        // The remaining steps are in a circle or behind one.
         let Some(first) = incoming.keys().next() else {
             return false;
         };
@@ -220,8 +220,8 @@ impl<'a> Checker<'a> {
                     }
                     None => region_of.insert(id, region),
                 };
-                reached.extend(SEQUENCE.iter().filter_map(|name| text(step, name)));
-                for branch in branches(step) {
+                reached.extend(self.layout.successors(step));
+                for branch in self.layout.nested_branches(step) {
                     open.push_back((regions, vec![branch.to]));
                     regions += 1;
                 }

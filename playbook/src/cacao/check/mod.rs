@@ -17,6 +17,7 @@ use serde_json::{Map, Value};
 
 pub(super) use objects::start_line;
 
+use super::flow::Layout;
 use super::id::Id;
 use super::violation::{Path, Violation};
 
@@ -38,7 +39,7 @@ pub(super) fn too_many_steps(document: &Value) -> Option<Violation> {
 }
 
 /// Everything that the document violates, warnings included, in the order of its parts.
-pub(super) fn check(document: &Value) -> Vec<Violation> {
+pub(super) fn check(document: &Value, layout: Layout) -> Vec<Violation> {
     let Value::Object(root) = document else {
         let message = format!("a playbook is an object, this is {}", kind_of(document));
         let hint = "name the file with the playbook itself, not a bundle or a list of them";
@@ -74,6 +75,7 @@ pub(super) fn check(document: &Value) -> Vec<Violation> {
     }
     let mut checker = Checker {
         root,
+        layout,
         found: Vec::new(),
     };
     checker.playbook();
@@ -82,6 +84,7 @@ pub(super) fn check(document: &Value) -> Vec<Violation> {
 
 struct Checker<'a> {
     root: &'a Map<String, Value>,
+    layout: Layout,
     found: Vec<Violation>,
 }
 
@@ -156,7 +159,7 @@ impl<'a> Checker<'a> {
         for (place, text) in own.into_iter().chain(ids) {
             let Some(id) = Id::parse(text) else { continue };
             match seen.insert(id.uuid.to_ascii_lowercase(), text) {
-                // What acts can also be acted on.
+                // An agent can also be a target.
                 Some(before) if before != text => twice.push((place, text, before)),
                 _ => {}
             }
@@ -173,7 +176,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// What types and activities say of each other.
+    /// Checks the activities against the types and the commands.
     fn activities(&mut self) {
         let root = self.root;
         let words = |name: &str| root.get(name).and_then(Value::as_array).into_iter().flatten();

@@ -86,7 +86,15 @@ impl<'a> Checker<'a> {
                 }
                 for (name, to) in cases {
                     let path = path.name(name);
-                    self.key(&path, name);
+                    // A case is a value of the variable, so it can be more than a dictionary key.
+                    if !(1..=250).contains(&name.chars().count()) || name.contains(char::is_control) {
+                        self.violation(
+                            "C0111",
+                            &path,
+                            "this text cannot be a case",
+                            "write 1 to 250 characters on one line",
+                        );
+                    }
                     self.value(&path, to, &table::Form::Step);
                 }
             }

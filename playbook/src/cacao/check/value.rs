@@ -269,7 +269,7 @@ impl Checker<'_> {
     }
 
     /// The key of a dictionary that its author chose.
-    pub(super) fn key(&mut self, path: &Path<'_>, name: &str) {
+    fn key(&mut self, path: &Path<'_>, name: &str) {
         if !is_key(name) {
             self.violation(
                 "C0111",

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 
 use serde_json::{Map, Value};
 
-use super::super::encoded::decoded;
+use super::super::encoded::{decoded, hex_digits};
 use super::super::id::{is_variable, variables, whole_variable};
 use super::super::violation::Path;
 use super::Checker;
@@ -47,7 +47,7 @@ impl<'a> Checker<'a> {
                     );
                 }
             }
-            if !global && variable.contains_key("external") {
+            if !global && variable.get("external") == Some(&Value::Bool(true)) {
                 self.violation(
                     "C0405",
                     &path.name("external"),
@@ -216,7 +216,7 @@ fn fits(kind: &str, value: &Value) -> Result<(), String> {
         other => return Err(format!("a value is text, not {}", super::kind_of(other))),
     };
     let hex = |length: Option<usize>| {
-        text.bytes().all(|b| b.is_ascii_hexdigit()) && length.is_none_or(|length| text.len() == length)
+        hex_digits(text).is_some_and(|digits| length.is_none_or(|length| digits.len() == length))
     };
     let holds = match kind {
         "bool" => text == "true" || text == "false",
@@ -248,7 +248,9 @@ fn fits(kind: &str, value: &Value) -> Result<(), String> {
                     .all(|b| b.is_ascii_alphanumeric() || b"+-.".contains(&b))
         }),
         "uuid" => super::super::id::Id::parse(&format!("uuid--{text}")).is_some(),
-        "dictionary" => serde_json::from_str::<Map<String, Value>>(text).is_ok(),
+        "dictionary" => values::json::parse(text)
+            .map_err(|error| format!("{value} is no dictionary: {error}"))?
+            .is_object(),
         _ => true,
     };
     if holds {

@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 use super::super::cel::{self, quoted};
 use super::super::condition;
 use super::super::flow::branches;
+use super::super::id::whole_variable;
 use super::super::violation::{Path, Violation};
 use super::super::yaml::{Read, Yaml};
 use super::shape::kind;
@@ -37,7 +38,7 @@ impl<'a> Mapper<'a> {
         let before = steps.len();
         let opened: Vec<String> = branches(step).map(|branch| branch.case.to_owned()).collect();
         for (at, case) in opened.iter().enumerate() {
-            let condition = (!is_parallel).then(|| format!("steps.{name}.output.branch == {}", quoted(case)));
+            let condition = is_taken(step, &name, case);
             if let Some(region) = self.shape.opened(id, at) {
                 self.region(region, &Entry::Opened(name.clone(), condition), steps)?;
             }
@@ -59,7 +60,7 @@ impl<'a> Mapper<'a> {
         Ok(())
     }
 
-    /// The condition in CEL and what holds where nobody has set a value in it, or why a person has to decide.
+    /// The condition in CEL, and the tests for its unset variables. The error says why a person must decide.
     fn condition(
         &self,
         id: &'a str,
@@ -100,10 +101,16 @@ impl<'a> Mapper<'a> {
             false => ("condition", vec!["on_true", "on_false"], "on_false"),
         };
         let asked = text(step, asked).unwrap_or_default();
+        if is_switch && whole_variable(asked).is_none() {
+            return (
+                self.decide_by_people(id, step, asked, "it names no variable", cases),
+                None,
+            );
+        }
         let (mut rules, mut unset) = (Vec::new(), BTreeSet::new());
         for case in cases.iter().filter(|case| **case != last) {
             let condition = match is_switch {
-                true => format!("{asked} = '{case}'"),
+                true => format!("{asked} = '{}'", case.replace('\\', r"\\").replace('\'', r"\'")),
                 false => asked.to_owned(),
             };
             match self.condition(id, &condition, false) {
@@ -154,7 +161,7 @@ impl<'a> Mapper<'a> {
         self.ask_on(id, question, ("branch", answer))
     }
 
-    /// A question on which the way depends. Where something follows a failure it follows when nobody answers.
+    /// A question that chooses a branch. Without an answer, the failure edges apply.
     fn ask_on(
         &mut self,
         id: &'a str,
@@ -261,6 +268,11 @@ impl<'a> Mapper<'a> {
         self.became(id, own);
         Ok(())
     }
+}
+
+/// The condition that the step called `name` took this branch. None: it takes all its branches.
+pub(super) fn is_taken(step: &Map<String, Value>, name: &str, case: &str) -> Option<String> {
+    (kind(step) != "parallel").then(|| format!("steps.{name}.output.branch == {}", quoted(case)))
 }
 
 /// A decision that is always the same: branches begin behind it.

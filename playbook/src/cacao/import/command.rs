@@ -60,7 +60,7 @@ fn script_of(command: &Map<String, Value>) -> Result<String, String> {
     Ok(written(command, "command", "command_b64")?.unwrap_or_default())
 }
 
-/// The same for people, who are told of what is binary.
+/// The text for people. Binary content is described.
 fn shown(command: &Map<String, Value>, name: &str, encoded: &str) -> Option<String> {
     written(command, name, encoded).unwrap_or_else(|_| {
         let data = text(command, encoded).unwrap_or_default();
@@ -189,6 +189,9 @@ fn http(command: &Map<String, Value>, connection: &str, read: &mut Reader<'_>) -
     if !METHODS.contains(&method) {
         return Err(format!("`http.call` has no method {method}"));
     }
+    if text(command, "type") == Some("openc2-http") && method != "POST" {
+        return Err(format!("OpenC2 is sent by POST, not by {method}"));
+    }
     let (path, query) = target
         .split_once('?')
         .map_or((target, None), |(path, query)| (path, Some(query)));
@@ -209,8 +212,9 @@ fn http(command: &Map<String, Value>, connection: &str, read: &mut Reader<'_>) -
     }
     let body = written(command, "content", "content_b64")?;
     if let Some(body) = body.filter(|body| !body.is_empty()) {
-        with.push(match serde_json::from_str::<Value>(&body) {
+        with.push(match values::json::parse(&body) {
             Ok(json) => ("json", Yaml::json(&crate::canonical::sorted(&json), read)?),
+            Err(error) if error.is_data() => return Err(format!("its body is ambiguous: {error}")),
             Err(_) if body.trim_start().starts_with(['{', '[', '<']) && variables(&body).next().is_some() => {
                 return Err("a variable would have to be pasted into the body".to_owned());
             }

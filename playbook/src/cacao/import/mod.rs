@@ -18,6 +18,7 @@ use serde_json::{Map, Value};
 
 pub use command::Ruleset;
 
+use super::flow::Layout;
 use super::violation::{Violation, Violations};
 use super::yaml::{Yaml, comment};
 use names::slug;
@@ -47,10 +48,16 @@ pub struct Mapped {
 }
 
 /// Maps a document that violates nothing.
-pub(super) fn map(root: &Map<String, Value>) -> Result<Mapped, Violations> {
-    let shape = Shape::new(root);
+pub(super) fn map(root: &Map<String, Value>, layout: Layout) -> Result<Mapped, Violations> {
+    let shape = Shape::new(root, layout);
     let variables = Variables::new(root, &shape);
     let mut mapper = steps::Mapper::new(root, &shape, variables);
+    if layout == Layout::Flowchart {
+        mapper.note(
+            "workflow",
+            "where branches join, the step runs once, after all branches that reach it",
+        );
+    }
     let steps = mapper.workflow()?;
     let steps::Parts {
         variables,

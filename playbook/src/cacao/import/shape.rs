@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde_json::{Map, Value};
 
-use super::super::flow::{Branch, SEQUENCE, branches};
+use super::super::flow::{Branch, Layout, SEQUENCE};
 
 /// A sequence of steps.
 pub(super) struct Region<'a> {
@@ -22,6 +22,7 @@ pub(super) struct Region<'a> {
 pub(super) type Edge<'a> = (&'a str, &'static str);
 
 pub(super) struct Shape<'a> {
+    layout: Layout,
     pub steps: BTreeMap<&'a str, &'a Map<String, Value>>,
     pub regions: Vec<Region<'a>>,
     region_of: BTreeMap<&'a str, usize>,
@@ -47,7 +48,7 @@ pub(super) enum Order {
 /// What follows a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Follows {
-    /// What the document leads to, be it an end.
+    /// An edge of the document, also one to an end.
     Edge,
     /// The playbook's own handler.
     Exception,
@@ -64,7 +65,7 @@ fn to<'a>(step: &'a Map<String, Value>, property: &str) -> Option<&'a str> {
 }
 
 impl<'a> Shape<'a> {
-    pub fn new(root: &'a Map<String, Value>) -> Shape<'a> {
+    pub fn new(root: &'a Map<String, Value>, layout: Layout) -> Shape<'a> {
         let steps: BTreeMap<&str, &Map<String, Value>> = root
             .get("workflow")
             .and_then(Value::as_object)
@@ -75,6 +76,7 @@ impl<'a> Shape<'a> {
         let exception =
             to(root, "workflow_exception").filter(|id| steps.get(id).is_some_and(|step| kind(step) != "end"));
         let mut shape = Shape {
+            layout,
             steps,
             regions: Vec::new(),
             region_of: BTreeMap::new(),
@@ -93,7 +95,7 @@ impl<'a> Shape<'a> {
             let order = shape.order(entries.into_iter().flatten());
             for id in &order {
                 shape.region_of.insert(id, number);
-                for Branch { to, .. } in branches(shape.steps[id]) {
+                for Branch { to, .. } in layout.nested_branches(shape.steps[id]) {
                     // Regions are numbered as they are taken from the queue.
                     let next = number + open.len() + 1;
                     shape.opened.entry(id).or_default().push(next);
@@ -102,10 +104,7 @@ impl<'a> Shape<'a> {
             }
             for id in order.iter().rev() {
                 let mut reached = BTreeSet::new();
-                for next in SEQUENCE
-                    .iter()
-                    .filter_map(|property| to(shape.steps[id], property))
-                {
+                for next in layout.successors(shape.steps[id]) {
                     reached.insert(next);
                     reached.extend(shape.reached.get(next).into_iter().flatten());
                 }
@@ -135,11 +134,7 @@ impl<'a> Shape<'a> {
             }
             open.push((id, true));
             // What succeeds is written before what fails: it is pushed first and so ends last.
-            open.extend(
-                SEQUENCE
-                    .iter()
-                    .filter_map(|property| Some((to(step, property)?, false))),
-            );
+            open.extend(self.layout.successors(step).map(|next| (next, false)));
         }
         ended.reverse();
         ended
@@ -164,6 +159,18 @@ impl<'a> Shape<'a> {
             }
         }
         edges
+    }
+
+    /// The branches of a flowchart that lead to a step: the step that has each, and its case.
+    pub fn branches_into(&self, id: &str) -> Vec<(&'a str, &'a str)> {
+        let mut found = Vec::new();
+        if self.layout == Layout::Flowchart {
+            for (from, step) in &self.steps {
+                let branches = self.layout.flat_branches(step).filter(|branch| branch.to == id);
+                found.extend(branches.map(|branch| (*from, branch.case)));
+            }
+        }
+        found
     }
 
     /// The step that opened the region of this one.
@@ -255,7 +262,8 @@ impl<'a> Shape<'a> {
                     Order::Before
                 } else if self.leads(b, a) {
                     Order::After
-                } else if self.exception.is_some() && region == Some(&0) {
+                } else if self.layout == Layout::Flowchart || (self.exception.is_some() && region == Some(&0))
+                {
                     Order::Unknown
                 } else {
                     Order::Exclusive
@@ -286,6 +294,9 @@ impl<'a> Shape<'a> {
                     .iter()
                     .filter(|way| id != earlier || **way != "on_success");
                 open.extend(ways.filter_map(|way| to(self.steps.get(id)?, way)));
+                if let Some(step) = self.steps.get(id) {
+                    open.extend(self.layout.flat_branches(step).map(|branch| branch.to));
+                }
             }
         }
         true

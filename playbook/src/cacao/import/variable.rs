@@ -33,7 +33,7 @@ pub(super) struct Variables<'a> {
     read: RefCell<BTreeSet<(&'a str, &'a str)>>,
 }
 
-/// A text of which a run may have another.
+/// A text with the document's values in place of its variables.
 pub(super) struct Filled<'t> {
     pub text: String,
     /// A variable in it that is no constant, and whether the document has a value for it.
@@ -306,7 +306,7 @@ impl<'a> Variables<'a> {
         }
     }
 
-    /// The same for a comparison.
+    /// A variable as the operand of a comparison.
     pub fn known(&self, step: &str, name: &str, read: Read) -> Result<Known, String> {
         let key = self
             .key(step, name)
@@ -315,12 +315,24 @@ impl<'a> Variables<'a> {
             "bool" => Kind::Bool,
             "integer" | "long" => Kind::Int,
             "float" => Kind::Float,
+            "hash" | "hexstring" | "md5-hash" | "sha256-hash" => Kind::Hex,
+            "ipv4-addr" | "ipv6-addr" => Kind::Ip,
             "dictionary" => return Err(format!("`{name}` is a dictionary")),
             _ => Kind::Text,
         };
         let cel = match read {
             Read::Expression(cel) | Read::Unsure(cel) => bracketed(&cel),
-            Read::Literal(value) if kind == Kind::Text => quoted(&value),
+            Read::Literal(value) if kind == Kind::Ip => match values::parse(values::Kind::Ip, &value) {
+                Ok(address) => quoted(&address.text),
+                // A constant can be a network.
+                Err(_) => {
+                    return Ok(Known {
+                        cel: quoted(&value),
+                        kind: Kind::Text,
+                    });
+                }
+            },
+            Read::Literal(value) if kind.is_text() => quoted(&value),
             Read::Literal(value) if kind == Kind::Float => {
                 let value: f64 = value.parse().map_err(|_| format!("`{name}` is no number"))?;
                 format!("{value:?}")
@@ -344,7 +356,7 @@ fn bracketed(cel: &str) -> String {
     }
 }
 
-/// The type of ours.
+/// The input type for a CACAO type.
 fn field(kind: &str) -> Vec<(&'static str, Yaml)> {
     let (kind, pattern) = match kind {
         "bool" => ("bool", None),
@@ -353,9 +365,9 @@ fn field(kind: &str) -> Vec<(&'static str, Yaml)> {
         "ipv4-addr" | "ipv6-addr" => ("ip", None),
         "dictionary" => ("json", None),
         "mac-addr" => ("string", Some("([0-9A-Fa-f]{2}[:-]){5}[0-9A-Fa-f]{2}")),
-        "md5-hash" => ("string", Some("[0-9A-Fa-f]{32}")),
-        "sha256-hash" => ("string", Some("[0-9A-Fa-f]{64}")),
-        "hash" | "hexstring" => ("string", Some("[0-9A-Fa-f]*")),
+        "md5-hash" => ("string", Some("(0[xX])?[0-9A-Fa-f]{32}")),
+        "sha256-hash" => ("string", Some("(0[xX])?[0-9A-Fa-f]{64}")),
+        "hash" | "hexstring" => ("string", Some("(0[xX])?[0-9A-Fa-f]*")),
         "uuid" => (
             "string",
             Some("[0-9A-Fa-f]{8}-[0-9A-Fa-f]{4}-[1-5][0-9A-Fa-f]{3}-[89ABab][0-9A-Fa-f]{3}-[0-9A-Fa-f]{12}"),
@@ -367,7 +379,7 @@ fn field(kind: &str) -> Vec<(&'static str, Yaml)> {
     fields
 }
 
-/// The value as the type of ours has it; none: it must be given.
+/// The default of an input. None: the input is required.
 fn default(kind: &str, value: Option<&str>) -> Option<Yaml> {
     let value = value?;
     Some(match kind {

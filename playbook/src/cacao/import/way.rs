@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 
 use super::super::yaml::{Yaml, comment};
+use super::branch::is_taken;
 use super::shape::Follows;
 use super::step::{OUTCOME, ROUNDS, Step};
 use super::steps::Mapper;
 
-/// Of cases in one condition: two that are as long, and what stands around them, still fit into an expression.
+/// The length of the cases in one condition. Twice this length still fits into an expression.
 const CASES_BYTES_MAX: usize = 1_500;
 
-/// How a step that ended well says in its output whether what it is about failed.
+/// The output field in which a successful step reports a failure of its subject.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Says {
     field: &'static str,
@@ -42,7 +43,7 @@ pub(super) struct Link {
 }
 
 impl Link {
-    /// That it failed; none: nothing can follow that.
+    /// The condition that the step failed. None: its failure ends the run.
     fn failed(&self) -> Option<String> {
         let name = &self.name;
         let ended = || format!("!(steps.{name}.status in [\"succeeded\", \"skipped\"])");
@@ -63,7 +64,7 @@ impl Link {
     }
 }
 
-/// What can be the case, and the steps that must have ended before it is asked.
+/// A condition, and the steps that must end before it is evaluated.
 #[derive(Clone, Debug)]
 pub(super) struct Case {
     holds: String,
@@ -163,18 +164,24 @@ impl<'a> Mapper<'a> {
                     .map(|link| (chain(vec![link], true), "on_failure")),
             );
         }
-        let opened = match entry {
-            Entry::Opened(step, condition) if is_entry => Some((step, condition)),
-            _ => None,
+        let mut opened = match entry {
+            Entry::Opened(step, condition) if is_entry => vec![(step.clone(), condition.clone())],
+            _ => Vec::new(),
         };
-        match (edges.as_slice(), opened) {
-            ([], None) => begins.then(Way::default),
-            ([], Some((step, condition))) => Some(Way {
+        for (from, case) in self.shape.branches_into(id) {
+            if let Some(own) = self.own.get(from) {
+                let name = &own.last().name;
+                opened.push((name.clone(), is_taken(self.shape.steps[from], name, case)));
+            }
+        }
+        match (edges.as_slice(), opened.as_slice()) {
+            ([], []) => begins.then(Way::default),
+            ([], [(step, condition)]) if !begins => Some(Way {
                 needs: vec![step.clone()],
                 when: condition.clone(),
                 skippable: true,
             }),
-            ([(own, property)], None) if !begins => single(own, property),
+            ([(own, property)], []) if !begins => single(own, property),
             _ => {
                 // Where several lead to one step, each says in which case.
                 let mut cases = Vec::new();
@@ -187,7 +194,7 @@ impl<'a> Mapper<'a> {
                     let needs = own.done();
                     cases.extend(holds.map(|holds| Case { holds, needs }));
                 }
-                if let Some((step, condition)) = opened {
+                for (step, condition) in &opened {
                     let ran = format!("steps.{step}.status == \"succeeded\"");
                     cases.push(Case {
                         holds: match condition {
