@@ -8,14 +8,13 @@
 //! this agent was killed, without a note that could get lost. A file that
 //! changed meanwhile is another upload.
 //!
-//! A file is kept as long as it was when its upload began: one that grows is marked, and ends there. Of a file with
-//! holes the data travels, in a tar archive ([`holes`]).
+//! [`content`] decides which bytes of a file travel.
 
-pub(crate) mod holes;
+pub mod content;
 
 use std::fs::{File, Metadata};
 use std::io::Write;
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,6 +28,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::Code;
 
+use self::content::Content;
 use crate::actions::{ActionError, AttemptKey, EvidenceSink, Receipt};
 use crate::runner::wall_ms;
 use crate::session::current::Current;
@@ -65,8 +65,7 @@ struct Upload {
     path: Vec<u8>,
     size_bytes_max: u64,
     before: Metadata,
-    /// It has holes, so a tar archive is sent.
-    is_packed: bool,
+    content: Arc<Content>,
     cancel: CancellationToken,
 }
 
@@ -75,8 +74,8 @@ enum Failed {
     Again(String),
     /// The coordinator's disk is too full for evidence.
     NoRoom(String),
-    /// It will not.
-    ForGood(ActionError),
+    /// No other try will succeed.
+    Permanent(ActionError),
 }
 
 /// The pauses between tries, and what the last one said.
@@ -152,7 +151,7 @@ impl Uploads {
             let client = AgentServiceClient::new(channel);
             match cancellable(&upload.cancel, attempt(client, &upload)).await? {
                 Ok(receipt) => return Ok(receipt),
-                Err(Failed::ForGood(error)) => return Err(error),
+                Err(Failed::Permanent(error)) => return Err(error),
                 Err(Failed::NoRoom(why)) => tries.no_room(why)?,
                 Err(Failed::Again(why)) => tries.failed(why),
             }
@@ -172,7 +171,7 @@ impl Uploads {
             let client = AgentServiceClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX);
             match cancellable(cancel, receive(client, &request, size_bytes_max)).await? {
                 Ok(content) => return Ok(content),
-                Err(Failed::ForGood(error)) => return Err(error),
+                Err(Failed::Permanent(error)) => return Err(error),
                 Err(Failed::NoRoom(why)) => tries.no_room(why)?,
                 Err(Failed::Again(why)) => tries.failed(why),
             }
@@ -194,12 +193,12 @@ impl EvidenceSink for Uploads {
             let before = file
                 .metadata()
                 .map_err(|error| ActionError::io("look at the file", &error))?;
-            let data_bytes = holes::data_bytes(&file, before.len());
-            if data_bytes > size_bytes_max {
-                let message = format!("the file has {data_bytes} bytes, and {size_bytes_max} are allowed");
-                return Err(ActionError::new("too_large", message));
-            }
-            let is_packed = before.len() - data_bytes >= holes::BYTES_MIN;
+            let content = Content::measure(&file, before.len(), size_bytes_max).ok_or_else(|| {
+                let message =
+                    format!("the file has more than the {size_bytes_max} bytes of data that are allowed");
+                ActionError::new("too_large", message)
+            })?;
+            let is_packed = content.is_archive();
             let mut path = path;
             if is_packed {
                 path.extend_from_slice(b".tar");
@@ -214,7 +213,7 @@ impl EvidenceSink for Uploads {
                 path,
                 size_bytes_max,
                 before,
-                is_packed,
+                content: Arc::new(content),
                 cancel,
             });
             Ok(Receipt {
@@ -261,7 +260,7 @@ async fn receive(
                 "the evidence {} has more than {size_bytes_max} bytes",
                 request.sha256
             );
-            return Err(Failed::ForGood(ActionError::new("too_large", message)));
+            return Err(Failed::Permanent(ActionError::new("too_large", message)));
         }
     }
     let found = hex::encode(Sha256::digest(&content));
@@ -315,9 +314,9 @@ async fn attempt(
                 unpacked_bytes: None,
             })
         }
-        (_, Err(ReadFailed::File(error))) => Err(Failed::ForGood(error)),
+        (_, Err(ReadFailed::File(error))) => Err(Failed::Permanent(error)),
         (Err(status), _) => Err(failed(status)),
-        (Ok(_), Err(ReadFailed::NobodyListens)) => Err(Failed::Again(
+        (Ok(_), Err(ReadFailed::StreamClosed)) => Err(Failed::Again(
             "the coordinator answered before it had everything".to_owned(),
         )),
     }
@@ -325,7 +324,7 @@ async fn attempt(
 
 enum ReadFailed {
     File(ActionError),
-    NobodyListens,
+    StreamClosed,
 }
 
 /// Reads and hashes the whole file, and sends what lies behind the offset. Whether it changed meanwhile.
@@ -349,13 +348,10 @@ fn read(
         data: Bytes::new(),
         trailer: None,
     })?;
-    let read_bytes = if upload.is_packed {
-        holes::pack(file, &upload.path, &mut outgoing).map(|()| before.len())
-    } else {
-        copy(file, before.len(), &mut outgoing)
-    };
-    let read_bytes = read_bytes
-        .and_then(|read_bytes| outgoing.flush().map(|()| read_bytes))
+    let is_whole = upload
+        .content
+        .write(file, before, &upload.path, &mut outgoing)
+        .and_then(|is_whole| outgoing.flush().map(|()| is_whole))
         .map_err(|error| {
             let failure = outgoing.failure.take();
             failure.unwrap_or_else(|| ReadFailed::File(ActionError::io("read the file", &error)))
@@ -364,7 +360,7 @@ fn read(
         .metadata()
         .map_err(|error| ReadFailed::File(ActionError::io("look at the file", &error)))?;
     let state = |meta: &Metadata| (meta.len(), meta.mtime(), meta.mtime_nsec(), meta.ino());
-    let changed_during_read = state(before) != state(&after) || read_bytes != before.len();
+    let changed_during_read = state(before) != state(&after) || !is_whole;
     let trailer = v1::EvidenceTrailer {
         sha256: hex::encode(std::mem::take(&mut outgoing.hash).finalize()),
         size_bytes: outgoing.at,
@@ -379,29 +375,13 @@ fn read(
     Ok(changed_during_read)
 }
 
-/// Copies the first `length` bytes, or what there is of them. How many there were.
-fn copy(file: &File, length: u64, to: &mut impl Write) -> std::io::Result<u64> {
-    let mut buffer = vec![0; CHUNK_BYTES];
-    let mut at = 0;
-    while at < length {
-        let wanted = (length - at).min(CHUNK_BYTES as u64) as usize;
-        let read = file.read_at(&mut buffer[..wanted], at)?;
-        if read == 0 {
-            break;
-        }
-        to.write_all(&buffer[..read])?;
-        at += read as u64;
-    }
-    Ok(at)
-}
-
 /// Takes the bytes of an upload: hashes all, and sends those that the coordinator does not hold yet.
 struct Outgoing<'a> {
     chunks: &'a mpsc::Sender<v1::EvidenceChunk>,
-    /// So much the coordinator holds.
+    /// The bytes that the coordinator already has.
     offset: u64,
     size_bytes_max: u64,
-    /// So much was written here.
+    /// The bytes written so far.
     at: u64,
     hash: Sha256,
     unsent: Vec<u8>,
@@ -413,7 +393,7 @@ impl Outgoing<'_> {
     fn send(&self, chunk: v1::EvidenceChunk) -> Result<(), ReadFailed> {
         self.chunks
             .blocking_send(chunk)
-            .map_err(|_| ReadFailed::NobodyListens)
+            .map_err(|_| ReadFailed::StreamClosed)
     }
 
     fn fail(&mut self, failure: ReadFailed) -> std::io::Error {
@@ -491,7 +471,7 @@ fn refused(code: &'static str, status: tonic::Status) -> Failed {
         .get(CODE_KEY)
         .and_then(|code| code.to_str().ok());
     if stable == Some("too_large") {
-        return Failed::ForGood(ActionError::new("too_large", status.message().to_owned()));
+        return Failed::Permanent(ActionError::new("too_large", status.message().to_owned()));
     }
     if stable == Some("disk_low") {
         return Failed::NoRoom(status.message().to_owned());
@@ -508,7 +488,7 @@ fn refused(code: &'static str, status: tonic::Status) -> Failed {
         | Code::OutOfRange
         | Code::DataLoss
         | Code::ResourceExhausted => Failed::Again(text),
-        _ => Failed::ForGood(ActionError::new(
+        _ => Failed::Permanent(ActionError::new(
             code,
             format!("the cluster refuses the evidence: {text}"),
         )),

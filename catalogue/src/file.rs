@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::intel::PROVIDERS_MAX;
 use crate::schema::{
     TEXT_LENGTH_MAX, about, artifact, between, boolean, count, duration, found_path, given_file, glob, list,
-    listing, missing, name, object, path, path_base64, path_errors, pid, ruleset, sha256, size, some, text,
+    listing, missing, name, object, path_base64, path_errors, pid, ruleset, sha256, size, some, text,
     whole_list,
 };
 use crate::{Action, Impact, RunsOn};
@@ -101,7 +101,7 @@ pub(crate) const fn scan() -> Action {
 fn find_parameters() -> Value {
     object(
         json!({
-            "roots": about(some(path()), "Folders to search."),
+            "roots": about(some(given_file()), "Folders to search."),
             "globs": about(some(glob()), "A file's path beneath its root, or its name, must match one of these. Default: every file."),
             "exclude": about(some(glob()), "Files and folders that match one of these are skipped."),
             "size_min": about(size(), "Smaller files are skipped."),
@@ -155,7 +155,7 @@ fn hash_output() -> Value {
         &["path", "size_bytes", "sha256", "changed_during_read"],
     );
     object(
-        json!({"files": listing(file), "errors": path_errors(), "truncated": boolean()}),
+        json!({"files": listing(file), "whole_list": whole_list(), "errors": path_errors(), "truncated": boolean()}),
         &["files", "errors", "truncated"],
     )
 }
@@ -171,9 +171,9 @@ fn collect_parameters() -> Value {
                 some(object(json!({"pid": pid(), "start_ticks": count()}), &["pid", "start_ticks"])),
                 "Processes from `process.list`, whose programs are collected, even if the file was deleted.",
             ),
-            "roots": about(some(path()), "Folders to collect from, with `globs`."),
+            "roots": about(some(given_file()), "Folders to collect from, with `globs`."),
             "globs": about(some(glob()), "Which files beneath `roots`."),
-            "max_bytes": about(size(), "The limit for all files together. `skipped` names the others. The smallest files go first, and holes do not count."),
+            "max_bytes": about(size(), "The limit for all files together. `skipped` names the others. Programs of `processes` go first, then files, the smallest first, and holes do not count."),
             "max_files": about(between(1, 10_000), "Stop after this many files. Default: 1000."),
             "missing": missing(),
         }),

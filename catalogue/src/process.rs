@@ -5,8 +5,8 @@ use std::sync::OnceLock;
 use serde_json::{Value, json};
 
 use crate::schema::{
-    about, boolean, code, count, found_path, glob, list, listing, missing, object, one_of, pid, sha256, some,
-    text, whole_list,
+    about, boolean, code, count, found_path, given_file, glob, list, listing, missing, object, one_of,
+    path_base64, pid, sha256, some, text, whole_list,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -50,11 +50,20 @@ pub(crate) const fn kill() -> Action {
     }
 }
 
+/// Extends the schema of a text, so that it also takes a file as outputs name it.
+fn or_found_file(mut schema: Value) -> Value {
+    let file = given_file();
+    for keyword in ["type", "properties", "required", "additionalProperties"] {
+        schema[keyword] = file[keyword].clone();
+    }
+    schema
+}
+
 fn list_parameters() -> Value {
     object(
         json!({
             "name": about(glob(), "Only processes whose name matches."),
-            "exe": about(glob(), "Only processes whose executable's path matches."),
+            "exe": about(or_found_file(glob()), "Only processes whose executable's path matches. A map of `path` and `path_base64` names exactly one file."),
             "with_hash": about(boolean(), "Also output the SHA-256 of each executable."),
             "missing": missing(),
         }),
@@ -69,6 +78,7 @@ fn list_output() -> Value {
             "ppid": pid(),
             "name": text(256),
             "exe": found_path(),
+            "exe_base64": about(path_base64(), "Only if `exe` is not UTF-8: its bytes, for use as `path_base64`."),
             "exe_sha256": sha256(),
             "cmdline": list(text(4096), 1_024),
             "uid": count(),
@@ -102,7 +112,7 @@ fn kill_parameters() -> Value {
         json!({
             "pid": pid(),
             "start_ticks": count(),
-            "exe": found_path(),
+            "exe": or_found_file(found_path()),
             "exe_sha256": sha256(),
         }),
         &["pid", "start_ticks"],

@@ -5,8 +5,8 @@ use std::sync::OnceLock;
 use serde_json::{Value, json};
 
 use crate::schema::{
-    RULES_LENGTH_MAX, about, between, boolean, code, count, found_path, glob, list, listing, missing, object,
-    path, path_base64, path_errors, pid, sha256, size, some, text,
+    RULES_LENGTH_MAX, about, between, boolean, code, count, found_path, given_file, glob, list, listing,
+    missing, object, path_base64, path_errors, pid, sha256, size, some, text, whole_list,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -48,7 +48,7 @@ fn yara_parameters() -> Value {
                 json!({"type": "string", "minLength": 1, "maxLength": RULES_LENGTH_MAX}),
                 "The text of the rules, or `sha256:HEX` for rules in evidence. `cordon` stores a long text as evidence by itself.",
             ),
-            "roots": about(some(path()), "Folders to scan."),
+            "roots": about(some(given_file()), "Folders to scan."),
             "processes": about(
                 some(process),
                 "Processes whose memory is scanned: `{pid, start_ticks}` from `process.list`, or all that fit the \
@@ -114,12 +114,13 @@ fn yara_output() -> Value {
         &["pid", "name", "code"],
     );
     let processes = object(
-        json!({"matches": listing(in_process), "scanned": count(), "skipped": listing(skipped)}),
+        json!({"matches": listing(in_process), "whole_list": whole_list(), "scanned": count(), "skipped": listing(skipped)}),
         &["matches", "scanned", "skipped"],
     );
     object(
         json!({
             "matches": listing(in_file),
+            "whole_list": whole_list(),
             "scanned": count(),
             "skipped": path_errors(),
             "processes": about(processes, "Only if `processes` was given."),

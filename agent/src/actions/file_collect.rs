@@ -1,11 +1,9 @@
 //! `file.collect`: takes copies of files into the cluster's evidence, within limits.
 //!
-//! The files are chosen first (paths as given, then a walk), and each is opened anew, beneath its root,
-//! when its turn comes: the choice is a list of names, never a promise about what they are. The smallest go first,
-//! so that one large file does not use up the limit that many small ones would have fitted in.
+//! The files are chosen first, and each is opened again when its turn comes, because it may have changed. The smallest
+//! go first, so that one large file does not use up the limit.
 //!
-//! The programs of processes come before them, each from the process itself, so that one is kept whose file
-//! has been deleted or replaced since.
+//! The programs of processes come before the files, because a deleted program is lost when its process ends.
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
@@ -26,7 +24,7 @@ use super::parameters::{self, FilePath, Size};
 use super::walk::{Step, walk};
 use super::whole_list::{LongList, WholeList};
 use super::{ActionError, Context, blocking, process};
-use crate::evidence::holes::data_bytes;
+use crate::evidence::content::Content;
 
 /// Files when `max_files` is not given.
 const FILES_DEFAULT: usize = 1000;
@@ -39,8 +37,8 @@ struct Parameters {
     #[serde(default)]
     paths: Vec<FilePath>,
     #[serde(default)]
-    roots: Vec<PathBuf>,
-    /// What these run.
+    roots: Vec<FilePath>,
+    /// Processes whose programs are collected.
     #[serde(default)]
     processes: Vec<Seen>,
     #[serde(flatten)]
@@ -153,7 +151,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         };
         match result {
             Err(code) => {
-                choice.truncated |= code == "over_limit";
+                choice.truncated |= matches!(code, "over_limit" | "too_large");
                 choice.skipped.push(FileProblem::new(&path, code));
             }
             Ok(collected) => {
@@ -165,10 +163,13 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
             }
         }
     }
-    let files = files.end(&context, "file.collect/files.jsonl").await?;
+    let is_incomplete = choice.truncated || choice.skipped.truncated();
+    let files = files
+        .finish(&context, "file.collect/files.jsonl", is_incomplete)
+        .await?;
     let is_nothing_kept = files.items.is_empty() && left_out > 0;
     let output = Output {
-        truncated: choice.truncated || files.truncated || choice.skipped.truncated(),
+        truncated: files.truncated,
         files: files.items,
         whole_list: files.whole,
         skipped: choice.skipped.into_items(),
@@ -230,7 +231,7 @@ async fn collect(
 ) -> Result<Result<Collected, &'static str>, ActionError> {
     let RegularFile { file, stat } = opened;
     let size_bytes = u64::try_from(stat.st_size).unwrap_or(0);
-    if size_bytes > left_bytes && data_bytes(&file, size_bytes) > left_bytes {
+    if size_bytes > left_bytes && Content::measure(&file, size_bytes, left_bytes).is_none() {
         return Ok(Err("over_limit"));
     }
     let sent = context.environment.evidence.put(
@@ -249,7 +250,7 @@ async fn collect(
             changed_during_read: receipt.changed_during_read,
             unpacked_bytes: receipt.unpacked_bytes,
         })),
-        // What is wrong with this file alone does not keep the others.
+        // A problem of one file does not stop the others.
         Err(error) if matches!(error.code, "io" | "not_found" | "denied" | "too_large") => {
             Ok(Err(error.code))
         }
@@ -300,12 +301,22 @@ fn choose(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) ->
         ControlFlow::Continue(())
     })?;
     sized.sort_by_key(|(bytes, ..)| *bytes);
-    let processes = parameters.processes.iter().copied().map(Source::Process);
+    let mut processes: Vec<_> = parameters
+        .processes
+        .iter()
+        .copied()
+        .map(Source::Process)
+        .collect();
+    processes.sort_by_cached_key(|source| {
+        source
+            .open(fence)
+            .map_or(0, |(_, opened)| stored_bytes(&opened.stat))
+    });
     let paths = sized
         .into_iter()
         .map(|(_, path, is_named)| Source::Path { path, is_named });
     Ok(Choice {
-        sources: processes.chain(paths).collect(),
+        sources: processes.into_iter().chain(paths).collect(),
         skipped,
         unseen: walked.unseen,
         truncated: truncated || walked.stopped,

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
-use std::path::PathBuf;
 
 use rustix::fs::Stat;
 use serde::{Deserialize, Serialize};
@@ -26,7 +25,7 @@ const MATCHES_MAX: usize = 10_000;
 
 #[derive(Debug, Deserialize)]
 struct Parameters {
-    roots: Vec<PathBuf>,
+    roots: Vec<parameters::FilePath>,
     #[serde(flatten)]
     filter: FilterParameters,
     /// Only files with one of these hashes; hashes what the other conditions leave.
@@ -50,7 +49,7 @@ struct Output {
     errors: Vec<FileProblem>,
 }
 
-/// What came of the search.
+/// The result of the search.
 struct Found {
     matches: LongList<Match>,
     errors: Listing<FileProblem>,
@@ -82,9 +81,13 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     let fence = Fence::new(&context.environment.roots);
     let cancel = context.cancel.clone();
     let found = blocking(move || find(&parameters, &fence, &cancel)).await?;
-    let matches = found.matches.end(&context, "file.find/matches.jsonl").await?;
+    let is_incomplete = found.stopped || found.errors.truncated();
+    let matches = found
+        .matches
+        .finish(&context, "file.find/matches.jsonl", is_incomplete)
+        .await?;
     let output = Output {
-        truncated: matches.truncated || found.stopped || found.errors.truncated(),
+        truncated: matches.truncated,
         matches: matches.items,
         whole_list: matches.whole,
         visited: found.visited,

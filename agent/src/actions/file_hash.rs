@@ -12,10 +12,8 @@ use super::hashing::{HASH_BYTES_MAX, Hashed, hash};
 use super::missing::{Missing, Unseen};
 use super::output::{ERRORS_BYTES_MAX, ExactPath, FileProblem, LISTS_BYTES_MAX, Listing};
 use super::parameters::{self, FilePath};
+use super::whole_list::{LongList, WholeList};
 use super::{ActionError, Context, blocking};
-
-/// Files in one answer, at most.
-const FILES_MAX: usize = 1000;
 
 #[derive(Debug, Deserialize)]
 struct Parameters {
@@ -27,6 +25,8 @@ struct Parameters {
 #[derive(Debug, Serialize)]
 struct Output {
     files: Vec<HashedFile>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    whole_list: Option<WholeList>,
     errors: Vec<FileProblem>,
     truncated: bool,
 }
@@ -45,21 +45,32 @@ struct HashedFile {
 /// # Errors
 /// `incomplete`, with the hashes of the others, when a file could not be read.
 pub async fn run(context: Context) -> Result<Value, ActionError> {
-    let parameters: Parameters = parameters::parse(context.parameters)?;
+    let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     let fence = Fence::new(&context.environment.roots);
     let cancel = context.cancel.clone();
-    blocking(move || hash_all(&parameters, &fence, &cancel)).await
+    let Parameters { paths, missing } = parameters;
+    let (files, errors, unseen) = blocking(move || hash_all(&paths, &fence, &cancel)).await?;
+    let files = files
+        .finish(&context, "file.hash/files.jsonl", errors.truncated())
+        .await?;
+    let output = Output {
+        files: files.items,
+        whole_list: files.whole,
+        errors: errors.into_items(),
+        truncated: files.truncated,
+    };
+    missing.end(&unseen, output)
 }
 
 fn hash_all(
-    parameters: &Parameters,
+    paths: &[FilePath],
     fence: &Fence,
     cancel: &CancellationToken,
-) -> Result<Value, ActionError> {
-    let mut files = Listing::new(FILES_MAX, LISTS_BYTES_MAX - ERRORS_BYTES_MAX);
+) -> Result<(LongList<HashedFile>, Listing<FileProblem>, Unseen), ActionError> {
+    let mut files = LongList::new(paths.len(), LISTS_BYTES_MAX - ERRORS_BYTES_MAX);
     let mut errors = Listing::of_problems();
     let mut unseen = Unseen::default();
-    for FilePath(path) in &parameters.paths {
+    for FilePath(path) in paths {
         let bytes = path.as_os_str().as_bytes();
         match hash_one(path, fence, cancel) {
             Err("cancelled") => return Err(ActionError::cancelled()),
@@ -84,13 +95,7 @@ fn hash_all(
             }
         }
     }
-    let truncated = files.truncated() || errors.truncated();
-    let output = Output {
-        files: files.into_items(),
-        errors: errors.into_items(),
-        truncated,
-    };
-    parameters.missing.end(&unseen, output)
+    Ok((files, errors, unseen))
 }
 
 fn hash_one(path: &Path, fence: &Fence, cancel: &CancellationToken) -> Result<Hashed, Refusal> {

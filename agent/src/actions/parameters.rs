@@ -1,8 +1,8 @@
 //! From the parameters of a task to typed values: raw JSON ends here.
 
 use std::ffi::OsString;
-use std::os::unix::ffi::OsStringExt;
-use std::path::PathBuf;
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -15,7 +15,7 @@ use super::ActionError;
 ///
 /// # Errors
 /// `invalid_parameters`, with the field that is wrong. The runner has checked the catalogue's schema
-/// before; this is the second lock, and the one that gives the action its types.
+/// before; this gives the values their types.
 pub fn parse<T: DeserializeOwned>(parameters: serde_json::Value) -> Result<T, ActionError> {
     serde_json::from_value(parameters).map_err(|error| {
         ActionError::new(
@@ -25,9 +25,35 @@ pub fn parse<T: DeserializeOwned>(parameters: serde_json::Value) -> Result<T, Ac
     })
 }
 
-/// A file that is named: by its path as text, or as an output gave it, `{path, path_base64}`.
+/// A path, given as text or as the `{path, path_base64}` of an output.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FilePath(pub PathBuf);
+
+/// The `exe` of a process action.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(
+    untagged,
+    expecting = "`exe` is a text, or a map of `path` and a valid `path_base64`"
+)]
+pub enum Program {
+    /// A glob or a displayed path, depending on the action.
+    Text(String),
+    /// Exactly this file.
+    File(FilePath),
+}
+
+impl FilePath {
+    /// The path as it is on disk.
+    pub fn as_bytes(&self) -> &[u8] {
+        self.0.as_os_str().as_bytes()
+    }
+}
+
+impl AsRef<Path> for FilePath {
+    fn as_ref(&self) -> &Path {
+        &self.0
+    }
+}
 
 /// A size in bytes: `1048576` or `"1MiB"`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -51,7 +77,7 @@ impl<'de> Deserialize<'de> for FilePath {
         }
         let path = match Given::deserialize(deserializer)? {
             Given::Text(path) => path,
-            // Its text shows what is no text in another way, and names no file.
+            // `path` has escapes in this case, so it does not name the file.
             Given::Found { path_base64, .. } if !path_base64.is_empty() => {
                 let bytes = base64::engine::general_purpose::STANDARD
                     .decode(path_base64)

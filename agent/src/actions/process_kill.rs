@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::descendants::{Stopped, go_on, stop_with_descendants};
 use super::output::ExactPath;
+use super::parameters::Program;
 use super::process;
 use super::{ActionError, Context, output, parameters};
 use crate::threads::URGENT;
@@ -27,13 +28,13 @@ const PROCESSES_MAX: usize = 256;
 /// How long a process may take to be gone after the signal.
 const GONE_WITHIN: Duration = Duration::from_secs(10);
 
-/// How often it is looked whether it is.
+/// How often a signalled process is checked.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
 
 /// Parents of the agent are looked up this far.
 const ANCESTORS_MAX: usize = 64;
 
-/// So many reasons are told in an error; the output has all.
+/// The most reasons in an error message; the output has all.
 const REASONS_MAX: usize = 5;
 
 /// The signal was sent, and the process did not end in time.
@@ -60,7 +61,7 @@ enum Name {
 struct Target {
     pid: i32,
     start_ticks: u64,
-    exe: Option<String>,
+    exe: Option<Program>,
     exe_sha256: Option<String>,
 }
 
@@ -90,7 +91,7 @@ struct Refused {
     reason: String,
 }
 
-/// What came of holding a process and looking at it.
+/// The result of examining a process.
 enum Verdict {
     /// It is the one.
     Held(OwnedFd, Killed),
@@ -302,10 +303,18 @@ fn examine(target: &Target, protected: &[i32], cancel: &CancellationToken) -> Ve
     if found.start_ticks != target.start_ticks || found.has_ended() {
         return Verdict::Gone;
     }
-    let exe = process::executable(target.pid).map(|exe| ExactPath::new(&exe.path).path);
+    let bytes = process::executable(target.pid).map(|exe| exe.path);
+    let exe = bytes.as_ref().map(|bytes| ExactPath::new(bytes).path);
     if let Some(wanted) = &target.exe {
+        let (is_same, wanted) = match wanted {
+            Program::Text(shown) => (exe.as_ref() == Some(shown), shown.clone()),
+            Program::File(file) => (
+                bytes.as_deref() == Some(file.as_bytes()),
+                ExactPath::new(file.as_bytes()).path,
+            ),
+        };
         match &exe {
-            Some(found) if found == wanted => {}
+            Some(_) if is_same => {}
             Some(found) => {
                 return Verdict::Refused("other_program", format!("it runs {found}, not {wanted}"));
             }

@@ -1,4 +1,4 @@
-//! `process.list`: the programs that run, with what names each of them for ever.
+//! `process.list`: the programs that run, with the id and start time that identify each.
 //!
 //! Kernel threads are left out: they run no program and cannot be killed. A program that only calls
 //! itself `[kworker/0:1]` is listed.
@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::missing::{Missing, Unseen};
 use super::output::{ExactPath, LISTS_BYTES_MAX};
+use super::parameters::Program;
 use super::process::{self, Chosen, Process};
 use super::whole_list::{LongList, WholeList};
 use super::{ActionError, Context, blocking, parameters};
@@ -18,14 +19,14 @@ use crate::child::is_child;
 use crate::threads::FILES;
 
 /// Processes in one answer, at most.
-const PROCESSES_MAX: usize = 5000;
+const PROCESSES_MAX: usize = 10_000;
 
 #[derive(Debug, Deserialize)]
 struct Parameters {
     /// A glob over the process's name, or over the last part of its program's path.
     name: Option<String>,
-    /// A glob over the path of its program.
-    exe: Option<String>,
+    /// A glob over the path of its program, or the program itself.
+    exe: Option<Program>,
     #[serde(default)]
     with_hash: bool,
     #[serde(default)]
@@ -49,6 +50,8 @@ struct Listed {
     /// Empty when this agent may not see it.
     exe: String,
     #[serde(skip_serializing_if = "Option::is_none")]
+    exe_base64: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     exe_sha256: Option<String>,
     cmdline: Vec<String>,
     uid: u32,
@@ -62,7 +65,9 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     let cancel = context.cancel.clone();
     let (missing, by_program) = (parameters.missing, parameters.exe.is_some());
     let (processes, unseen) = blocking(move || list(&parameters, &cancel)).await?;
-    let processes = processes.end(&context, "process.list/processes.jsonl").await?;
+    let processes = processes
+        .finish(&context, "process.list/processes.jsonl", false)
+        .await?;
     let mut not_looked_at = Unseen::default();
     // Root is kept from seeing a few processes that protect themselves, and anybody else from nearly all.
     if by_program && unseen > 0 && !rustix::process::geteuid().is_root() {
@@ -81,7 +86,12 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
 
 /// The processes that fit, and how many have a program that cannot be seen.
 fn list(parameters: &Parameters, cancel: &CancellationToken) -> Result<(LongList<Listed>, u64), ActionError> {
-    let chosen = Chosen::new(parameters.name.as_ref(), parameters.exe.as_ref())?;
+    let (glob, file) = match &parameters.exe {
+        Some(Program::Text(glob)) => (Some(glob), None),
+        Some(Program::File(file)) => (None, Some(file.as_bytes())),
+        None => (None, None),
+    };
+    let chosen = Chosen::new(parameters.name.as_ref(), glob)?;
     let boot_ms = process::boot_ms().map_err(|refusal| {
         ActionError::new(
             "io",
@@ -105,7 +115,7 @@ fn list(parameters: &Parameters, cancel: &CancellationToken) -> Result<(LongList
         };
         let exe = process::executable(pid).map(|exe| exe.path).unwrap_or_default();
         unseen += u64::from(exe.is_empty() && process::is_hidden(pid));
-        if !chosen.admits(&process, &exe) {
+        if !chosen.admits(&process, &exe) || file.is_some_and(|file| file != exe) {
             continue;
         }
         let exe_sha256 = if parameters.with_hash {
@@ -117,11 +127,13 @@ fn list(parameters: &Parameters, cancel: &CancellationToken) -> Result<(LongList
         if process::read(pid).is_none_or(|now| now.start_ticks != process.start_ticks) {
             continue;
         }
+        let exe = ExactPath::new(&exe);
         let listed = Listed {
             pid,
             ppid: process.ppid,
             name: process.name,
-            exe: ExactPath::new(&exe).path,
+            exe: exe.path,
+            exe_base64: exe.path_base64,
             exe_sha256,
             // They are in its memory, which is locked while a page of it comes from a share that is gone.
             cmdline: FILES

@@ -89,18 +89,18 @@ impl Entry<'_> {
 /// `cancelled`. Everything else is told to `visit` as a problem.
 pub fn walk(
     fence: &Fence,
-    roots: &[PathBuf],
+    roots: &[impl AsRef<Path>],
     exclude: &Patterns,
     cancel: &CancellationToken,
     mut visit: impl FnMut(Step<'_>) -> ControlFlow<()>,
 ) -> Result<Walked, ActionError> {
     let mut walked = Walked::default();
-    let mut wishes = Vec::new();
+    let mut narrowed = Vec::new();
     for wanted in roots {
         // Normalized like all reported paths: without a last `/` and the like.
-        let wanted: PathBuf = wanted.components().collect();
+        let wanted: PathBuf = wanted.as_ref().components().collect();
         let (starts, refusal) = fence.narrow(&wanted);
-        wishes.push((wanted.clone(), starts, refusal));
+        narrowed.push((wanted.clone(), starts, refusal));
         if let Some(refusal) = refusal
             && visit(Step::Problem(wanted.as_os_str().as_bytes(), refusal)).is_break()
         {
@@ -108,13 +108,13 @@ pub fn walk(
             return Ok(walked);
         }
     }
-    // As links lead to them: a root itself may lie behind links that the host's owner chose.
-    let real: Vec<PathBuf> = wishes
+    // The roots are resolved, because a root may lie behind links that the host's owner chose.
+    let real: Vec<PathBuf> = narrowed
         .iter()
         .flat_map(|(_, starts, _)| starts)
         .filter_map(|start| Some(target_of(start, fence.mounts().remote())?.0))
         .collect();
-    for (wanted, starts, mut refusal) in wishes {
+    for (wanted, starts, mut refusal) in narrowed {
         let mut is_seen = false;
         for start in starts {
             let opened = walk_one(fence, &start, &real, exclude, cancel, &mut visit, &mut walked)?;
