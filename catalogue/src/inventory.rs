@@ -3,8 +3,9 @@
 use std::sync::OnceLock;
 
 use serde_json::{Value, json};
+use values::Kind;
 
-use crate::schema::{about, boolean, connection, host, list, listing, map, object, text};
+use crate::schema::{about, boolean, connection, host, list, listing, map, object, text, typed_text};
 use crate::{Action, Impact, RunsOn};
 
 pub(crate) const fn find() -> Action {
@@ -30,9 +31,9 @@ pub(crate) const fn find() -> Action {
 fn parameters() -> Value {
     let mut schema = object(
         json!({
-            "ip": about(text(64), "An address of the host."),
+            "ip": about(typed_text(Kind::Ip, 64), "An address of the host."),
             "mac": about(text(64), "A hardware address of the host."),
-            "hostname": about(text(253), "The host's name, with or without its domain."),
+            "hostname": about(typed_text(Kind::Host, 253), "The host's name, with or without its domain."),
             "user": about(text(320), "A user who is signed in, or the host's owner."),
             "connection": connection(),
         }),

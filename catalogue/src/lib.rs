@@ -4,11 +4,12 @@
 //! parameters that it renders and reports that it gets) and the agent (for its tasks). So a parameter means the same
 //! everywhere.
 //!
-//! - `host`, `file`, `scan`, `process`: actions on hosts, one file for each noun.
+//! - `host`, `file`, `scan`, `indicators`, `process`: actions on hosts, one file for each noun.
 //! - `artifact`, `backup`, `email`, `events`, `http`, `identity`, `incident`, `intel`, `inventory`, `mail`: actions
 //!   of the coordinators, on what they store or over a connection to another system.
 //! - [`schema`]: the building blocks of the schemas, and what `action describe` shows of them.
 //! - `check`: compiled validators, and their errors as text for people.
+//! - `typed`: the canonical spelling of hashes, addresses and other typed parameters.
 //! - [`units`]: durations and sizes as text.
 //!
 //! # Invariants
@@ -34,12 +35,14 @@ mod host;
 mod http;
 mod identity;
 mod incident;
+mod indicators;
 mod intel;
 mod inventory;
 mod mail;
 mod process;
 mod scan;
 pub mod schema;
+mod typed;
 pub mod units;
 
 use std::sync::OnceLock;
@@ -48,7 +51,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use schema::{Parameter, REQUEST_PATH_PATTERN};
-pub use units::{UnitError, format_clock_offset, format_duration, parse_duration, parse_size};
+pub use typed::{canonical, kind_of};
+pub use units::{format_clock_offset, format_duration, parse_duration, parse_size};
 
 /// The error code of a task whose action is declared, but not built.
 pub const NOT_IMPLEMENTED: &str = "not_implemented";
@@ -140,7 +144,7 @@ pub struct Action {
 }
 
 /// Sorted by name, for the binary search in `find`. A test checks the order.
-static ALL: [Action; 28] = [
+static ALL: [Action; 29] = [
     artifact::quarantine(),
     artifact::release(),
     backup::restore(),
@@ -168,6 +172,7 @@ static ALL: [Action; 28] = [
     mail::search(),
     process::kill(),
     process::list_processes(),
+    indicators::scan(),
     scan::yara(),
 ];
 
@@ -226,7 +231,9 @@ impl Action {
 
     /// Checks parameters and returns an error text for each problem. Empty: they are valid.
     pub fn check_parameters(&self, parameters: &Value) -> Vec<String> {
-        self.schemas().check_parameters(parameters)
+        let mut findings = self.schemas().check_parameters(parameters);
+        typed::add_causes(self.parameters_schema(), parameters, &mut findings);
+        findings
     }
 
     /// Checks an output and returns an error text for each problem. Empty: it is valid.

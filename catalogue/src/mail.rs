@@ -3,10 +3,11 @@
 use std::sync::OnceLock;
 
 use serde_json::{Value, json};
+use values::Kind;
 
 use crate::schema::{
     LISTING_LENGTH_MAX, TEXT_LENGTH_MAX, about, between, boolean, code, connection, count, duration, listing,
-    object, one_of, text,
+    object, one_of, text, typed_text,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -84,10 +85,10 @@ fn search_parameters() -> Value {
     let mut schema = object(
         json!({
             "connection": connection(),
-            "sender": about(text(320), "The address of `From`."),
+            "sender": about(typed_text(Kind::Email, 320), "The address of `From`."),
             "subject": about(text(TEXT_LENGTH_MAX), "The whole subject, in upper or lower case."),
             "message_id": about(text(TEXT_LENGTH_MAX), "The header `Message-ID`."),
-            "recipient": about(text(320), "Only this mailbox."),
+            "recipient": about(typed_text(Kind::Email, 320), "Only this mailbox."),
             "within": about(duration(), "How far back."),
             "limit": about(between(1, LISTING_LENGTH_MAX as i64), "The highest number of results. Default: 1000."),
         }),

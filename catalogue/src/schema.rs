@@ -111,11 +111,16 @@ pub(crate) fn missing() -> Value {
     )
 }
 
-/// Evidence with a list that is too long for an answer.
+/// Evidence with a list that is too long for an answer. It continues the first required list of the same object.
 pub(crate) fn whole_list() -> Value {
     about(
         object(
-            json!({"sha256": sha256(), "size_bytes": count(), "entries": count()}),
+            json!({
+                "sha256": sha256(),
+                "size_bytes": count(),
+                "entries": count(),
+                "truncated": about(boolean(), "Whether something is missing even with the whole list."),
+            }),
             &["sha256", "size_bytes", "entries"],
         ),
         "Only if the list is too long for an answer: the evidence that has the whole list, one JSON object a line.",
@@ -141,6 +146,11 @@ pub(crate) fn glob() -> Value {
 /// 64 lower-case hex digits.
 pub(crate) fn sha256() -> Value {
     json!({"type": "string", "title": "sha256", "pattern": SHA256_PATTERN})
+}
+
+/// Text that gets the canonical spelling of this type if it parses as one.
+pub(crate) fn typed_text(kind: values::Kind, length_max: u64) -> Value {
+    json!({"type": "string", "title": kind.name(), "maxLength": length_max})
 }
 
 /// `30s`, `5m`, `1h30m`.
@@ -254,7 +264,7 @@ pub(crate) fn any_json() -> Value {
 
 /// A map from text to such values.
 pub(crate) fn map(values: Value) -> Value {
-    json!({"type": "object", "title": format!("map of {}", kind_of(&values)), "additionalProperties": values, "maxProperties": MAP_LENGTH_MAX})
+    json!({"type": "object", "title": format!("map of {}", type_name(&values)), "additionalProperties": values, "maxProperties": MAP_LENGTH_MAX})
 }
 
 /// An observable. Its type is the name of a cyber-observable object of STIX 2.1 (`url`, `ipv4-addr`, `domain-name`,
@@ -314,7 +324,7 @@ pub(crate) fn parameters_of(schema: &Value) -> Vec<Parameter> {
         .iter()
         .map(|(name, property)| Parameter {
             name: name.clone(),
-            kind: kind_of(property),
+            kind: type_name(property),
             required: required(name),
             description: property["description"].as_str().unwrap_or_default().to_owned(),
         })
@@ -324,7 +334,7 @@ pub(crate) fn parameters_of(schema: &Value) -> Vec<Parameter> {
 }
 
 /// The type of a schema, as text.
-pub fn kind_of(schema: &Value) -> String {
+fn type_name(schema: &Value) -> String {
     if let Some(title) = schema["title"].as_str() {
         return title.to_owned();
     }
@@ -333,7 +343,7 @@ pub fn kind_of(schema: &Value) -> String {
         return options.join(" or ");
     }
     match schema["type"].as_str() {
-        Some("array") => format!("list of {}", kind_of(&schema["items"])),
+        Some("array") => format!("list of {}", type_name(&schema["items"])),
         Some("object") => "map".to_owned(),
         Some("string") => "text".to_owned(),
         Some("integer") => "int".to_owned(),

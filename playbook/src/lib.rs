@@ -1,6 +1,6 @@
 //! The playbook language, pure: YAML text to a [`manifest::Manifest`], and the evaluation of its expressions.
 //!
-//! - [`compile()`]: text to manifest; every problem at once, each with its place, a reason and a mend.
+//! - [`compile()`]: text to manifest; every problem at once, each with its place, a reason and a fix.
 //! - [`bind_inputs`], [`resolve_targets`]: a manifest becomes a plan.
 //! - [`explain`]: what the code of a problem means.
 //! - [`schema()`]: the language as JSON Schema, for editors.
@@ -10,7 +10,7 @@
 //! - [`schedule`]: when a trigger by the clock is due.
 //! - [`library`]: playbooks that come with Cordon.
 //! - [`YaraRules`]: the rules that a playbook scans with, for whoever compiles them.
-//! - [`yaml`], [`nearest`]: what files beside a playbook are read with, so that their problems look like its own.
+//! - [`yaml`], [`nearest`]: YAML reading and spelling hints, also for the test files of a playbook.
 //!
 //! Absent on purpose: clocks, files, randomness, and text templates over results. What a host returned is a
 //! value; nothing here ever parses it.
@@ -34,8 +34,9 @@ pub mod yaml;
 mod yara;
 
 pub use bind::{
-    Candidate, FindHost, Resolved, Untold, bind_form, bind_inputs, by_id, check_value, grave_step, hosts_in,
-    inputs_of_event, name_hosts, named_hosts, reads_facts, reads_ids, resolve_targets, type_name,
+    Candidate, FindHost, Resolved, Untold, bind_form, bind_inputs, by_id, canonical_value,
+    check as check_value, grave_step, hosts_in, inputs_of_event, name_hosts, named_hosts, parse_type,
+    reads_facts, reads_ids, refanged_inputs, resolve_targets, type_name,
 };
 pub use compile::{Compiled, TEXT_BYTES_MAX, compile, schema};
 pub use constants::missing_constants;

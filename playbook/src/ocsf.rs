@@ -1,4 +1,9 @@
-//! What events are called: the classes of the Open Cybersecurity Schema Framework (<https://schema.ocsf.io>).
+//! The classes and typed fields of events in the Open Cybersecurity Schema Framework (<https://schema.ocsf.io>).
+
+use serde_json::{Map, Value};
+use values::Kind;
+
+const HASHES: &[Kind] = &[Kind::Sha256, Kind::Sha1, Kind::Md5];
 
 /// The classes of OCSF 1.x: (class_uid, name), in the order of their numbers.
 pub const CLASSES: &[(u64, &str)] = &[
@@ -54,3 +59,82 @@ pub const CLASSES: &[(u64, &str)] = &[
     (6007, "scan_activity"),
     (6008, "application_error"),
 ];
+
+/// The type of an event's field. In OCSF a name has one type wherever it occurs.
+pub fn kind_of_field(name: &str) -> Option<Kind> {
+    Some(match name {
+        "ip" | "intermediate_ips" | "x_forwarded_for" | "x_originating_ip" => Kind::Ip,
+        "subnet" => Kind::Cidr,
+        "hostname" => Kind::Host,
+        "domain" => Kind::Domain,
+        "url" | "url_string" | "src_url" => Kind::Url,
+        "email_addr" | "email_addrs" | "from" | "to" | "cc" | "sender" | "reply_to" | "delivered_to"
+        | "smtp_from" | "smtp_to" => Kind::Email,
+        "sha256" => Kind::Sha256,
+        "sha1" => Kind::Sha1,
+        "md5" => Kind::Md5,
+        name if name.ends_with("time_dt") => Kind::Timestamp,
+        _ => return None,
+    })
+}
+
+/// Gives the typed fields of an event their canonical spelling, and returns whether any changed.
+///
+/// Text that does not parse stays: an alert must not be lost because its sender writes `-` for an unknown address.
+pub fn canonicalize(event: &mut Value) -> bool {
+    canonicalize_field("", event)
+}
+
+fn canonicalize_field(name: &str, value: &mut Value) -> bool {
+    let mut changed = false;
+    match value {
+        Value::String(text) => changed = rewrite(kind_of_field(name).as_slice(), text),
+        Value::Array(items) => {
+            for item in items {
+                changed |= canonicalize_field(name, item);
+            }
+        }
+        Value::Object(fields) => {
+            let value_kinds = kinds_of_value(name, fields);
+            for (name, field) in fields {
+                changed |= match field {
+                    Value::String(text) if name == "value" => rewrite(value_kinds, text),
+                    _ => canonicalize_field(name, field),
+                };
+            }
+        }
+        _ => {}
+    }
+    changed
+}
+
+/// The possible types of `value` in a fingerprint or an observable.
+fn kinds_of_value(object: &str, fields: &Map<String, Value>) -> &'static [Kind] {
+    match object {
+        "hash" | "hashes" | "fingerprint" | "fingerprints" | "ja3_hash" | "ja3s_hash" => HASHES,
+        "observables" => match fields.get("type_id").and_then(Value::as_u64) {
+            Some(1) => &[Kind::Host],
+            Some(2) => &[Kind::Ip],
+            Some(5) => &[Kind::Email],
+            Some(6) => &[Kind::Url],
+            Some(8) => HASHES,
+            Some(12) => &[Kind::Cidr],
+            _ => &[],
+        },
+        _ => &[],
+    }
+}
+
+fn rewrite(kinds: &[Kind], text: &mut String) -> bool {
+    // A display name would be lost, and rules against phishing read it.
+    if kinds == [Kind::Email] && text.trim_start().find('<').is_some_and(|at| at > 0) {
+        return false;
+    }
+    match kinds.iter().find_map(|kind| values::parse(*kind, text).ok()) {
+        Some(parsed) if parsed.text != *text => {
+            *text = parsed.text;
+            true
+        }
+        _ => false,
+    }
+}

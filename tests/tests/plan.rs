@@ -64,7 +64,10 @@ fn a_run_that_would_differ_from_its_plan_does_not_start() {
         let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
         assert!(stderr.contains("give --confirm"), "{stderr}");
 
-        support::cordon(&config, &["constant", "set", "partners", r#"["10.9.9.9"]"#])?;
+        let set = ["constant", "set", "partners", r#"["10.9.9[.]9"]"#];
+        let untyped = String::from_utf8(run(&set)?.stderr)?;
+        assert!(untyped.contains("is stored as written"), "{untyped}");
+        support::cordon(&config, &[&set[..], &["--type", "list<ip>"]].concat())?;
         refused(&start(&first, &[])?);
         let listed = support::cordon(&config, &["constant", "list", "-o", "jsonl"])?;
         assert_eq!(listed.trim(), r#"{"name":"partners","value":["10.9.9.9"]}"#);

@@ -1,6 +1,7 @@
 //! The arguments of `cluster` and `constant`.
 
 use clap::Subcommand;
+use playbook::manifest::Type;
 
 #[derive(Debug, Subcommand)]
 pub enum Cluster {
@@ -42,9 +43,16 @@ pub enum Constant {
         name: String,
         /// JSON, or text as it is typed
         value: String,
+        /// Check the value against an input type, such as `ip` or `list<sha256>`, and store its canonical spelling
+        #[arg(long = "type", value_name = "TYPE", value_parser = input_type)]
+        kind: Option<Type>,
     },
     /// Remove one.
     Unset { name: String },
     /// List them.
     List,
+}
+
+fn input_type(text: &str) -> Result<Type, &'static str> {
+    playbook::parse_type(text).ok_or("write the type of an input, such as sha256, cidr or list<ip>")
 }

@@ -1,8 +1,10 @@
 //! The arguments of `evidence`.
 
+use std::convert::Infallible;
 use std::path::PathBuf;
 
 use clap::Subcommand;
+use values::Kind;
 
 #[derive(Debug, Subcommand)]
 pub enum Evidence {
@@ -15,11 +17,20 @@ pub enum Evidence {
     },
     /// Fetch one, verified by its hash.
     Get {
+        #[arg(value_parser = sha256)]
         sha256: String,
         /// A new file to write to, or `-` for standard output.
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
     },
     /// Read every copy again and compare its hash.
-    Verify { sha256: String },
+    Verify {
+        #[arg(value_parser = sha256)]
+        sha256: String,
+    },
+}
+
+/// The canonical spelling. Each command refuses other text itself, with its own exit code.
+fn sha256(text: &str) -> Result<String, Infallible> {
+    Ok(values::parse(Kind::Sha256, text).map_or_else(|_| text.to_owned(), |parsed| parsed.text))
 }

@@ -1,6 +1,7 @@
 //! Times as people type them.
 
 use jiff::{Timestamp, civil::DateTime, tz::TimeZone};
+use values::Kind;
 
 /// Reads `now`, RFC 3339, a date or a time without a zone (UTC), or a duration before now. Returns Unix milliseconds,
 /// at least 1, because 0 means "not given" in requests.
@@ -11,12 +12,14 @@ pub fn moment_ms(text: &str) -> Result<u64, String> {
 }
 
 fn parse(text: &str, now_ms: i64) -> Option<i64> {
-    if text == "now" {
+    if text.eq_ignore_ascii_case("now") {
         return Some(now_ms);
     }
     if let Ok(ago_ms) = catalogue::parse_duration(text) {
         return Some(now_ms.saturating_sub_unsigned(ago_ms));
     }
+    let canonical = values::parse(Kind::Timestamp, text);
+    let text = canonical.as_ref().map_or(text, |parsed| &parsed.text);
     let in_utc = || TimeZone::UTC.to_timestamp(text.parse::<DateTime>().ok()?).ok();
     Some(text.parse::<Timestamp>().ok().or_else(in_utc)?.as_millisecond())
 }

@@ -120,7 +120,7 @@ async fn list(out: Output, client: &mut Client, all: bool, run_id: &str, limit: 
     )
 }
 
-/// Answers what it looks at: the answer names it, and is refused if it has changed in between.
+/// Answers a request. The answer is bound to the request as it was read, and is refused if that has changed.
 async fn say_it(out: Output, client: &mut Client, say: Say, verdict: &str, set: &[String]) -> Result<()> {
     let asked = get(client, say.id, 0).await?;
     let output_json = match verdict {
@@ -163,8 +163,9 @@ fn filled_in(asked: &v1::Approval, set: &[String]) -> Result<Value> {
         let kind = kind.map_or("", |field| field.r#type.as_str());
         let inner = kind.strip_prefix("list<").and_then(|rest| rest.strip_suffix('>'));
         let value = match inner {
-            Some(inner) if !value.starts_with('[') => {
-                let element = typed(inner, value);
+            // An IPv6 address in brackets is no list.
+            Some(inner) if !value.starts_with('[') || values::parse(values::Kind::Cidr, value).is_ok() => {
+                let element = typed(name, inner, value)?;
                 match fields.remove(name) {
                     Some(Value::Array(mut all)) => {
                         all.push(element);
@@ -173,7 +174,7 @@ fn filled_in(asked: &v1::Approval, set: &[String]) -> Result<Value> {
                     _ => Value::Array(vec![element]),
                 }
             }
-            _ => typed(kind, value),
+            _ => typed(name, kind, value)?,
         };
         if fields.insert(name.to_owned(), value).is_some() {
             let what = format!("`{name}` is given twice");
@@ -183,19 +184,18 @@ fn filled_in(asked: &v1::Approval, set: &[String]) -> Result<Value> {
     Ok(Value::Object(fields))
 }
 
-fn typed(kind: &str, text: &str) -> Value {
+fn typed(name: &str, kind: &str, text: &str) -> Result<Value> {
     let is_json = matches!(kind, "int" | "float" | "bool" | "json")
         || kind.starts_with("list<")
         || kind.starts_with("map<");
-    let parsed = if is_json {
-        serde_json::from_str(text).ok()
-    } else {
-        None
-    };
-    parsed.unwrap_or_else(|| Value::String(text.to_owned()))
+    match is_json.then(|| values::json::parse(text)) {
+        Some(Ok(value)) => Ok(value),
+        Some(Err(error)) if error.is_data() => Err(CliError::invalid(format!("field `{name}`: {error}"))),
+        _ => Ok(text.into()),
+    }
 }
 
-/// Follows what waits until it is stopped, through the loss of any node.
+/// Streams pending requests until it is stopped, and reconnects if a node fails.
 async fn watch(out: Output, client: &mut Client) -> Result<()> {
     let mut give_up = Instant::now() + PATIENCE;
     loop {

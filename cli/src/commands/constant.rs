@@ -1,12 +1,15 @@
 //! `constant set|unset|list`: what playbooks read as `config.NAME`.
 
+use playbook::manifest::Type;
 use proto::v1::{ListConstantsRequest, SetConstantRequest};
 use serde_json::{Value, json};
+use values::Kind;
 
+use super::warn;
 use crate::{
     args::Constant,
     client::{Client, request_id},
-    error::Result,
+    error::{CliError, Result},
     exit_codes,
     output::{Output, clean},
 };
@@ -14,9 +17,12 @@ use crate::{
 pub async fn run(out: Output, client: &mut Client, command: Constant) -> Result<u8> {
     match command {
         Constant::List => list(out, client).await?,
-        Constant::Set { name, value } => {
-            // What is no JSON is text: `set firewall edge-1`.
-            let value = serde_json::from_str(&value).unwrap_or(Value::String(value));
+        Constant::Set { name, value, kind } => {
+            let value = read_value(&value, kind.as_ref())
+                .map_err(|why| CliError::invalid(format!("config.{name}: {why}")))?;
+            if kind.is_none() {
+                warn(spelling_warning(&value).as_slice());
+            }
             set(client, &name, value.to_string()).await?;
             let text = format!("config.{} is {} now.\n", clean(&name), clean(&value.to_string()));
             out.one(&text, &json!({ "name": name, "value": value }))?;
@@ -28,6 +34,41 @@ pub async fn run(out: Output, client: &mut Client, command: Constant) -> Result<
         }
     }
     Ok(exit_codes::OK)
+}
+
+/// Reads JSON, or else plain text as in `set firewall edge-1`.
+fn read_value(text: &str, kind: Option<&Type>) -> std::result::Result<Value, String> {
+    let is_text = kind.is_some_and(|kind| *kind == Type::String || kind.value_kind().is_some());
+    let value = match values::json::parse(text) {
+        Ok(value) if value.is_string() || !is_text => value,
+        Err(error) if error.is_data() && !is_text => return Err(error.to_string()),
+        _ => values::text::skip_bom(text).into(),
+    };
+    match kind {
+        Some(kind) => playbook::canonical_value(kind, &value),
+        None => Ok(value),
+    }
+}
+
+/// Warns of the first text that looks like a typed value in another spelling, or like broken JSON.
+fn spelling_warning(value: &Value) -> Option<String> {
+    const RECOGNISABLE: [Kind; 5] = [Kind::Sha256, Kind::Ip, Kind::Cidr, Kind::Url, Kind::Email];
+    let text = match value {
+        Value::Array(items) => return items.iter().find_map(spelling_warning),
+        Value::Object(entries) => return entries.values().find_map(spelling_warning),
+        other => other.as_str()?,
+    };
+    let parsed = |kind: Kind| Some((kind.name(), values::parse(kind, text).ok()?.text));
+    match RECOGNISABLE.into_iter().find_map(parsed) {
+        Some((kind, canonical)) => (canonical != *text).then(|| {
+            format!("{text:?} is stored as written; `--type {kind}` or `--type 'list<{kind}>'` stores it as {canonical}")
+        }),
+        None if text.starts_with(['[', '{']) => {
+            let error = values::json::parse(text).err()?;
+            Some(format!("{text:?} is stored as text, because it is not JSON: {error}"))
+        }
+        None => None,
+    }
 }
 
 async fn set(client: &mut Client, name: &str, value_json: String) -> Result<()> {

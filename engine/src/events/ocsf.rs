@@ -1,9 +1,8 @@
-//! What an event must be, to be taken: a JSON object of a known OCSF class, whose base attributes are of their types and
-//! agree. What a class has besides is its sender's.
+//! Reads an event: a JSON object of a known OCSF class with consistent base attributes. Other attributes are not checked.
 
 use std::sync::Arc;
 
-use playbook::ocsf::CLASSES;
+use playbook::ocsf::{CLASSES, canonicalize};
 use serde_json::{Map, Value, json};
 use sha2::Digest as _;
 
@@ -23,7 +22,7 @@ const NUMBERS: &[&str] = &[
     "timezone_offset",
     "type_uid",
 ];
-/// And that are objects.
+/// Common attributes that must be objects.
 const OBJECTS: &[&str] = &[
     "metadata",
     "unmapped",
@@ -52,20 +51,20 @@ pub enum EventProblem {
     /// It is JSON, and no object.
     #[error("it is {0}, and an event is an object: {{\"class_uid\": 2004, ...}}")]
     NoObject(&'static str),
-    /// It does not say what it is.
+    /// It has no class.
     #[error(
         "it has no `class_uid`: an OCSF event has one, such as 2004; what another source says is taken with a class of yours (`--class detection_finding`), and is in `event.unmapped` then"
     )]
     NoClass,
-    /// It says it is something that is not known.
+    /// Its class is unknown.
     #[error(
         "{0} is no class of OCSF 1: see https://schema.ocsf.io/classes, or give what comes nearest with `--class`"
     )]
     UnknownClass(String),
-    /// An attribute is not what its name says.
+    /// An attribute has a wrong type or value.
     #[error("`{name}` is {found}, and {wanted}")]
     Attribute {
-        /// Which.
+        /// The attribute.
         name: &'static str,
         /// What it is.
         found: String,
@@ -82,27 +81,20 @@ pub fn class_name(class: &str) -> Option<&'static str> {
         .map(|(_, name)| *name)
 }
 
-/// Reads what came in from a source that says what it is: any JSON object.
+/// Reads any JSON object as the event of a webhook or a submission.
 ///
 /// # Errors
 /// What is wrong with it.
 pub fn read_any(text: &str, source: Source) -> Result<Event, EventProblem> {
-    let value = object(text)?;
-    Ok(Event {
-        source,
-        text: text.into(),
-        sha256: Digest(sha2::Sha256::digest(text).into()),
-        value: Value::Object(value),
-    })
+    finish(source, text, object(text)?, false)
 }
 
-/// Reads an event. `class`: what one is that does not say so itself; its text is in `unmapped` then.
+/// Reads an OCSF event. An object without `class_uid` gets `class`, and its fields move to `unmapped`.
 ///
 /// # Errors
 /// What is wrong with it.
 pub fn read(text: &str, class: Option<&str>) -> Result<Event, EventProblem> {
     let mut event = object(text)?;
-    let sha256 = Digest(sha2::Sha256::digest(text).into());
     let given = class
         .map(|class| class_name(class).ok_or_else(|| EventProblem::UnknownClass(class.to_owned())))
         .transpose()?;
@@ -121,20 +113,30 @@ pub fn read(text: &str, class: Option<&str>) -> Result<Event, EventProblem> {
         (None, None) => return Err(EventProblem::NoClass),
     };
     if mapped {
-        event = generic(name, event);
+        event = wrap(name, event);
     }
-    let value = Value::Object(event);
-    let text: Arc<str> = match mapped {
+    finish(Source::Class(name.to_owned()), text, event, mapped)
+}
+
+/// Gives typed fields their canonical spelling, before any condition or key reads them.
+fn finish(
+    source: Source,
+    sent: &str,
+    fields: Map<String, Value>,
+    is_wrapped: bool,
+) -> Result<Event, EventProblem> {
+    let mut value = Value::Object(fields);
+    let text: Arc<str> = match canonicalize(&mut value) || is_wrapped {
         true => value.to_string().into(),
-        false => text.into(),
+        false => values::text::skip_bom(sent).into(),
     };
     if text.len() > EVENT_BYTES_MAX {
         return Err(EventProblem::TooLong(text.len()));
     }
     Ok(Event {
-        source: Source::Class(name.to_owned()),
+        source,
         text,
-        sha256,
+        sha256: Digest(sha2::Sha256::digest(sent).into()),
         value,
     })
 }
@@ -143,8 +145,7 @@ fn object(text: &str) -> Result<Map<String, Value>, EventProblem> {
     if text.len() > EVENT_BYTES_MAX {
         return Err(EventProblem::TooLong(text.len()));
     }
-    let value: Value =
-        serde_json::from_str(text).map_err(|error| EventProblem::NotJson(error.to_string()))?;
+    let value = values::json::parse(text).map_err(|error| EventProblem::NotJson(error.to_string()))?;
     if is_deeper(&value, EVENT_DEPTH_MAX) {
         return Err(EventProblem::TooDeep);
     }
@@ -154,8 +155,8 @@ fn object(text: &str) -> Result<Map<String, Value>, EventProblem> {
     }
 }
 
-/// What another source says, as an event of a class.
-fn generic(name: &'static str, said: Map<String, Value>) -> Map<String, Value> {
+/// Wraps an object that is not OCSF in an event of this class.
+fn wrap(name: &'static str, fields: Map<String, Value>) -> Map<String, Value> {
     let uid = CLASSES
         .iter()
         .find(|(_, known)| *known == name)
@@ -164,11 +165,11 @@ fn generic(name: &'static str, said: Map<String, Value>) -> Map<String, Value> {
     event.insert("category_uid".into(), json!(uid / 1000));
     event.insert("class_name".into(), json!(name));
     event.insert("class_uid".into(), json!(uid));
-    event.insert("unmapped".into(), Value::Object(said));
+    event.insert("unmapped".into(), Value::Object(fields));
     event
 }
 
-/// The base attributes are of their types, and say the same.
+/// Checks that the base attributes have their types and agree with each other.
 fn check(event: &Map<String, Value>, class: u64) -> Result<(), EventProblem> {
     for name in NUMBERS {
         if let Some(value) = event.get(*name).filter(|value| value.as_i64().is_none()) {

@@ -1,4 +1,4 @@
-//! From what is asked for to a plan: the one way, whoever asks.
+//! Turns a request for a run into a plan. Operators, triggers and parent runs all use it.
 //!
 //! [`Draft::bind`] needs no state and takes as long as the playbook is large, [`Draft::ground`] copies what the plan reads of
 //! the state, and [`Draft::draw`] takes as long as the fleet is large. They are apart so that the state is not held meanwhile.
@@ -18,9 +18,11 @@ use crate::state::State;
 pub struct Draft {
     manifest: Manifest,
     inputs: Value,
+    /// Notes on the inputs that were given defanged.
+    refanged: Vec<String>,
     /// The cluster's named constants.
     config: Value,
-    /// The hosts that it is about, where its target sets name them all ([`playbook::named_hosts`]).
+    /// The target hosts, if the target sets name them all ([`playbook::named_hosts`]).
     named: Option<BTreeSet<String>>,
     event: Value,
     group: Value,
@@ -35,6 +37,7 @@ impl Draft {
         let inputs = playbook::bind_inputs(&manifest, given)?;
         let named = playbook::named_hosts(&manifest, &inputs, &config);
         Ok(Draft {
+            refanged: playbook::refanged_inputs(&manifest, given),
             manifest,
             inputs,
             config,
@@ -64,7 +67,7 @@ impl Draft {
         &self.config
     }
 
-    /// The same, for a run that this event sets off, or this group of them.
+    /// Adds the event or the group of events that starts the run.
     pub fn because(self, event: Value, group: Value) -> Draft {
         Draft { event, group, ..self }
     }
@@ -81,6 +84,8 @@ impl Draft {
     /// # Errors
     /// Why there can be no such run.
     pub fn draw(self, ground: &Ground, requester: &str) -> Result<Plan, PlanError> {
-        draw(self.manifest, self.inputs, self.config, ground, requester)
+        let mut plan = draw(self.manifest, self.inputs, self.config, ground, requester)?;
+        plan.warnings.extend(self.refanged);
+        Ok(plan)
     }
 }

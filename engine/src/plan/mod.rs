@@ -39,7 +39,7 @@ pub use ground::Ground;
 use left_out::Ways;
 pub use step::{PlannedItems, PlannedStep, Undo};
 
-/// Of the hosts that a warning is about, so many are named.
+/// A warning names at most this many hosts.
 const NAMED_MAX: usize = 10;
 
 /// What a run of a playbook would do.
@@ -47,9 +47,9 @@ const NAMED_MAX: usize = 10;
 pub struct Plan {
     /// Its name: people approve it, and a run that would differ from it does not start.
     pub hash: Digest,
-    /// What it follows.
+    /// The compiled playbook.
     pub manifest: Manifest,
-    /// SHA-256 of it.
+    /// The SHA-256 of the manifest.
     pub manifest_hash: Digest,
     /// Bound and checked: an object.
     pub inputs: Value,
@@ -63,15 +63,15 @@ pub struct Plan {
     pub fleet: usize,
     /// By number.
     pub steps: Vec<PlannedStep>,
-    /// What people should know besides.
+    /// Warnings for the operator.
     pub warnings: Vec<String>,
-    /// Those of them that the run keeps: see [`StartRun::left_out`].
+    /// The warnings that the run keeps: see [`StartRun::left_out`].
     left_out: Vec<String>,
     /// What the run would claim while it is active.
     pub claims: Claims,
-    /// Of the inputs as they were asked for: see [`StartRun::asked`].
+    /// The hash of the requested inputs: see [`StartRun::asked`].
     asked: Option<Digest>,
-    /// What of its steps is in the hash, by number.
+    /// The hashed properties of each step, by number.
     foreseen: Vec<Foreseen>,
     event: Value,
     group: Value,
@@ -80,7 +80,7 @@ pub struct Plan {
 /// A host of a plan, as it is now.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlannedHost {
-    /// Which.
+    /// The agent.
     pub id: AgentId,
     /// It has a session.
     pub is_online: bool,
@@ -96,7 +96,7 @@ pub enum PlanError {
     /// A target set does not hold: all problems.
     #[error(transparent)]
     Targets(#[from] Problems),
-    /// A set that decides where something above `collect` is done goes by what hosts say of themselves.
+    /// A step above `collect` targets a set that is selected by facts that hosts report.
     #[error(
         "the target set {set} selects by what each host reports of itself (agent.facts, peers, version), and step {step} ({action}, {impact}) acts on it: \
          a host could choose to be, or not to be, in it"
@@ -108,10 +108,10 @@ pub enum PlanError {
         step: String,
         /// What the step does.
         action: String,
-        /// And how grave that is.
+        /// The impact of the action.
         impact: &'static str,
     },
-    /// The same of a host that a person, or an event, named by what only the host itself reports.
+    /// A step above `collect` targets a host that was found only by a name that it reports.
     #[error(
         "only {host} itself says that it is {name:?} (its host name or address), and step {step} ({action}, {impact}) acts on it: \
          name it by its id, {host}"
@@ -125,7 +125,7 @@ pub enum PlanError {
         step: String,
         /// What the step does.
         action: String,
-        /// And how grave that is.
+        /// The impact of the action.
         impact: &'static str,
     },
     /// Every host of a set chose its id itself, nobody has confirmed one, and nobody looks at the plan.
@@ -136,21 +136,21 @@ pub enum PlanError {
     Unconfirmed {
         /// Their ids.
         hosts: String,
-        /// What mends it.
+        /// The command that confirms them.
         command: String,
         /// A step that acts on them.
         step: String,
         /// What the step does.
         action: String,
-        /// And how grave that is.
+        /// The impact of the action.
         impact: &'static str,
     },
-    /// What limits other runs cannot be said.
+    /// An expression of `limits` failed.
     #[error("limits.{what}: {problem}")]
     Limits {
-        /// Which part of it.
+        /// The field of `limits`.
         what: &'static str,
-        /// Why not.
+        /// The error.
         problem: String,
     },
     /// Other runs hold everything that this one would lock.
@@ -318,7 +318,7 @@ impl Foretold {
 /// The hosts of each target set, sorted.
 type Sets = BTreeMap<String, Vec<AgentId>>;
 
-/// The frozen sets, and who is left out of them because nobody can tell whether they belong there.
+/// Resolves the target sets, with a warning for hosts whose membership cannot be decided.
 fn resolve(
     manifest: &Manifest,
     inputs: &Value,
@@ -380,7 +380,7 @@ fn resolve(
     ))
 }
 
-/// What the steps read of the cluster's constants that is not there. A step that is skipped reads nothing.
+/// Warnings for constants that steps read and that are not set. Skipped steps read none.
 fn missing_constants(manifest: &Manifest, config: &Value, scope: &Scope<'_>) -> Vec<String> {
     let is_skipped = |step: &Step| {
         let when = step.when.as_ref().filter(|when| scope.knows(when));
@@ -414,7 +414,9 @@ fn bad_parameters(manifest: &Manifest, scope: &Scope<'_>) -> Vec<String> {
             (scope.preview(template) == value).then(|| (name.clone(), value))
         };
         let with: Option<serde_json::Map<String, Value>> = with.iter().map(known).collect();
-        let problems = catalogue::find(action)?.check_parameters(&Value::Object(with?));
+        let (declared, mut with) = (catalogue::find(action)?, Value::Object(with?));
+        catalogue::canonical(declared.parameters_schema(), &mut with);
+        let problems = declared.check_parameters(&with);
         let all = problems.join("; ");
         (!problems.is_empty()).then(|| format!("step {} would fail: {action}: {all}", step.name))
     };

@@ -1,4 +1,4 @@
-//! One step of a plan: what it does, where, how gravely, who is asked, and what takes it back.
+//! One step of a plan: its action, hosts, impact, gates and undo.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ use crate::id::AgentId;
 use crate::plan_hash::set_of;
 use crate::state::runs::NOTIFY;
 
-/// Of the parameters of one step, as JSON: longer ones are shown as they were written.
+/// Parameters with more bytes of JSON are shown unevaluated.
 const SHOWN_BYTES_MAX: usize = 8 * 1024;
 
 /// A step, before it runs.
@@ -28,7 +28,7 @@ pub struct PlannedStep {
     pub name: String,
     /// One of `finally`.
     pub is_finally: bool,
-    /// The word of the language for what it does.
+    /// The kind of step, as in playbooks.
     pub kind: &'static str,
     /// The action; of a `playbook`, its name. Empty for what only thinks or asks.
     pub action: String,
@@ -42,11 +42,11 @@ pub struct PlannedStep {
     pub tasks: Option<usize>,
     /// Of a `foreach`: what it goes over.
     pub each: Option<PlannedItems>,
-    /// When it, or one of its tasks, is skipped: unless this holds. As it was written; None: never.
+    /// The condition of the step or its tasks, as written.
     pub when: Option<String>,
     /// An object: values where they are known, `${...}` where only the run knows them.
     pub parameters: Value,
-    /// Who must let it go on.
+    /// The approval that it needs.
     pub gate: Option<PlannedGate>,
     /// Whom the cluster's policy asks, with or without a gate.
     pub policy_gate: Option<PlannedGate>,
@@ -54,18 +54,18 @@ pub struct PlannedStep {
     pub policy_below: bool,
     /// Roles are off and it has no gate, though two people should agree: the part of the fleet that it acts on.
     pub ungated: Option<String>,
-    /// What takes it back.
+    /// How it is undone.
     pub undo: Undo,
     /// Of a `playbook`: what it starts.
     pub starts: Option<Starts>,
-    /// The hosts of its set to which it will not come, as things are.
+    /// The hosts of its set that it will skip.
     pub left_out: Vec<LeftOut>,
 }
 
 /// What a `foreach` goes over.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PlannedItems {
-    /// As which the step knows an item.
+    /// The name of the item variable.
     pub name: String,
     /// The items, where inputs and constants are enough for them; `${...}` where only the run knows them, or they are long.
     pub list: Value,
@@ -74,7 +74,7 @@ pub struct PlannedItems {
 /// The run that a step starts, before it does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Starts {
-    /// Of this playbook.
+    /// The name of the playbook.
     pub playbook: String,
     /// As it was written; None: the newest when the step begins.
     pub version: Option<u32>,
@@ -84,18 +84,18 @@ pub struct Starts {
     pub wait: bool,
 }
 
-/// What takes a step back.
+/// How a step is undone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Undo {
     /// It changes nothing that would have to be taken back.
     Needless,
-    /// The playbook says so, in `compensate`.
+    /// By the playbook's `compensate`.
     Compensate(String),
-    /// The catalogue says so.
+    /// By the action's inverse.
     Inverse(String),
-    /// What it began is rolled back, as far as that can be.
+    /// By rolling back its child runs.
     Runs,
-    /// Nothing does.
+    /// It cannot be undone.
     Impossible,
 }
 
@@ -121,7 +121,7 @@ impl Undo {
 }
 
 impl PlannedStep {
-    /// What of it is in the plan's hash.
+    /// The properties that are part of the plan's hash.
     pub(super) fn foreseen(&self) -> Foreseen {
         // What is not known may do anything.
         let unknown = if self.starts.is_some() {
@@ -212,7 +212,7 @@ pub(super) fn of(
     let declared = manifest
         .step(number)
         .expect("the caller counts the manifest's steps");
-    let (impact, undo) = weigh(declared);
+    let (impact, undo) = impact_and_undo(declared);
     let items = items(&declared.over, scope);
     let may_act_on = ways.may_act_on(number, hosts);
     let tasks = Tasks {
@@ -246,6 +246,9 @@ pub(super) fn of(
             step.action.clone_from(action);
             step.runs_on = catalogue::find(action).map(|known| known.runs_on);
             step.parameters = shown(with, scope);
+            if let Some(known) = catalogue::find(action) {
+                respell_known(known, &mut step.parameters);
+            }
             step.tasks = tasks.count(&declared.over);
             step.ungated = impact
                 .filter(|_| declared.gate.is_none() && ground.policy.is_none())
@@ -309,8 +312,8 @@ pub(super) fn of(
     step
 }
 
-/// What a step does at worst and what takes it back, as the catalogue of this build says.
-fn weigh(declared: &Step) -> (Option<Impact>, Undo) {
+/// The worst impact of a step and its undo, from this build's catalogue.
+fn impact_and_undo(declared: &Step) -> (Option<Impact>, Undo) {
     match &declared.kind {
         Kind::Do { action, with } => {
             let known = catalogue::find(action);
@@ -330,7 +333,7 @@ fn weigh(declared: &Step) -> (Option<Impact>, Undo) {
 impl Foreseen {
     /// What the catalogue of this build says of a step.
     pub fn of(declared: &Step) -> Foreseen {
-        let (impact, undo) = weigh(declared);
+        let (impact, undo) = impact_and_undo(declared);
         Foreseen {
             impact: match declared.kind {
                 // It begins what this build cannot look at.
@@ -378,6 +381,17 @@ fn each(over: &Over, items: Option<&[Value]>) -> Option<PlannedItems> {
         name: name.clone(),
         list: short.unwrap_or_else(|| json!(format!("${{{}}}", as_written(list)))),
     })
+}
+
+/// Shows parameters in the spelling that tasks get. A parameter that still has an expression stays as written.
+fn respell_known(action: &catalogue::Action, parameters: &mut Value) {
+    let mut canonical = parameters.clone();
+    catalogue::canonical(action.parameters_schema(), &mut canonical);
+    for (name, value) in parameters.as_object_mut().into_iter().flatten() {
+        if *value != canonical[name] && !value.to_string().contains("${") {
+            *value = canonical[name].take();
+        }
+    }
 }
 
 /// The parameters as far as they are known.

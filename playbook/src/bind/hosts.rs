@@ -2,39 +2,23 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::{problem, problems};
 use crate::manifest::{Input, Type};
 use crate::problem::Problems;
 
-/// A host name has at most so many characters.
-const NAME_CHARS_MAX: usize = 253;
-/// What of an OCSF device names a host.
+/// The fields of an OCSF device that name a host.
 const DEVICE_FIELDS: [&str; 4] = ["hostname", "name", "uid", "ip"];
 
-/// The value as it is bound, if it can name a host: a text, or an OCSF device. Which host that is, only a cluster knows.
-pub(super) fn written(value: &Value) -> Option<Value> {
-    match value {
-        Value::String(name) => {
-            let name = name.trim();
-            let is_name = (1..=NAME_CHARS_MAX).contains(&name.len())
-                && name
-                    .bytes()
-                    .all(|b| b.is_ascii_alphanumeric() || b"-._:".contains(&b));
-            is_name.then(|| name.into())
-        }
-        Value::Object(device) => {
-            let is_named = DEVICE_FIELDS
-                .iter()
-                .any(|field| device.get(*field).is_some_and(Value::is_string));
-            is_named.then(|| value.clone())
-        }
-        _ => None,
-    }
+/// Whether an OCSF device has a field by which a cluster can find the host.
+pub(super) fn is_named(device: &Map<String, Value>) -> bool {
+    DEVICE_FIELDS
+        .iter()
+        .any(|field| device.get(*field).is_some_and(Value::is_string))
 }
 
-/// Takes a name of a host for its agent's id, where there is no cluster to ask.
+/// Treats a host name as an agent id, for use without a cluster.
 ///
 /// # Errors
 /// When it is no text.
@@ -58,8 +42,7 @@ pub fn hosts_in<'a>(
     named
 }
 
-/// Puts the ids of agents in the place of the names that inputs of the type `host`, or such fields of a form, hold. `find`:
-/// the id that a name means; None: it stays as it is written.
+/// Replaces the host names in inputs or form fields by agent ids. A name stays if `find` returns None.
 ///
 /// # Errors
 /// Every name that `find` refuses.

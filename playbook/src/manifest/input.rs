@@ -1,6 +1,7 @@
 //! Inputs and their types.
 
 use serde::{Deserialize, Serialize};
+use values::Kind;
 
 use super::Template;
 
@@ -76,4 +77,24 @@ pub enum Type {
     Map(Box<Type>),
     /// One of these strings.
     Enum(Vec<String>),
+    /// A number of bytes. It may be given as text such as `1.5 GiB`.
+    Size,
+}
+
+impl Type {
+    /// The kind that gives values of this type their canonical spelling, if there is one.
+    pub fn value_kind(&self) -> Option<Kind> {
+        Some(match self {
+            Type::Timestamp => Kind::Timestamp,
+            Type::Duration => Kind::Duration,
+            Type::Size => Kind::Size,
+            Type::Ip => Kind::Ip,
+            Type::Cidr => Kind::Cidr,
+            Type::Url => Kind::Url,
+            Type::Email => Kind::Email,
+            Type::Host => Kind::Host,
+            Type::Sha256 | Type::Artifact => Kind::Sha256,
+            _ => return None,
+        })
+    }
 }

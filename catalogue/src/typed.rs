@@ -1,0 +1,111 @@
+//! The typed values within parameters, and their canonical spelling.
+
+use serde_json::Value;
+use values::Kind;
+
+use crate::host::ALLOWED_PATTERN;
+use crate::units::{is_plain_duration, is_plain_size};
+
+/// The type of a parameter or an output field, if its values have a canonical spelling.
+pub fn kind_of(schema: &Value) -> Option<Kind> {
+    match schema["title"].as_str()? {
+        "artifact" => Some(Kind::Sha256),
+        title => Kind::from_name(title),
+    }
+}
+
+/// Rewrites typed values to the spelling that the schema, and so an agent of any version, accepts.
+///
+/// Text that does not parse is left for the schema check. Durations and sizes that the schema accepts stay as they
+/// are written: no action compares their text, and people read `200MiB` more easily than its bytes.
+pub fn canonical(schema: &Value, value: &mut Value) {
+    match value {
+        Value::String(text) => {
+            if let Some(rewritten) = canonical_text(schema, text) {
+                *value = rewritten;
+            }
+        }
+        Value::Array(items) => {
+            if let Some(schema) = schema.get("items") {
+                items.iter_mut().for_each(|item| canonical(schema, item));
+            }
+        }
+        Value::Object(fields) => {
+            let Some(properties) = schema.get("properties") else {
+                return;
+            };
+            let tagged = fields
+                .get("type")
+                .and_then(Value::as_str)
+                .and_then(kind_of_observable);
+            for (name, field) in fields {
+                let Some(schema) = properties.get(name) else {
+                    continue;
+                };
+                match (tagged, &*field) {
+                    (Some(kind), Value::String(text)) if name == "value" => {
+                        if let Ok(parsed) = values::parse(kind, text) {
+                            *field = parsed.text.into();
+                        }
+                    }
+                    _ => canonical(schema, field),
+                }
+            }
+        }
+        _ => {}
+    }
+}
+
+/// None: the text stays.
+fn canonical_text(schema: &Value, text: &str) -> Option<Value> {
+    match kind_of(schema) {
+        Some(Kind::Duration) if is_plain_duration(text) => None,
+        Some(Kind::Size) if is_plain_size(text) => None,
+        Some(Kind::Size) => values::parse_size(text).ok().map(Value::from),
+        Some(kind) => Some(values::parse(kind, text).ok()?.text.into()),
+        None if schema["pattern"] == ALLOWED_PATTERN => Some(allowed_address(text).into()),
+        None => None,
+    }
+}
+
+/// An entry of an isolation's `allow`. The agent parses it, because it may have a port and a protocol.
+fn allowed_address(text: &str) -> String {
+    let text = values::refang(text.trim());
+    let in_brackets = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
+    in_brackets.unwrap_or(&text).to_ascii_lowercase()
+}
+
+/// The type of `value` in `{type, value}`, by the names of STIX or of playbooks.
+fn kind_of_observable(name: &str) -> Option<Kind> {
+    match name {
+        "ipv4-addr" | "ipv6-addr" => Some(Kind::Ip),
+        "domain-name" => Some(Kind::Domain),
+        "email-addr" => Some(Kind::Email),
+        "file" => Some(Kind::Sha256),
+        name => Kind::from_name(name),
+    }
+}
+
+/// Adds the cause to each finding about a typed parameter. A schema only says that a pattern does not match.
+pub(crate) fn add_causes(schema: &Value, parameters: &Value, findings: &mut [String]) {
+    for finding in findings {
+        if let Some(error) = error_at(schema, parameters, finding)
+            && let Some(cause) = error.specific_cause()
+            && !finding.contains(cause)
+        {
+            finding.push_str(&format!(" ({cause})"));
+        }
+    }
+}
+
+/// Parses the value at the place with which a finding begins, such as `sha256[2]` in backticks.
+fn error_at(mut schema: &Value, mut value: &Value, finding: &str) -> Option<values::ValueError> {
+    let (place, _) = finding.strip_prefix('`')?.split_once("`: ")?;
+    for part in place.split(['.', '[']) {
+        (schema, value) = match part.strip_suffix(']') {
+            Some(index) => (&schema["items"], value.get(index.parse::<usize>().ok()?)?),
+            None => (&schema["properties"][part], value.get(part)?),
+        };
+    }
+    values::parse(kind_of(schema)?, value.as_str()?).err()
+}
