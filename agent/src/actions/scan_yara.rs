@@ -10,7 +10,6 @@ mod worker;
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
-use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -26,6 +25,7 @@ use super::output::{ERRORS_BYTES_MAX, ExactPath, FileProblem, LISTS_BYTES_MAX, L
 use super::parameters::{self, Size};
 use super::process::Process;
 use super::walk::{Step, walk};
+use super::whole_list::{LongList, WholeList};
 use super::{ActionError, Context, blocking};
 use crate::child::sandbox::Limits;
 use crate::child::yara::{Found, Item, Match, Request};
@@ -55,7 +55,7 @@ const THREADS_MAX: usize = 4;
 struct Parameters {
     rules: String,
     #[serde(default)]
-    roots: Vec<PathBuf>,
+    roots: Vec<parameters::FilePath>,
     #[serde(default)]
     processes: Vec<Wanted>,
     #[serde(flatten)]
@@ -71,6 +71,8 @@ struct Parameters {
 #[derive(Debug, Serialize)]
 struct Output {
     matches: Vec<FileMatch>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    whole_list: Option<WholeList>,
     scanned: u64,
     skipped: Vec<FileProblem>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -81,6 +83,8 @@ struct Output {
 #[derive(Debug, Serialize)]
 struct ProcessOutput {
     matches: Vec<ProcessMatch>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    whole_list: Option<WholeList>,
     scanned: u64,
     skipped: Vec<ProcessProblem>,
 }
@@ -140,8 +144,8 @@ pub async fn run(mut context: Context) -> Result<Value, ActionError> {
             work.await
         }
     };
-    let (output, unseen) = done?;
-    missing.end(&unseen, output)
+    let (results, unseen) = done?;
+    missing.end(&unseen, results.into_output(&context).await?)
 }
 
 fn scan(
@@ -149,7 +153,7 @@ fn scan(
     fence: &Fence,
     victim: &Victim,
     cancel: &CancellationToken,
-) -> Result<(Output, Unseen), ActionError> {
+) -> Result<(Results, Unseen), ActionError> {
     let filter = Filter::new(&parameters.filter)?;
     let file_bytes_max = parameters
         .max_file_bytes
@@ -255,15 +259,16 @@ fn scan(
     if results.with_processes && results.processes_scanned == 0 {
         unseen.add("no process was scanned");
     }
-    Ok((results.into_output(stopped), unseen))
+    results.truncated |= stopped;
+    Ok((results, unseen))
 }
 
 /// What was found so far, within the limits of an output.
 struct Results {
-    files: Listing<FileMatch>,
+    files: LongList<FileMatch>,
     files_scanned: u64,
     skipped: Listing<FileProblem>,
-    processes: Listing<ProcessMatch>,
+    processes: LongList<ProcessMatch>,
     processes_scanned: u64,
     processes_skipped: Listing<ProcessProblem>,
     with_processes: bool,
@@ -276,10 +281,10 @@ impl Results {
         let shares = 1 + usize::from(with_processes);
         let bytes_max = (LISTS_BYTES_MAX - ERRORS_BYTES_MAX * shares) / shares;
         Results {
-            files: Listing::new(matches_max, bytes_max),
+            files: LongList::new(matches_max, bytes_max),
             files_scanned: 0,
             skipped: Listing::of_problems(),
-            processes: Listing::new(matches_max, bytes_max),
+            processes: LongList::new(matches_max, bytes_max),
             processes_scanned: 0,
             processes_skipped: Listing::of_problems(),
             with_processes,
@@ -323,22 +328,31 @@ impl Results {
         self.processes_skipped.push(ProcessProblem { pid, name, code });
     }
 
-    fn into_output(self, stopped: bool) -> Output {
-        let lists_truncated = self.files.truncated()
-            || self.skipped.truncated()
-            || self.processes.truncated()
-            || self.processes_skipped.truncated();
-        Output {
-            matches: self.files.into_items(),
+    async fn into_output(self, context: &Context) -> Result<Output, ActionError> {
+        let is_incomplete = self.truncated || self.skipped.truncated() || self.processes_skipped.truncated();
+        let name = "scan.yara/matches.jsonl";
+        let mut files = self.files.finish(context, name, is_incomplete).await?;
+        let name = "scan.yara/processes.jsonl";
+        let processes = self
+            .processes
+            .finish(context, name, files.is_incomplete())
+            .await?;
+        if processes.is_incomplete() {
+            files.set_incomplete();
+        }
+        Ok(Output {
+            matches: files.items,
+            whole_list: files.whole,
             scanned: self.files_scanned,
             skipped: self.skipped.into_items(),
-            truncated: stopped || self.truncated || lists_truncated,
+            truncated: files.truncated || processes.truncated,
             processes: self.with_processes.then(|| ProcessOutput {
-                matches: self.processes.into_items(),
+                matches: processes.items,
+                whole_list: processes.whole,
                 scanned: self.processes_scanned,
                 skipped: self.processes_skipped.into_items(),
             }),
-        }
+        })
     }
 }
 

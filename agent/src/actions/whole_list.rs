@@ -1,7 +1,8 @@
-//! Lists that may be longer than an answer: what does not fit goes into evidence, with all the rest.
+//! Lists that may be longer than an answer.
 //!
 //! An answer travels through the replicated log and has 64 KiB at most. From the first item that does not fit on,
 //! the whole list is also written to memory as JSON lines, and becomes one piece of evidence that the answer names.
+//! The leader loads that evidence for the expressions of later steps.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -17,12 +18,12 @@ use super::{ActionError, Context};
 /// The answer waits no longer than this for the cluster to take the list.
 const KEPT_WITHIN: Duration = Duration::from_secs(60);
 
-/// A list with as many items as are asked for.
+/// A list that becomes evidence when it outgrows the answer.
 #[derive(Debug)]
 pub struct LongList<T> {
     /// Its beginning, for the answer.
     shown: Listing<T>,
-    /// All of it, from the first item on that is not in `shown`.
+    /// Every item, once one did not fit `shown`.
     whole: Option<Whole>,
     entries: usize,
     entries_max: usize,
@@ -38,11 +39,11 @@ struct Whole {
 /// A list as an output has it.
 #[derive(Debug)]
 pub struct Listed<T> {
-    /// As far as it fits.
+    /// The items that fit the answer.
     pub items: Vec<T>,
-    /// Where all of it is, when `items` is not all.
+    /// The evidence with all items, if some did not fit.
     pub whole: Option<WholeList>,
-    /// `items` is not all that there is.
+    /// The output's `truncated`: something is missing from the answer.
     pub truncated: bool,
 }
 
@@ -52,6 +53,8 @@ pub struct WholeList {
     sha256: String,
     size_bytes: u64,
     entries: usize,
+    /// Something is missing even with the whole list.
+    truncated: bool,
 }
 
 impl<T: Serialize> LongList<T> {
@@ -103,12 +106,19 @@ impl<T: Serialize> LongList<T> {
         Ok(())
     }
 
-    /// Ends the list; where it is longer than what the answer has, all of it becomes evidence under this name.
+    /// Ends the list. A long list becomes evidence under `name`, which has the form `action/field.jsonl`.
+    /// `is_incomplete`: the action left something out for another reason than the length of this list.
     ///
     /// # Errors
     /// `cancelled`. A cluster that does not take the evidence leaves the list cut, and it says so.
-    pub async fn end(self, context: &Context, name: &str) -> Result<Listed<T>, ActionError> {
-        let truncated = self.is_cut || self.whole.is_some();
+    pub async fn finish(
+        self,
+        context: &Context,
+        name: &str,
+        is_incomplete: bool,
+    ) -> Result<Listed<T>, ActionError> {
+        let is_incomplete = is_incomplete || self.is_cut;
+        let truncated = is_incomplete || self.whole.is_some();
         let mut whole = None;
         if let Some(kept) = self.whole {
             match kept.keep(context, name).await {
@@ -117,6 +127,7 @@ impl<T: Serialize> LongList<T> {
                         sha256,
                         size_bytes,
                         entries: self.entries,
+                        truncated: is_incomplete,
                     });
                 }
                 Err(error) if error.code == "cancelled" => return Err(error),
@@ -128,6 +139,23 @@ impl<T: Serialize> LongList<T> {
             whole,
             truncated,
         })
+    }
+}
+
+impl<T> Listed<T> {
+    /// Whether something is missing that no evidence has either.
+    pub fn is_incomplete(&self) -> bool {
+        self.whole
+            .as_ref()
+            .map_or(self.truncated, |whole| whole.truncated)
+    }
+
+    /// Notes that another list of the same output is incomplete.
+    pub fn set_incomplete(&mut self) {
+        self.truncated = true;
+        if let Some(whole) = &mut self.whole {
+            whole.truncated = true;
+        }
     }
 }
 
@@ -144,7 +172,7 @@ impl Whole {
         Ok(())
     }
 
-    /// Gives its hash and size.
+    /// Stores the list as evidence, and returns its hash and size.
     async fn keep(self, context: &Context, name: &str) -> Result<(String, u64), ActionError> {
         let file = self
             .lines
