@@ -41,9 +41,11 @@ fn fits(fake: &Fake, question: &Question<'_>) -> bool {
 /// item must be as expected. Other values must be equal; numbers are compared by value.
 pub(crate) fn holds(wanted: &Value, found: &Value) -> bool {
     match (wanted, found) {
-        (Value::Object(wanted), Value::Object(found)) => wanted
-            .iter()
-            .all(|(name, value)| found.get(name).is_some_and(|found| holds(value, found))),
+        (Value::Object(wanted), Value::Object(found)) => wanted.iter().all(|(name, value)| {
+            found
+                .get(name)
+                .is_some_and(|found| holds(value, found) || holds_in_event(name, value, found))
+        }),
         (Value::Array(wanted), Value::Array(found)) => {
             wanted.len() == found.len()
                 && wanted
@@ -57,8 +59,23 @@ pub(crate) fn holds(wanted: &Value, found: &Value) -> bool {
                     .as_f64()
                     .is_some_and(|wanted| found.as_f64() == Some(wanted))
         }
+        // Typed values are canonical in a run, and a test may spell them in another way.
+        (Value::String(wanted), Value::String(found)) if wanted != found => {
+            use values::Kind::{Cidr, Duration, Email, Ip, Sha256, Timestamp, Url};
+            let kinds = [Sha256, Ip, Cidr, Url, Email, Duration, Timestamp];
+            let parsed = kinds
+                .into_iter()
+                .find_map(|kind| values::parse(kind, wanted).ok());
+            parsed.is_some_and(|parsed| !parsed.was_defanged && parsed.text == *found)
+        }
         (wanted, found) => wanted == found,
     }
+}
+
+/// Whether a field holds in the canonical spelling that it has in an event, such as a `hostname` in lower case.
+fn holds_in_event(name: &str, wanted: &Value, found: &Value) -> bool {
+    let mut field = serde_json::json!({name: wanted});
+    playbook::ocsf::canonicalize(&mut field) && holds(&field[name], found)
 }
 
 /// Parses JSON text from the engine. Null if there is none.

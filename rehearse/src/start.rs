@@ -24,8 +24,12 @@ impl World<'_> {
         let refused = |problems: Problems| Stuck::Refused(problems.in_short());
         let config = Value::Object(given.config.clone());
         let mut inputs = given.inputs.clone();
-        let event = given.event.clone().unwrap_or_default();
-        let group = given.group.as_ref().map(|group| whole(group, given));
+        let mut event = given.event.clone().unwrap_or_default();
+        let mut group = given.group.as_ref().map(|group| whole(group, given));
+        playbook::ocsf::canonicalize(&mut event);
+        if let Some(group) = &mut group {
+            playbook::ocsf::canonicalize(group);
+        }
         if given.event.is_some() || group.is_some() {
             self.triggers = self.taken_by(suite, &event, group.as_ref())?;
             let group = group.as_ref().unwrap_or(&Value::Null);
