@@ -77,7 +77,16 @@ impl Evidence {
         let assignment = self.assigned(agent, attempt).await?;
         // A parameter may come from what a host said, so what hosts gave is never named by one.
         let control = &self.inner.control;
-        let is_handed_in = |state: &engine::State| state.handed_in().any(|record| record.sha256 == digest);
+        // A task may use only what the requester of its run may read. Rule sets are part of playbooks, and open to all.
+        let is_handed_in = |state: &engine::State| {
+            state.run(&attempt.run).is_some_and(|run| {
+                let view = state.view_of(&run.requester);
+                let mut records = state.handed_in().filter(|record| record.sha256 == digest);
+                records.any(|record| {
+                    record.submission == playbook::YaraRules::SUBMISSION || view.has_handed_in(record)
+                })
+            })
+        };
         let is_named = names(&assignment.parameters, &digest);
         if !is_named || !(control.local(is_handed_in) || control.query(is_handed_in).await?) {
             return Err(EvidenceError::NotNamed(digest));
