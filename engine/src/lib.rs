@@ -7,6 +7,7 @@
 //! - [`events::weigh`] asks what listens to the events of other systems.
 //! - [`explain::explain`] says why a run, a step or a task waits or ended as it did.
 //! - [`labels::doubts`] finds labels that may be mistyped.
+//! - [`lists`] lets expressions read lists that agents stored as evidence.
 //! - [`names::Names`] finds the host that a name means.
 //! - [`plan::draw`] says what a run would do before it begins, and names that by a hash.
 //! - [`plan::child`] says which run an attempt of a `playbook` step asks for.
@@ -39,6 +40,7 @@ pub mod id;
 pub mod labels;
 pub mod leader;
 pub mod limits;
+pub mod lists;
 pub mod names;
 pub mod plan;
 mod plan_hash;

@@ -159,6 +159,20 @@ pub const SCHEDULE_LATE_MS: u64 = 60 * 1000;
 
 /// What the planner aims at for one command, bytes (estimated): large entries slow every small one.
 pub const COMMAND_BYTES: usize = 48 * 1024;
+/// One decision, bytes. The rest of a log entry's 1 MiB is for its envelope.
+pub const DECISION_BYTES_MAX: usize = 1_040_000;
+/// The long lists of one host in one run that expressions read, bytes of JSON.
+pub const HOST_LISTS_BYTES_MAX: u64 = 16 << 20;
+/// The long lists of one run that expressions read, bytes of JSON.
+pub const RUN_LISTS_BYTES_MAX: u64 = 64 << 20;
+/// The long lists that a leader holds, bytes of JSON. Any one run fits, even if it names each list for two fields.
+pub const LEADER_LISTS_BYTES_MAX: u64 = 2 * RUN_LISTS_BYTES_MAX;
+/// A list counts as at least this many bytes, which limits the number of lists.
+pub const LIST_BYTES_MIN: u64 = 32 << 10;
+/// Further steps that an expression may take for each entry of the long lists in `steps`.
+pub const LIST_ENTRY_STEPS: u64 = 100;
+/// The most such further steps.
+pub const LIST_STEPS_MAX: u64 = 4 * playbook::eval::STEPS_MAX;
 /// Rendered parameters of one task, bytes of JSON.
 pub const PARAMETERS_BYTES_MAX: usize = 256 * 1024;
 /// How long the planner waits for its own proposals to be applied before it thinks that they were

@@ -4,13 +4,17 @@
 //! are drawn again, from the state as it was then, and compared with those of the log. What comes from outside (reports,
 //! answers of people and of other systems, the clock) is in the log, and is taken as it is.
 
+mod lists;
+
 use std::collections::BTreeMap;
 
 use crate::codec::{DecodeError, to_bytes};
 use crate::command::{Command, Decision, Entry};
 use crate::id::RunId;
-use crate::planner::decisions_of;
 use crate::state::{Run, State};
+
+use lists::Lists;
+pub use lists::Load;
 
 /// What was found where everything came out the same.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,7 +42,7 @@ pub enum ReplayError {
         /// The first index.
         first: u64,
     },
-    /// The log has a gap, or bytes that are no entry.
+    /// The log has a gap or bytes that are no entry, or a long list is unavailable.
     #[error("entry {index} of the log cannot be applied again: {why}")]
     Unreadable {
         /// Which.
@@ -81,7 +85,7 @@ impl From<(u64, DecodeError)> for ReplayError {
 
 /// Decides a run again. `base`: the state from before it began. `entries`: the bytes of the log behind that, in order and
 /// without gaps, empty where raft's own entries are; the last is the one up to which `expected`, the run as the state
-/// holds it, has come.
+/// holds it, has come. `load` fetches the long lists that the run's expressions read.
 ///
 /// # Errors
 /// The first difference; or why there is nothing to compare.
@@ -89,8 +93,10 @@ pub fn replay<B: AsRef<[u8]>>(
     mut state: State,
     entries: &[(u64, B)],
     expected: &Run,
+    load: Load<'_>,
 ) -> Result<Replayed, ReplayError> {
     let id = expected.id;
+    let lists = Lists::new(load);
     let base = state.applied_index();
     let drawn = drawn_of(entries, id)?;
     let mut found = Replayed {
@@ -122,7 +128,7 @@ pub fn replay<B: AsRef<[u8]>>(
         }
         if let Some(recorded) = drawn.get(index) {
             found.drawn += 1;
-            found.decisions += compare(&state, id, *index, recorded)?;
+            found.decisions += compare(&state, id, *index, recorded, &lists)?;
         }
         found.last = *index;
     }
@@ -170,17 +176,29 @@ fn drawn_of<B: AsRef<[u8]>>(
 
 /// Draws again what was drawn as of this state. What one look at a run gives can be in several entries, of which some may
 /// have been lost with their leader, and can be drawn by two leaders: each entry has a part of it, as it stands.
-fn compare(state: &State, run: RunId, drawn_at: u64, recorded: &[Recorded]) -> Result<usize, ReplayError> {
+fn compare(
+    state: &State,
+    run: RunId,
+    drawn_at: u64,
+    recorded: &[Recorded],
+    lists: &Lists<'_>,
+) -> Result<usize, ReplayError> {
     // As the bytes say them: that is what was applied.
     let bytes = |decisions: &[Decision]| -> Vec<Vec<u8>> { decisions.iter().map(to_bytes).collect() };
-    let again = decisions_of(state, &run);
-    let again_bytes = bytes(&again);
+    let all: Vec<_> = recorded.iter().flat_map(|entry| &entry.decisions).collect();
+    let possible = lists.possible_decisions(state, run, &all);
+    let possible_bytes: Vec<_> = possible.iter().map(|decisions| bytes(decisions)).collect();
+    let (again, again_bytes) = (&possible[0], &possible_bytes[0]);
     let mut count = 0;
     for Recorded { index, decisions } in recorded {
         let there = bytes(decisions);
         count += there.len();
-        if again_bytes.windows(there.len()).any(|part| part == there) {
+        let mut parts = possible_bytes.iter().flat_map(|all| all.windows(there.len()));
+        if parts.any(|part| part == there) {
             continue;
+        }
+        if let Some(why) = lists.failure() {
+            return Err(ReplayError::Unreadable { index: *index, why });
         }
         // The place at which the most agree says best what is different.
         let agree = |from: usize| {

@@ -50,6 +50,19 @@ impl<'a> Sources<'a> {
         self.words().any(|w| w == word)
     }
 
+    /// False if the step is only named to read another field than its output, as in `steps.NAME.status`.
+    pub fn may_read_output_of(&self, step: &str) -> bool {
+        const OTHER_FIELDS: [&str; 6] = ["status", "error", "target", "attempts", "started_at", "ended_at"];
+        let mut words = self.words().peekable();
+        while let Some(word) = words.next() {
+            let is_step = word == step || word.strip_prefix("here_") == Some(step);
+            if is_step && words.peek().is_none_or(|next| !OTHER_FIELDS.contains(next)) {
+                return true;
+            }
+        }
+        false
+    }
+
     /// The steps whose item of the same host is read: variables `here_NAME`.
     pub fn here(&self) -> BTreeSet<&'a str> {
         self.words()

@@ -24,7 +24,7 @@ fn run_of(world: &World) -> RunId {
 
 fn again(world: &World, log: &[(u64, Vec<u8>)]) -> Result<Replayed, ReplayError> {
     let run = world.state.run(&run_of(world)).expect("the run");
-    replay(State::default(), log, run)
+    replay(State::default(), log, run, &|_| panic!("no list is long"))
 }
 
 /// A run with a retry, an expectation, people and a change of leaders, up to its end.
@@ -128,7 +128,7 @@ fn another_run_than_the_state_holds_is_found() {
         state.apply(*index, entry.at, &entry.envelope);
     }
     let run = world.state.run(&run_of(&world)).expect("the run");
-    let found = replay(state, &log[base..], run);
+    let found = replay(state, &log[base..], run, &|_| panic!("no list is long"));
     assert!(
         matches!(found, Err(ReplayError::TooOld { .. })),
         "it began before: {found:?}"

@@ -270,6 +270,11 @@ impl<'a> World<'a> {
             }
             // An answer that comes anyway is ignored.
             Output::Abort(_) | Output::Notice(_) => {}
+            Output::Load(request) => {
+                let why = engine::lists::ListError::Unavailable("a test has no evidence".into());
+                self.leader
+                    .handle(clock(self.now), Input::Loaded(request.id, Err(why)));
+            }
             // No playbook is published here, so no trigger starts a run. Runs that steps ask for are calls.
             Output::Draft(request) => {
                 let why = "a test starts no other run";

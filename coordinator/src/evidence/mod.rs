@@ -3,11 +3,12 @@
 //! An agent's upload goes to a partial file (`partial`), is hashed on the way, becomes an object of the
 //! content-addressed store (`store`), is copied to one more node (`copies`), and only then gets its
 //! custody record in the log and its receipt (`upload`). Reading (`read`) verifies while it streams.
-//! What an operator hands in (`handed_in`) goes the same way.
+//! What an operator hands in (`handed_in`) goes the same way. `lists` loads long lists for expressions.
 //! What an agent sends never becomes a path: partial files are named by hashes, objects by digests.
 
 pub mod copies;
 pub mod handed_in;
+mod lists;
 pub mod partial;
 pub mod read;
 pub mod store;
@@ -34,6 +35,7 @@ struct Inner {
     control: Control,
     peers: PeerClients,
     size_bytes_max: u64,
+    lists: lists::ListPermits,
 }
 
 impl Evidence {
@@ -52,6 +54,7 @@ impl Evidence {
                 control,
                 peers,
                 size_bytes_max,
+                lists: lists::ListPermits::default(),
             }),
         }
     }
@@ -85,7 +88,7 @@ pub enum EvidenceError {
     #[error("the action {0} collects nothing")]
     NotCollecting(String),
     /// The attempt's parameters do not name that evidence, or no operator handed it in.
-    #[error("the task names no evidence {0} that an operator handed in")]
+    #[error("the task names no evidence {0} that an operator handed in and the run's requester may read")]
     NotNamed(Digest),
     /// The upload's id is outside its grammar.
     #[error("{0:?} is no upload id: 1 to 63 of a-z, 0-9 and -")]

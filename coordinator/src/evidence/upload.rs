@@ -86,7 +86,7 @@ impl Evidence {
                 asked: header.offset_bytes,
             });
         }
-        let allowed = allowed_bytes(&assignment).unwrap_or(u64::MAX);
+        let allowed = allowed_bytes(&assignment, &header.path).unwrap_or(u64::MAX);
         let size_bytes_max = self
             .inner
             .size_bytes_max
@@ -193,9 +193,9 @@ fn gives_whole_lists(action: &str) -> bool {
     catalogue::find(action).is_some_and(catalogue::Action::gives_whole_lists)
 }
 
-/// What the task's own parameters allow; a task that does not collect may only send its lists.
-fn allowed_bytes(assignment: &Assignment) -> Option<u64> {
-    if assignment.impact != catalogue::Impact::Collect {
+/// The size limit of an upload: the task's `max_bytes` for a file, and a fixed limit for a list.
+fn allowed_bytes(assignment: &Assignment, path: &[u8]) -> Option<u64> {
+    if assignment.impact != catalogue::Impact::Collect || engine::lists::is_list_name(path) {
         return Some(catalogue::WHOLE_LIST_BYTES_MAX);
     }
     let parameters: serde_json::Value = serde_json::from_str(&assignment.parameters).ok()?;

@@ -1,4 +1,4 @@
-//! What takes a while: calls to other systems, and drawing runs.
+//! The leader's slow work: calls to other systems, drawing runs and loading long lists.
 
 use std::collections::HashMap;
 
@@ -6,10 +6,12 @@ use engine::Assignment;
 use engine::command::CallEnded;
 use engine::id::{AttemptKey, RunId};
 use engine::leader::{Drawn, Input, RunRequest};
+use engine::lists::{List, ListError, ListId, ListRequest};
 use tokio::task::{AbortHandle, JoinError, JoinSet};
 
 use crate::connect::Connections;
 use crate::control::Control;
+use crate::evidence::Evidence;
 
 /// Everything that is under way. Dropped, it breaks all of it off.
 pub(super) struct Errands {
@@ -22,6 +24,7 @@ pub(super) struct Errands {
 enum Done {
     Called(CallEnded),
     Drawn(Box<Drawn>),
+    Loaded(ListId, Result<List, ListError>),
 }
 
 impl Errands {
@@ -62,6 +65,12 @@ impl Errands {
         });
     }
 
+    /// Loads a long list.
+    pub fn load(&mut self, evidence: Evidence, request: ListRequest) {
+        self.done
+            .spawn(async move { Done::Loaded(request.id, evidence.load_list(request).await) });
+    }
+
     /// The next thing that is done; None while nothing is under way.
     pub async fn next(&mut self) -> Option<Input<'static>> {
         loop {
@@ -89,6 +98,7 @@ impl Errands {
                 self.calls.remove(&ended.key);
                 Some(Input::Called(ended))
             }
+            Done::Loaded(list, loaded) => Some(Input::Loaded(list, loaded)),
             Done::Drawn(drawn) => Some(Input::Drawn(drawn)),
         }
     }

@@ -22,32 +22,41 @@ use tokio::time::Instant;
 use crate::config::Config;
 use crate::connect::Connections;
 use crate::control::Control;
+use crate::evidence::Evidence;
 use crate::raft::ProposeError;
 use errands::Errands;
+pub(crate) use members::silent;
 
 /// The longest sleep: clocks may be set.
 const SLEEP_MAX: Duration = Duration::from_secs(1);
 /// How often the members are looked at.
 const MEMBERS_LOOK: Duration = Duration::from_millis(500);
 
-/// How the leader goes about it.
+/// Serves each term in which this node leads.
 #[derive(Clone)]
 pub struct Leader {
     control: Control,
     config: Arc<Config>,
     connections: Connections,
+    evidence: Evidence,
 }
 
 /// Leadership is over, or this node is.
 struct Over;
 
 impl Leader {
-    /// With this node's door.
-    pub fn new(control: Control, config: Arc<Config>, connections: Connections) -> Leader {
+    /// A leader that acts through this node.
+    pub fn new(
+        control: Control,
+        config: Arc<Config>,
+        connections: Connections,
+        evidence: Evidence,
+    ) -> Leader {
         Leader {
             control,
             config,
             connections,
+            evidence,
         }
     }
 
@@ -109,6 +118,7 @@ impl Leader {
                     Output::Call(call) => errands.call(call),
                     Output::Abort(attempt) => errands.abort(attempt),
                     Output::Draft(request) => errands.draw(*request),
+                    Output::Load(request) => errands.load(self.evidence.clone(), *request),
                     Output::Notice(notice) => tell(&notice),
                 }
             }
@@ -197,6 +207,9 @@ fn tell(notice: &Notice) {
     match notice {
         Notice::Alarm(alarm) => tracing::warn!(alarm, "ALARM"),
         Notice::TooLarge(_) | Notice::Schedule { .. } => tracing::error!("{notice}"),
-        Notice::Refused(_) | Notice::NotFired { .. } | Notice::NodeLost { .. } => tracing::warn!("{notice}"),
+        Notice::Refused(_)
+        | Notice::NotFired { .. }
+        | Notice::NodeLost { .. }
+        | Notice::ListNotLoaded { .. } => tracing::warn!("{notice}"),
     }
 }

@@ -5,6 +5,7 @@ use playbook::manifest::NeedState;
 use super::Explainer;
 use super::left_out::{LeftOut, left_out};
 use super::words::{ago, plural, shown, span, within};
+use crate::lists::{is_list_name, refusals};
 use crate::planner::{ALL_RULED_OUT, RULED_OUT};
 use crate::state::RunStatus;
 use crate::state::running::OUT_OF_TIME;
@@ -46,7 +47,17 @@ impl Explainer<'_> {
         said.collect()
     }
 
-    /// The same without the word.
+    /// The long lists of the run, or of one step, that exceed a limit; empty: none.
+    pub(super) fn cut_lists(&self, step: Option<u16>) -> String {
+        refusals(self.state, self.run, step).map_or(String::new(), |text| format!("; {text}"))
+    }
+
+    fn has_long_lists(&self) -> bool {
+        let mut evidence = self.state.evidence_of_run(&self.run.id);
+        evidence.any(|record| is_list_name(&record.path))
+    }
+
+    /// `isolate waits: ...`.
     pub(super) fn named_step(&self, step: u16) -> String {
         let name = self.name(step);
         match self.status(step) {
@@ -146,6 +157,9 @@ impl Explainer<'_> {
                 span(self.run.declared(step).delay_ms),
                 within(self.now, at)
             ),
+            None if self.has_long_lists() => {
+                "the leader begins it once the long lists that it reads are loaded".to_owned()
+            }
             None => "nothing holds it back, and the leader begins it next".to_owned(),
         }
     }

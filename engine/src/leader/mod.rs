@@ -5,6 +5,7 @@
 //! simulation, the tests of playbooks and the golden scripts are such shells.
 //!
 //! - `work`: planner and timers: decisions about runs that changed, and a tick when a deadline has come.
+//! - `lists`: the long lists that expressions read.
 //! - `calls`: tasks that run on no host.
 //! - `children`, `firings`: the runs that steps and triggers ask for; [`RunRequest`] is how they are drawn.
 //! - `calendar`: when schedules are due.
@@ -18,6 +19,7 @@ mod calendar;
 mod calls;
 mod children;
 mod firings;
+mod lists;
 mod members;
 mod proposals;
 mod request;
@@ -30,6 +32,7 @@ use catalogue::fault::Fault;
 use crate::command::{CallEnded, Command};
 use crate::effect::{Effect, Reply};
 use crate::id::{AttemptKey, NodeId, RunId, TriggerId};
+use crate::lists::{List, ListError, ListId, ListRequest};
 use crate::state::{Assignment, State};
 use crate::time::Timestamp;
 
@@ -91,6 +94,8 @@ pub enum Input<'a> {
     Called(CallEnded),
     /// A run was drawn, or cannot be.
     Drawn(Box<Drawn>),
+    /// A long list was loaded, or cannot be.
+    Loaded(ListId, Result<List, ListError>),
     /// The members that are not heard of now. Reported again and again, whether it changed or not.
     Silent(BTreeSet<NodeId>),
     /// Whether this node's disk has room for new runs.
@@ -119,6 +124,8 @@ pub enum Output {
     Abort(AttemptKey),
     /// Draw this run, and report it.
     Draft(Box<RunRequest>),
+    /// Load this long list, and report the result within a bounded time.
+    Load(Box<ListRequest>),
     /// Tell people.
     Notice(Notice),
 }
@@ -142,6 +149,14 @@ pub enum Notice {
         firing: u64,
         /// Why.
         why: String,
+    },
+    /// A long list is invalid or unavailable.
+    #[error("run {} cannot read the long list {}: {why}", list.task.run, list.sha256)]
+    ListNotLoaded {
+        /// Which.
+        list: ListId,
+        /// Why not.
+        why: ListError,
     },
     /// A node is gone.
     #[error("node {} is unreachable: closing its {sessions} agent sessions", node.0)]
@@ -223,6 +238,13 @@ impl Leader {
                 Drawn::Child(attempt, drawn) => self.children.drawn(attempt, drawn),
                 Drawn::Firing(firing, drawn) => self.firings.drawn(firing, drawn),
             },
+            Input::Loaded(list, loaded) => {
+                if let Err(why) = &loaded {
+                    let why = why.clone();
+                    self.notices.push(Notice::ListNotLoaded { list, why });
+                }
+                self.work.lists.loaded(now.monotonic_ms, list, loaded);
+            }
             Input::Silent(nodes) => self.members.silent(now, nodes),
             Input::Room(has_room) => self.has_room = has_room,
         }

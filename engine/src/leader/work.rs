@@ -1,5 +1,6 @@
 //! The planner and the timers.
 
+use super::lists::ListCache;
 use super::proposals::{Purpose, StepContext};
 use super::{Answer, BUSY_PAUSE_MS, Now};
 use crate::command::{Command, Decision};
@@ -18,6 +19,7 @@ const TOO_LARGE_PAUSE_MS: u64 = 1_000;
 #[derive(Debug)]
 pub(super) struct Work {
     planner: Planner,
+    pub lists: ListCache,
     /// Commands of the last plan that are not answered. The next plan waits for them, so that one plan covers all that
     /// they change.
     plans_open: usize,
@@ -35,6 +37,7 @@ impl Work {
     pub fn new(grace_until_ms: u64) -> Work {
         Work {
             planner: Planner::default(),
+            lists: ListCache::default(),
             plans_open: 0,
             plan_after_ms: grace_until_ms,
             is_ticking: false,
@@ -54,8 +57,12 @@ impl Work {
 
     pub fn step(&mut self, ctx: &mut StepContext<'_>) {
         let now_ms = ctx.now.monotonic_ms;
+        self.planner.wake(self.lists.due(ctx.state, now_ms));
         if self.plans_open == 0 && self.plan_after_ms <= now_ms {
-            for command in self.planner.plan(ctx.state, now_ms) {
+            let commands = self
+                .planner
+                .plan(ctx.state, now_ms, |run| self.lists.decide(run, ctx));
+            for command in commands {
                 self.plans_open += 1;
                 ctx.propose(Purpose::Plan(runs_of(&command)), command);
             }
@@ -104,7 +111,10 @@ impl Work {
             (0, false) => self.planner.next_wake_ms(),
             _ => None,
         };
-        tick.into_iter().chain(plan).min()
+        tick.into_iter()
+            .chain(plan)
+            .chain(self.lists.next_wake_ms())
+            .min()
     }
 
     /// The next deadline that is to come.

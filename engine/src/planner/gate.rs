@@ -59,7 +59,7 @@ impl RunPlanner<'_> {
                 self.bind_host(&mut scope, &sources, agent, host);
             }
             if let (Over::ForEach { name, .. }, Some(value)) = (&declared.over, value) {
-                scope.bind(name, &parsed(value));
+                self.bind_item(&mut scope, &sources, name, &parsed(value));
             }
             let agent = hosts.get(host as usize).and_then(|id| self.state.agent(id));
             if let Some(agent) = agent.filter(|agent| chosen == Chosen::Ids && agent.unconfirmed) {

@@ -4,6 +4,7 @@ use playbook::eval::{Scope, as_written, steps_taken};
 use playbook::manifest::{Expression, Over, Probe};
 use serde_json::Value;
 
+use super::lists::{Reader, bind};
 use super::open::parameters;
 use super::run::RunPlanner;
 use super::scope::error_value;
@@ -34,11 +35,16 @@ impl RunPlanner<'_> {
             sources.add(Some(&probe.expect));
             probe.with.values().for_each(|t| sources.add_template(t));
         }
-        let base = self.scope(&sources);
+        let Some(base) = self.lists.read(Reader::Verdicts(step), || self.scope(&sources)) else {
+            return;
+        };
         let begun_at = steps_taken();
         let mut verdicts = Vec::with_capacity(state.judging.len());
         for &item in &state.judging {
-            let verdict = self.judge_one(&base, &sources, step, item, declared.expect.as_ref(), again);
+            let judge = || self.judge_one(&base, &sources, step, item, declared.expect.as_ref(), again);
+            let Some(verdict) = self.lists.read(Reader::Verdict(step, item), judge) else {
+                continue;
+            };
             verdicts.push((item, self.run.task(step, item).attempt, verdict));
             if steps_taken() - begun_at >= LOOK_STEPS_MAX {
                 break;
@@ -56,7 +62,7 @@ impl RunPlanner<'_> {
         }
     }
 
-    /// How it is looked whether a task was done.
+    /// The probe that checks whether a task was done.
     fn probe_one(&self, scope: &Scope<'_>, step: u16, item: u32, probe: &Probe) -> Verdict {
         let unknown = |code: &str, message: String| Verdict::Unknown {
             error: TaskError {
@@ -95,16 +101,14 @@ impl RunPlanner<'_> {
     ) -> Verdict {
         let task = self.run.task(step, item);
         let mut scope = base.child();
-        scope.bind(
-            "output",
-            &task.output.as_ref().map_or(Value::Null, |text| parsed(text)),
-        );
+        bind(&mut scope, "output", self.output_value(step, item, sources, None));
         scope.bind("error", &task.error.as_deref().map_or(Value::Null, error_value));
         if let Some(agent) = self.run.agent_of(step, item) {
             self.bind_host(&mut scope, sources, agent, task.host);
         }
         if let Over::ForEach { name, .. } = &self.run.declared(step).over {
-            scope.bind(name, &task.item.as_ref().map_or(Value::Null, |text| parsed(text)));
+            let value = task.item.as_ref().map_or(Value::Null, |text| parsed(text));
+            self.bind_item(&mut scope, sources, name, &value);
         }
         if let (Some(probes), Some(probe)) = (self.run.probing(step, item), &self.run.declared(step).probe) {
             return match probes.look {

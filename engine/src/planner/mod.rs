@@ -6,6 +6,7 @@
 
 mod gate;
 mod judge;
+mod lists;
 mod open;
 mod run;
 mod scope;
@@ -26,6 +27,7 @@ use crate::limits::{COMMAND_BYTES, PROPOSAL_WAIT_MS};
 use crate::sources::Sources;
 use crate::state::{Run, State};
 
+pub(crate) use lists::{ListState, Lookup, Reader};
 pub(crate) use scope::{here_skipped, target_value};
 pub use undo::{ROLLBACK, UndoTask, UndoView, rolled_back, undo_plan};
 
@@ -39,15 +41,25 @@ pub fn decided_by(state: &State, run: &RunId, step: u16) -> Option<usize> {
     run::decided_by(state, state.run(run)?, step)
 }
 
-/// What the condition of a step sees that waits for an event, but for the event.
+/// The scope for the condition of a step that waits for an event, without the event. Any coordinator evaluates that
+/// condition, so it sees only the start of long lists.
 pub(crate) fn wait_scope(state: &State, run: &Run, when: &Expression) -> Scope<'static> {
-    run::RunPlanner::new(state, run).scope(&Sources::of([when]))
+    run::RunPlanner::new(state, run, &|_, _| ListState::Cut).scope(&Sources::of([when]))
 }
 
-/// What is decided about a run that goes on, as the state is; nothing, where it is over or not there.
-pub(crate) fn decisions_of(state: &State, run: &RunId) -> Vec<Decision> {
+/// The way out when a value is too large because of a list.
+const SHORTEN: &str =
+    "shorten lists with `filter` or `take(count, bytes)`, or use a `foreach` over their entries";
+
+/// The error for a value that exceeds the named limit.
+fn too_large(limit: &str, bytes: usize, bytes_max: usize) -> String {
+    format!("{bytes} bytes, of at most {bytes_max} for {limit}: {SHORTEN}")
+}
+
+/// The next decisions about a run. Empty if the run has ended or does not exist.
+pub(crate) fn decisions_of(state: &State, run: &RunId, lists: Lookup<'_>) -> Vec<Decision> {
     match state.run(run) {
-        Some(run) if !run.status.is_end() => run::plan_run(state, run),
+        Some(run) if !run.status.is_end() => run::plan_run(state, run, lists),
         _ => Vec::new(),
     }
 }
@@ -92,8 +104,13 @@ impl Planner {
 
     /// What to propose now; empty when nothing is ready. Each command fits an entry. A command that could not
     /// be proposed may be dropped: its runs are looked at again after [`PROPOSAL_WAIT_MS`], or when
-    /// [`Planner::look_again`] says so. `now_ms`: of a clock that only goes forward.
-    pub fn plan(&mut self, state: &State, now_ms: u64) -> Vec<Command> {
+    /// [`Planner::look_again`] says so. `now_ms`: of a clock that only goes forward. `decide` looks at one run.
+    pub fn plan(
+        &mut self,
+        state: &State,
+        now_ms: u64,
+        mut decide: impl FnMut(RunId) -> Vec<Decision>,
+    ) -> Vec<Command> {
         let dropped: Vec<_> = self
             .flying
             .iter()
@@ -113,9 +130,7 @@ impl Planner {
         let mut pack = Pack::default();
         for id in ready {
             self.dirty.remove(&id);
-            decisions_of(state, &id)
-                .into_iter()
-                .for_each(|decision| pack.push(decision));
+            decide(id).into_iter().for_each(|decision| pack.push(decision));
         }
         let commands = pack.finish();
         for decisions in &commands {
@@ -136,6 +151,11 @@ impl Planner {
             self.flying.remove(&run);
             self.dirty.insert(run);
         }
+    }
+
+    /// Looks at runs again, once their proposals are applied.
+    pub fn wake(&mut self, runs: Vec<RunId>) {
+        self.dirty.extend(runs);
     }
 
     /// Whether `plan` has a run to look at.

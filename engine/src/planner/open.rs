@@ -194,7 +194,8 @@ impl RunPlanner<'_> {
             Items::Once if own.is_some() => NewTasks::Each(vec![on_host(0)]),
             Items::Once => NewTasks::Hosts { count: 1 },
             Items::Hosts if declared.follows() => {
-                let tasks = groups.fill(self.hosts_to_come(step, hosts).into_iter().map(on_host));
+                let ready = self.hosts_with_lists(step, &sources, self.hosts_to_come(step, hosts));
+                let tasks = groups.fill(ready.into_iter().map(on_host));
                 NewTasks::Each(as_many_as_may_be(tasks, total)?)
             }
             Items::Hosts
@@ -362,7 +363,7 @@ impl RunPlanner<'_> {
                 .get(&host.within)
                 .ok_or("its target set was not resolved")?;
             let mut child = scope.child();
-            child.bind(name, &value);
+            self.bind_item(&mut child, &Sources::of([&host.id]), name, &value);
             let id = child.eval(&host.id).map_err(|e| format!("expression: {e}"))?;
             let at = id
                 .as_str()
@@ -398,7 +399,7 @@ impl RunPlanner<'_> {
             self.bind_host(&mut scope, sources, agent, host);
         }
         if let (Some(item), Over::ForEach { name, .. }) = (item, &declared.over) {
-            scope.bind(name, item);
+            self.bind_item(&mut scope, sources, name, item);
         }
         match declared
             .when
@@ -559,13 +560,17 @@ pub(super) fn parameters(
         code: code.into(),
         message,
     };
-    let value = rendered(scope, with, &|name| work.is_path(name)).map_err(|why| error("expression", why))?;
+    let mut value =
+        rendered(scope, with, &|name| work.is_path(name)).map_err(|why| error("expression", why))?;
+    if let Work::Action(action) = work {
+        catalogue::canonical(action.parameters_schema(), &mut value);
+    }
     if let Some(problems) = work.problems(&value) {
         return Err(error("parameters", problems));
     }
     let text = canonical_json(&value);
     if text.len() > PARAMETERS_BYTES_MAX {
-        let why = format!("{} bytes, of at most {PARAMETERS_BYTES_MAX}", text.len());
+        let why = super::too_large("the parameters of a task", text.len(), PARAMETERS_BYTES_MAX);
         return Err(error("parameters", why));
     }
     Ok(text.into())

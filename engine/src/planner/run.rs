@@ -3,19 +3,19 @@
 //! A [`RunPlanner`] works on the applied state and, on top, what it has itself decided: so one command closes a step,
 //! opens those that needed it and assigns their tasks.
 
+mod end;
 mod outcome;
+mod tentative;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use playbook::canonical::canonical_json;
 use playbook::eval::steps_taken;
 use playbook::manifest::{Kind, NeedState, Over};
-use serde_json::{Map, Value};
 
+use super::lists::{ListState, Lists, Lookup, Reader};
 use crate::command::{Decision, TaskError, Verdict};
 use crate::limits::LOOK_STEPS_MAX;
-use crate::sources::Sources;
 use crate::state::tasks::{TaskCounts, TaskStatus};
 use crate::state::{Run, State, StepStatus};
 
@@ -26,6 +26,7 @@ const WAITED_IN_VAIN: &str = "expired: no event came in time";
 pub(super) struct RunPlanner<'a> {
     pub state: &'a State,
     pub run: &'a Run,
+    pub lists: Lists<'a>,
     pub decisions: Vec<Decision>,
     /// The steps' statuses, as decided.
     statuses: Vec<StepStatus>,
@@ -33,12 +34,12 @@ pub(super) struct RunPlanner<'a> {
     pub outputs: BTreeMap<u16, Arc<str>>,
     /// What judged tasks become.
     pub verdicts: BTreeMap<(u16, u32), Verdict>,
-    /// Steps about which nothing more can be decided before the log has what was.
+    /// Steps that wait for the log or for a long list. This look decides no more about them.
     held: BTreeSet<u16>,
     /// What expressions had taken on this thread before the look ([`steps_taken`]).
     begun_at: u64,
     failed: bool,
-    /// What undoes the run is not in the log yet: it does not end before that.
+    /// The undo steps are not in the log yet, so the run cannot end.
     undoing: bool,
     /// By step, once people have had something tried again: what is before it and goes on.
     open_before: Vec<OpenBefore>,
@@ -62,15 +63,15 @@ pub(super) fn decided_by(state: &State, run: &Run, step: u16) -> Option<usize> {
     if run.steps.get(usize::from(step))?.status != StepStatus::Succeeded {
         return None;
     }
-    RunPlanner::new(state, run)
+    RunPlanner::new(state, run, &|_, _| ListState::Loading)
         .decided(rules)
         .ok()
         .map(|(number, _)| number)
 }
 
 /// What the run needs next.
-pub(super) fn plan_run(state: &State, run: &Run) -> Vec<Decision> {
-    let mut plan = RunPlanner::new(state, run);
+pub(super) fn plan_run(state: &State, run: &Run, lists: Lookup<'_>) -> Vec<Decision> {
+    let mut plan = RunPlanner::new(state, run, lists);
     if run.paused_at.is_some() {
         // What comes in is judged, so that it is known; what it means for the run waits.
         for step in 0..run.steps.len() as u16 {
@@ -88,10 +89,11 @@ pub(super) fn plan_run(state: &State, run: &Run) -> Vec<Decision> {
 }
 
 impl<'a> RunPlanner<'a> {
-    pub(super) fn new(state: &'a State, run: &'a Run) -> RunPlanner<'a> {
+    pub(super) fn new(state: &'a State, run: &'a Run, lists: Lookup<'a>) -> RunPlanner<'a> {
         let mut plan = RunPlanner {
             state,
             run,
+            lists: Lists::new(lists),
             decisions: Vec::new(),
             statuses: run.steps.iter().map(|step| step.status).collect(),
             outputs: BTreeMap::new(),
@@ -190,14 +192,19 @@ impl<'a> RunPlanner<'a> {
         if self.held.contains(&step) || self.has_taken_enough() {
             return false;
         }
-        match self.status(step) {
-            StepStatus::Waiting => self.look_at_waiting(step),
-            StepStatus::Running => self.look_at_running(step),
-            _ => false,
+        let decide = match self.status(step) {
+            StepStatus::Waiting => Self::look_at_waiting,
+            StepStatus::Running => Self::look_at_running,
+            _ => return false,
+        };
+        let ended = self.tentatively(step, Reader::Step(step), |plan| decide(plan, step));
+        if ended.is_none() {
+            self.hold(step);
         }
+        ended.unwrap_or(false)
     }
 
-    /// The look has taken as long as it may, and something to show for it: what is left is decided at the next one.
+    /// The look has used its budget and decided something. The next look decides the rest.
     fn has_taken_enough(&self) -> bool {
         !self.decisions.is_empty() && steps_taken() - self.begun_at >= LOOK_STEPS_MAX
     }
@@ -240,7 +247,7 @@ impl<'a> RunPlanner<'a> {
         let by_host = declared.follows() && !self.is_over_nothing(step);
         if by_host && self.run.steps[usize::from(step)].free.is_empty() {
             all = match self.run.has_followed(step) {
-                true => return Needs::Never(self.nobody_came(step)),
+                true => return Needs::Never(self.no_host_reason(step)),
                 false => Needs::Open,
             };
         } else if by_host && declared.strategy.barrier && !self.run.has_all_hosts(step) {
@@ -277,8 +284,8 @@ impl<'a> RunPlanner<'a> {
         }
     }
 
-    /// Why a step never begins that follows others, on none of whose hosts they let it.
-    fn nobody_came(&self, step: u16) -> String {
+    /// Why a step that follows others host by host got no host.
+    fn no_host_reason(&self, step: u16) -> String {
         let needs = self.run.followed(step).map(|need| {
             let name = &self.run.declared(need.step).name;
             let other = &self.run.steps[usize::from(need.step)];
@@ -316,8 +323,12 @@ impl<'a> RunPlanner<'a> {
             true => self.run.groups_of(step).is_between(),
             false => state.free.is_empty() || barrier || self.is_about_to_fail(step),
         };
-        if !complete && !waits {
-            self.open_more(step, opened);
+        let open_more = |plan: &mut Self| {
+            plan.open_more(step, opened);
+            false
+        };
+        // While further tasks wait for a list, the existing ones go on.
+        if !complete && !waits && self.tentatively(step, Reader::Tasks(step), open_more).is_some() {
             return false;
         }
         if complete && counts.open() == 0 {
@@ -337,7 +348,7 @@ impl<'a> RunPlanner<'a> {
             return false;
         }
         if counts.open() == 0 {
-            if in_groups {
+            if in_groups && waits {
                 self.next_group(step, opened);
             }
             return false;
@@ -478,31 +489,6 @@ impl<'a> RunPlanner<'a> {
     pub(super) fn set_running(&mut self, step: u16) {
         self.statuses[usize::from(step)] = StepStatus::Running;
         self.hold(step);
-    }
-
-    /// Ends the run, once every step has.
-    fn end(&mut self) {
-        if self.undoing || !self.statuses.iter().all(|status| status.is_end()) {
-            return;
-        }
-        let manifest = self.run.manifest().clone();
-        let mut sources = Sources::default();
-        manifest.outputs.values().for_each(|t| sources.add_template(t));
-        let scope = self.scope(&sources);
-        let mut outputs = Map::new();
-        let mut problem = None;
-        for (name, template) in &manifest.outputs {
-            let value = scope.render(template).unwrap_or_else(|why| {
-                problem.get_or_insert(format!("output {name}: {why}"));
-                Value::Null
-            });
-            outputs.insert(name.clone(), value);
-        }
-        self.decisions.push(Decision::End {
-            run: self.run.id,
-            outputs: canonical_json(&Value::Object(outputs)).into(),
-            problem,
-        });
     }
 }
 

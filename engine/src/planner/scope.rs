@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use playbook::eval::Scope;
+use playbook::eval::{Scope, Shared};
 use playbook::manifest::Over;
 use serde_json::{Map, Value, json};
 
+use super::lists::{bind, collect_all};
 use super::run::RunPlanner;
 use crate::command::TaskError;
 use crate::id::AgentId;
+use crate::limits::{LIST_ENTRY_STEPS, LIST_STEPS_MAX};
 use crate::sources::{Sources, parsed};
 use crate::state::StepStatus;
 use crate::state::tasks::TaskStatus;
@@ -41,28 +43,33 @@ impl RunPlanner<'_> {
         }
         if sources.has("steps") {
             let words: BTreeSet<_> = sources.words().collect();
-            let mut steps = Map::new();
-            for number in 0..run.manifest().step_count() {
-                let name = &run.declared(number).name;
-                // A step that is named otherwise than by its name (`steps["a" + "b"]`) is not found:
-                // the language refuses that when it compiles.
-                if words.contains(name.as_str()) {
-                    steps.insert(name.clone(), self.step_value(number, &words));
-                }
-            }
-            scope.bind("steps", &Value::Object(steps));
+            let entries_before = self.lists.entries.get();
+            // The compiler refuses computed names of steps, such as `steps["a" + "b"]`.
+            let steps = (0..run.manifest().step_count())
+                .map(|number| (number, run.declared(number).name.as_str()))
+                .filter(|(_, name)| words.contains(name))
+                .map(|(number, name)| Ok((name, self.step_value(number, sources, &words)?)));
+            let steps = collect_all(steps).map(|steps| {
+                let empty = Shared::new(&json!({}));
+                steps
+                    .into_iter()
+                    .fold(empty, |all, (name, step)| all.with(name, step))
+            });
+            bind(&mut scope, "steps", steps);
+            let entries = self.lists.entries.get() - entries_before;
+            scope.allow_extra_steps((entries * LIST_ENTRY_STEPS).min(LIST_STEPS_MAX));
         }
         scope
     }
 
     /// A step, as expressions see it.
-    fn step_value(&self, step: u16, words: &BTreeSet<&str>) -> Value {
+    fn step_value(&self, step: u16, sources: &Sources<'_>, words: &BTreeSet<&str>) -> Result<Shared, String> {
         let state = &self.run.steps[usize::from(step)];
         let status = match self.status(step) {
             StepStatus::Waiting | StepStatus::Running => "pending",
             ended => ended.as_str(),
         };
-        // A step that happens once has its one task's output, where it is not what it thought out itself.
+        // A step with a single call has the output of that call.
         let once = (state.is_call() && matches!(self.run.declared(step).over, Over::Once))
             .then(|| state.tasks.first().and_then(|task| task.output.as_ref()))
             .flatten();
@@ -72,68 +79,45 @@ impl RunPlanner<'_> {
             .or(state.output.as_ref())
             .or(once)
             .map_or(Value::Null, |text| parsed(text));
-        let mut lists: BTreeMap<&str, Vec<Value>> = BTreeMap::new();
-        for name in ["items", "ok", "failed", "unknown"] {
-            lists.insert(name, Vec::new());
-        }
-        let wanted: Vec<_> = lists
-            .keys()
-            .copied()
-            .filter(|name| words.contains(name))
-            .collect();
-        if !wanted.is_empty() {
+        let output = self.restored(&output, sources);
+        let mut lists =
+            ["items", "ok", "failed", "unknown"].map(|name| (name, words.contains(name), Vec::new()));
+        if lists.iter().any(|(_, is_read, _)| *is_read) {
             for item in 0..state.tasks.len() as u32 {
-                let (status, _) = self.task_result(step, item);
-                let class = match status {
+                let class = match self.task_result(step, item).0 {
                     TaskStatus::Succeeded => "ok",
                     TaskStatus::Failed | TaskStatus::Expired => "failed",
                     TaskStatus::Unknown => "unknown",
                     _ => "items",
                 };
-                let (in_items, in_class) = (
-                    wanted.contains(&"items"),
-                    class != "items" && wanted.contains(&class),
-                );
-                if !in_items && !in_class {
-                    continue;
-                }
-                let value = self.item_value(step, item);
-                if in_items && in_class {
-                    lists.entry(class).or_default().push(value.clone());
-                    lists.entry("items").or_default().push(value);
-                } else {
-                    lists
-                        .entry(if in_items { "items" } else { class })
-                        .or_default()
-                        .push(value);
+                let mut value = None;
+                for (name, is_read, list) in &mut lists {
+                    if *is_read && (*name == "items" || *name == class) {
+                        let value = value.get_or_insert_with(|| self.item_value(step, item, sources));
+                        list.push(value.clone());
+                    }
                 }
             }
         }
-        let mut all = Map::new();
-        all.insert("status".into(), status.into());
-        all.insert("output".into(), output);
-        for (name, list) in lists {
-            all.insert(name.into(), Value::Array(list));
+        let mut all = Shared::new(&json!({"status": status})).with("output", output?);
+        for (name, _, list) in lists {
+            all = all.with(
+                name,
+                Shared::list(list.into_iter().collect::<Result<Vec<_>, _>>()?),
+            );
         }
-        Value::Object(all)
+        Ok(all)
     }
 
     /// A task, as expressions see it.
-    pub(super) fn item_value(&self, step: u16, item: u32) -> Value {
+    fn item_value(&self, step: u16, item: u32, sources: &Sources<'_>) -> Result<Shared, String> {
         let task = self.run.task(step, item);
         let (status, error) = self.task_result(step, item);
         let mut value = Map::new();
         if let Some(agent) = self.run.agent_of(step, item) {
             value.insert("target".into(), json!({"id": agent}));
         }
-        if let Some(item) = &task.item {
-            value.insert("item".into(), parsed(item));
-        }
         value.insert("status".into(), status.as_str().into());
-        value.insert(
-            "output".into(),
-            task.output.as_ref().map_or(Value::Null, |text| parsed(text)),
-        );
         value.insert("error".into(), error.map_or(Value::Null, error_value));
         value.insert("attempts".into(), task.attempt.into());
         value.insert(
@@ -144,7 +128,12 @@ impl RunPlanner<'_> {
             "ended_at".into(),
             task.ended_at.map_or(Value::Null, |at| at.to_string().into()),
         );
-        Value::Object(value)
+        let output = self.output_value(step, item, sources, Some(&self.run.declared(step).name));
+        let mut value = Shared::new(&Value::Object(value));
+        if let Some(item) = &task.item {
+            value = value.with("item", self.restored(&parsed(item), sources)?);
+        }
+        Ok(value.with("output", output?))
     }
 
     /// What a task on this host sees besides: `target` and the items of the same host.
@@ -155,10 +144,10 @@ impl RunPlanner<'_> {
         for name in sources.here() {
             let there = self.run.manifest().step_number(name).and_then(|step| {
                 let item = self.run.item_on(step, host)?;
-                Some(self.item_value(step, item))
+                Some(self.item_value(step, item, sources))
             });
-            let value = there.unwrap_or_else(|| here_skipped(agent));
-            scope.bind(&format!("here_{name}"), &value);
+            let value = there.unwrap_or_else(|| Ok(Shared::new(&here_skipped(agent))));
+            bind(scope, &format!("here_{name}"), value);
         }
     }
 

@@ -1,4 +1,4 @@
-//! What a `notify` tells, and whom.
+//! The messages and recipients of a `notify`.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ pub(super) struct Message<'a> {
 }
 
 impl Message<'_> {
-    /// One of those in `to`, and what is told there, as JSON text.
+    /// One recipient, and the parameters of its message as JSON text.
     fn render(self, scope: &Scope<'_>, to: &Template) -> Result<(String, Arc<str>), TaskError> {
         let error = |code: &str, message: String| TaskError {
             code: code.into(),
@@ -41,7 +41,7 @@ impl Message<'_> {
             let size = parameters.len();
             return Err(error(
                 "parameters",
-                format!("{size} bytes, of at most {PARAMETERS_BYTES_MAX}"),
+                super::too_large("the parameters of a task", size, PARAMETERS_BYTES_MAX),
             ));
         }
         Ok((to, parameters.into()))
@@ -49,8 +49,7 @@ impl Message<'_> {
 }
 
 impl RunPlanner<'_> {
-    /// One call for each of those that are told, so that one is told again without the others; of a `foreach`, for each
-    /// item as many.
+    /// One call for each recipient and item, so that a retry repeats only the failed message.
     pub(super) fn messages(
         &self,
         step: u16,
@@ -65,7 +64,7 @@ impl RunPlanner<'_> {
             Over::ForEach { list, .. } => {
                 sources.add(Some(list));
                 sources.add(declared.when.as_ref().filter(|_| declared.when_per_task));
-                self.told_of_items(step, declared, message, &sources, from)?
+                self.item_messages(step, declared, message, &sources, from)?
             }
             _ => {
                 let scope = self.scope(&sources);
@@ -99,7 +98,7 @@ impl RunPlanner<'_> {
     }
 
     /// How many messages there are in all, and the next of them.
-    fn told_of_items(
+    fn item_messages(
         &self,
         step: u16,
         declared: &Step,

@@ -1,4 +1,4 @@
-//! What undoes what a run did: which steps, in which order, with which parameters.
+//! The undo steps of a run: their order and their parameters.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -9,6 +9,7 @@ use playbook::eval::steps_taken;
 use playbook::manifest::{Compensate, Kind, OnFailure, Over, Step, Strategy, Template, Timeout, impact_of};
 use serde_json::{Map, Value, json};
 
+use super::lists::{ListState, bind};
 use super::open::{Opening, parameters};
 use super::run::RunPlanner;
 use super::work::Work;
@@ -65,7 +66,7 @@ pub struct UndoTask {
 /// What a rollback of this run would do, in its order, what still goes on included; then what was changed and nothing
 /// undoes.
 pub fn undo_plan(state: &State, run: &Run) -> Vec<UndoView> {
-    let plan = RunPlanner::new(state, run);
+    let plan = RunPlanner::new(state, run, &|_, _| ListState::Loading);
     let mut views = Vec::new();
     for of in plan.newest_first() {
         let going = run.going_on(of);
@@ -163,7 +164,7 @@ fn runs_undone(state: &State, task: TaskKey) -> Value {
             undoes.push("and more".to_owned());
             break;
         }
-        let plan = RunPlanner::new(state, child);
+        let plan = RunPlanner::new(state, child, &|_, _| ListState::Loading);
         for of in plan.newest_first() {
             if child.begins_run(of) {
                 let items = child.to_undo(of).into_iter().rev();
@@ -213,7 +214,7 @@ impl RunPlanner<'_> {
             }
             if let OnFailure::Then { compensate, notify } = &self.run.declared(step).on_failure {
                 named.extend(compensate.iter().copied());
-                steps.extend(self.telling_of(step, notify));
+                steps.extend(self.notification_for(step, notify));
             }
         }
         // A failure undoes a step once; what is done, or known, later is undone when people ask for it.
@@ -361,8 +362,8 @@ impl RunPlanner<'_> {
         })
     }
 
-    /// Who is told that this step failed; None: nobody, or they know.
-    fn telling_of(&self, step: u16, notify: &[Template]) -> Option<NewUndo> {
+    /// The notification still owed for this step's failure, if any.
+    fn notification_for(&self, step: u16, notify: &[Template]) -> Option<NewUndo> {
         // It may have failed before, and was tried again.
         let first = self.run.manifest().step_count();
         let ended_at = self.run.steps[usize::from(step)].ended_at;
@@ -544,10 +545,9 @@ impl RunPlanner<'_> {
                 self.bind_host(&mut scope, &sources, agent, undone.host);
             }
             if let (Over::ForEach { name, .. }, Some(value)) = (&declared.over, &undone.item) {
-                scope.bind(name, &parsed(value));
+                self.bind_item(&mut scope, &sources, name, &parsed(value));
             }
-            let output = undone.output.as_ref().map_or(Value::Null, |text| parsed(text));
-            scope.bind("output", &output);
+            bind(&mut scope, "output", self.output_value(of, item, &sources, None));
             parameters(&scope, &with.with, Work::Action(action))
         };
         let begun_at = steps_taken();

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use catalogue::schema::PARAMETER_LIST_LENGTH_MAX;
 use catalogue::{Action, Impact};
 use playbook::eval::Scope;
 use playbook::manifest::{Kind, Template};
 use serde_json::Value;
 
+use super::SHORTEN;
 use crate::limits::{ATTEMPT_MS_DEFAULT, CHILD_MS_DEFAULT};
 use crate::plan::child::impact_of;
 use crate::state::{Run, State};
@@ -50,7 +52,17 @@ impl Work {
         match self {
             Work::Action(action) => {
                 let problems = action.check_parameters(parameters);
-                (!problems.is_empty()).then(|| format!("{}: {}", action.name, problems.join("; ")))
+                if problems.is_empty() {
+                    return None;
+                }
+                let mut text = format!("{}: {}", action.name, problems.join("; "));
+                let values = parameters.as_object().into_iter().flat_map(|all| all.values());
+                let longest = values.filter_map(Value::as_array).map(Vec::len).max();
+                if let Some(entries) = longest.filter(|&entries| entries as u64 > PARAMETER_LIST_LENGTH_MAX) {
+                    text +=
+                        &format!(". {entries} entries are too many for the parameters of a task: {SHORTEN}");
+                }
+                Some(text)
             }
             Work::Run(_) => None,
         }

@@ -26,6 +26,7 @@ impl World {
     /// Another leader begins its term, or nobody leads any more. What the last one had under way is lost.
     pub fn lead(&mut self, leads: bool) {
         self.calls.clear();
+        self.loads.clear();
         self.undrawn.clear();
         self.drawn_elsewhere.clear();
         self.leader = leads.then(|| Leader::new(Settings::default(), &self.state, self.clock()));
@@ -33,7 +34,7 @@ impl World {
     }
 
     /// Lets the leader decide until it has nothing more to say.
-    pub(super) fn settle(&mut self) {
+    pub fn settle(&mut self) {
         for _ in 0..ROUNDS_MAX {
             let now = self.clock();
             let Some(leader) = &mut self.leader else { return };
@@ -73,6 +74,7 @@ impl World {
                 RequestId::Child(_) if !self.begins => self.undrawn.push(*request),
                 _ => self.draw(*request),
             },
+            Output::Load(request) => self.loads.push(*request),
             // Both are shown where they come from.
             Output::Notice(Notice::Alarm(_) | Notice::NotFired { .. }) => {}
             Output::Notice(notice) => {
@@ -81,7 +83,7 @@ impl World {
         }
     }
 
-    fn tell_leader(&mut self, input: Input<'_>) {
+    pub fn tell_leader(&mut self, input: Input<'_>) {
         let now = self.clock();
         if let Some(leader) = &mut self.leader {
             leader.handle(now, input);

@@ -39,6 +39,8 @@ pub struct World {
     leader: Option<Leader>,
     /// Calls that it has under way.
     calls: BTreeSet<AttemptKey>,
+    /// The long lists that it has asked for.
+    pub loads: Vec<engine::lists::ListRequest>,
     playbooks: BTreeMap<String, Manifest>,
     inputs: Value,
     /// What triggers the next runs, and the group that it is of.
@@ -69,6 +71,7 @@ impl World {
             now: 1_000_000,
             leader: None,
             calls: BTreeSet::new(),
+            loads: Vec::new(),
             playbooks: BTreeMap::new(),
             inputs: json!({}),
             event: Value::Null,

@@ -166,6 +166,12 @@ impl World {
                     let delay = self.rng.between(100, 150_000);
                     self.after(delay, later(Done::Draws(request)));
                 }
+                Output::Load(request) => {
+                    return Err((
+                        "lists",
+                        format!("{:?} is loaded, and no agent stored it", request.id),
+                    ));
+                }
                 Output::Notice(notice) => self.heed(&notice)?,
             }
         }
@@ -203,7 +209,11 @@ impl World {
         match notice {
             Notice::NodeLost { .. } => self.tally.note(Happened::NodeLost),
             Notice::Alarm(_) => {}
-            Notice::NotFired { .. } | Notice::Refused(_) | Notice::TooLarge(_) | Notice::Schedule { .. } => {
+            Notice::NotFired { .. }
+            | Notice::Refused(_)
+            | Notice::TooLarge(_)
+            | Notice::Schedule { .. }
+            | Notice::ListNotLoaded { .. } => {
                 return Err(("leader", notice.to_string()));
             }
         }

@@ -1,0 +1,120 @@
+//! Loading a long list for the leader or for a replay.
+
+use std::collections::BTreeSet;
+use std::fmt::Display;
+use std::time::Duration;
+
+use bytes::Bytes;
+use engine::id::NodeId;
+use engine::lists::{List, ListError, ListRequest};
+use futures::{Stream, TryStreamExt};
+use sha2::{Digest as _, Sha256};
+use tokio::sync::Semaphore;
+use tokio::time::{sleep, timeout};
+
+use super::Evidence;
+
+/// After this time without a good copy, a list is unavailable.
+const FETCH_MAX: Duration = Duration::from_secs(30);
+/// After this time the next node is asked.
+const NODE_MAX: Duration = Duration::from_secs(10);
+/// The pause after every node has failed.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+/// Limits the work on lists that goes on at once.
+pub(super) struct ListPermits {
+    /// Each fetch holds a file or a stream open.
+    fetching: Semaphore,
+    /// Parsing takes a processor, and several times the list's size in memory.
+    parsing: Semaphore,
+}
+
+impl Default for ListPermits {
+    fn default() -> ListPermits {
+        ListPermits {
+            fetching: Semaphore::new(64),
+            parsing: Semaphore::new(1),
+        }
+    }
+}
+
+impl Evidence {
+    /// Fetches a list from any node with a good copy, and checks it. Always returns.
+    pub(crate) async fn load_list(&self, request: ListRequest) -> Result<List, ListError> {
+        let mut problem = "no node answered".to_owned();
+        let fetched = timeout(FETCH_MAX, async {
+            loop {
+                for node in self.list_holders(&request) {
+                    match self.fetch_list(node, &request).await {
+                        Ok(content) => return content,
+                        Err(why) => problem = format!("node {}: {why}", node.0),
+                    }
+                }
+                sleep(RETRY_PAUSE).await;
+            }
+        });
+        let content = fetched.await.map_err(|_| unavailable(problem))?;
+        let _permit = self.inner.lists.parsing.acquire().await.map_err(unavailable)?;
+        let parsed = tokio::task::spawn_blocking(move || request.parse(&content));
+        parsed.await.map_err(unavailable)?
+    }
+
+    /// The members that hold a list: this node first, then those that are not known to be silent.
+    fn list_holders(&self, request: &ListRequest) -> Vec<NodeId> {
+        let control = &self.inner.control;
+        let holders: BTreeSet<NodeId> = control.local(|state| {
+            let nodes = state.custody(&request.id.sha256).flat_map(|record| &record.nodes);
+            nodes
+                .copied()
+                .filter(|node| state.node(*node).is_some())
+                .collect()
+        });
+        let silent = crate::leader::silent(control);
+        let mut holders: Vec<_> = holders.into_iter().collect();
+        holders.sort_by_key(|node| (*node != self.inner.node, silent.contains(node)));
+        holders
+    }
+
+    async fn fetch_list(&self, node: NodeId, request: &ListRequest) -> Result<Vec<u8>, String> {
+        let (inner, sha256) = (&self.inner, &request.id.sha256);
+        let _permit = inner
+            .lists
+            .fetching
+            .acquire()
+            .await
+            .map_err(|error| error.to_string())?;
+        let fetched = timeout(NODE_MAX, async {
+            if node == inner.node {
+                return read_verified(inner.store.read(sha256, 0, request.size_bytes), request).await;
+            }
+            let data = inner.peers.get_blob(node, sha256, 0).await;
+            read_verified(data.map_err(|error| error.to_string())?, request).await
+        });
+        fetched
+            .await
+            .map_err(|_| format!("no answer within {NODE_MAX:?}"))?
+    }
+}
+
+async fn read_verified<E: Display>(
+    data: impl Stream<Item = Result<Bytes, E>>,
+    request: &ListRequest,
+) -> Result<Vec<u8>, String> {
+    let mut data = std::pin::pin!(data.map_err(|error| error.to_string()));
+    let (mut content, mut hasher) = (Vec::with_capacity(request.size_bytes as usize), Sha256::new());
+    while let Some(chunk) = data.try_next().await? {
+        if (content.len() + chunk.len()) as u64 > request.size_bytes {
+            return Err("its copy is longer than the custody record says".into());
+        }
+        hasher.update(&chunk);
+        content.extend_from_slice(&chunk);
+    }
+    match <[u8; 32]>::from(hasher.finalize()) == request.id.sha256.0 {
+        true => Ok(content),
+        false => Err("its copy is damaged".into()),
+    }
+}
+
+fn unavailable(why: impl Display) -> ListError {
+    ListError::Unavailable(why.to_string())
+}

@@ -1,0 +1,75 @@
+//! Which long lists of a run expressions may read.
+//!
+//! Lists count against the limits in the order of their custody records. That order never changes, so every step, every
+//! leader and every replay gets the same answer for a list.
+
+use std::collections::BTreeMap;
+
+use super::is_list_name;
+use crate::id::{AgentId, Digest, RunId, TaskKey};
+use crate::limits::{HOST_LISTS_BYTES_MAX, LIST_BYTES_MIN, RUN_LISTS_BYTES_MAX};
+use crate::state::{Run, State};
+
+/// The limit that a list exceeds.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+enum Exceeded {
+    #[error("the long lists of one host are limited to {} MiB: narrow the search", HOST_LISTS_BYTES_MAX >> 20)]
+    Host,
+    #[error(
+        "the long lists of one run are limited to {} MiB: narrow the search, or run on fewer hosts",
+        RUN_LISTS_BYTES_MAX >> 20
+    )]
+    Run,
+}
+
+/// The lists that the tasks of a run stored, each with its size or the limit that it exceeds.
+pub(crate) struct Admission(BTreeMap<(TaskKey, Digest), Result<u64, Exceeded>>);
+
+impl Admission {
+    /// Takes time in proportion to the run's evidence.
+    pub fn of(state: &State, run: &RunId) -> Admission {
+        let mut lists = BTreeMap::new();
+        let mut run_bytes = 0;
+        let mut by_host: BTreeMap<&AgentId, u64> = BTreeMap::new();
+        for record in state
+            .evidence_of_run(run)
+            .filter(|record| is_list_name(&record.path))
+        {
+            lists.entry((record.task, record.sha256)).or_insert_with(|| {
+                let bytes = record.size_bytes.max(LIST_BYTES_MIN);
+                let host_bytes = by_host.entry(&record.agent).or_default();
+                if bytes > HOST_LISTS_BYTES_MAX - *host_bytes {
+                    return Err(Exceeded::Host);
+                }
+                if bytes > RUN_LISTS_BYTES_MAX - run_bytes {
+                    return Err(Exceeded::Run);
+                }
+                *host_bytes += bytes;
+                run_bytes += bytes;
+                Ok(record.size_bytes)
+            });
+        }
+        Admission(lists)
+    }
+
+    /// The size of a list, if this very task stored it and it is within the limits.
+    pub fn size_bytes(&self, task: TaskKey, sha256: Digest) -> Option<u64> {
+        self.0.get(&(task, sha256))?.ok()
+    }
+}
+
+/// Says which lists of a run, or of one of its steps, exceed a limit. None: no list does.
+pub(crate) fn refusals(state: &State, run: &Run, step: Option<u16>) -> Option<String> {
+    let lists = Admission::of(state, &run.id).0.into_iter();
+    let mut refused = lists
+        .filter(|((task, _), _)| step.is_none_or(|step| task.step == step))
+        .filter_map(|((task, _), admitted)| Some((task, admitted.err()?)));
+    let (task, limit) = refused.next()?;
+    let host = run
+        .agent_of(task.step, task.item)
+        .map_or("a host", AgentId::as_str);
+    let count = 1 + refused.count();
+    Some(format!(
+        "expressions see only the start of {count} list(s), the first from {host}, because {limit}"
+    ))
+}

@@ -1,0 +1,312 @@
+//! Puts long lists into the values that expressions see.
+
+use std::cell::{Cell, OnceCell};
+use std::sync::Arc;
+
+use catalogue::Action;
+use playbook::eval::{Scope, Shared};
+use playbook::manifest::Kind;
+use serde_json::{Value, json};
+
+use super::run::RunPlanner;
+use crate::id::Digest;
+use crate::lists::{
+    Admission, List, ListError, ListField, ListId, ListRequest, WHOLE_LIST, named_evidence, unavailable,
+};
+use crate::sources::{Sources, parsed};
+
+/// Only the preview of a rollback shows this. The leader proposes nothing that waits for a list.
+const NOT_LOADED: &str = "it reads a long list, and is worked out when the step begins";
+
+/// Looks a list up for the planner.
+pub(crate) type Lookup<'a> = &'a dyn Fn(&ListRequest, Reader) -> ListState;
+
+/// How far a list can be read.
+pub(crate) enum ListState {
+    Whole(List),
+    /// Expressions see the start of the list, and `truncated`.
+    Cut,
+    /// The reader waits.
+    Loading,
+    /// The reader fails.
+    Unavailable,
+}
+
+impl From<&Result<List, ListError>> for ListState {
+    fn from(loaded: &Result<List, ListError>) -> ListState {
+        match loaded {
+            Ok(list) => ListState::Whole(list.clone()),
+            Err(ListError::Invalid(_)) => ListState::Cut,
+            Err(ListError::Unavailable(_)) => ListState::Unavailable,
+        }
+    }
+}
+
+/// The part of a run that reads a list, and waits while the list is loaded.
+#[derive(Clone, Copy)]
+pub(crate) enum Reader {
+    /// A step that begins, goes on or ends.
+    Step(u16),
+    /// Further tasks of a step.
+    Tasks(u16),
+    /// The task of a step on one host.
+    Host(u16, u32),
+    /// All verdicts of a step.
+    Verdicts(u16),
+    /// The verdict on one item of a step.
+    Verdict(u16, u32),
+    /// The run's outputs.
+    Outputs,
+}
+
+/// The long lists of one look at a run.
+pub(super) struct Lists<'a> {
+    lookup: Lookup<'a>,
+    admission: OnceCell<Admission>,
+    /// The current reader, and whether it has met a list that is still loading.
+    reading: Cell<(Reader, bool)>,
+    /// How many entries of long lists were put into values.
+    pub entries: Cell<u64>,
+}
+
+impl<'a> Lists<'a> {
+    pub fn new(lookup: Lookup<'a>) -> Lists<'a> {
+        Lists {
+            lookup,
+            admission: OnceCell::new(),
+            reading: Cell::new((Reader::Outputs, false)),
+            entries: Cell::new(0),
+        }
+    }
+
+    /// Evaluates for a reader. None: the reader must wait for a list.
+    pub fn read<T>(&self, reader: Reader, evaluate: impl FnOnce() -> T) -> Option<T> {
+        let outer = self.enter(reader);
+        let result = evaluate();
+        (!self.leave(outer)).then_some(result)
+    }
+
+    /// Makes `reader` the current one, and returns the argument for [`Lists::leave`].
+    pub fn enter(&self, reader: Reader) -> (Reader, bool) {
+        self.reading.replace((reader, false))
+    }
+
+    /// Returns to the outer reader. True: the inner one must wait.
+    pub fn leave(&self, outer: (Reader, bool)) -> bool {
+        self.reading.replace(outer).1
+    }
+
+    fn wait(&self) {
+        self.reading.set((self.reading.get().0, true));
+    }
+}
+
+/// Binds a value, or makes the expressions that read it fail with the reason.
+pub(super) fn bind(scope: &mut Scope<'_>, name: &str, value: Result<Shared, String>) {
+    match value {
+        Ok(value) => scope.bind_shared(name, &value),
+        Err(why) => scope.withhold(name, why),
+    }
+}
+
+/// Collects values without stopping at the first error, so that one look asks for all missing lists.
+pub(super) fn collect_all<T>(values: impl Iterator<Item = Result<T, String>>) -> Result<Vec<T>, String> {
+    let values: Vec<_> = values.collect();
+    values.into_iter().collect()
+}
+
+impl RunPlanner<'_> {
+    /// A task's output, with its long lists if `sources` read them. `via`: the step through which they reach it, if any.
+    pub(super) fn output_value(
+        &self,
+        step: u16,
+        item: u32,
+        sources: &Sources<'_>,
+        via: Option<&str>,
+    ) -> Result<Shared, String> {
+        let Some(text) = &self.run.task(step, item).output else {
+            return Ok(Shared::new(&Value::Null));
+        };
+        let answer = parsed(text);
+        let short = Shared::new(&answer);
+        if evidence_in(&answer).is_none() {
+            return Ok(short);
+        }
+        let Some(action) = self.reporting_action(step, item) else {
+            return Ok(short);
+        };
+        let is_long = |field: &ListField| field.object(&answer).get(WHOLE_LIST).is_some();
+        let fields: Vec<_> = ListField::all_of(action).filter(is_long).collect();
+        if fields.is_empty() {
+            return Ok(short);
+        }
+        let flag = |truncated: bool| Shared::new(&truncated.into());
+        // The start of a list is truncated, whatever the agent says.
+        let short = short.with("truncated", flag(true));
+        let is_read = |field: &ListField| sources.has(field.within.unwrap_or(field.name));
+        let is_named = sources.has("truncated") || fields.iter().any(is_read);
+        if !is_named || via.is_some_and(|name| !sources.may_read_output_of(name)) {
+            return Ok(short);
+        }
+        let list_of = |field: &ListField| self.list((step, item), action, *field, (text, &answer));
+        let lists = collect_all(fields.iter().map(list_of))?;
+        let (mut whole, mut truncated) = (short.clone(), false);
+        for (field, list) in fields.into_iter().zip(lists) {
+            let object = field.object(&answer);
+            let about = &object[WHOLE_LIST];
+            let shown = object[field.name].as_array().map_or(0, Vec::len);
+            let Some(list) = list.filter(|list| about["entries"] == list.entries && list.entries >= shown)
+            else {
+                truncated = true;
+                continue;
+            };
+            // Older agents do not say whether the whole list is complete.
+            truncated |= about["truncated"].as_bool().unwrap_or(true);
+            self.lists
+                .entries
+                .set(self.lists.entries.get() + list.entries as u64);
+            whole = match field.within {
+                Some(name) => whole.with(name, Shared::new(object).with(field.name, list.value)),
+                None => whole.with(field.name, list.value),
+            };
+        }
+        // A result that contains the whole output goes into the log, so it gets the answer.
+        Ok(whole.with("truncated", flag(truncated)).with_short_form(short))
+    }
+
+    /// One long list of a task. None: only its start can be read.
+    fn list(
+        &self,
+        (step, item): (u16, u32),
+        action: &'static Action,
+        field: ListField,
+        (text, answer): (&Arc<str>, &Value),
+    ) -> Result<Option<List>, String> {
+        let task = self.run.key(step, item);
+        let admission = self
+            .lists
+            .admission
+            .get_or_init(|| Admission::of(self.state, &self.run.id));
+        let named = named_evidence(field.object(answer));
+        let Some((sha256, size_bytes)) =
+            named.and_then(|hash| Some((hash, admission.size_bytes(task, hash)?)))
+        else {
+            return Ok(None);
+        };
+        let request = ListRequest {
+            id: ListId { task, sha256, field },
+            size_bytes,
+            action,
+            answer: text.clone(),
+        };
+        match (self.lists.lookup)(&request, self.lists.reading.get().0) {
+            ListState::Whole(list) => Ok(Some(list)),
+            ListState::Cut => Ok(None),
+            ListState::Unavailable => Err(unavailable(&sha256)),
+            ListState::Loading => {
+                self.lists.wait();
+                Err(NOT_LOADED.to_owned())
+            }
+        }
+    }
+
+    /// The action whose output a task holds: that of its probe, or its own.
+    fn reporting_action(&self, step: u16, item: u32) -> Option<&'static Action> {
+        let declared = self.run.declared(step);
+        let is_probed = self
+            .run
+            .probing(step, item)
+            .is_some_and(|probes| probes.look.is_some());
+        match (&declared.probe, &declared.kind) {
+            (Some(probe), _) if is_probed => catalogue::find(&probe.action),
+            (_, Kind::Do { action, .. }) => catalogue::find(action),
+            _ => None,
+        }
+    }
+
+    /// Binds the item of a `foreach`.
+    pub(super) fn bind_item(&self, scope: &mut Scope<'_>, sources: &Sources<'_>, name: &str, item: &Value) {
+        bind(scope, name, self.restored(item, sources));
+    }
+
+    /// The result of an earlier expression, in which copies of this run's outputs have their long lists again.
+    pub(super) fn restored(&self, value: &Value, sources: &Sources<'_>) -> Result<Shared, String> {
+        if !names_a_list(value) {
+            return Ok(Shared::new(value));
+        }
+        if let Some((step, item)) = self.task_with_output(value) {
+            return self.output_value(step, item, sources, None);
+        }
+        let restore = |part| self.restored(part, sources);
+        match value {
+            Value::Array(items) => collect_all(items.iter().map(restore)).map(Shared::list),
+            Value::Object(fields) => {
+                let fields = fields.keys().zip(collect_all(fields.values().map(restore))?);
+                Ok(fields.fold(Shared::new(&json!({})), |map, (name, value)| {
+                    map.with(name, value)
+                }))
+            }
+            other => Ok(Shared::new(other)),
+        }
+    }
+
+    /// The task of this run that stored a list and reported exactly this output.
+    fn task_with_output(&self, output: &Value) -> Option<(u16, u32)> {
+        let sha256 = evidence_in(output)?;
+        let tasks = self.state.custody(&sha256).map(|record| record.task);
+        tasks.filter(|key| key.run == self.run.id).find_map(|key| {
+            let task = self
+                .run
+                .steps
+                .get(usize::from(key.step))?
+                .tasks
+                .get(key.item as usize)?;
+            (parsed(task.output.as_ref()?) == *output).then_some((key.step, key.item))
+        })
+    }
+
+    /// Leaves out the hosts whose own lists are still loading, if the step takes each host as it comes.
+    pub(super) fn hosts_with_lists(&self, step: u16, sources: &Sources<'_>, mut hosts: Vec<u32>) -> Vec<u32> {
+        let declared = self.run.declared(step);
+        let is_in_order = declared.strategy.barrier || declared.strategy.has_groups();
+        if is_in_order || hosts.is_empty() || self.state.evidence_of_run(&self.run.id).next().is_none() {
+            return hosts;
+        }
+        let gate = Sources::of(declared.gate.as_ref().and_then(|gate| gate.when.as_ref()));
+        for sources in [sources, &gate] {
+            let read = sources
+                .here()
+                .into_iter()
+                .filter(|name| sources.may_read_output_of(name));
+            for other in read.filter_map(|name| self.run.manifest().step_number(name)) {
+                let is_long = |item: &u32| {
+                    let output = self.run.task(other, *item).output.as_ref();
+                    output.is_some_and(|text| text.contains(WHOLE_LIST))
+                };
+                hosts.retain(|&host| {
+                    self.run.item_on(other, host).filter(is_long).is_none_or(|item| {
+                        let output = || self.output_value(other, item, sources, None);
+                        self.lists.read(Reader::Host(step, host), output).is_some()
+                    })
+                });
+            }
+        }
+        if hosts.is_empty() {
+            self.lists.wait();
+        }
+        hosts
+    }
+}
+
+/// The evidence of the first long list of an output.
+fn evidence_in(output: &Value) -> Option<Digest> {
+    named_evidence(output).or_else(|| output.as_object()?.values().find_map(named_evidence))
+}
+
+fn names_a_list(value: &Value) -> bool {
+    match value {
+        Value::Array(items) => items.iter().any(names_a_list),
+        Value::Object(fields) => fields.contains_key(WHOLE_LIST) || fields.values().any(names_a_list),
+        _ => false,
+    }
+}
