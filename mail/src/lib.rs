@@ -1,0 +1,150 @@
+//! Mails as people save them: RFC 822 text, Outlook's compound file, or many in an mbox.
+//!
+//! The content decides what a file is, never its name. Bodies and attachments are not read.
+
+mod mbox;
+mod outlook;
+mod rfc822;
+
+use std::borrow::Cow;
+
+use serde::Serialize;
+
+pub use mbox::split_mbox;
+
+/// The media type of a mail as text.
+pub const RFC822: &str = "message/rfc822";
+/// The media type of a mail that Outlook saved.
+pub const OUTLOOK: &str = "application/vnd.ms-outlook";
+
+/// The part of a mail that is searched for headers.
+const HEADERS_BYTES_MAX: usize = 256 << 10;
+/// Senders, and recipients, that are kept.
+const ADDRESSES_MAX: usize = 50;
+/// Characters that are kept of one header.
+const HEADER_CHARS_MAX: usize = 1_000;
+
+/// The decoded headers of a mail. Serialized, they are `event.email`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Headers {
+    /// The first sender.
+    pub from: Option<String>,
+    /// The addresses of all `From` headers. Forged mails have several, and programs disagree on which one counts.
+    pub from_all: Vec<String>,
+    /// The addresses of all `To` headers.
+    pub to: Vec<String>,
+    /// The subject.
+    pub subject: Option<String>,
+    /// The `Message-ID`, without its brackets.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub message_uid: Option<String>,
+    /// RFC 3339. Missing if the mail has no valid date.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub date: Option<String>,
+    /// What is ambiguous or was left out, for the person who submitted the mail.
+    #[serde(skip)]
+    pub notes: Vec<String>,
+}
+
+/// Why a file cannot be read as one mail.
+#[derive(Debug, thiserror::Error)]
+pub enum MailError {
+    /// It has no headers of a mail.
+    #[error(
+        "it is no mail (message/rfc822): its beginning has no From, Date, Subject or Message-ID; name what it is with --media"
+    )]
+    NoHeaders,
+    /// It is an mbox.
+    #[error("it is an mbox with several mails: submit each by itself, as `cordon event send` does")]
+    Several,
+    /// It is a damaged compound file, or one of another program.
+    #[error("it is no readable Outlook mail ({0}): save it again, or name what it is with --media")]
+    Outlook(#[from] std::io::Error),
+}
+
+/// The media type of a file, if its content is a mail.
+pub fn recognize(file: &[u8]) -> Option<&'static str> {
+    if file.starts_with(outlook::SIGNATURE) {
+        return outlook::is_mail(file).then_some(OUTLOOK);
+    }
+    rfc822::is_mail(mbox::skip_separator(&byte_text(file))).then_some(RFC822)
+}
+
+/// Reads the headers of one mail.
+///
+/// # Errors
+/// The file is no mail, or has several.
+pub fn headers(file: &[u8]) -> Result<Headers, MailError> {
+    let headers = if file.starts_with(outlook::SIGNATURE) {
+        outlook::headers(file)?
+    } else {
+        let text = byte_text(file);
+        if mbox::mails(&text).nth(1).is_some() {
+            return Err(MailError::Several);
+        }
+        rfc822::headers(mbox::skip_separator(&text)).ok_or(MailError::NoHeaders)?
+    };
+    Ok(headers.normalized())
+}
+
+impl Headers {
+    /// Applies the limits, and gives addresses the spelling of the type `email`.
+    fn normalized(mut self) -> Headers {
+        for (name, addresses) in [("From", &mut self.from_all), ("To", &mut self.to)] {
+            if addresses.len() > ADDRESSES_MAX {
+                let count = addresses.len();
+                self.notes.push(format!(
+                    "{name} has {count} addresses; the event has the first {ADDRESSES_MAX}"
+                ));
+                addresses.truncate(ADDRESSES_MAX);
+            }
+            for address in addresses {
+                // Refanging would let a sender pose as the owner of another address.
+                if let Ok(parsed) = values::parse(values::Kind::Email, address)
+                    && !parsed.was_defanged
+                {
+                    *address = parsed.text;
+                }
+            }
+        }
+        let addresses = self.from_all.iter_mut().chain(&mut self.to);
+        for text in addresses.chain(&mut self.subject).chain(&mut self.message_uid) {
+            if let Some((end, _)) = text.char_indices().nth(HEADER_CHARS_MAX) {
+                text.truncate(end);
+                self.notes
+                    .push(format!("a header is cut after {HEADER_CHARS_MAX} characters"));
+            }
+        }
+        self.notes.dedup();
+        self.from = self.from_all.first().cloned();
+        if self.from_all.len() > 1 {
+            self.notes.push(format!(
+                "the mail has several senders: {}; `email.from` is the first, `email.from_all` has all",
+                self.from_all.join(", ")
+            ));
+        }
+        self
+    }
+}
+
+/// The text without a byte-order mark and leading blank lines. UTF-16 becomes UTF-8; other charsets stay.
+fn byte_text(file: &[u8]) -> Cow<'_, [u8]> {
+    let text: Cow<'_, [u8]> = match file {
+        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [1..=255, 0, 1..=255, 0, ..] | [0, 1..=255, 0, 1..=255, ..] => {
+            Cow::Owned(values::text::decode_lossy(file).trim_start().into())
+        }
+        [0xef, 0xbb, 0xbf, text @ ..] | text => Cow::Borrowed(text.trim_ascii_start()),
+    };
+    if text.contains(&b'\n') {
+        return text;
+    }
+    // Old programs for the Mac end lines with a carriage return alone.
+    text.iter()
+        .map(|&byte| if byte == b'\r' { b'\n' } else { byte })
+        .collect()
+}
+
+/// The lines of a text, with their ends.
+fn lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    text.split_inclusive(|byte| *byte == b'\n')
+}

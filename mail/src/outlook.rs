@@ -1,0 +1,171 @@
+//! Outlook's `.msg` (MS-OXMSG): a compound file with one stream for each text property.
+
+use std::io::{self, Cursor, Read as _};
+
+use cfb::CompoundFile;
+use mail_parser::DateTime;
+use mail_parser::decoders::charsets::map::charset_decoder;
+
+use crate::{HEADERS_BYTES_MAX, Headers, rfc822};
+
+/// The first bytes of every compound file.
+pub(crate) const SIGNATURE: &[u8] = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1";
+
+/// The stream of the properties with a fixed size.
+const PROPERTIES: &str = "__properties_version1.0";
+const RECIPIENT_PREFIX: &str = "__recip_version1.0_";
+/// Recipients that the format allows.
+const RECIPIENTS_MAX: usize = 2_048;
+
+// Property ids.
+const SUBJECT: u16 = 0x0037;
+const SUBMIT_TIME: u16 = 0x0039;
+const TRANSPORT_HEADERS: u16 = 0x007d;
+const RECIPIENT_TYPE: u16 = 0x0c15;
+const MESSAGE_ID: u16 = 0x1035;
+const CODE_PAGE: u16 = 0x3ffd;
+/// The represented sender, then the actual one; of each the SMTP address first.
+const SENDER_ADDRESSES: &[u16] = &[0x5d02, 0x0065, 0x5d01, 0x0c1f];
+const RECIPIENT_ADDRESSES: &[u16] = &[0x39fe, 0x3003];
+
+/// The recipient type of `To`, in its low byte.
+const TO: u8 = 1;
+/// Windows counts time from 1601, in steps of 100 ns.
+const SECONDS_1601_TO_1970: i64 = 11_644_473_600;
+
+/// Documents of Word and Excel are compound files too.
+pub(crate) fn is_mail(file: &[u8]) -> bool {
+    Message::open(file).is_ok()
+}
+
+/// The headers with which the mail arrived. A mail that never left its server has only properties.
+pub(crate) fn headers(file: &[u8]) -> io::Result<Headers> {
+    let mut message = Message::open(file)?;
+    let transport = message.text("", TRANSPORT_HEADERS)?;
+    let mut headers = transport
+        .and_then(|text| rfc822::headers(text.trim_start().as_bytes()))
+        .unwrap_or_default();
+    if headers.from_all.is_empty() {
+        headers.from_all.extend(message.address("", SENDER_ADDRESSES)?);
+        let sent = message.number("", SUBMIT_TIME)?;
+        let sent =
+            sent.map(|steps| DateTime::from_timestamp((steps / 10_000_000) as i64 - SECONDS_1601_TO_1970));
+        headers.date = headers.date.or(sent.as_ref().and_then(rfc822::rfc3339));
+    }
+    if headers.to.is_empty() {
+        headers.to = message.recipients()?;
+    }
+    headers.subject = headers.subject.or(message.text("", SUBJECT)?);
+    let id = message.text("", MESSAGE_ID)?;
+    headers.message_uid = headers
+        .message_uid
+        .or(id.map(|id| id.trim_matches(['<', '>', ' ']).to_owned()));
+    Ok(headers)
+}
+
+/// An open mail. In its methods, the storage `""` is the mail itself.
+struct Message<'a>(CompoundFile<Cursor<&'a [u8]>>);
+
+impl<'a> Message<'a> {
+    fn open(file: &'a [u8]) -> io::Result<Message<'a>> {
+        let compound = CompoundFile::open(Cursor::new(file))?;
+        match compound.is_stream(PROPERTIES) {
+            true => Ok(Message(compound)),
+            false => Err(io::Error::other("it is a document of another program")),
+        }
+    }
+
+    fn recipients(&mut self) -> io::Result<Vec<String>> {
+        let names = self.0.read_root_storage().map(|entry| entry.name().to_owned());
+        let storages: Vec<String> = names
+            .filter(|name| name.starts_with(RECIPIENT_PREFIX))
+            .take(RECIPIENTS_MAX)
+            .collect();
+        let mut addresses = Vec::new();
+        for storage in storages {
+            if self
+                .number(&storage, RECIPIENT_TYPE)?
+                .is_none_or(|kind| kind as u8 == TO)
+            {
+                addresses.extend(self.address(&storage, RECIPIENT_ADDRESSES)?);
+            }
+        }
+        Ok(addresses)
+    }
+
+    /// The first of these properties with an internet address. Exchange also writes directory names there.
+    fn address(&mut self, storage: &str, ids: &[u16]) -> io::Result<Option<String>> {
+        for id in ids {
+            if let Some(address) = self.text(storage, *id)?.filter(|text| text.contains('@')) {
+                return Ok(Some(address));
+            }
+        }
+        Ok(None)
+    }
+
+    /// A text is stored as UTF-16 (type 001F), or in the mail's code page (type 001E).
+    fn text(&mut self, storage: &str, id: u16) -> io::Result<Option<String>> {
+        let text = if let Some(bytes) = self.stream(&format!("{storage}/__substg1.0_{id:04X}001F"))? {
+            let units: Vec<u16> = bytes
+                .as_chunks()
+                .0
+                .iter()
+                .copied()
+                .map(u16::from_le_bytes)
+                .collect();
+            String::from_utf16_lossy(&units)
+        } else if let Some(bytes) = self.stream(&format!("{storage}/__substg1.0_{id:04X}001E"))? {
+            let bytes = bytes.strip_suffix(&[0]).unwrap_or(&bytes);
+            let charset = self.number("", CODE_PAGE)?.map(|page| charset(page as u32));
+            match charset.and_then(|charset| charset_decoder(charset.as_bytes())) {
+                Some(decode) => decode(bytes),
+                None => values::text::decode_lossy(bytes).into_owned(),
+            }
+        } else {
+            return Ok(None);
+        };
+        Ok(Some(text.trim_end_matches('\0').to_owned()).filter(|text| !text.is_empty()))
+    }
+
+    /// After a header, each property has 16 bytes: type (2), id (2), flags (4), value (8).
+    fn number(&mut self, storage: &str, id: u16) -> io::Result<Option<u64>> {
+        let header_bytes = if storage.is_empty() { 32 } else { 8 };
+        let bytes = self
+            .stream(&format!("{storage}/{PROPERTIES}"))?
+            .unwrap_or_default();
+        let (entries, _) = bytes.get(header_bytes..).unwrap_or_default().as_chunks::<16>();
+        let entry = entries.iter().find(|entry| entry[2..4] == id.to_le_bytes());
+        Ok(entry
+            .and_then(|entry| entry.last_chunk())
+            .copied()
+            .map(u64::from_le_bytes))
+    }
+
+    fn stream(&mut self, path: &str) -> io::Result<Option<Vec<u8>>> {
+        if !self.0.is_stream(path) {
+            return Ok(None);
+        }
+        // Streams may share their sectors, so thousands of recipients could each claim a large one.
+        let bytes_max = if path.starts_with(RECIPIENT_PREFIX) {
+            4 << 10
+        } else {
+            2 * HEADERS_BYTES_MAX as u64
+        };
+        let mut bytes = Vec::new();
+        self.0
+            .open_stream(path)?
+            .take(bytes_max)
+            .read_to_end(&mut bytes)?;
+        Ok(Some(bytes))
+    }
+}
+
+fn charset(code_page: u32) -> String {
+    match code_page {
+        932 => "shift_jis".to_owned(),
+        936 => "gbk".to_owned(),
+        949 => "euc-kr".to_owned(),
+        950 => "big5".to_owned(),
+        other => format!("windows-{other}"),
+    }
+}
