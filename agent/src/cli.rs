@@ -249,7 +249,7 @@ fn enroll(
     hostname: Option<String>,
 ) -> Result<(), Failed> {
     let mut pin = [0; 32];
-    hex::decode_to_slice(ca_sha256, &mut pin).map_err(|_| {
+    hex::decode_to_slice(certs::text::hex_digits(ca_sha256), &mut pin).map_err(|_| {
         Failed::new(
             EXIT_USAGE,
             "--ca-sha256 takes 64 hex digits, as `cordon enroll-token create` prints them",

@@ -127,11 +127,6 @@ fn serial(text: &str) -> Result<String, String> {
         .ok_or_else(|| "a serial number is up to 20 pairs of hex digits".to_owned())
 }
 
-/// Also reads the prefixes, capitals and colons that openssl prints, and the blanks and marks that Windows copies.
 fn hex_bytes(text: &str) -> Option<Vec<u8>> {
-    let text = text.trim();
-    let digits = ["serial=", "sha256:", "0x"]
-        .iter()
-        .find_map(|prefix| text.strip_prefix(prefix));
-    hex::decode(digits.unwrap_or(text).replace([':', ' ', '\u{200e}'], "")).ok()
+    hex::decode(certs::text::hex_digits(text)).ok()
 }

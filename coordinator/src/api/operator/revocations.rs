@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use certs::Serial;
+use certs::text::hex_digits;
 use engine::State;
 use engine::access::{Certificates, Party, Revocation};
 use engine::command::AccessCommand;
@@ -162,15 +163,6 @@ fn to_wire(entry: &Revoked) -> v1::Revocation {
         revoked_by: entry.by.clone(),
         revoked_at_ms: entry.at.0,
     }
-}
-
-/// Hexadecimal digits without the prefixes and separators that tools print.
-fn hex_digits(typed: &str) -> String {
-    let typed = name(typed);
-    let bare = ["sha256:", "serial=", "0x"]
-        .iter()
-        .find_map(|prefix| typed.strip_prefix(prefix));
-    bare.unwrap_or(&typed).replace([':', ' '], "")
 }
 
 /// A serial number as certificates are compared by it. Another spelling would revoke nothing.
