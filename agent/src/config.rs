@@ -112,7 +112,7 @@ impl Config {
             path: path.to_owned(),
             source,
         };
-        let text = std::fs::read_to_string(path).map_err(read)?;
+        let bytes = std::fs::read(path).map_err(read)?;
         let meta = std::fs::metadata(path).map_err(read)?;
         let own = rustix::process::geteuid().as_raw();
         if meta.mode() & 0o022 != 0 || (meta.uid() != 0 && meta.uid() != own) {
@@ -127,6 +127,7 @@ impl Config {
             path: path.to_owned(),
             problem,
         };
+        let text = values::text::decode(&bytes).map_err(|error| content(error.to_string()))?;
         let raw: Raw =
             toml::from_str(&text).map_err(|error| content(error.to_string().trim_end().to_owned()))?;
         let folder = path.parent().unwrap_or(Path::new("."));
@@ -180,7 +181,8 @@ impl Config {
     /// The state folder whose isolation is to be held, also where the rest of the file is wrong; None: isolation is
     /// not real on this host, or there is no such folder of the agent's own.
     pub fn state_dir_to_hold(path: &Path) -> Option<PathBuf> {
-        let text = std::fs::read_to_string(path).ok()?;
+        let bytes = std::fs::read(path).ok()?;
+        let text = values::text::decode_lossy(&bytes);
         let table: toml::Table = text.parse().unwrap_or_else(|_| {
             // The line of the fault may be any other one.
             let lines = text.lines().filter_map(|line| line.parse::<toml::Table>().ok());

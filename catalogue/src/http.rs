@@ -71,6 +71,7 @@ fn output() -> Value {
         json!({
             "status": between(100, 599),
             "json": about(any_json(), "The answer's body, if it is JSON."),
+            "json_error": about(text(TEXT_LENGTH_MAX), "Why `json` is missing, although the answer claims to be JSON."),
             "text": about(text(BODY_LENGTH_MAX), "The answer's body, if it is other text."),
             "sha256": about(sha256(), "Of the answer's whole body. Missing if the body has more than 16 MiB."),
             "truncated": boolean(),

@@ -143,12 +143,13 @@ fn path_of(config: Option<&Path>) -> Result<PathBuf> {
 }
 
 fn read(path: &Path) -> Result<String> {
-    fs::read_to_string(path).map_err(|error| {
+    let bytes = fs::read(path).map_err(|error| {
         CliError::file("read the configuration", path, &error).with_hint(
             "name one with --config or $CORDON_CONFIG; `cordon init` makes one in operators/NAME/config.toml, \
              and other people begin with `cordon auth request`",
         )
-    })
+    })?;
+    CliError::decode("read the configuration", path, &bytes)
 }
 
 fn parse(text: &str, path: &Path) -> Result<File> {

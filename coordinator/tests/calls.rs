@@ -133,8 +133,9 @@ impl Peer {
         }
         let (status, text) = match line.as_str() {
             "GET /api/hosts?all=true&limit=5&state=infected+%26+known" => {
-                (200, r#"["h1", "h2", "h3"]"#.to_owned())
+                (200, "\u{feff}[\"h1\", \"h2\", \"h3\"]".to_owned())
             }
+            "GET /api/twice" => (200, r#"{"clean": false, "clean": true}"#.to_owned()),
             "PUT /api/quarantine/h2" if before == 0 => (429, "{}".to_owned()),
             // It says what it was sent, as some do.
             "POST /api/teapot" => (418, format!(r#"{{"why": "no {authorization}"}}"#)),
@@ -167,7 +168,7 @@ fn cluster(count: u64, url: &str) -> Cluster {
         std::fs::create_dir(&secrets).unwrap();
         std::fs::set_permissions(&secrets, std::fs::Permissions::from_mode(0o700)).unwrap();
         let token = secrets.join("cmdb.token");
-        std::fs::write(&token, "s3cret\n").unwrap();
+        std::fs::write(&token, "\u{feff}s3cret \r\n").unwrap();
         std::fs::set_permissions(&token, std::fs::Permissions::from_mode(0o600)).unwrap();
         cluster.kill(at);
         cluster.configure(
@@ -194,6 +195,27 @@ async fn start(cluster: &Cluster, at: usize, playbook: &str) -> String {
     retry(async || operator.clone().start_run(request.clone()).await)
         .await
         .run_id
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_answer_with_a_name_twice_is_not_read_as_json() {
+    let (_peer, url) = Peer::start().await;
+    let cluster = cluster(1, &url);
+    let playbook = "playbook: twice
+version: 1
+steps:
+  ask: {do: http.call, with: {connection: cmdb, method: GET, path: /twice}}
+outputs: {answer: '${steps.ask.output}'}";
+    let run = start(&cluster, 0, playbook).await;
+    let ended = run_to_end(&mut cluster.operator(0).await, &run).await;
+    let outputs: serde_json::Value = serde_json::from_str(&ended.outputs_json).unwrap();
+    assert_eq!(outputs["answer"].get("json"), None);
+    assert!(
+        outputs["answer"]["json_error"]
+            .as_str()
+            .unwrap()
+            .contains("`clean` is given twice")
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

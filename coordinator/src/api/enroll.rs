@@ -74,7 +74,8 @@ impl Enroll {
             field: "csr_der",
             problem: error.to_string(),
         })?;
-        let token = token_hash(&asked.token);
+        // A token that was read from a file may bring a byte-order mark and a line end.
+        let token = token_hash(values::text::skip_bom(&asked.token).trim());
         // A guess is refused without an entry in the log.
         if !self
             .control

@@ -72,6 +72,7 @@ pub struct Listen {
 #[serde(deny_unknown_fields, default)]
 pub struct Raft {
     /// Length of a tick.
+    #[serde(deserialize_with = "values::config::milliseconds")]
     pub tick_ms: u64,
     /// Ticks without a leader before an election.
     pub election_ticks: usize,
@@ -84,12 +85,16 @@ pub struct Raft {
 #[serde(deny_unknown_fields, default)]
 pub struct Agents {
     /// How often an agent gives a sign of life.
+    #[serde(deserialize_with = "values::config::milliseconds")]
     pub heartbeat_ms: u64,
     /// Without word from the other side for this long, an agent goes elsewhere and a node closes the session.
+    #[serde(deserialize_with = "values::config::milliseconds")]
     pub lease_ms: u64,
     /// A node without word from a leader for this long sends its agents elsewhere.
+    #[serde(deserialize_with = "values::config::milliseconds")]
     pub leaderless_ms: u64,
     /// An agent that was away renews its certificate by itself until so many days after the certificate's end.
+    #[serde(deserialize_with = "values::config::days")]
     pub renewal_grace_days: u64,
 }
 
@@ -106,8 +111,10 @@ pub struct Evidence {
 pub struct Leader {
     /// How long a new leader listens to what agents say they are running before it dispatches. Short:
     /// sessions live on every node and outlive the leader, so it only spares needless retries.
+    #[serde(deserialize_with = "values::config::milliseconds")]
     pub grace_ms: u64,
     /// Sessions of a node that is not heard of for this long are closed in its name.
+    #[serde(deserialize_with = "values::config::milliseconds")]
     pub node_lost_ms: u64,
 }
 
@@ -194,9 +201,13 @@ pub struct Problem {
 impl Config {
     /// Reads and checks a file.
     pub fn load(file: &Path) -> Result<Config, ConfigError> {
-        let text = std::fs::read_to_string(file).map_err(|source| ConfigError::Read {
+        let bytes = std::fs::read(file).map_err(|source| ConfigError::Read {
             file: file.to_owned(),
             source,
+        })?;
+        let text = values::text::decode(&bytes).map_err(|error| ConfigError::Syntax {
+            file: file.to_owned(),
+            message: error.to_string(),
         })?;
         Config::parse(file, &text)
     }
@@ -265,6 +276,7 @@ struct RawConfig {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RawEvidence {
+    #[serde(default, deserialize_with = "values::config::bytes")]
     size_bytes_max: Option<u64>,
     /// Of earlier versions.
     free_percent_min: Option<toml::Value>,

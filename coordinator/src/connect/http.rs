@@ -181,7 +181,7 @@ async fn outcome(mut response: Response, accept: &[u64], harmless: bool) -> Outc
             Ok(Some(part)) => {
                 size += part.len();
                 if size > BODY_BYTES_MAX {
-                    // Its head said how it went.
+                    // The status already gives the result.
                     break;
                 }
                 hash.update(&part);
@@ -205,12 +205,15 @@ async fn outcome(mut response: Response, accept: &[u64], harmless: bool) -> Outc
     if size <= BODY_BYTES_MAX {
         output.insert("sha256".into(), hex::encode(hash.finalize()).into());
     }
-    let body = (says_json && !truncated).then(|| serde_json::from_slice::<Value>(&kept));
+    let body = (says_json && size > 0).then(|| json_body(&kept, truncated));
+    if let Some(Err(error)) = &body {
+        output.insert("json_error".into(), error.as_str().into());
+    }
     let mut cut = truncated;
     match body {
         Some(Ok(value)) => output.insert("json".into(), value),
         _ if size > 0 => {
-            let whole = String::from_utf8_lossy(&kept);
+            let whole = values::text::decode(&kept).unwrap_or_else(|_| String::from_utf8_lossy(&kept));
             let text = as_much_as_fits(&whole);
             cut |= text.len() < whole.len();
             output.insert("text".into(), text.into())
@@ -220,7 +223,7 @@ async fn outcome(mut response: Response, accept: &[u64], harmless: bool) -> Outc
     if cut {
         output.insert("truncated".into(), true.into());
     }
-    // Who stands between lost the answer of who was asked.
+    // A proxy may have lost the server's answer.
     let in_doubt = !good && !harmless && matches!(status, 502 | 504);
     let error = (!good).then(|| {
         let code = match status {
@@ -245,6 +248,17 @@ async fn outcome(mut response: Response, accept: &[u64], harmless: bool) -> Outc
         output: json!(output),
         error,
     }
+}
+
+fn json_body(body: &[u8], is_truncated: bool) -> Result<Value, String> {
+    if is_truncated {
+        return Err(format!(
+            "the body is over the limit `HTTP answer` of {KEPT_BYTES_MAX} bytes"
+        ));
+    }
+    let text = values::text::decode(body)
+        .map_err(|error| format!("line {} is neither UTF-8 nor UTF-16", error.line))?;
+    values::json::parse(&text).map_err(|error| error.to_string())
 }
 
 /// The beginning of a text that has room in a task's output: what is no text takes several bytes for one.

@@ -168,7 +168,7 @@ impl Connection {
                 name: name.to_owned(),
                 error,
             })?;
-            let roots = reqwest::Certificate::from_pem_bundle(&pem)
+            let roots = reqwest::Certificate::from_pem_bundle(certs::text::pem_text(&pem).as_bytes())
                 .map_err(|error| invalid(format!("ca_file {}: {error}", file.display())))?;
             if roots.is_empty() {
                 return Err(invalid(format!(
@@ -261,6 +261,7 @@ pub(crate) fn check(config: &ConnectionConfig) -> Result<Url, String> {
 enum NoSecret {
     File(FileError),
     Empty(PathBuf),
+    Encoding(PathBuf, values::text::EncodingError),
     Content(PathBuf),
 }
 
@@ -273,15 +274,22 @@ impl NoSecret {
                 name,
                 what: format!("{} is empty", file.display()),
             },
+            NoSecret::Encoding(file, error) => ConnectionError::Invalid {
+                name,
+                what: format!("{}: {error}", file.display()),
+            },
             NoSecret::Content(file) => ConnectionError::Invalid {
                 name,
-                what: format!("{} holds what no header can hold", file.display()),
+                what: format!(
+                    "{} has several lines or a control character: keep only the secret in it",
+                    file.display()
+                ),
             },
         }
     }
 }
 
-/// What is sent to be let in, and what must not come back from there into the log.
+/// The authentication header, and the secrets that must be removed from the answer.
 struct Sent {
     header: (HeaderName, HeaderValue),
     /// In all the ways in which they may be written.
@@ -355,13 +363,21 @@ fn written(secret: &str) -> BTreeSet<String> {
 }
 
 impl Secret {
-    /// The header that lets in.
+    /// The header that authenticates a call.
     fn header(&self) -> Result<Option<Sent>, NoSecret> {
         use base64::Engine as _;
+        // Spaces may be part of a password, but not of a header's value.
+        let is_password = matches!(self, Secret::Basic { .. });
         let read = |file: &Path| {
             let secret = files::read_secret(file).map_err(NoSecret::File)?;
-            let text = String::from_utf8(secret.to_vec()).map_err(|_| NoSecret::Content(file.to_owned()))?;
-            match text.trim_end_matches(['\r', '\n']) {
+            let text =
+                values::text::decode(&secret).map_err(|error| NoSecret::Encoding(file.to_owned(), error))?;
+            let text = if is_password {
+                text.trim_end_matches(['\r', '\n'])
+            } else {
+                text.trim()
+            };
+            match text {
                 // Whoever replaces it may be about to write it.
                 "" => Err(NoSecret::Empty(file.to_owned())),
                 text => Ok(text.to_owned()),

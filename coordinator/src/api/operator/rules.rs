@@ -23,9 +23,6 @@ const REMEMBERED_MAX: usize = 256;
 #[derive(Default)]
 pub(super) struct Checked(Arc<Mutex<BTreeMap<Digest, Result<(), CompileError>>>>);
 
-/// The submission under which `cordon` stores sets of rules. They are part of playbooks, which everybody may plan.
-const RULES: &str = "yara-rules";
-
 impl Operators {
     /// Compiles the rules of a playbook's steps.
     ///
@@ -56,9 +53,10 @@ impl Operators {
     /// The compiler's errors quote the text, so a plan must be no way to read evidence.
     fn check_may_compile(&self, operator: &str, sha256: Digest) -> Result<(), Denial> {
         self.control.local(|state| {
+            // Stored rules are part of playbooks, which everybody may plan.
             if state
                 .handed_in()
-                .any(|file| file.sha256 == sha256 && file.submission == RULES)
+                .any(|file| file.sha256 == sha256 && file.submission == YaraRules::SUBMISSION)
             {
                 return Ok(());
             }
@@ -105,10 +103,12 @@ impl Operators {
             text.extend_from_slice(&data);
             Ok(text)
         });
-        Ok(String::from_utf8(read.await?).map_err(|_| CompileError::Invalid {
-            line: 1,
+        let bytes = read.await?;
+        let text = values::text::decode(&bytes).map(String::from);
+        Ok(text.map_err(|error| CompileError::Invalid {
+            line: error.line as u32,
             column: 1,
-            message: format!("the evidence {digest} is no text in UTF-8"),
+            message: format!("the evidence {digest} is no text: {error}"),
         }))
     }
 }
