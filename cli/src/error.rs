@@ -26,7 +26,7 @@ pub struct CliError {
 /// The server's code for a revoked certificate.
 const REVOKED: &str = "revoked";
 
-/// Of a file that is read whole: more than any coordinator takes.
+/// The largest text file that is read. No coordinator takes as much.
 const TEXT_BYTES_MAX: u64 = 8 << 20;
 
 pub type Result<T> = std::result::Result<T, CliError>;
@@ -85,23 +85,27 @@ impl CliError {
         }
     }
 
-    /// The text of a local file that is a part of a command, and so is of bounded size.
+    /// The text of a local file, in UTF-8 or UTF-16.
     pub fn read(verb: &str, path: &Path) -> Result<String> {
-        let mut text = String::new();
-        let file =
-            fs::File::open(path).and_then(|file| file.take(TEXT_BYTES_MAX + 1).read_to_string(&mut text));
-        match file {
-            Ok(_) if text.len() as u64 > TEXT_BYTES_MAX => {
-                let what = format!(
-                    "cannot {verb} {}: it is longer than {TEXT_BYTES_MAX} bytes",
-                    path.display()
-                );
-                Err(CliError::invalid(what).with_hint("name the file that is meant"))
-            }
-            // Some editors begin a text with a mark of its encoding.
-            Ok(_) => Ok(text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text)),
-            Err(error) => Err(CliError::file(verb, path, &error)),
+        let mut bytes = Vec::new();
+        fs::File::open(path)
+            .and_then(|file| file.take(TEXT_BYTES_MAX + 1).read_to_end(&mut bytes))
+            .map_err(|error| CliError::file(verb, path, &error))?;
+        if bytes.len() as u64 > TEXT_BYTES_MAX {
+            let what = format!(
+                "cannot {verb} {}: it is longer than {TEXT_BYTES_MAX} bytes",
+                path.display()
+            );
+            return Err(CliError::invalid(what).with_hint("name the file that is meant"));
         }
+        CliError::decode(verb, path, &bytes)
+    }
+
+    /// The text of a file's bytes, without a byte-order mark.
+    pub fn decode(verb: &str, path: &Path, bytes: &[u8]) -> Result<String> {
+        values::text::decode(bytes)
+            .map(String::from)
+            .map_err(|error| CliError::invalid(format!("cannot {verb} {}: {error}", path.display())))
     }
 }
 
@@ -129,6 +133,19 @@ impl From<Status> for CliError {
         // A status with a cause was made on this side: no coordinator said it, the connection broke.
         if let Some(cause) = last_cause(&status) {
             return CliError::new(exit_codes::CONNECTION, format!("the connection broke: {cause}"));
+        }
+        // Older coordinators do not name these limits themselves.
+        if let Some((size_bytes, limit_bytes)) = proto::limits::oversized(&status) {
+            let message = match limit_bytes {
+                proto::limits::ANSWER_BYTES_MAX => "answer",
+                _ => "request",
+            };
+            let what =
+                format!("the {message} has {size_bytes} bytes; the limit `{message} size` is {limit_bytes}");
+            return CliError {
+                server_code: Some("too_large".to_owned()),
+                ..CliError::invalid(what)
+            };
         }
         let exit_code = match status.code() {
             Code::Ok => exit_codes::OK,
@@ -218,7 +235,7 @@ impl From<PersonError> for CliError {
     }
 }
 
-/// What lies at the bottom of an error, which is what says most.
+/// The root cause of an error, which is the most specific one.
 fn last_cause(error: &dyn std::error::Error) -> Option<String> {
     let mut cause = error.source()?;
     // Bounded, although causes have no loops.

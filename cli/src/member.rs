@@ -27,8 +27,6 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 const BETTER_WITHIN: Duration = Duration::from_secs(1);
 /// How often the connection is tested, and how long the answer may take: a member that freezes is left for the next.
 const KEEPALIVE: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(3));
-/// Largest answer, in bytes: a page of runs with their steps.
-const ANSWER_BYTES_MAX: usize = 16 << 20;
 
 /// A member that answers.
 pub struct Member {
@@ -126,7 +124,8 @@ async fn ask(endpoints: &[String], at: usize, tls: &ClientTls) -> Result<Member,
                 passes: error.is_transient(),
                 error: error.into(),
             })?;
-        let mut api = OperatorServiceClient::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX);
+        let mut api =
+            OperatorServiceClient::new(channel).max_decoding_message_size(proto::limits::ANSWER_BYTES_MAX);
         // Where there is no choice, the question itself is the best one.
         let status = match endpoints.len() {
             1 => None,

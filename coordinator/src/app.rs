@@ -25,6 +25,7 @@ use crate::api::enroll::Enroll;
 use crate::api::limits::{self, Party};
 use crate::api::operator::{About, Operators};
 use crate::api::peers::Peers;
+use crate::api::sizes::NamedLimit;
 use crate::config::Config;
 use crate::connect::{ConnectionError, Connections};
 use crate::control::Control;
@@ -198,7 +199,7 @@ impl App {
             authorizer.clone(),
             about,
         ))
-        .max_decoding_message_size(protocol::PLAYBOOK_MESSAGE_BYTES_MAX);
+        .max_decoding_message_size(limits::REQUEST_BYTES_MAX);
         let agent = AgentServiceServer::new(Agents::new(hub.clone(), evidence.clone(), control.clone()))
             .max_decoding_message_size(protocol::CHUNK_MESSAGE_BYTES_MAX);
         let peer = PeerServiceServer::new(Peers::new(
@@ -233,7 +234,7 @@ impl App {
             limits::server(Party::Operator)
                 .layer(authorizer.clone())
                 .add_routes(standard)
-                .add_service(operator),
+                .add_service(NamedLimit(operator)),
             listeners.operator,
             &credentials.operator,
         );
@@ -241,7 +242,7 @@ impl App {
             "the agents' server",
             limits::server(Party::Agent)
                 .layer(authorizer.clone())
-                .add_service(agent),
+                .add_service(NamedLimit(agent)),
             listeners.agent,
             &credentials.agent,
         );
@@ -258,7 +259,7 @@ impl App {
             "the enrolment server",
             limits::server(Party::Enroll)
                 .layer(authorizer.clone())
-                .add_service(enroll),
+                .add_service(NamedLimit(enroll)),
             listeners.enroll,
             &credentials.enroll,
         );
@@ -275,7 +276,7 @@ impl App {
         spawn(
             &mut tasks,
             "the leader's work",
-            Leader::new(control.clone(), config.clone(), connections).run(),
+            Leader::new(control.clone(), config.clone(), connections, evidence.clone()).run(),
         );
         spawn(&mut tasks, "evidence upkeep", evidence.keep_copies());
         spawn(

@@ -16,7 +16,7 @@ use tokio::sync::broadcast;
 use tokio::time::Instant;
 
 use crate::peers::{ForwardError, PeerClients};
-use crate::raft::{DiskProblem, Problem, ProposeError, RaftHandle, ReadError};
+use crate::raft::{DiskProblem, ENTRY_BYTES_MAX, Problem, ProposeError, RaftHandle, ReadError};
 use submission::{RETRY_PAUSE_MS, Submission, Tried};
 
 /// How long a linearizable read is tried.
@@ -57,7 +57,9 @@ pub enum SubmitError {
     #[error("the leader was lost while the command was under way: it may have been carried out")]
     OutcomeUnknown,
     /// Larger than an entry may be.
-    #[error("the command is larger than a log entry may be")]
+    #[error(
+        "the change, with all its inputs and hosts, is over the limit `log entry size` of {ENTRY_BYTES_MAX} bytes"
+    )]
     TooLarge,
     /// This node has stopped applying.
     #[error("this node has halted")]

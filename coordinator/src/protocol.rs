@@ -10,8 +10,6 @@ pub const CHUNK_MESSAGE_BYTES_MAX: usize = CHUNK_BYTES_MAX + (64 << 10);
 pub const PEER_MESSAGE_BYTES_MAX: usize = CHUNK_MESSAGE_BYTES_MAX;
 /// A batch of replication messages, whose entries the sender bounds.
 pub const RAFT_MESSAGE_BYTES_MAX: usize = 16 << 20;
-/// A message with a playbook in it.
-pub const PLAYBOOK_MESSAGE_BYTES_MAX: usize = 2 << 20;
 
 /// The metadata key of an error's stable code.
 pub const CODE_KEY: &str = "cordon-code";

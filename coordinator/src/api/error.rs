@@ -7,6 +7,7 @@ use engine::access::Denial;
 use engine::error::AnswerRefusal;
 use engine::id::{AgentId, ApprovalId};
 use engine::names::NoHost;
+use proto::limits::ANSWER_BYTES_MAX;
 use tonic::{Code, Status};
 
 use crate::control::{QueryError, SubmitError};
@@ -78,15 +79,31 @@ pub enum ApiError {
     /// Too many guesses from one address.
     #[error("too many refused requests from your address")]
     TooMany,
-    /// So many events could not be asked about in the time that there is for one request.
+    /// Evaluating the conditions for these events takes longer than one request may.
     #[error(
         "what listens takes too long over {events} events, and none of them was taken; longest took {longest}"
     )]
     TooCostly {
         /// How many they are.
         events: usize,
-        /// Those who took most of the time, and how much of it.
+        /// The slowest listeners, with their times.
         longest: String,
+    },
+    /// The request was not read.
+    #[error("{content} has {size_bytes} bytes; the limit `request size` is {limit_bytes}")]
+    RequestTooLarge {
+        /// What the request carries.
+        content: &'static str,
+        /// Its encoded size.
+        size_bytes: usize,
+        /// The limit of its listener.
+        limit_bytes: usize,
+    },
+    /// The answer was not sent.
+    #[error("the answer has {size_bytes} bytes; the limit `answer size` is {ANSWER_BYTES_MAX}")]
+    AnswerTooLarge {
+        /// Its encoded size.
+        size_bytes: usize,
     },
     /// The state machine refused.
     #[error(transparent)]
@@ -209,6 +226,16 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
             "too_costly",
             "send fewer at once; if it is one, give those triggers a `when` that goes through less of it, or hold them back \
              with `cordon trigger disable`",
+        ),
+        ApiError::RequestTooLarge { .. } => (
+            Code::OutOfRange,
+            "too_large",
+            "send less at once; `cordon hunt FILE` takes long lists of indicators, and docs/limits.md has all limits",
+        ),
+        ApiError::AnswerTooLarge { .. } => (
+            Code::OutOfRange,
+            "too_large",
+            "ask for less at once: a shorter page, or a plan for fewer hosts",
         ),
         ApiError::Refused(refusal) => describe_refusal(refusal),
         ApiError::Submit(error) => describe_submit(error),

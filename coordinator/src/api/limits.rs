@@ -1,8 +1,9 @@
 //! The bounds of each listener, and the tonic server that carries them. The sizes of messages are in
-//! [`crate::protocol`].
+//! [`crate::protocol`] and [`proto::limits`].
 
 use std::time::Duration;
 
+pub(crate) use proto::limits::REQUEST_BYTES_MAX;
 use tonic::transport::Server;
 
 /// Which party a listener is for: each has its own bounds.

@@ -11,4 +11,5 @@ pub mod limits;
 pub mod operator;
 pub mod peers;
 mod plan;
+pub(crate) mod sizes;
 pub mod standard;

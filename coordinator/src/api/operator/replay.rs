@@ -36,10 +36,13 @@ impl Operators {
             HistoryError::Storage(error) => ApiError::Internal(error.to_string()),
         })?;
         history.entries.retain(|(index, _)| *index <= upto);
+        let (evidence, runtime) = (self.evidence.clone(), tokio::runtime::Handle::current());
         apart(move || {
             let base = State::decode(&history.base)
                 .map_err(|error| ApiError::Internal(format!("the checkpoint: {error}")))?;
-            answer(replay(base, &history.entries, &run))
+            answer(replay(base, &history.entries, &run, &|list| {
+                runtime.block_on(evidence.load_list(list.clone()))
+            }))
         })
         .await
     }

@@ -17,6 +17,7 @@ use super::hosts::For;
 use super::{Operators, parse};
 use crate::api::auth::{self, Authorizer};
 use crate::api::error::ApiError;
+use crate::api::sizes::checked_answer;
 use crate::control::Control;
 
 /// How often the caller of a silent stream is checked.
@@ -117,7 +118,7 @@ pub(super) struct Guard {
 type Items<T> = BoxStream<'static, Result<T, Status>>;
 
 impl Guard {
-    pub fn around<T: Send + 'static>(self, items: Items<T>) -> Items<T> {
+    pub fn around<T: prost::Message + 'static>(self, items: Items<T>) -> Items<T> {
         let step = |open: Option<(Guard, Items<T>)>| async move {
             let (guard, mut items) = open?;
             loop {
@@ -126,7 +127,8 @@ impl Guard {
                     return Some((Err(error.into()), None));
                 }
                 if let Ok(item) = next {
-                    return Some((item?, Some((guard, items))));
+                    let item = item?.and_then(|item| Ok(checked_answer(item)?));
+                    return Some((item, Some((guard, items))));
                 }
             }
         };

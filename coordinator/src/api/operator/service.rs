@@ -8,6 +8,7 @@ use tonic::{Request, Response, Status, Streaming};
 use super::Operators;
 use super::scope::Object;
 use crate::api::auth;
+use crate::api::sizes::checked_answer;
 
 /// The service: first the calls that are written out, then a row for each call that is only checked and handed on.
 macro_rules! service {
@@ -24,7 +25,7 @@ macro_rules! service {
                     let refused = |error| self.audited(&operator, method, error);
                     $(self.check_scope(&operator, Object::$object(asked.$field.to_owned())).await.map_err(refused)?;)*
                     let reply = Operators::$rpc(self, operator.clone(), asked).await;
-                    Ok(Response::new(reply.map_err(refused)?))
+                    Ok(Response::new(reply.and_then(checked_answer).map_err(refused)?))
                 }
             )*
         }
@@ -45,7 +46,7 @@ service! {
 
     async fn list_enroll_tokens(&self, request: Request<v1::ListEnrollTokensRequest>) -> Result<Response<v1::ListEnrollTokensReply>, Status> {
         auth::operator(&request)?;
-        Ok(Response::new(Operators::list_enroll_tokens(self).await?))
+        Ok(Response::new(checked_answer(Operators::list_enroll_tokens(self).await?)?))
     }
 
     type WatchRunStream = BoxStream<'static, Result<v1::RunEvent, Status>>;
