@@ -237,7 +237,7 @@ macro_rules! unasked {
                         ..EventTaken::default()
                     })
                     .collect();
-                Ok(Response::new(SendEventsReply { fired: 1, deduplicated: 2, heard: 3, events }))
+                Ok(Response::new(SendEventsReply { fired: 1, deduplicated: 2, heard: 3, events, runs: None }))
             }
 
             /// A file is taken whose bytes are those that were announced.

@@ -118,38 +118,34 @@ fn a_mail_is_kept_on_two_nodes_and_read_once() {
             serde_json::json!({"verdict": "suspicious", "message": sha256})
         );
 
-        // What the input does not allow becomes no run, and it is said why.
+        // The sender learns why there is no run.
         let large = written("large.eml", &format!("{MAIL}{}", "x".repeat(2_000)))?;
-        for (file, why) in [
-            (written("page.html", "<p>")?, "application/octet-stream"),
-            (large, "of at most 1024"),
+        for (file, exit_code, why) in [
+            (written("page.html", "<p>")?, 6, "application/octet-stream"),
+            (large, 6, "of at most 1024"),
+            (written("words.eml", "just words")?, 7, "it is no mail"),
         ] {
-            assert_eq!(hand_in("page", &file)?["fired"], 1);
-            level("why there is no run", LEVEL_MAX, async || {
-                let shown = cordon(&["trigger", "show", "read-report/2", "-o", "json"]).map_err(told)?;
-                Ok(match shown.contains(why) {
-                    true => Ok(()),
-                    false => Err(shown),
-                })
-            })
-            .await?;
+            let refused = Command::new(executable())
+                .args(["--config", &config, "event", "send", "--submission", "page"])
+                .args(["--file", &file, "--json", &who])
+                .output()?;
+            let said = String::from_utf8_lossy(&refused.stderr);
+            assert_eq!(refused.status.code(), Some(exit_code), "{said}");
+            assert!(said.contains(why), "{said}");
         }
-        let words = written("words.eml", "just words")?;
-        let refused = Command::new(executable())
-            .args([
-                "--config",
-                &config,
-                "event",
-                "send",
-                "--submission",
-                "report",
-                "--file",
-                &words,
-            ])
-            .output()?;
-        assert!(!refused.status.success());
-        let said = String::from_utf8_lossy(&refused.stderr);
-        assert!(said.contains("it is no mail"), "{said}");
+
+        // The content says what a file is. The mbox has the first mail again, and a new one.
+        let said = hand_in("report", &written("a.txt", &format!("\u{feff}{MAIL}"))?)?;
+        assert_eq!(said["deduplicated"], 1, "{said}");
+        let mbox = format!("From -\n{MAIL}\nFrom -\n{}", MAIL.replace("<1@", "<2@"));
+        let said = hand_in("report", &written("inbox", &mbox)?)?;
+        assert_eq!(said[0]["sha256"], sha256, "{said}");
+        assert_eq!(said[1]["fired"], 1, "{said}");
+        for run in runs()? {
+            operator
+                .ended(run["id"].as_str().context("an id")?, RUN_MAX)
+                .await?;
+        }
         same_state_everywhere(cluster).await?;
         deployment.end().await
     });

@@ -39,7 +39,16 @@ fn finding(host: &str, severity: u8) -> String {
 /// Sends a stream on standard input; what is said of it, and the exit code.
 fn send(config: &str, events: &str) -> anyhow::Result<(Value, Option<i32>)> {
     let mut child = Command::new(executable())
-        .args(["--config", config, "event", "send", "-", "-o", "json"])
+        .args([
+            "--config",
+            config,
+            "event",
+            "send",
+            "--no-wait",
+            "-",
+            "-o",
+            "json",
+        ])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 
 #[derive(Debug, Subcommand)]
 pub enum Event {
-    /// Send OCSF events: one JSON object, a list, or a stream of objects. The exit code is 7 when some were refused.
+    /// Send OCSF events: one JSON object, a list, or a stream of objects. The exit code is 7 when some were refused, and 6 when a run was.
     Send(SendEvents),
 }
 
@@ -27,12 +27,15 @@ pub struct SendEvents {
     /// The file, of at most 100 MiB.
     #[arg(long = "file", value_name = "FILE", requires = "submission")]
     pub handed_in: Option<PathBuf>,
-    /// Its media type. Without it, a name that ends in .eml is a message/rfc822, whose headers are read.
+    /// Its media type. Without it, a mail is recognised by its content, and an mbox is split into its mails.
     #[arg(long, value_name = "TYPE", requires = "submission")]
     pub media: Option<String>,
     /// A JSON object with further fields of the event, such as `reporter`; `-` is standard input.
     #[arg(long, value_name = "FILE", requires = "submission")]
     pub json: Option<PathBuf>,
+    /// End without waiting for the runs to start, or to be refused.
+    #[arg(long)]
+    pub no_wait: bool,
 }
 
 #[derive(Debug, Subcommand)]

@@ -8,27 +8,30 @@ use std::{
 };
 
 use bytes::Bytes;
+use proto::limits::{SUBMISSION_BYTES_MAX, SUBMISSION_CHUNK_BYTES_MAX};
 use proto::v1::{SubmitChunk, SubmitHeader, SubmitReply};
-use serde_json::json;
+use serde_json::{Value, json};
 
+use super::event::runs::Runs;
 use crate::{
     args::SendEvents,
     client::{Client, request_id},
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, size, tell},
+    output::{Format, Output, clean, size, tell},
 };
 
-/// The largest file that the cluster takes.
-const FILE_BYTES_MAX: u64 = 100 << 20;
 /// The further fields of the event.
 const JSON_BYTES_MAX: u64 = 64 << 10;
-/// One piece of the file.
-const CHUNK_BYTES: usize = 256 << 10;
-/// As what rules are handed in that are too long for the inputs of a run.
-const RULES: &str = "yara-rules";
 /// How long one try may take, with its copy on another node.
 const LONGEST: Duration = Duration::from_secs(300);
+
+/// What became of one file.
+struct Report {
+    text: String,
+    json: Value,
+    exit_code: u8,
+}
 
 pub async fn hand_in(
     out: Output,
@@ -37,71 +40,137 @@ pub async fn hand_in(
     submission: &str,
     file: &Path,
 ) -> Result<u8> {
-    let opened = File::open(file).map_err(|error| CliError::file("read", file, &error))?;
-    let bytes = Bytes::from(bounded(opened, file, FILE_BYTES_MAX)?);
-    let json = match &args.json {
-        None => Vec::new(),
-        Some(path) if path.as_os_str() == "-" => bounded(io::stdin(), path, JSON_BYTES_MAX)?,
-        Some(path) => {
-            let opened = File::open(path).map_err(|error| CliError::file("read", path, &error))?;
-            bounded(opened, path, JSON_BYTES_MAX)?
-        }
-    };
-    let json = String::from_utf8(json).map_err(|_| CliError::invalid("--json is not UTF-8 text"))?;
-    let mail = file
-        .extension()
-        .is_some_and(|end| end.eq_ignore_ascii_case("eml"));
-    let guessed = match mail {
-        true => "message/rfc822",
-        false => "application/octet-stream",
-    };
+    let bytes = read(file, SUBMISSION_BYTES_MAX)?;
     let name = file.file_name().unwrap_or(file.as_os_str());
     let header = SubmitHeader {
         submission: submission.to_owned(),
         file: name.to_string_lossy().into_owned(),
-        media: args.media.clone().unwrap_or_else(|| guessed.to_owned()),
-        json,
-        size_bytes: bytes.len() as u64,
-        request_id: request_id(),
-        keep_only: false,
+        media: args
+            .media
+            .clone()
+            .unwrap_or_else(|| media_of(file, &bytes).to_owned()),
+        json: args.json.as_deref().map(fields).transpose()?.unwrap_or_default(),
+        ..SubmitHeader::default()
     };
-    let reply = submit(client, &header, &bytes).await?;
+    if args
+        .media
+        .as_ref()
+        .is_none_or(|media| media.eq_ignore_ascii_case(mail::RFC822))
+    {
+        let mails = mail::split_mbox(&bytes);
+        if mails.len() > 1 {
+            return hand_in_mbox(out, client, &header, mails, args.no_wait).await;
+        }
+    }
+    let report = hand_in_one(client, header, bytes, args.no_wait).await?;
+    out.one(&report.text, &report.json)?;
+    Ok(report.exit_code)
+}
+
+/// Submits each mail by itself. An invalid one does not hold up the others.
+async fn hand_in_mbox(
+    out: Output,
+    client: &mut Client,
+    mbox: &SubmitHeader,
+    mails: Vec<Vec<u8>>,
+    no_wait: bool,
+) -> Result<u8> {
+    let (mut all, mut exit_code) = (Vec::new(), exit_codes::OK);
+    for (number, bytes) in (1..).zip(mails) {
+        let file = format!("{}#{number}", mbox.file);
+        let header = SubmitHeader {
+            file: file.clone(),
+            media: mail::RFC822.to_owned(),
+            ..mbox.clone()
+        };
+        let report = match hand_in_one(client, header, bytes, no_wait).await {
+            Ok(report) => report,
+            Err(error) if error.exit_code == exit_codes::INVALID => Report {
+                text: format!("refused: {}\n", clean(&error.what)),
+                json: json!({"file": file, "problem": error.what}),
+                exit_code: error.exit_code,
+            },
+            Err(error) => {
+                let what = format!("{file}: {}\nthe mails after it are not submitted", error.what);
+                return Err(CliError { what, ..error });
+            }
+        };
+        exit_code = exit_code.max(report.exit_code);
+        match out.format {
+            Format::Json => all.push(report.json),
+            _ => out.one(&format!("{}: {}", clean(&file), report.text), &report.json)?,
+        }
+    }
+    if let Format::Json = out.format {
+        out.json(&all.into())?;
+    }
+    Ok(exit_code)
+}
+
+async fn hand_in_one(
+    client: &mut Client,
+    mut header: SubmitHeader,
+    bytes: Vec<u8>,
+    no_wait: bool,
+) -> Result<Report> {
+    (header.size_bytes, header.request_id) = (bytes.len() as u64, request_id());
+    let reply = submit(client, &header, &bytes.into()).await?;
     let event = reply.event.unwrap_or_default();
     let notes: Vec<String> = event.events.into_iter().flat_map(|event| event.notes).collect();
     for note in &notes {
-        tell(format_args!("{}", clean(note)));
+        tell(clean(note));
     }
-    let text = format!(
-        "{} ({}) is evidence on {} coordinators: {} to become runs, {} seen before\n",
-        clean(&reply.sha256),
-        size(reply.size_bytes),
-        reply.copies,
-        event.fired,
-        event.deduplicated
-    );
-    let value = json!({
-        "sha256": reply.sha256, "size_bytes": reply.size_bytes, "copies": reply.copies, "fired": event.fired,
-        "deduplicated": event.deduplicated, "notes": notes,
-    });
-    out.one(&text, &value)?;
-    Ok(exit_codes::OK)
+    let mut runs = Runs::default();
+    runs.follow(header.request_id, event.runs, &[]);
+    runs.finish(client, no_wait).await;
+    Ok(Report {
+        text: format!(
+            "{} ({}) is evidence on {} coordinators: {} to become runs, {} seen before\n{}",
+            clean(&reply.sha256),
+            size(reply.size_bytes),
+            reply.copies,
+            runs.remaining(event.fired.into()),
+            event.deduplicated,
+            runs.summary()
+        ),
+        json: json!({
+            "sha256": reply.sha256, "size_bytes": reply.size_bytes, "copies": reply.copies, "fired": event.fired,
+            "deduplicated": event.deduplicated, "notes": notes, "file": header.file, "media": header.media,
+            "runs": runs.to_json(),
+        }),
+        exit_code: runs.exit_code(),
+    })
 }
 
-/// Makes YARA rules evidence, and starts nothing by it. Their SHA-256.
-pub async fn keep(client: &mut Client, name: &str, rules: Bytes) -> Result<String> {
-    let header = SubmitHeader {
-        submission: RULES.to_owned(),
-        file: format!("{name}.yar"),
-        media: "text/plain".to_owned(),
-        json: String::new(),
-        size_bytes: rules.len() as u64,
-        request_id: request_id(),
-        keep_only: true,
+/// A file with the name of a mail is sent as one, so that the cluster says why it is none.
+fn media_of(file: &Path, bytes: &[u8]) -> &'static str {
+    let is_named = |wanted| {
+        file.extension()
+            .is_some_and(|end| end.eq_ignore_ascii_case(wanted))
     };
-    Ok(submit(client, &header, &rules).await?.sha256)
+    match mail::recognize(bytes) {
+        Some(media) => media,
+        None if is_named("eml") || is_named("msg") => mail::RFC822,
+        None => "application/octet-stream",
+    }
 }
 
-async fn submit(client: &mut Client, header: &SubmitHeader, bytes: &Bytes) -> Result<SubmitReply> {
+/// The text of `--json`.
+fn fields(path: &Path) -> Result<String> {
+    let bytes = match path.as_os_str() == "-" {
+        true => bounded(io::stdin(), path, JSON_BYTES_MAX)?,
+        false => read(path, JSON_BYTES_MAX)?,
+    };
+    CliError::decode("read", path, &bytes)
+}
+
+fn read(path: &Path, bytes_max: u64) -> Result<Vec<u8>> {
+    let file = File::open(path).map_err(|error| CliError::file("read", path, &error))?;
+    bounded(file, path, bytes_max)
+}
+
+/// Uploads one file.
+pub(super) async fn submit(client: &mut Client, header: &SubmitHeader, bytes: &Bytes) -> Result<SubmitReply> {
     client
         .call_within(LONGEST, async |mut api| {
             api.submit(tokio_stream::iter(chunks(header, bytes))).await
@@ -115,21 +184,23 @@ fn chunks(header: &SubmitHeader, bytes: &Bytes) -> Vec<SubmitChunk> {
         header: Some(header.clone()),
         data: Bytes::new(),
     };
-    let pieces = (0..bytes.len()).step_by(CHUNK_BYTES).map(|at| SubmitChunk {
-        header: None,
-        data: bytes.slice(at..bytes.len().min(at + CHUNK_BYTES)),
-    });
+    let pieces = (0..bytes.len())
+        .step_by(SUBMISSION_CHUNK_BYTES_MAX)
+        .map(|at| SubmitChunk {
+            header: None,
+            data: bytes.slice(at..bytes.len().min(at + SUBMISSION_CHUNK_BYTES_MAX)),
+        });
     std::iter::once(header).chain(pieces).collect()
 }
 
-/// All of it, if it is not too much.
+/// Reads to the end, and refuses more than `most` bytes.
 pub fn bounded(source: impl io::Read, path: &Path, most: u64) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let read = source.take(most + 1).read_to_end(&mut bytes);
     read.map_err(|error| CliError::file("read", path, &error))?;
     match bytes.len() as u64 > most {
         true => Err(CliError::invalid(format!(
-            "{} has more than {most} bytes, which is the most that is taken",
+            "{} has more than {most} bytes, which is the limit for such a file (docs/limits.md)",
             path.display()
         ))),
         false => Ok(bytes),

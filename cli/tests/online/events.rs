@@ -72,3 +72,73 @@ async fn a_file_that_is_too_large_is_not_sent() {
     );
     assert!(cluster.asked[0].lock().unwrap().submissions.is_empty());
 }
+
+/// Sends a file. Returns the events that arrived, without white space, and standard error.
+async fn arrived(file: impl AsRef<[u8]>) -> (String, String) {
+    let cluster = Cluster::start(vec![Script::default()]).await;
+    // The scripted cluster has no room for its first request.
+    cluster.asked[0].lock().unwrap().events.push(Default::default());
+    std::fs::write(cluster.path("events.json"), file).unwrap();
+    let output = cluster.cordon("event send events.json").await;
+    let asked = cluster.asked[0].lock().unwrap();
+    let events: Vec<_> = asked
+        .events
+        .iter()
+        .flat_map(|request| request.events.clone())
+        .collect();
+    (
+        events.join("|").replace([' ', '\r', '\n'], "").replace('"', "'"),
+        err(&output),
+    )
+}
+
+#[tokio::test]
+async fn events_are_found_however_they_are_written() {
+    for text in [
+        "{'a':'\\'{'}\n\n{'b':[{}]}",
+        "{'a':'\\'{'} {'b':[{}]}\n \n",
+        "\u{feff}{'a':'\\'{'}\r\n\u{feff}{'b':[{}]}\r\n",
+        "{\n 'a':'\\'{'\n}{\n'b':[\n{}\n]\n}",
+        "\u{feff}\n\n [{'a':'\\'{'},\n{'b':[{}]}]",
+    ] {
+        let (text, expected) = (text.replace('\'', "\""), "{'a':'\\'{'}|{'b':[{}]}");
+        assert_eq!(arrived(&text).await, (expected.into(), String::new()), "{text}");
+        let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let note = "note: the input was read as UTF-16\n";
+        assert_eq!(arrived(utf16).await, (expected.into(), note.into()), "{text}");
+    }
+}
+
+#[tokio::test]
+async fn no_piece_of_broken_json_becomes_an_event() {
+    for (text, expected, problem) in [
+        ("{}\n\nnonsense\n{}\n", "{}|{}", "line 3: not JSON"),
+        ("{}\n{'a':'cut\n{}\n", "{}|{}", "line 2: not JSON"),
+        ("{}\n{'a':\n", "{}", "cut off"),
+        ("{'a':\n{'piece':1}\n{}\n", "{}", "lines 1 to 2 are left out"),
+        (
+            "{\n 'a':[\n  {'piece':1}\n ],\n}\n{}",
+            "{}",
+            "trailing comma at line 5",
+        ),
+        (
+            "{\n'a':[\n{'piece':1}\n{'piece':2}\n{'piece':3}\n]\n}",
+            "",
+            "nothing from here on",
+        ),
+        ("{\n 'piece':1\n },\n 'b':\n {'piece':2}\n}", "", "lines 1 to 6"),
+        ("{\n 'piece':1\n }\n 'b':2\n}", "", "lines 1 to 5"),
+        ("{'piece':1}, 'b':{'piece':2}}\n{}", "{}", "line 1: not JSON"),
+        ("  {'piece':1},\n  {'piece':2}\n ]\n}\n{}", "{}", "lines 1 to 4"),
+        ("{\n 'a':1\n{\n}", "{}", "lines 1 to 2"),
+        ("[{}, ", "", "not a list"),
+        ("[{'a':1,'a':2}]", "", "`a` is given twice"),
+    ] {
+        let (events, said) = arrived(text.replace('\'', "\"")).await;
+        assert_eq!(events, expected, "{text}");
+        assert!(
+            said.contains(problem) && said.lines().count() == 1,
+            "{text}: {said}"
+        );
+    }
+}

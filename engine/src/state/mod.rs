@@ -141,6 +141,12 @@ impl State {
         let comes_again = matches!(reply, Reply::Refused(Refusal::Stale | Refusal::Full(_)));
         if let Some((id, fingerprint)) = asked.filter(|_| !comes_again) {
             self.dedup.remember(id, fingerprint, reply.clone());
+            if let Reply::Events {
+                fired: fired @ 1.., ..
+            } = reply
+            {
+                self.triggers.attribute_to(id, fired);
+            }
         }
         let stamp = (self.applied_index, self.now);
         let names_hosts = self.policy().is_some();

@@ -7,6 +7,7 @@
 
 mod apply;
 mod keys;
+mod outcomes;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -23,6 +24,8 @@ use crate::limits::{
 use crate::time::Timestamp;
 
 use keys::{Seen, Windows};
+use outcomes::Outcomes;
+pub use outcomes::{Cause, NotStarted, RequestOutcome};
 
 /// A trigger that is armed, or held back.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -76,7 +79,7 @@ pub struct TriggerCounts {
     pub deduplicated: u64,
     /// Runs that were left out, as `limits.concurrency` says.
     pub dropped: u64,
-    /// Runs that there could not be: see the last problem.
+    /// Runs that were refused: see the last problem.
     pub refused: u64,
     /// Events without a key.
     pub broken: u64,
@@ -86,7 +89,7 @@ pub struct TriggerCounts {
     pub missed: u64,
 }
 
-/// What is to become a run.
+/// A triggered run that waits to start.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Firing {
     /// Its number.
@@ -139,9 +142,10 @@ pub struct Triggers {
     firing_bytes: usize,
     /// Derived: the numbers of each playbook's firings.
     by_playbook: BTreeMap<String, BTreeSet<u64>>,
+    outcomes: Outcomes,
 }
 
-/// All of it, as it is written.
+/// The triggers as a snapshot writes them.
 #[derive(Serialize)]
 pub(crate) struct Writing<'a> {
     triggers: Vec<&'a Trigger>,
@@ -150,7 +154,7 @@ pub(crate) struct Writing<'a> {
     listeners: u64,
 }
 
-/// And as it is read.
+/// The triggers as a snapshot is read.
 #[derive(Default, Deserialize)]
 pub(crate) struct Written {
     triggers: Vec<Trigger>,
@@ -165,7 +169,7 @@ impl Triggers {
         self.by_id.values()
     }
 
-    /// Those that nobody holds back.
+    /// The enabled triggers.
     pub fn armed(&self) -> impl Iterator<Item = &Trigger> {
         self.iter().filter(|trigger| trigger.disabled.is_none())
     }
@@ -175,17 +179,17 @@ impl Triggers {
         self.by_id.get(id)
     }
 
-    /// What is to become runs, the oldest first.
+    /// The firings, the oldest first.
     pub fn firings(&self) -> impl Iterator<Item = &Firing> {
         self.firings.values()
     }
 
-    /// One of them.
+    /// A firing by its number.
     pub fn firing(&self, id: u64) -> Option<&Firing> {
         self.firings.get(&id)
     }
 
-    /// The oldest of the playbook whose turn it is behind another one's: in the order of their names, and around.
+    /// The oldest firing of the next playbook. Playbooks take turns in the order of their names.
     pub fn next_firing(&self, behind: &str) -> Option<&Firing> {
         let later = (Bound::Excluded(behind), Bound::Unbounded);
         let mut turns = self.by_playbook.range::<str, _>(later).chain(&self.by_playbook);
@@ -197,7 +201,7 @@ impl Triggers {
         self.listeners
     }
 
-    /// There never was one: such a state is written as if there were none.
+    /// No trigger was ever armed, so snapshots leave this part out.
     pub(crate) fn is_nothing(&self) -> bool {
         self.by_id.is_empty() && self.last == 0 && self.listeners == 0
     }
@@ -246,7 +250,7 @@ impl Triggers {
         Some(firing)
     }
 
-    /// What is to become a run.
+    /// Queues a run.
     fn fire(
         &mut self,
         id: &TriggerId,

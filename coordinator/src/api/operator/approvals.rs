@@ -113,10 +113,7 @@ impl Operators {
     async fn filled_in(&self, operator: &str, id: ApprovalId, output_json: &str) -> Result<Value, ApiError> {
         let given: Value = match output_json {
             "" => Value::Object(serde_json::Map::new()),
-            text => serde_json::from_str(text).map_err(|error| ApiError::Invalid {
-                field: "output_json",
-                problem: error.to_string(),
-            })?,
+            text => super::parse_json("output_json", text)?,
         };
         let asked = self.control.query(|state| {
             let approval = state.approval(id)?;

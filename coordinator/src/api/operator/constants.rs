@@ -31,10 +31,7 @@ impl Operators {
         let value = match asked.value_json.as_str() {
             "" => None,
             text => {
-                let value: Value = serde_json::from_str(text).map_err(|error| ApiError::Invalid {
-                    field: "value_json",
-                    problem: error.to_string(),
-                })?;
+                let value: Value = super::parse_json("value_json", text)?;
                 Some(canonical_json(&value).into())
             }
         };

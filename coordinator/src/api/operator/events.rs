@@ -16,10 +16,10 @@ use crate::api::error::ApiError;
 
 /// How often events are weighed again because something else began to listen meanwhile.
 const WEIGHED_MAX: usize = 20;
-/// How long the events of one request may be weighed at once: less than who sends them waits.
+/// How long the events of one request may be weighed at once. Clients wait longer.
 const WEIGHING_MAX: Duration = Duration::from_secs(5);
-/// Of those who took too long, so many are named.
-const TOLD_MAX: usize = 5;
+/// The slowest listeners that an error names.
+const NAMED_MAX: usize = 5;
 
 impl Operators {
     pub(super) async fn send_events(
@@ -38,13 +38,14 @@ impl Operators {
         }
         // Without an id of the sender's, a proposal whose answer is lost is still made once.
         let id = request(&asked.request_id)?.unwrap_or_else(|| RequestId(uuid::Uuid::now_v7()));
+        let wait_ms = asked.wait_ms;
         let read = apart(move || Ok(read_all(&asked))).await?;
         let good: Vec<Event> = read
             .iter()
             .filter_map(|event| event.as_ref().ok())
             .cloned()
             .collect();
-        let (matched, came) = self.take(operator, id, good).await?;
+        let (matched, counts) = self.take(operator, id, good).await?;
         let mut matched = matched.into_iter();
         let events = read.into_iter().map(|event| match event {
             Err(problem) => v1::EventTaken {
@@ -55,18 +56,19 @@ impl Operators {
         });
         Ok(v1::SendEventsReply {
             events: events.collect(),
-            ..came
+            runs: self.triggered_runs(id, counts.fired, wait_ms).await,
+            ..counts
         })
     }
 
-    /// Weighs events and commits what came of it, until nothing else has begun to listen in between.
+    /// Weighs events and commits the result, until nothing else has begun to listen in between.
     pub(super) async fn take(
         &self,
         operator: String,
         id: RequestId,
         events: Vec<Event>,
     ) -> Result<(Vec<Matched>, v1::SendEventsReply), ApiError> {
-        let mut came = v1::SendEventsReply::default();
+        let mut counts = v1::SendEventsReply::default();
         let events: Arc<[Event]> = events.into();
         let permit = CpuPermit::acquire(&self.weighing).await?;
         for _ in 0..WEIGHED_MAX {
@@ -77,9 +79,9 @@ impl Operators {
             let asking = events.clone();
             let asked = permit
                 .run(move || {
-                    // From here on: a leader may have been waited for.
-                    let mut time = Time::new();
-                    Ok(listeners.ask(&asking, |next| time.goes_to(next)))
+                    // The wait for a leader does not count.
+                    let mut time = Stopwatch::new();
+                    Ok(listeners.ask(&asking, |next| time.switch_to(next)))
                 })
                 .await?;
             let weighed = match asked {
@@ -99,9 +101,9 @@ impl Operators {
                 }
             };
             let reply = match (before, weighed.command) {
-                // It was taken; only the answer was lost. What it was for may listen no more.
+                // A repeated request gets the first answer, even if the listeners have changed.
                 (Some(reply), _) => reply,
-                (None, None) => return Ok((weighed.matched, came)),
+                (None, None) => return Ok((weighed.matched, counts)),
                 (None, Some(command)) => {
                     let envelope = Envelope {
                         request: Some(id),
@@ -117,8 +119,8 @@ impl Operators {
                     deduplicated,
                     heard,
                 } => {
-                    (came.fired, came.deduplicated, came.heard) = (fired, deduplicated, heard);
-                    return Ok((weighed.matched, came));
+                    (counts.fired, counts.deduplicated, counts.heard) = (fired, deduplicated, heard);
+                    return Ok((weighed.matched, counts));
                 }
                 Reply::Refused(Refusal::Stale | Refusal::RequestReused) => {}
                 Reply::Refused(refusal) => return Err(refusal.into()),
@@ -129,27 +131,27 @@ impl Operators {
     }
 }
 
-/// The time for weighing is over: who took most of it.
+/// The time for weighing is over. Names the slowest listeners.
 struct TooLong(String);
 
-/// What the time of one request's events goes to.
-struct Time<'a> {
+/// Measures how long each listener takes over the events of one request.
+struct Stopwatch<'a> {
     begun: Instant,
-    /// Who is asked, and since when.
+    /// The current listener, and when it began.
     now: Option<(Listener<'a>, Instant)>,
     by: BTreeMap<Listener<'a>, Duration>,
 }
 
-impl<'a> Time<'a> {
-    fn new() -> Time<'a> {
-        Time {
+impl<'a> Stopwatch<'a> {
+    fn new() -> Stopwatch<'a> {
+        Stopwatch {
             begun: Instant::now(),
             now: None,
             by: BTreeMap::new(),
         }
     }
 
-    fn goes_to(&mut self, next: Listener<'a>) -> Result<(), TooLong> {
+    fn switch_to(&mut self, next: Listener<'a>) -> Result<(), TooLong> {
         let now = Instant::now();
         if let Some((last, since)) = self.now.replace((next, now)) {
             *self.by.entry(last).or_default() += now - since;
@@ -163,15 +165,15 @@ impl<'a> Time<'a> {
     fn longest(&self) -> String {
         let mut all: Vec<_> = self.by.iter().collect();
         all.sort_by_key(|(_, took)| std::cmp::Reverse(**took));
-        let told = all.iter().take(TOLD_MAX);
-        let told: Vec<_> = told
+        let slowest = all.iter().take(NAMED_MAX);
+        let slowest: Vec<_> = slowest
             .map(|(who, took)| format!("{who} ({} ms)", took.as_millis()))
             .collect();
-        told.join(", ")
+        slowest.join(", ")
     }
 }
 
-/// Checks each; of those that are not taken, why.
+/// Each event, or the reason for refusing it.
 fn read_all(asked: &v1::SendEventsRequest) -> Vec<Result<Event, String>> {
     let class = Some(asked.class.as_str()).filter(|class| !class.is_empty());
     let webhook = Some(asked.webhook.as_str()).filter(|name| !name.is_empty());

@@ -25,6 +25,7 @@ mod service;
 mod stop;
 mod submissions;
 mod tokens;
+mod triggered_runs;
 mod triggers;
 mod users;
 mod watch;
@@ -47,7 +48,7 @@ use crate::peers::PeerClients;
 const PAGE_BYTES_MAX: usize = 1 << 20;
 /// Things in an answer when no limit is asked for.
 const PAGE_DEFAULT: usize = 100;
-/// And when a large one is.
+/// Things in an answer, whatever limit is asked for.
 const PAGE_MAX: usize = 1_000;
 
 /// Plans that are drawn at once on one node.
@@ -65,9 +66,9 @@ pub struct Operators {
     about: About,
     /// Drawing a plan over a large fleet takes a processor for seconds: so many at once, others wait.
     drawing: Arc<Semaphore>,
-    /// So does checking a playbook that is published, one after another: it holds up no run.
+    /// Published playbooks are checked one at a time, apart from plans.
     publishing: Arc<Semaphore>,
-    /// So do conditions over events, if they like.
+    /// Limits the requests whose events or mails are evaluated at once.
     weighing: Arc<Semaphore>,
     /// Sets of YARA rules that were checked before.
     rules: rules::Checked,
@@ -183,6 +184,14 @@ fn parse<T: std::str::FromStr<Err = engine::id::InvalidId>>(
             field,
             problem: error.to_string(),
         })
+}
+
+/// Parses the JSON of a request's field. A name that is given twice is refused.
+fn parse_json(field: &'static str, text: &str) -> Result<serde_json::Value, ApiError> {
+    values::json::parse(text).map_err(|error| ApiError::Invalid {
+        field,
+        problem: error.to_string(),
+    })
 }
 
 fn not_found(what: &'static str, name: impl ToString) -> ApiError {

@@ -135,10 +135,7 @@ fn bind(playbook_yaml: &str, inputs_json: &str, config: Value) -> Result<Asked, 
         playbook::compile(playbook_yaml).map_err(|problems| ApiError::Playbook(problems.to_string()))?;
     let given: Value = match inputs_json {
         "" => json!({}),
-        text => serde_json::from_str(text).map_err(|error| ApiError::Invalid {
-            field: "inputs_json",
-            problem: error.to_string(),
-        })?,
+        text => super::parse_json("inputs_json", text)?,
     };
     let warnings = compiled.warnings.iter().map(playbook::Problem::in_line).collect();
     let draft = Draft::bind(compiled.manifest, &given, config)

@@ -1,32 +1,25 @@
 //! Files that are handed in: kept as evidence first, then weighed as an event.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use engine::access::Permission;
 use engine::command::HandedIn;
 use engine::events::{Event, Source, read_any};
 use engine::id::{Digest, RequestId};
-use mail_parser::{Address, HeaderName, MessageParser};
+use proto::limits::{SUBMISSION_BYTES_MAX, SUBMISSION_CHUNK_BYTES_MAX};
 use proto::v1;
 use serde_json::{Map, Value, json};
+use tokio::sync::Semaphore;
 use tonic::{Status, Streaming};
 
-use super::plans::apart;
-use super::{Operators, request};
+use super::plans::CpuPermit;
+use super::{Operators, parse_json, request};
 use crate::api::error::ApiError;
 use crate::evidence::handed_in::{Handed, Handing};
 
-/// The largest file that can be handed in.
-const FILE_BYTES_MAX: u64 = 100 << 20;
-/// One chunk of it.
-const CHUNK_BYTES_MAX: usize = 256 << 10;
-/// The media type of a mail.
-const MAIL: &str = "message/rfc822";
-/// So much of a mail is read for its headers.
-const MAIL_HEADERS_BYTES_MAX: u64 = 256 << 10;
-/// Addresses of one header that the event has.
-const ADDRESSES_MAX: usize = 50;
-/// Characters of a header that the event has.
-const HEADER_CHARS_MAX: usize = 1_000;
+/// The media type of a file about which nothing is known.
+const UNKNOWN_MEDIA: &str = "application/octet-stream";
 
 fn invalid(field: &'static str, problem: impl Into<String>) -> ApiError {
     ApiError::Invalid {
@@ -43,7 +36,7 @@ impl Operators {
     ) -> Result<v1::SubmitReply, Status> {
         let first = chunks.message().await?;
         let first = first.ok_or_else(|| invalid("header", "nothing was sent"))?;
-        let header = first
+        let mut header = first
             .header
             .ok_or_else(|| invalid("header", "the first message has none"))?;
         let needed = if header.keep_only {
@@ -58,16 +51,19 @@ impl Operators {
         check_role()?;
         let fields = fields(&header.json)?;
         let id = request(&header.request_id)?.unwrap_or_else(|| RequestId(uuid::Uuid::now_v7()));
-        if header.size_bytes > FILE_BYTES_MAX {
+        if header.size_bytes > SUBMISSION_BYTES_MAX {
             return Err(invalid(
                 "file",
-                format!("it has {} bytes, of at most {FILE_BYTES_MAX}", header.size_bytes),
+                format!(
+                    "it has {} bytes; the limit `submitted file` is {SUBMISSION_BYTES_MAX}",
+                    header.size_bytes
+                ),
             )
             .into());
         }
         let mut handing = self
             .evidence
-            .begin_handing_in(FILE_BYTES_MAX)
+            .begin_handing_in(SUBMISSION_BYTES_MAX)
             .await
             .map_err(ApiError::from)?;
         if let Err(error) = receive(&mut handing, first.data, &mut chunks).await {
@@ -78,7 +74,8 @@ impl Operators {
         }
         let handed = handing.finish().await.map_err(ApiError::from)?;
         // An upload can take long, and the role may be gone by its end.
-        let event = match check_role().and(event_of(&header, fields, &handed).await) {
+        let event = event_of(&mut header, fields, &handed, &self.weighing).await;
+        let (event, notes) = match check_role().and(event) {
             Ok(event) => event,
             Err(error) => {
                 if let Err(left) = handed.give_up().await {
@@ -107,13 +104,19 @@ impl Operators {
                 event: None,
             });
         }
-        let (matched, came) = self.take(operator, id, vec![event]).await?;
-        let events = matched.into_iter().map(super::events::taken).collect();
+        let (mut matched, counts) = self.take(operator, id, vec![event]).await?;
+        let mut taken = super::events::taken(matched.pop().unwrap_or_default());
+        taken.notes.extend(notes);
+        let runs = self.triggered_runs(id, counts.fired, None).await;
         Ok(v1::SubmitReply {
             sha256: sha256.to_string(),
             size_bytes,
             copies,
-            event: Some(v1::SendEventsReply { events, ..came }),
+            event: Some(v1::SendEventsReply {
+                events: vec![taken],
+                runs,
+                ..counts
+            }),
         })
     }
 }
@@ -125,8 +128,12 @@ async fn receive(
 ) -> Result<(), Status> {
     let mut next = Some(first);
     while let Some(data) = next {
-        if data.len() > CHUNK_BYTES_MAX {
-            return Err(invalid("data", format!("a chunk has more than {CHUNK_BYTES_MAX} bytes")).into());
+        if data.len() > SUBMISSION_CHUNK_BYTES_MAX {
+            return Err(invalid(
+                "data",
+                format!("a chunk has more than {SUBMISSION_CHUNK_BYTES_MAX} bytes"),
+            )
+            .into());
         }
         handing.append(data).await.map_err(ApiError::from)?;
         next = chunks.message().await?.map(|chunk| chunk.data);
@@ -134,28 +141,30 @@ async fn receive(
     Ok(())
 }
 
-/// What the sender says besides. It cannot say what the file is.
+/// The sender's own fields of the event. They cannot replace those that describe the file.
 fn fields(text: &str) -> Result<Map<String, Value>, ApiError> {
     if text.is_empty() {
         return Ok(Map::new());
     }
-    let fields: Map<String, Value> = serde_json::from_str(text)
-        .map_err(|error| invalid("json", format!("it is no JSON object: {error}")))?;
+    let Value::Object(fields) = parse_json("json", text)? else {
+        return Err(invalid("json", "it is no JSON object"));
+    };
     match ["raw", "email"].iter().find(|name| fields.contains_key(**name)) {
         Some(name) => Err(invalid(
             "json",
-            format!("`{name}` is told of the file itself: leave it out"),
+            format!("`{name}` is read from the file itself: leave it out"),
         )),
         None => Ok(fields),
     }
 }
 
-/// The event that a file is.
+/// The event for a file, and notes for its sender.
 async fn event_of(
-    header: &v1::SubmitHeader,
+    header: &mut v1::SubmitHeader,
     mut fields: Map<String, Value>,
     handed: &Handed,
-) -> Result<Event, ApiError> {
+    permits: &Arc<Semaphore>,
+) -> Result<(Event, Vec<String>), ApiError> {
     if handed.size_bytes != header.size_bytes {
         return Err(invalid(
             "file",
@@ -171,95 +180,53 @@ async fn event_of(
             "it has no name: say the one that triggers have",
         ));
     }
+    let mut notes = Vec::new();
+    if let Some(headers) = read_mail(&mut header.media, handed, permits).await? {
+        fields.insert("email".to_owned(), json!(headers));
+        notes = headers.notes;
+    }
     let raw = json!({
         "sha256": handed.sha256, "size_bytes": handed.size_bytes, "media": header.media, "name": header.file,
     });
     fields.insert("raw".to_owned(), raw);
-    if header.media.eq_ignore_ascii_case(MAIL) {
-        let beginning = handed.beginning(MAIL_HEADERS_BYTES_MAX).await?;
-        let email = apart(move || {
-            email(&beginning).ok_or_else(|| {
-                invalid(
-                    "file",
-                    "it is no mail (message/rfc822): its beginning has no From, Date, Subject or Message-ID; name what it is \
-                     with --media",
-                )
-            })
-        });
-        fields.insert("email".to_owned(), email.await?);
-    }
     let text = Value::Object(fields).to_string();
     let source = Source::Submission(header.submission.clone());
     let event = read_any(&text, source).map_err(|problem| invalid("json", problem.to_string()))?;
-    // What came in is the file.
+    // The file's hash identifies the event.
     let sha256: Digest = handed.sha256;
-    Ok(Event { sha256, ..event })
+    Ok((Event { sha256, ..event }, notes))
 }
 
-/// The headers of a mail that tell it from others. None: there are none.
-fn email(bytes: &[u8]) -> Option<Value> {
-    let message = MessageParser::new()
-        .with_minimal_headers()
-        .with_message_ids()
-        .parse_headers(bytes)?;
-    let known = [
-        HeaderName::From,
-        HeaderName::Date,
-        HeaderName::Subject,
-        HeaderName::MessageId,
-    ];
-    if !known.into_iter().any(|name| message.header(name).is_some()) {
-        return None;
+/// The headers, if the file is a mail. Sets `media` by the content if it is empty, or names the other kind of mail.
+async fn read_mail(
+    media: &mut String,
+    handed: &Handed,
+    permits: &Arc<Semaphore>,
+) -> Result<Option<mail::Headers>, ApiError> {
+    let declared = [mail::RFC822, mail::OUTLOOK]
+        .into_iter()
+        .find(|kind| media.eq_ignore_ascii_case(kind));
+    if declared.is_none() && !media.is_empty() {
+        return Ok(None);
     }
-    let from = addresses(message.from());
-    let mut email = json!({
-        "from": from.first(), "to": addresses(message.to()), "subject": message.subject().map(cut),
+    // The permit also limits the number of files in memory.
+    let permit = CpuPermit::acquire(permits).await?;
+    let file = handed.beginning(SUBMISSION_BYTES_MAX).await?;
+    let read = permit.run(move || match mail::recognize(&file).or(declared) {
+        None => Ok((UNKNOWN_MEDIA, None)),
+        Some(kind) => {
+            let headers = mail::headers(&file).map_err(|error| invalid("file", error.to_string()))?;
+            Ok((kind, Some(headers)))
+        }
     });
-    // A condition can ask for these with has().
-    if let Some(id) = message.message_id() {
-        email["message_uid"] = cut(id).into();
-    }
-    if let Some(date) = message.date() {
-        email["date"] = date.to_rfc3339().into();
-    }
-    Some(email)
-}
-
-fn addresses(header: Option<&Address<'_>>) -> Vec<String> {
-    let all = header.into_iter().flat_map(Address::iter);
-    all.filter_map(|address| address.address())
-        .take(ADDRESSES_MAX)
-        .map(cut)
-        .collect()
-}
-
-fn cut(text: &str) -> String {
-    text.chars().take(HEADER_CHARS_MAX).collect()
+    let (kind, headers) = read.await?;
+    *media = kind.to_owned();
+    Ok(headers)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_mail_is_told_by_its_headers() {
-        let mail = b"From: Anna <anna@example.org>\r\nTo: b@example.org, c@example.org\r\nSubject: =?utf-8?q?Gr=C3=BC=C3=9Fe?=\r\n\
-            Message-ID: <1@example.org>\r\nDate: Tue, 24 Nov 2026 10:00:00 +0100\r\n\r\nhello\r\n";
-        assert_eq!(
-            email(mail).expect("a mail"),
-            json!({
-                "from": "anna@example.org", "to": ["b@example.org", "c@example.org"], "subject": "Gr\u{fc}\u{df}e",
-                "message_uid": "1@example.org", "date": "2026-11-24T10:00:00+01:00",
-            })
-        );
-    }
-
-    #[test]
-    fn what_is_no_mail_is_told_from_one() {
-        for text in [&b""[..], b"\x7fELF\x02\x01", b"{\"a\": 1}", b"just words\r\n\r\n"] {
-            assert_eq!(email(text), None, "{text:?}");
-        }
-    }
 
     #[test]
     fn the_sender_cannot_say_what_the_file_is() {

@@ -7,7 +7,7 @@ use playbook::manifest::{OnConflict, TriggerOn};
 use serde_json::json;
 
 use super::keys::{Seen, Windows};
-use super::{Disabled, Firing, Trigger};
+use super::{Cause, Disabled, Firing, NotStarted, Trigger};
 use crate::command::{Fired, Hit, NewEvent, Publish, Schedule, StartRun, TakeEvents};
 use crate::effect::Reply;
 use crate::error::Refusal;
@@ -56,7 +56,8 @@ impl State {
             }
         }
         let mut heard = 0;
-        for event in &taken.events {
+        for (position, event) in taken.events.iter().enumerate() {
+            let first_firing = self.triggers.last + 1;
             for hit in &event.hits {
                 match hit {
                     Hit::Trigger { of, by, dedupe } => {
@@ -68,6 +69,16 @@ impl State {
                     }
                 }
             }
+            for firing in first_firing..=self.triggers.last {
+                let sha256 = event.sha256;
+                let identical = taken.events[..position]
+                    .iter()
+                    .filter(|other| other.sha256 == sha256);
+                let occurrence = identical.count() as u32;
+                self.triggers
+                    .outcomes
+                    .set_off(firing, Cause { sha256, occurrence });
+            }
         }
         let fired = (self.triggers.last - before) as u32;
         ctx.out.triggers |= fired > 0;
@@ -78,7 +89,7 @@ impl State {
         })
     }
 
-    /// An event is for a trigger: it fires, or counts, or was seen. How many were seen.
+    /// Fires a trigger, or counts the event for its threshold. Returns 1 for a duplicate.
     fn trigger_hit(
         &mut self,
         event: &NewEvent,
@@ -148,7 +159,7 @@ impl State {
                 playbook: publish.name.clone(),
                 number,
             };
-            // What waits for the same is the same, wherever it stands; otherwise what stood in this place.
+            // An old trigger is matched by its declaration, or else by its position.
             let same = before
                 .iter()
                 .find(|(_, old)| *old.declared == *declared)
@@ -168,7 +179,7 @@ impl State {
                     id: id.clone(),
                     ..old
                 },
-                // Whoever held it back did not hold it back for what it waited for.
+                // A changed trigger stays disabled.
                 old => Trigger {
                     id: id.clone(),
                     version: publish.version,
@@ -196,7 +207,7 @@ impl State {
         Ok(())
     }
 
-    /// Something else listens from now on.
+    /// Records that the set of listeners has changed.
     pub(in crate::state) fn listen_again(&mut self, ctx: &mut ApplyContext<'_>) {
         self.triggers.listeners = self.applied_index;
         ctx.out.triggers = true;
@@ -304,7 +315,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// A run that a trigger set off: it begins, or what set it off is over all the same, where trying again would not help.
+    /// Starts a triggered run. A duplicate or a conflict ends the firing without a run.
     pub(in crate::state) fn start_fired(
         &mut self,
         start: &StartRun,
@@ -369,6 +380,9 @@ impl State {
         let Some(firing) = self.triggers.take(id) else {
             return;
         };
+        if let Some(why) = end.not_started(&firing.trigger) {
+            self.triggers.outcomes.not_started(id, why);
+        }
         ctx.out.triggers = true;
         let now = self.now;
         let Some(trigger) = self.triggers.by_id.get_mut(&firing.trigger) else {
@@ -414,4 +428,19 @@ enum Ended {
     HeldBack,
     Dropped(String),
     Refused(String),
+}
+
+impl Ended {
+    fn not_started(&self, trigger: &TriggerId) -> Option<NotStarted> {
+        let reason = match self {
+            Ended::Run(_) | Ended::Deduplicated => return None,
+            Ended::HeldBack => "the trigger was disabled",
+            Ended::Dropped(why) | Ended::Refused(why) => why,
+        };
+        Some(NotStarted {
+            trigger: trigger.clone(),
+            reason: reason[..reason.floor_char_boundary(MESSAGE_BYTES_MAX)].to_owned(),
+            is_dropped: matches!(self, Ended::Dropped(_)),
+        })
+    }
 }
