@@ -71,8 +71,16 @@ impl List {
         let mut collector = Collector {
             list: self,
             report: Report::default(),
+            obeys_to_ids: columns.is_empty(),
+            has_unflagged: false,
         };
         read::read(content, columns, &mut collector)?;
+        // Many published MISP events do not use the flag at all.
+        if collector.has_unflagged && collector.report.counts.is_empty() && collector.report.duplicates == 0 {
+            (collector.report, collector.obeys_to_ids) = (Report::default(), false);
+            collector.note("no indicator has `to_ids` on, so the flag is ignored");
+            read::read(content, columns, &mut collector)?;
+        }
         let report = collector.report;
         match self.len() {
             count if count > INDICATORS_MAX => Err(ReadError::TooMany(count)),
@@ -111,6 +119,9 @@ impl List {
 pub(crate) struct Collector<'a> {
     list: &'a mut List,
     pub(crate) report: Report,
+    /// Values without MISP's flag `to_ids` are left out.
+    pub(crate) obeys_to_ids: bool,
+    has_unflagged: bool,
 }
 
 impl Collector<'_> {
@@ -126,9 +137,12 @@ impl Collector<'_> {
         if hint == Hint::File || parts.iter().all(|(_, part)| part.is_err()) {
             return self.leave_out(place, text, reason);
         }
+        let mut is_sentence = false;
         for (word, part) in parts {
+            is_sentence |= part.is_err();
             match part {
-                Ok(candidate) => self.add(candidate),
+                Ok(candidate) if !is_sentence || candidate.is_unmistakable() => self.add(candidate),
+                Ok(_) => self.leave_out(place, word, read::lines::MAYBE_REFERENCE),
                 Err(reason) => self.leave_out(place, word, reason),
             }
         }
@@ -160,6 +174,15 @@ impl Collector<'_> {
                 reason: reason.to_string(),
             });
         }
+    }
+
+    pub(crate) fn leave_out_unflagged(&mut self, place: &dyn Display, text: &str) {
+        self.has_unflagged = true;
+        self.leave_out(
+            place,
+            text,
+            "`to_ids` is off; name the column `value` to take it anyway",
+        );
     }
 
     pub(crate) fn ignore_column(&mut self, name: &str) {

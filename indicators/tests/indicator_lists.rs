@@ -291,3 +291,29 @@ fn a_set_has_one_encoding_and_must_be_whole() {
     let set = Set::decode(bytes).expect("a set");
     assert!(set.find(Kind::Sha256, &[0xb2; 32]).is_some() && set.find(Kind::Sha256, &[0xb3; 32]).is_none());
 }
+
+#[test]
+fn content_corrects_a_misleading_header() {
+    check(
+        "Indicator,Data,Note\nDescription,https://r.example,\ncommand_line,cmd.exe /c x,\nmutex,m,\nmutex,n,\nsha256,$A,a.exe\n",
+        "sha256=$A",
+    );
+    check(
+        "Sample,Domain\n$A,a.example (see ref.example)\n",
+        "sha256=$A domain=a.example",
+    );
+}
+
+#[test]
+fn to_ids_is_ignored_if_unused_or_overridden() {
+    let off = json!({"type": "ip-dst", "value": "192.0.2.1", "to_ids": false});
+    let link = json!({"type": "url", "category": "External analysis", "value": "https://r.example", "to_ids": false});
+    let report = check(&json!({"Attribute": [off, link]}).to_string(), "ip=192.0.2.1");
+    assert_eq!((report.notes.len(), report.left_out_total), (1, 1));
+    let mixed = json!([off, {"type": "domain", "value": "a.example", "to_ids": true}]).to_string();
+    check_bytes(
+        mixed.as_bytes(),
+        &["value".to_owned()],
+        "ip=192.0.2.1 domain=a.example",
+    );
+}

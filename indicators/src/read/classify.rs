@@ -62,7 +62,7 @@ impl Candidate {
     }
 
     /// Whether it is an indicator also in the middle of a sentence. A plain link or name may be a reference.
-    pub(super) fn is_unmistakable(&self) -> bool {
+    pub(crate) fn is_unmistakable(&self) -> bool {
         self.was_defanged || self.kind.is_hash() || self.kind.is_address()
     }
 }

@@ -74,7 +74,10 @@ impl Reader<'_> {
                 }
             }
             _ if stix::is_object(value) => stix::read(place, std::slice::from_ref(value), out),
-            _ if misp::is_misp(value) => misp::read(place, value, out),
+            _ if misp::is_misp(value) => {
+                self.fields.insert("value".to_owned());
+                misp::read(place, value, out);
+            }
             (Value::Object(fields), _) => self.record(place, fields, out),
             (Value::String(text), Some(hint)) => out.take(&place, text, hint),
             (other, Some(_)) => out.leave_out(&place, &other.to_string(), "not a text"),

@@ -8,7 +8,7 @@ use super::{Line, NAME_BESIDE_HASH, comment};
 use crate::Kind;
 use crate::list::Collector;
 
-pub(super) const MAYBE_REFERENCE: &str =
+pub(crate) const MAYBE_REFERENCE: &str =
     "it may be a reference; to search for it, put it on a line of its own";
 const REFERENCE: &str = "a reference or comment";
 /// The addresses to which hosts files send blocked names.

@@ -8,8 +8,6 @@ use super::NAME_BESIDE_HASH;
 use super::classify::{Hint, PORT_IGNORED};
 use crate::list::Collector;
 
-pub(super) const NOT_FOR_DETECTION: &str = "`to_ids` is off: its author does not mean it for detection";
-
 /// Whether it is an event, an object or an attribute.
 pub(super) fn is_misp(value: &Value) -> bool {
     value["Attribute"].is_array()
@@ -27,8 +25,13 @@ fn visit(place: &str, value: &Value, is_deleted: bool, out: &mut Collector<'_>) 
     let is_deleted = is_deleted || flag(&value["deleted"]) == Some(true);
     match (value["type"].as_str(), value["value"].as_str()) {
         (Some(_), Some(text)) if is_deleted => out.leave_out(&place, text, "deleted"),
-        (Some(_), Some(text)) if flag(&value["to_ids"]) == Some(false) => {
-            out.leave_out(&place, text, NOT_FOR_DETECTION)
+        (Some(_), Some(text)) if out.obeys_to_ids && flag(&value["to_ids"]) == Some(false) => {
+            out.leave_out_unflagged(&place, text);
+        }
+        (Some("url"), Some(text))
+            if value["category"] == "External analysis" && flag(&value["to_ids"]) != Some(true) =>
+        {
+            out.leave_out(&place, text, "a reference");
         }
         (Some(kind), Some(text)) => take(&place, kind, text, out),
         _ if !is_misp(value) => out.leave_out(&place, &value.to_string(), "it has no type and value"),

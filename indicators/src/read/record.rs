@@ -74,7 +74,7 @@ impl Layout {
             ) {
                 (None, _) if matches!(self.roles[index], Role::Type | Role::ToIds) => {}
                 (None, _) => out.ignore_column(name),
-                (Some(_), _) if is_off => out.leave_out(place, text, misp::NOT_FOR_DETECTION),
+                (Some(_), _) if is_off && out.obeys_to_ids => out.leave_out_unflagged(place, text),
                 (Some((_, Hint::Any)), Some(kind)) => take_typed(place, kind, text, out),
                 (Some((_, hint)), _) => out.take(place, text, *hint),
             }
@@ -92,7 +92,9 @@ fn take_typed(place: &dyn Display, kind: &str, text: &str, out: &mut Collector<'
     if kind.contains('|') {
         return misp::take(place, kind, text, out);
     }
-    if kind == "text" || matches!(names::role(kind), Role::Context | Role::Unsupported) {
+    let lower = kind.to_lowercase();
+    let is_free_text = lower == "text" || (lower.starts_with("command") && !lower.contains("control"));
+    if is_free_text || matches!(names::role(kind), Role::Context | Role::Unsupported) {
         return out.leave_out(
             place,
             text,

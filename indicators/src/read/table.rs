@@ -178,51 +178,81 @@ fn first_layout(sample: &[Row<'_>], header: Option<usize>, columns: &[String]) -
         });
     }
     let mut layout = Layout::new(names, columns);
-    let has_values = layout
-        .roles
-        .iter()
-        .any(|role| matches!(role, Role::Value(hint) if *hint != Hint::File));
-    if columns.is_empty() && !has_values {
+    if columns.is_empty() {
+        find_type_column(&mut layout, &data);
         choose_by_content(&mut layout, &data);
     }
     Ok(layout)
 }
 
+/// Finds a column of types that has no header, or the header `Indicator`.
+fn find_type_column(layout: &mut Layout, data: &[&Row<'_>]) {
+    let holds_types = |index: &usize| {
+        let cells = cells_of(data, *index);
+        let types = cells
+            .iter()
+            .filter(|cell| is_name(cell) && names::hint(cell).is_some());
+        match layout.roles[*index] {
+            Role::Unknown => 2 * types.filter(|cell| !cell.contains(' ')).count() > cells.len(),
+            Role::Value(Hint::Any) => {
+                types.count()
+                    > cells
+                        .iter()
+                        .filter(|cell| classify(cell, Hint::Any).is_ok())
+                        .count()
+            }
+            _ => false,
+        }
+    };
+    if !layout.roles.contains(&Role::Type)
+        && let Some(index) = (0..layout.roles.len()).find(holds_types)
+    {
+        layout.roles[index] = Role::Type;
+        layout.groups.retain_mut(|group| {
+            group.retain(|(chosen, _)| *chosen != index);
+            !group.is_empty()
+        });
+    }
+}
+
 /// Chooses among columns whose names say nothing. A column of plain links is read only if there is no other.
 fn choose_by_content(layout: &mut Layout, data: &[&Row<'_>]) {
-    let (mut chosen, mut others) = (Vec::new(), Vec::new());
-    for (index, role) in layout
+    let has_named = layout
         .roles
-        .iter_mut()
-        .enumerate()
-        .filter(|(_, role)| **role == Role::Unknown)
-    {
-        let cells: Vec<_> = data
-            .iter()
-            .filter_map(|row| row.cells.get(index))
-            .filter(|cell| !cell.is_empty())
-            .collect();
+        .iter()
+        .any(|role| matches!(role, Role::Value(hint) if *hint != Hint::File));
+    let (mut chosen, mut others) = (Vec::new(), Vec::new());
+    for index in (0..layout.roles.len()).filter(|index| layout.roles[*index] == Role::Unknown) {
+        let cells = cells_of(data, index);
         let values: Vec<_> = cells
             .iter()
             .filter_map(|cell| classify(cell, Hint::Any).ok())
             .collect();
-        let types = cells
-            .iter()
-            .filter(|cell| !cell.contains(' ') && is_name(cell) && names::hint(cell).is_some())
-            .count();
-        if 2 * types > cells.len() {
-            *role = Role::Type;
-        } else if values.is_empty() || 2 * values.len() < cells.len() {
+        if values.is_empty() {
             continue;
-        } else if values.iter().any(|value| value.is_unmistakable())
-            || (index == 0
-                && !values
-                    .iter()
-                    .any(|value| value.kind.names_file() || value.kind == Kind::Url))
-        {
+        }
+        let is_full = 2 * values.len() >= cells.len();
+        let follows_type =
+            index > 0 && layout.roles[index - 1] == Role::Type && chosen.is_empty() && others.is_empty();
+        let is_first_name = index == 0
+            && values
+                .iter()
+                .all(|value| matches!(value.kind, Kind::Domain | Kind::Email));
+        let is_chosen = match has_named {
+            true => is_full && values.iter().all(|value| value.kind == Kind::Sha256),
+            false => {
+                follows_type
+                    || (is_full && (is_first_name || values.iter().any(|value| value.is_unmistakable())))
+            }
+        };
+        if is_chosen {
             chosen.push((index, Hint::Any));
         } else {
-            others.push((values.iter().any(|value| value.kind != Kind::Url), Reverse(index)));
+            others.push((
+                is_full,
+                values.iter().any(|value| value.kind != Kind::Url),
+                Reverse(index),
+            ));
         }
     }
     if chosen.is_empty() && layout.groups.is_empty() {
@@ -230,10 +260,21 @@ fn choose_by_content(layout: &mut Layout, data: &[&Row<'_>]) {
             others
                 .into_iter()
                 .max()
-                .map(|(_, Reverse(index))| (index, Hint::Any)),
+                .map(|(.., Reverse(index))| (index, Hint::Any)),
         );
     }
-    layout.groups.insert(0, chosen);
+    match layout.groups.first_mut() {
+        Some(named) if has_named => named.extend(chosen),
+        _ => layout.groups.insert(0, chosen),
+    }
+}
+
+fn cells_of<'a>(data: &[&'a Row<'_>], index: usize) -> Vec<&'a str> {
+    let cells = data.iter().filter_map(|row| row.cells.get(index));
+    cells
+        .map(|cell| &**cell)
+        .filter(|cell| !cell.is_empty())
+        .collect()
 }
 
 /// A column without a name is called by its number.
