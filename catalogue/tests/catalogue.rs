@@ -314,10 +314,10 @@ fn durations_and_sizes() {
         "",
         "30",
         "s",
-        "30 s",
+        "1 month",
         "5m5m",
         "5s5m",
-        "1.5h",
+        "1,5h",
         "-5s",
         "99999999999999999999d",
         "36501d",
@@ -331,7 +331,7 @@ fn durations_and_sizes() {
     assert_eq!(parse_size(&json!(5)), Ok(5));
     for bad in [
         json!("MiB"),
-        json!("5 MiB"),
+        json!("1,5 MiB"),
         json!(-1),
         json!(1.5),
         json!("9999999999TiB"),

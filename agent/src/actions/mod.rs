@@ -48,6 +48,8 @@ mod process_kill;
 mod process_list;
 #[cfg(target_os = "linux")]
 mod resolve;
+#[cfg(target_os = "linux")]
+pub(crate) mod scan_indicators;
 #[cfg(all(target_os = "linux", feature = "yara"))]
 mod scan_yara;
 #[cfg(target_os = "linux")]
@@ -255,6 +257,7 @@ const SUPPORTED: &[&str] = &[
     "host.run",
     "process.kill",
     "process.list",
+    "scan.indicators",
     #[cfg(feature = "yara")]
     "scan.yara",
 ];
@@ -276,6 +279,7 @@ pub async fn run(action: &str, context: Context) -> Result<serde_json::Value, Ac
         "host.run" => host_run::run(context).await,
         "process.kill" => process_kill::run(context).await,
         "process.list" => process_list::run(context).await,
+        "scan.indicators" => scan_indicators::run(context).await,
         #[cfg(feature = "yara")]
         "scan.yara" => scan_yara::run(context).await,
         _ => Err(no_such_action(action)),

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{self, BufRead, Write};
+use std::io::{self, BufRead, Read, Write};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
@@ -35,8 +35,14 @@ use crate::addresses::Addresses;
 use crate::cluster::enrolment::EnrolmentEndpoints;
 use crate::status::HostStatus;
 
-/// What is done in a child: it changes nothing.
-const IN_A_CHILD: &[&str] = &["file.find", "file.hash", "host.info", "process.list"];
+/// The actions that run in a child. They change nothing.
+const IN_A_CHILD: &[&str] = &[
+    "file.find",
+    "file.hash",
+    "host.info",
+    "process.list",
+    "scan.indicators",
+];
 
 /// Children at the same time, those included that the kernel holds.
 const CHILDREN_MAX: usize = 24;
@@ -44,7 +50,7 @@ static PLACES: Semaphore = Semaphore::const_new(CHILDREN_MAX);
 
 /// Children that were left behind and have not ended.
 static HELD: AtomicUsize = AtomicUsize::new(0);
-/// The problem that this is, in the status of the host.
+/// The code under which the host's status reports them.
 const HELD_PROBLEM: &str = "files_do_not_answer";
 
 /// How long a child may take to be gone once it was killed.
@@ -64,12 +70,14 @@ struct Order {
     timeout_ms: u64,
     state_dir: PathBuf,
     roots: Vec<PathBuf>,
+    /// The size of the evidence that the task names. Its bytes follow the line of the order.
+    evidence_bytes: usize,
 }
 
 /// What a child says, a line each.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Said {
+enum Message {
     /// The action has ended.
     Ended(Result<Value, Problem>),
     /// It has just sent a file that is to become evidence. The answer is a line with the receipt.
@@ -119,7 +127,7 @@ pub fn is_for_a_child(action: &str) -> bool {
     IN_A_CHILD.contains(&action)
 }
 
-/// Has a child do it, and leaves it behind when it does not end.
+/// Runs the action in a child, which is abandoned if it hangs.
 ///
 /// # Errors
 /// The action's own; `not_responding` when the kernel holds too many children already.
@@ -130,7 +138,13 @@ pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
         );
         ActionError::new("not_responding", message)
     })?;
+    // A child has no connection to the cluster.
+    let evidence = match action {
+        "scan.indicators" => actions::scan_indicators::fetch_set(&context).await?,
+        _ => Vec::new(),
+    };
     let order = Order {
+        evidence_bytes: evidence.len(),
         action: action.to_owned(),
         parameters: context.parameters.clone(),
         timeout_ms: context.timeout.as_millis() as u64,
@@ -152,27 +166,27 @@ pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
         .stderr(Stdio::piped())
         .spawn()
         .map_err(broken)?;
-    let mut looking = Looking {
+    let mut running = RunningChild {
         child: Some((child, place)),
         status: context.environment.status.clone(),
     };
     tokio::select! {
-        answer = looking.converse(ours, &order, &context) => answer.map_err(broken)?,
+        answer = running.converse(ours, [order, evidence], &context) => answer.map_err(broken)?,
         () = context.cancel.cancelled() => Err(ActionError::cancelled()),
     }
 }
 
-/// A child at work. Dropped, it is killed, and waited for by nobody who has other things to do.
-struct Looking {
+/// A running child. Dropping it kills the child and reaps it in the background.
+struct RunningChild {
     child: Option<(Child, SemaphorePermit<'static>)>,
     status: HostStatus,
 }
 
-impl Looking {
+impl RunningChild {
     async fn converse(
         &mut self,
         socket: UnixStream,
-        order: &[u8],
+        input: [Vec<u8>; 2],
         context: &Context,
     ) -> io::Result<Result<Value, ActionError>> {
         let Some((child, _)) = &mut self.child else {
@@ -184,16 +198,18 @@ impl Looking {
         socket.set_nonblocking(true)?;
         let files = socket.try_clone()?;
         let mut socket = tokio::net::UnixStream::from_std(socket)?;
-        // One that has ended already says why below.
-        let _ = socket.write_all(order).await;
+        for part in input {
+            // If the child has ended already, its error is read below.
+            let _ = socket.write_all(&part).await;
+        }
         let mut stdout = BufReader::new(stdout.take(ANSWERS_BYTES_MAX));
         loop {
             // Not up to the end of its output: a thread of the child that the kernel holds keeps that open.
             let mut line = Vec::new();
             stdout.read_until(b'\n', &mut line).await?;
             match serde_json::from_slice(&line) {
-                Ok(Said::Ended(ended)) => return Ok(ended.map_err(ActionError::from)),
-                Ok(Said::Keep) => {
+                Ok(Message::Ended(ended)) => return Ok(ended.map_err(ActionError::from)),
+                Ok(Message::Keep) => {
                     let (kept, mut sent) =
                         receive_item::<Kept>(&files)?.ok_or(io::ErrorKind::UnexpectedEof)?;
                     let file = sent.pop().ok_or(io::ErrorKind::InvalidData)?;
@@ -220,7 +236,7 @@ impl Looking {
     }
 }
 
-impl Drop for Looking {
+impl Drop for RunningChild {
     fn drop(&mut self) {
         let Some((mut child, place)) = self.child.take() else {
             return;
@@ -230,16 +246,16 @@ impl Drop for Looking {
         let status = self.status.clone();
         tokio::spawn(async move {
             if tokio::time::timeout(GONE_WITHIN, child.wait()).await.is_err() {
-                tell(&status, HELD.fetch_add(1, Ordering::SeqCst) + 1);
+                report_held(&status, HELD.fetch_add(1, Ordering::SeqCst) + 1);
                 let _ = child.wait().await;
-                tell(&status, HELD.fetch_sub(1, Ordering::SeqCst) - 1);
+                report_held(&status, HELD.fetch_sub(1, Ordering::SeqCst) - 1);
             }
             drop(place);
         });
     }
 }
 
-fn tell(status: &HostStatus, held: usize) {
+fn report_held(status: &HostStatus, held: usize) {
     if held == 0 {
         return status.clear(HELD_PROBLEM);
     }
@@ -272,6 +288,8 @@ pub fn main() -> anyhow::Result<()> {
     let mut line = Vec::new();
     io::stdin().lock().read_until(b'\n', &mut line)?;
     let order: Order = serde_json::from_slice(&line)?;
+    let mut evidence = vec![0; order.evidence_bytes];
+    io::stdin().lock().read_exact(&mut evidence)?;
     let (receipt, receipts) = mpsc::unbounded_channel();
     // The agent holds the other end as long as it waits. When it is gone, nobody wants the answer.
     std::thread::spawn(move || {
@@ -283,6 +301,7 @@ pub fn main() -> anyhow::Result<()> {
     });
     let agent = Arc::new(Agent {
         socket,
+        evidence: Mutex::new(evidence),
         receipts: tokio::sync::Mutex::new(receipts),
     });
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -292,11 +311,11 @@ pub fn main() -> anyhow::Result<()> {
     let ended = runtime.block_on(actions::run(&action, order.into_context(agent)));
     // What hangs must not keep the answer back.
     runtime.shutdown_background();
-    say(&Said::Ended(ended.map_err(Problem::from)))?;
+    say(&Message::Ended(ended.map_err(Problem::from)))?;
     Ok(())
 }
 
-fn say(said: &Said) -> io::Result<()> {
+fn say(said: &Message) -> io::Result<()> {
     let mut stdout = io::stdout().lock();
     writeln!(stdout, "{}", serde_json::to_string(said)?)?;
     stdout.flush()
@@ -336,11 +355,24 @@ impl Order {
 
 /// The agent, which talks to the coordinators in place of its child.
 struct Agent {
+    /// The evidence that came with the order, until the action takes it.
+    evidence: Mutex<Vec<u8>>,
     socket: UnixStream,
     receipts: tokio::sync::Mutex<mpsc::UnboundedReceiver<String>>,
 }
 
 impl EvidenceSink for Agent {
+    fn get(
+        &self,
+        _key: AttemptKey,
+        _sha256: String,
+        _size_bytes_max: u64,
+        _cancel: CancellationToken,
+    ) -> BoxFuture<'_, Result<Vec<u8>, ActionError>> {
+        let evidence = std::mem::take(&mut *self.evidence.lock().unwrap_or_else(PoisonError::into_inner));
+        async { Ok(evidence) }.boxed()
+    }
+
     fn put(
         &self,
         _key: AttemptKey,
@@ -355,7 +387,7 @@ impl EvidenceSink for Agent {
             let mut receipts = self.receipts.lock().await;
             let kept = Kept { path, size_bytes_max };
             send_item(&self.socket, &kept, &[&file]).map_err(broken)?;
-            say(&Said::Keep).map_err(broken)?;
+            say(&Message::Keep).map_err(broken)?;
             let receipt = receipts.recv().await.unwrap_or_default();
             let kept: Result<Receipt, Problem> =
                 serde_json::from_str(&receipt).map_err(|error| broken(error.into()))?;

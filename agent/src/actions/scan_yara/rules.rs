@@ -6,7 +6,7 @@ use sha2::{Digest, Sha256};
 
 use crate::actions::{ActionError, Context};
 
-/// What names evidence in the place of a text.
+/// The prefix of a parameter that names evidence.
 const EVIDENCE: &str = "sha256:";
 
 /// The longest text of rules that the cluster takes.
@@ -35,15 +35,12 @@ pub async fn text(context: &Context, rules: String) -> Result<String, ActionErro
             content
         }
     };
-    String::from_utf8(content).map_err(|_| {
-        ActionError::new(
-            "invalid_rules",
-            format!("the evidence {sha256} is no text in UTF-8"),
-        )
-    })
+    let text = values::text::decode(&content)
+        .map_err(|error| ActionError::new("invalid_rules", format!("the evidence {sha256}: {error}")))?;
+    Ok(text.into_owned())
 }
 
-/// What an earlier task kept, if it is still what its name says.
+/// The cached rules, if they still have their hash.
 async fn read(path: PathBuf, sha256: String) -> Option<Vec<u8>> {
     let read = tokio::task::spawn_blocking(move || {
         let content = std::fs::read(path).ok()?;
@@ -52,12 +49,12 @@ async fn read(path: PathBuf, sha256: String) -> Option<Vec<u8>> {
     read.await.ok().flatten()
 }
 
-/// Spares the next task the transfer. The scan goes on without, e.g. on a full disk.
+/// Caches the rules. A failure, such as a full disk, does not stop the scan.
 async fn keep(folder: PathBuf, path: PathBuf, content: Vec<u8>) {
     let kept = tokio::task::spawn_blocking(move || {
         std::fs::create_dir_all(&folder)?;
         make_room(&folder)?;
-        // What is not whole is found out by its hash.
+        // The hash reveals a partial write.
         std::fs::write(path, content)
     });
     if let Ok(Err(error)) = kept.await {

@@ -1,0 +1,198 @@
+//! `scan.indicators`: compares files, processes, sockets and logs with a set of indicators.
+//!
+//! A file is read once for all kinds of hash. A place is searched only if the set has a kind that can occur there.
+
+mod files;
+mod logs;
+mod processes;
+mod results;
+mod sockets;
+
+use std::path::{Path, PathBuf};
+
+use indicators::{Kind, SET_BYTES_MAX, Set};
+use serde::Deserialize;
+use serde_json::Value;
+use tokio_util::sync::CancellationToken;
+
+use self::results::Results;
+use super::beneath::Fence;
+use super::missing::Missing;
+use super::parameters::{self, FilePath, Size};
+use super::{ActionError, Context, blocking};
+
+const DEFAULT_ROOTS: &[&str] = &[
+    "/tmp",
+    "/var/tmp",
+    "/dev/shm",
+    "/home",
+    "/root",
+    "/opt",
+    "/srv",
+    "/var/www",
+    "/usr/local",
+    "/usr/bin",
+    "/usr/sbin",
+];
+const DEFAULT_LOGS: &str = "/var/log";
+const FILE_BYTES_DEFAULT: u64 = 1 << 30;
+const MATCHES_MAX: usize = 10_000;
+
+#[derive(Deserialize)]
+struct Parameters {
+    #[serde(default)]
+    search: Vec<Place>,
+    #[serde(default)]
+    roots: Vec<FilePath>,
+    #[serde(default)]
+    logs: Vec<FilePath>,
+    max_file_bytes: Option<Size>,
+    max_matches: Option<usize>,
+    #[serde(default)]
+    missing: Missing,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Place {
+    Files,
+    Processes,
+    Sockets,
+    Logs,
+}
+
+impl Place {
+    fn can_hold(self, kind: Kind) -> bool {
+        match self {
+            Place::Files => !kind.occurs_in_text(),
+            Place::Processes => true,
+            Place::Sockets => kind.is_address(),
+            Place::Logs => kind.occurs_in_text(),
+        }
+    }
+}
+
+/// The settings of one search.
+struct Search {
+    set: Set,
+    fence: Fence,
+    file_bytes_max: u64,
+    cancel: CancellationToken,
+}
+
+/// Folders or files to search.
+struct Roots {
+    paths: Vec<PathBuf>,
+    /// A host may lack a default root. A root that somebody named must exist.
+    is_default: bool,
+}
+
+impl Roots {
+    fn new(named: &[FilePath], default: Vec<PathBuf>) -> Roots {
+        let is_default = named.is_empty();
+        let mut paths = if is_default {
+            default
+        } else {
+            named.iter().map(|path| path.0.components().collect()).collect()
+        };
+        paths.sort();
+        paths.dedup();
+        Roots { paths, is_default }
+    }
+}
+
+/// Runs the action.
+///
+/// # Errors
+/// `invalid_indicators`; `incomplete`, with the matches, if something was not searched.
+pub async fn run(context: Context) -> Result<Value, ActionError> {
+    let parameters: Parameters = parameters::parse(context.parameters.clone())?;
+    let missing = parameters.missing;
+    let bytes = fetch_set(&context).await?;
+    let (environment, cancel) = (context.environment.clone(), context.cancel.clone());
+    let results = blocking(move || {
+        let invalid =
+            |error| ActionError::new("invalid_indicators", format!("cannot use the evidence: {error}"));
+        let search = Search {
+            set: Set::decode(bytes).map_err(invalid)?,
+            fence: Fence::new(&environment.roots),
+            file_bytes_max: parameters
+                .max_file_bytes
+                .map_or(FILE_BYTES_DEFAULT, |size| size.0),
+            cancel,
+        };
+        search.run(&parameters, &environment.roots)
+    });
+    results.await?.finish(&context, missing).await
+}
+
+/// Fetches the set that a task names. It is not cached, because the cluster checks for each task who may use it.
+///
+/// # Errors
+/// The cluster does not give the evidence.
+pub async fn fetch_set(context: &Context) -> Result<Vec<u8>, ActionError> {
+    let name = context.parameters["indicators"]
+        .as_str()
+        .and_then(|name| name.strip_prefix("sha256:"));
+    let sha256 =
+        name.ok_or_else(|| ActionError::new("invalid_parameters", "`indicators` must be `sha256:HEX`"))?;
+    let (key, cancel) = (context.key.clone(), context.cancel.clone());
+    context
+        .environment
+        .evidence
+        .get(key, sha256.to_owned(), SET_BYTES_MAX as u64, cancel)
+        .await
+}
+
+impl Search {
+    fn run(&self, parameters: &Parameters, policy_roots: &[PathBuf]) -> Result<Results, ActionError> {
+        let mut results = Results::new(
+            parameters.max_matches.unwrap_or(MATCHES_MAX),
+            self.set.kinds().collect(),
+        );
+        // The most volatile places come first.
+        for place in [Place::Sockets, Place::Processes, Place::Files, Place::Logs] {
+            let is_chosen = parameters.search.is_empty() || parameters.search.contains(&place);
+            if !is_chosen || results.is_stopped || !self.set.kinds().any(|kind| place.can_hold(kind)) {
+                continue;
+            }
+            let was_searched = match place {
+                Place::Sockets => sockets::search(self, &mut results)?,
+                Place::Processes => processes::search(self, &mut results)?,
+                Place::Files => files::search(
+                    self,
+                    &Roots::new(&parameters.roots, default_roots(policy_roots)),
+                    &mut results,
+                )?,
+                Place::Logs => logs::search(
+                    self,
+                    &Roots::new(&parameters.logs, vec![DEFAULT_LOGS.into()]),
+                    &mut results,
+                )?,
+            };
+            self.check_cancelled()?;
+            results
+                .kinds_not_searched
+                .retain(|kind| !(was_searched && place.can_hold(*kind)));
+        }
+        Ok(results)
+    }
+
+    fn check_cancelled(&self) -> Result<(), ActionError> {
+        match self.cancel.is_cancelled() {
+            true => Err(ActionError::cancelled()),
+            false => Ok(()),
+        }
+    }
+}
+
+fn default_roots(policy_roots: &[PathBuf]) -> Vec<PathBuf> {
+    let is_further = |root: &&PathBuf| {
+        *root != Path::new("/") && !DEFAULT_ROOTS.iter().any(|usual| root.starts_with(usual))
+    };
+    DEFAULT_ROOTS
+        .iter()
+        .map(PathBuf::from)
+        .chain(policy_roots.iter().filter(is_further).cloned())
+        .collect()
+}

@@ -1,0 +1,180 @@
+//! Compares files by hash, name and path.
+
+use std::ffi::OsStr;
+use std::io::{BufRead, BufReader, Read};
+use std::ops::ControlFlow;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+
+use indicators::{Indicator, Kind};
+use sha2::digest::DynDigest;
+
+use super::results::{Match, Results};
+use super::{Roots, Search};
+use crate::actions::ActionError;
+use crate::actions::beneath::{Refusal, RegularFile, code_of_io};
+use crate::actions::links::target_of;
+use crate::actions::output::ExactPath;
+use crate::actions::patterns::Patterns;
+use crate::actions::walk::{Step, walk};
+
+const CHUNK_BYTES: u64 = 256 << 10;
+
+/// Opens the file that is being visited.
+type Open<'a> = &'a dyn Fn() -> Result<RegularFile, Refusal>;
+
+/// Returns whether anything was compared.
+pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> Result<bool, ActionError> {
+    look_up_paths(search, results)?;
+    let has_hashes = search.set.kinds().any(Kind::is_hash);
+    if !has_hashes && !search.set.has(Kind::Filename) {
+        return Ok(true);
+    }
+    results.searched.files = visit_files(search, roots, results, |path, open, results| {
+        if let Some(indicator) = search.set.find(Kind::Filename, file_name(path)) {
+            results.add(Match::new(indicator, "file", path, None));
+        }
+        if has_hashes {
+            for indicator in find_hashes(search, &open()?)? {
+                results.add(Match::new(indicator, "file", path, None));
+            }
+        }
+        Ok(())
+    })?;
+    Ok(results.searched.files > 0)
+}
+
+/// Visits the files beneath the roots and records the gaps. Returns the number of successful visits.
+pub(super) fn visit_files(
+    search: &Search,
+    roots: &Roots,
+    results: &mut Results,
+    mut visit: impl FnMut(&[u8], Open<'_>, &mut Results) -> Result<(), Refusal>,
+) -> Result<u64, ActionError> {
+    let (mut visited, mut failed_roots) = (0, Vec::new());
+    let walked = walk(
+        &search.fence,
+        &roots.paths,
+        &Patterns::new("exclude", &[])?,
+        &search.cancel,
+        |step| {
+            let (path, outcome) = match &step {
+                Step::File(entry) => (entry.absolute, visit(entry.absolute, &|| entry.open(), results)),
+                // A root may be a single file.
+                Step::Problem(path, "not_a_folder") => match search.fence.open_file(as_path(path)) {
+                    Ok(_) => (
+                        *path,
+                        visit(path, &|| search.fence.open_file(as_path(path)), results),
+                    ),
+                    Err(code) => (*path, Err(code)),
+                },
+                Step::Problem(path, code) => (*path, Err(*code)),
+            };
+            let is_root = || roots.paths.iter().any(|root| root == as_path(path));
+            match outcome {
+                Ok(()) => visited += 1,
+                // This mount has a walk of its own.
+                Err("other_mount") if is_root() => {}
+                Err(code) if is_root() && code != "partly_outside_policy" => {
+                    failed_roots.push(as_path(path).to_owned());
+                    let leads_to_root = || {
+                        resolve(search, as_path(path))
+                            .is_some_and(|real| real != as_path(path) && roots.paths.contains(&real))
+                    };
+                    if !(roots.is_default && (code == "not_found" || leads_to_root())) {
+                        results.skip(path, code);
+                    }
+                }
+                // The file was deleted during the search.
+                Err("not_found") => {}
+                Err(code) => results.skip(path, code),
+            }
+            if results.is_stopped {
+                ControlFlow::Break(())
+            } else {
+                ControlFlow::Continue(())
+            }
+        },
+    )?;
+    results.is_stopped |= walked.stopped;
+    for root in roots.paths.iter().filter(|root| !failed_roots.contains(root)) {
+        for start in search.fence.narrow(root).0 {
+            results
+                .roots
+                .push(ExactPath::new(start.as_os_str().as_bytes()).path);
+        }
+        if visited == 0 && !walked.stopped {
+            results.skip(root.as_os_str().as_bytes(), "no_files");
+        }
+    }
+    Ok(visited)
+}
+
+/// Reads a file once, and computes only the kinds of hash that the set has.
+pub(super) fn find_hashes(search: &Search, opened: &RegularFile) -> Result<Vec<Indicator>, Refusal> {
+    let size_bytes = u64::try_from(opened.stat.st_size).unwrap_or(0);
+    if size_bytes > search.file_bytes_max {
+        return Err("too_large");
+    }
+    let mut digests: Vec<(Kind, Box<dyn DynDigest>)> = vec![
+        (Kind::Sha256, Box::new(sha2::Sha256::default())),
+        (Kind::Sha1, Box::new(sha1::Sha1::default())),
+        (Kind::Md5, Box::new(md5::Md5::default())),
+    ];
+    digests.retain(|(kind, _)| search.set.has(*kind));
+    let mut reader = BufReader::with_capacity(
+        size_bytes.min(CHUNK_BYTES) as usize,
+        (&opened.file).take(size_bytes),
+    );
+    while !search.cancel.is_cancelled() {
+        let chunk = reader.fill_buf().map_err(|error| code_of_io(&error))?;
+        let length = chunk.len();
+        if length == 0 {
+            return Ok(digests
+                .into_iter()
+                .filter_map(|(kind, digest)| search.set.find(kind, &digest.finalize()))
+                .collect());
+        }
+        digests.iter_mut().for_each(|(_, digest)| digest.update(chunk));
+        reader.consume(length);
+    }
+    Err("cancelled")
+}
+
+pub(super) fn file_name(path: &[u8]) -> &[u8] {
+    path.rsplit(|byte| *byte == b'/').next().unwrap_or(path)
+}
+
+/// Paths need no walk, so they are found outside the roots too, as far as the host's policy allows.
+fn look_up_paths(search: &Search, results: &mut Results) -> Result<(), ActionError> {
+    for path in search.set.paths() {
+        search.check_cancelled()?;
+        let opened = match search.fence.open_file(as_path(path)) {
+            // `/bin` and `/lib` are links on most hosts.
+            Err("symlink") => resolve(search, as_path(path))
+                .ok_or("not_found")
+                .and_then(|real| search.fence.open_file(&real)),
+            opened => opened,
+        };
+        match opened {
+            Ok(_) | Err("not_regular") => {
+                let indicator = Indicator {
+                    kind: Kind::Path,
+                    value: String::from_utf8_lossy(path).into_owned(),
+                };
+                results.add(Match::new(indicator, "file", path, None));
+            }
+            Err("not_found" | "not_a_folder") => {}
+            Err(code) => results.skip(path, code),
+        }
+    }
+    Ok(())
+}
+
+fn resolve(search: &Search, path: &Path) -> Option<PathBuf> {
+    target_of(path, search.fence.mounts().remote()).map(|(real, _)| real)
+}
+
+fn as_path(bytes: &[u8]) -> &Path {
+    Path::new(OsStr::from_bytes(bytes))
+}

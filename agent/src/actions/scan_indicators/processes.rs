@@ -1,0 +1,102 @@
+//! Compares the programs and the command lines of processes. A program is read even if its file was deleted.
+
+use std::collections::HashMap;
+
+use indicators::{Indicator, Kind};
+
+use super::Search;
+use super::files::{file_name, find_hashes};
+use super::results::{Match, Results};
+use crate::actions::ActionError;
+use crate::actions::beneath::{Refusal, code_of_io};
+use crate::actions::process::{self, ANSWER_WITHIN, Process};
+use crate::threads::FILES;
+
+/// The result of hashing each program, by device and inode.
+type Programs = HashMap<(u64, u64), Result<Vec<Indicator>, Refusal>>;
+
+/// Returns whether any process was compared.
+pub(super) fn search(search: &Search, results: &mut Results) -> Result<bool, ActionError> {
+    let mut programs = Programs::new();
+    for process in running()? {
+        search.check_cancelled()?;
+        match compare(search, &process, &mut programs, results) {
+            Ok(()) => results.searched.processes += 1,
+            Err(code) if is_running(&process) => {
+                results.skip(format!("/proc/{}", process.pid).as_bytes(), code)
+            }
+            Err(_) => {}
+        }
+    }
+    Ok(results.searched.processes > 0)
+}
+
+/// The processes that run a program.
+pub(super) fn running() -> Result<impl Iterator<Item = Process>, ActionError> {
+    let pids = process::pids().map_err(|error| ActionError::io("listing /proc", &error))?;
+    Ok(pids
+        .into_iter()
+        .filter_map(process::read)
+        .filter(|process| !process.kernel_thread && !process.has_ended()))
+}
+
+/// A process that ended during the search is not a gap. An exiting process loses its program first.
+pub(super) fn is_running(process: &Process) -> bool {
+    process::read(process.pid).is_some_and(|now| now.start_ticks == process.start_ticks)
+        && (process::executable(process.pid).is_some() || process::is_hidden(process.pid))
+}
+
+fn compare(
+    search: &Search,
+    process: &Process,
+    programs: &mut Programs,
+    results: &mut Results,
+) -> Result<(), Refusal> {
+    let (set, pid) = (&search.set, process.pid);
+    let exe = process::executable(pid).map(|exe| exe.path).unwrap_or_default();
+    let mut add = |found_in, indicator| results.add(Match::new(indicator, found_in, &exe, Some(process)));
+    let by_name = |path: &[u8]| {
+        [
+            set.find(Kind::Path, path),
+            set.find(Kind::Filename, file_name(path)),
+        ]
+        .into_iter()
+        .flatten()
+    };
+    let own_names: Vec<_> = by_name(&exe).collect();
+    own_names
+        .iter()
+        .for_each(|indicator| add("process", indicator.clone()));
+    if !set.kinds().all(Kind::is_hash) {
+        // The kernel limits its length. Reading it can hang on a share that is gone.
+        let read = FILES.run_within(ANSWER_WITHIN, move || {
+            std::fs::read(format!("/proc/{pid}/cmdline"))
+        });
+        let line = read
+            .ok_or("not_responding")?
+            .map_err(|error| code_of_io(&error))?;
+        let names = line
+            .split(|byte| *byte == 0)
+            .flat_map(by_name)
+            .filter(|name| !own_names.contains(name));
+        names
+            .chain(set.find_in_text(&line))
+            .for_each(|indicator| add("command_line", indicator));
+    }
+    if exe.is_empty() && !set.kinds().all(Kind::occurs_in_text) {
+        return Err("denied");
+    }
+    if set.kinds().any(Kind::is_hash) {
+        let opened = FILES
+            .run_within(ANSWER_WITHIN, move || process::open_executable(pid))
+            .ok_or("not_responding")??;
+        let found = programs
+            .entry((opened.stat.st_dev, opened.stat.st_ino))
+            .or_insert_with(|| find_hashes(search, &opened));
+        found
+            .clone()?
+            .into_iter()
+            .for_each(|indicator| add("process", indicator));
+    }
+    Ok(())
+}

@@ -1,0 +1,151 @@
+//! The matches and the gaps of a search, and the output that they become.
+
+use std::collections::HashSet;
+use std::hash::{BuildHasher, RandomState};
+
+use indicators::{Indicator, Kind};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::actions::beneath::Refusal;
+use crate::actions::missing::{Missing, Unseen};
+use crate::actions::output::{ERRORS_BYTES_MAX, ExactPath, FileProblem, LISTS_BYTES_MAX, Listing};
+use crate::actions::process::Process;
+use crate::actions::whole_list::LongList;
+use crate::actions::{ActionError, Context};
+
+const ROOTS_BYTES_MAX: usize = 4096;
+
+#[derive(Debug, Serialize)]
+pub(super) struct Match {
+    kind: &'static str,
+    indicator: String,
+    found_in: &'static str,
+    #[serde(flatten)]
+    path: ExactPath,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pid: Option<i32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    start_ticks: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) socket: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) line: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) times: Option<u64>,
+}
+
+impl Match {
+    pub(super) fn new(
+        indicator: Indicator,
+        found_in: &'static str,
+        path: &[u8],
+        process: Option<&Process>,
+    ) -> Match {
+        Match {
+            kind: indicator.kind.name(),
+            indicator: indicator.value,
+            found_in,
+            path: ExactPath::new(path),
+            pid: process.map(|process| process.pid),
+            start_ticks: process.map(|process| process.start_ticks),
+            socket: None,
+            line: None,
+            times: None,
+        }
+    }
+}
+
+#[derive(Default, Serialize)]
+pub(super) struct Counts {
+    pub(super) files: u64,
+    pub(super) processes: u64,
+    pub(super) sockets: u64,
+    pub(super) logs: u64,
+}
+
+pub(super) struct Results {
+    matches: LongList<Match>,
+    /// A keyed hash of each match. Nested roots lead to a file twice.
+    seen: HashSet<u64>,
+    hasher: RandomState,
+    skipped: Listing<FileProblem>,
+    skipped_total: u64,
+    pub(super) roots: Listing<String>,
+    pub(super) searched: Counts,
+    pub(super) kinds_not_searched: Vec<Kind>,
+    /// A limit has ended the search.
+    pub(super) is_stopped: bool,
+}
+
+impl Results {
+    pub(super) fn new(matches_max: usize, kinds: Vec<Kind>) -> Results {
+        Results {
+            matches: LongList::new(matches_max, LISTS_BYTES_MAX - ERRORS_BYTES_MAX - ROOTS_BYTES_MAX),
+            seen: HashSet::new(),
+            hasher: RandomState::new(),
+            skipped: Listing::of_problems(),
+            skipped_total: 0,
+            roots: Listing::new(usize::MAX, ROOTS_BYTES_MAX),
+            searched: Counts::default(),
+            kinds_not_searched: kinds,
+            is_stopped: false,
+        }
+    }
+
+    pub(super) fn add(&mut self, found: Match) {
+        let place = (
+            found.found_in,
+            &found.path.path,
+            &found.path.path_base64,
+            found.pid,
+            &found.socket,
+        );
+        let key = self.hasher.hash_one((&found.indicator, place));
+        if self.seen.contains(&key) {
+            return;
+        }
+        if self.matches.push(found) {
+            self.seen.insert(key);
+        } else {
+            self.is_stopped = true;
+        }
+    }
+
+    /// Records a place that was not searched.
+    pub(super) fn skip(&mut self, path: &[u8], code: Refusal) {
+        self.skipped_total += 1;
+        self.skipped.push(FileProblem::new(path, code));
+    }
+
+    pub(super) async fn finish(self, context: &Context, missing: Missing) -> Result<Value, ActionError> {
+        let mut unseen = Unseen::default();
+        let kinds: Vec<_> = self.kinds_not_searched.iter().map(|kind| kind.name()).collect();
+        if !kinds.is_empty() {
+            unseen.add(format!("nothing was searched for {}", kinds.join(", ")));
+        }
+        if self.is_stopped {
+            unseen.add("a limit on matches or files ended the search");
+        }
+        for problem in self.skipped.items() {
+            unseen.add_path(problem.path.path.as_bytes(), problem.code);
+        }
+        if self.skipped.truncated() {
+            unseen.add("further places were skipped");
+        }
+        let matches = self
+            .matches
+            .finish(context, "scan.indicators/matches.jsonl", self.is_stopped)
+            .await?;
+        let mut output = json!({
+            "matches": matches.items, "found": self.seen.len(), "complete": unseen.is_empty(),
+            "searched": self.searched, "roots": self.roots.items(), "skipped": self.skipped.items(),
+            "skipped_total": self.skipped_total, "kinds_not_searched": kinds, "stopped": self.is_stopped,
+            "truncated": matches.truncated,
+        });
+        if let Some(whole) = matches.whole {
+            output["whole_list"] = json!(whole);
+        }
+        missing.end(&unseen, output)
+    }
+}

@@ -1,0 +1,109 @@
+//! `scan.indicators`: searches a host for a set of indicators.
+
+use std::sync::OnceLock;
+
+use serde_json::{Value, json};
+
+use crate::schema::{
+    about, between, boolean, count, found_path, given_file, list, listing, missing, object, one_of,
+    path_base64, path_errors, pid, size, text, whole_list,
+};
+use crate::{Action, Impact, RunsOn};
+
+const KINDS: &[&str] = &[
+    "sha256", "sha1", "md5", "ip", "cidr", "domain", "url", "email", "path", "filename",
+];
+const FOLDERS_MAX: u64 = 64;
+
+pub(crate) const fn scan() -> Action {
+    Action {
+        name: "scan.indicators",
+        summary: "Searches files, processes, sockets and logs for a set of indicators.",
+        success: "Every place was searched for every kind of indicator that can occur there. Otherwise `complete` is false, `skipped` and `kinds_not_searched` say why, and the task fails with `incomplete`, unless `missing: allow`.",
+        impact: Impact::Observe,
+        inverse: None,
+        idempotent: true,
+        urgent: false,
+        runs_on: RunsOn::Agent,
+        built: true,
+        opt_in: false,
+        platforms: &["linux"],
+        default_timeout_ms: 3_600_000,
+        parameters,
+        output,
+        schemas: OnceLock::new(),
+    }
+}
+
+fn parameters() -> Value {
+    object(
+        json!({
+            "indicators": about(
+                json!({"type": "string", "pattern": "^sha256:[0-9a-f]{64}$"}),
+                "`sha256:HEX` of the set in evidence. Pass an input here: `cordon` makes the set from `--input NAME=@FILE`.",
+            ),
+            "search": about(
+                list(one_of(&["files", "processes", "sockets", "logs"]), 4),
+                "What is searched. Default, and if empty: all four.",
+            ),
+            "roots": about(
+                list(given_file(), FOLDERS_MAX),
+                "Folders whose files are compared by hash and name. Default, and if empty: the usual folders of users, services and programs, and the roots of the host's policy.",
+            ),
+            "logs": about(list(given_file(), FOLDERS_MAX), "Logs, or folders of logs. Default, and if empty: `/var/log`."),
+            "max_file_bytes": about(size(), "Larger files are skipped, and logs are read up to this size. Default: `1GiB`."),
+            "max_matches": about(between(1, 10_000), "Stop after this many matches. Default: 10000."),
+            "missing": missing(),
+        }),
+        &["indicators"],
+    )
+}
+
+fn output() -> Value {
+    let found = object(
+        json!({
+            "kind": one_of(KINDS),
+            "indicator": text(4096),
+            "found_in": one_of(&["file", "process", "command_line", "socket", "log"]),
+            "path": about(found_path(), "The file, the log, or the program of the process. Empty if it is not known."),
+            "path_base64": path_base64(),
+            "pid": pid(),
+            "start_ticks": count(),
+            "socket": about(text(256), "The protocol, and the local and the remote address."),
+            "line": about(count(), "The first line of the log that has the indicator."),
+            "times": about(count(), "How often the log has the indicator."),
+        }),
+        &["kind", "indicator", "found_in", "path"],
+    );
+    let searched = object(
+        json!({"files": count(), "processes": count(), "sockets": count(), "logs": count()}),
+        &["files", "processes", "sockets", "logs"],
+    );
+    object(
+        json!({
+            "matches": listing(found),
+            "whole_list": whole_list(),
+            "found": about(count(), "The number of matches."),
+            "complete": about(boolean(), "Nothing was skipped, and no limit ended the search."),
+            "searched": searched,
+            "roots": about(listing(found_path()), "The folders and logs that were searched."),
+            "skipped": path_errors(),
+            "skipped_total": about(count(), "The number of skipped places. `skipped` names the first."),
+            "kinds_not_searched": about(list(one_of(KINDS), KINDS.len() as u64), "Kinds of the set that were compared with nothing."),
+            "stopped": about(boolean(), "A limit on matches or files ended the search."),
+            "truncated": boolean(),
+        }),
+        &[
+            "matches",
+            "found",
+            "complete",
+            "searched",
+            "roots",
+            "skipped",
+            "skipped_total",
+            "kinds_not_searched",
+            "stopped",
+            "truncated",
+        ],
+    )
+}
