@@ -18,5 +18,9 @@ pub const REFUSED: u8 = 6;
 pub const INVALID: u8 = 7;
 /// The answer could not be written to standard output.
 pub const OUTPUT: u8 = 8;
+/// A hunt found an indicator.
+pub const FOUND: u8 = 9;
+/// A hunt found nothing, but did not search everything.
+pub const INCOMPLETE: u8 = 10;
 /// Something that should not happen. Please report it.
 pub const INTERNAL: u8 = 70;

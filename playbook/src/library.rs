@@ -12,6 +12,7 @@ macro_rules! library {
 library![
     "cryptominer",
     "failed-logins",
+    "hunt",
     "ioc-sweep",
     "isolate",
     "linux-triage",

@@ -1,7 +1,6 @@
 //! The YARA rules that a playbook scans with, as far as they are known before a run.
 //!
-//! They are only found here, and what is wrong with them gets its place in the playbook. Compiling them is the
-//! work of whoever asks: it needs a YARA engine, time and memory, which this crate does not have.
+//! This module finds the rules and locates their errors in the playbook. The caller compiles them.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +15,7 @@ use crate::yaml::{self, Data, Node};
 /// The action that scans with YARA rules, and its parameter that has them.
 const SCAN: (&str, &str) = ("scan.yara", "rules");
 
-/// What stands before the hash where the parameter names evidence instead of having the text.
+/// The prefix of a parameter that names evidence.
 const EVIDENCE: &str = "sha256:";
 
 /// Rules that a step scans with.
@@ -29,6 +28,9 @@ pub struct YaraRules {
 }
 
 impl YaraRules {
+    /// The submission under which `cordon` stores long sets of rules.
+    pub const SUBMISSION: &str = "yara-rules";
+
     /// The rules of every step for which these values are enough, each text once. Steps that these values skip
     /// scan with nothing. `config`: the cluster's constants, where they are known.
     pub fn of(manifest: &Manifest, loops: &Loops, inputs: &Value, config: Option<&Value>) -> Vec<YaraRules> {
@@ -65,7 +67,7 @@ impl YaraRules {
         found
     }
 
-    /// The same with what the inputs are unless given: all that the playbook itself says.
+    /// The rules that are known from the playbook and the defaults of its inputs.
     pub fn written(manifest: &Manifest, loops: &Loops) -> Vec<YaraRules> {
         let defaults = manifest
             .inputs
@@ -77,22 +79,10 @@ impl YaraRules {
 
     /// The inputs that steps scan with as they are. Their texts may be long: evidence can be named in their place.
     pub fn inputs(manifest: &Manifest) -> BTreeSet<&str> {
-        let steps = manifest.steps.iter().chain(&manifest.finally);
-        let rules = steps.filter_map(|step| match &step.kind {
-            Kind::Do { action, with } if action == SCAN.0 => with.get(SCAN.1),
-            _ => None,
-        });
-        let input = |template: &Template| match template {
-            Template::Expression(expression) => {
-                let name = expression.0.trim().strip_prefix("inputs.")?;
-                manifest.inputs.get_key_value(name).map(|(name, _)| name.as_str())
-            }
-            _ => None,
-        };
-        rules.filter_map(input).collect()
+        manifest.inputs_passed_to(SCAN.0, SCAN.1)
     }
 
-    /// How evidence with this SHA-256 is named in the place of a text.
+    /// The parameter value that names this evidence.
     pub fn named(sha256: &str) -> String {
         format!("{EVIDENCE}{sha256}")
     }
@@ -122,6 +112,25 @@ impl YaraRules {
             ),
             hint: String::new(),
         }
+    }
+}
+
+impl Manifest {
+    /// The inputs that steps pass unchanged to this parameter of this action.
+    pub fn inputs_passed_to(&self, action_name: &str, parameter: &str) -> BTreeSet<&str> {
+        let steps = self.steps.iter().chain(&self.finally);
+        let templates = steps.filter_map(|step| match &step.kind {
+            Kind::Do { action, with } if action == action_name => with.get(parameter),
+            _ => None,
+        });
+        let input = |template: &Template| match template {
+            Template::Expression(expression) => {
+                let name = expression.0.trim().strip_prefix("inputs.")?;
+                self.inputs.get_key_value(name).map(|(name, _)| name.as_str())
+            }
+            _ => None,
+        };
+        templates.filter_map(input).collect()
     }
 }
 

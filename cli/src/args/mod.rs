@@ -7,6 +7,7 @@ mod certificate;
 mod cluster;
 mod event;
 mod evidence;
+mod hunt;
 mod playbook;
 mod policy;
 mod run;
@@ -18,7 +19,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 
 pub use self::{
-    agent::*, approval::*, audit::*, certificate::*, cluster::*, event::*, evidence::*, playbook::*,
+    agent::*, approval::*, audit::*, certificate::*, cluster::*, event::*, evidence::*, hunt::*, playbook::*,
     policy::*, run::*, user::*,
 };
 use crate::output::Format;
@@ -29,7 +30,7 @@ use crate::output::Format;
     name = "cordon",
     version,
     propagate_version = true,
-    after_help = "Exit codes: 0 done, 1 the run or a check failed, 2 usage, 3 not found, 4 no coordinator, 5 denied, 6 refused, 7 invalid input, 8 answer not written, 70 internal. See docs/cli.md."
+    after_help = "Exit codes: 0 done, 1 the run or a check failed, 2 usage, 3 not found, 4 no coordinator, 5 denied, 6 refused, 7 invalid input, 8 answer not written, 9 a hunt found something, 10 a hunt is incomplete, 70 internal. See docs/cli.md."
 )]
 pub struct Cli {
     #[command(flatten)]
@@ -88,6 +89,8 @@ pub enum Command {
     /// See what Cordon can do, on hosts and from the coordinators, offline.
     #[command(subcommand)]
     Action(Action),
+    /// Search the fleet for a list of indicators: hashes, addresses, domains, URLs, file names.
+    Hunt(Hunt),
     /// Start runs and follow them.
     #[command(subcommand)]
     Run(Run),

@@ -74,10 +74,10 @@ pub struct PlanArgs {
     #[arg(value_name = "FILE|library:NAME|published:NAME")]
     pub playbook: String,
     /// An input. JSON where it is JSON, text otherwise. A list takes each item by itself (-i hosts=web-1 -i hosts=web-2),
-    /// or JSON (-i 'hosts=["web-1","web-2"]').
+    /// JSON (-i 'hosts=["web-1","web-2"]'), or a file (-i hashes=@iocs.txt, -i hashes=@iocs.csv#COLUMN).
     #[arg(short, long = "input", value_name = "NAME=VALUE")]
     pub inputs: Vec<String>,
-    /// A JSON file with an object of inputs; --input goes before it.
+    /// A JSON file with an object of inputs; --input overrides it.
     #[arg(long, value_name = "FILE")]
     pub inputs_file: Option<PathBuf>,
 }

@@ -125,7 +125,7 @@ async fn get(out: Output, client: &mut Client, sha256: &str, to: &Path) -> Resul
         ));
     }
     let mut sink = Sink::open(to)?;
-    let received = fetch(client, sha256, &mut sink).await;
+    let received = fetch(client, sha256, |data| sink.write(data)).await;
     match received {
         Ok(size_bytes) => {
             if sink.finish(sha256)? {
@@ -142,26 +142,45 @@ async fn get(out: Output, client: &mut Client, sha256: &str, to: &Path) -> Resul
     }
 }
 
-/// Receives all of it, going on at another node with the bytes that are missing when one breaks off.
-async fn fetch(client: &mut Client, sha256: &str, sink: &mut Sink) -> Result<u64> {
-    let mut stalls = 0;
+/// Reads the evidence of a long list into memory. The coordinator checks its hash.
+pub(super) async fn read(client: &mut Client, sha256: &str) -> Result<Vec<u8>> {
+    let mut content = Vec::new();
+    let append = |data: &[u8]| {
+        content.extend_from_slice(data);
+        match content.len() as u64 > catalogue::WHOLE_LIST_BYTES_MAX {
+            true => Err(CliError::invalid(format!(
+                "evidence {sha256} is larger than a list can be"
+            ))),
+            false => Ok(()),
+        }
+    };
+    fetch(client, sha256, append).await?;
+    Ok(content)
+}
+
+/// Receives evidence and returns its size. A broken transfer resumes at another coordinator.
+async fn fetch(client: &mut Client, sha256: &str, mut write: impl FnMut(&[u8]) -> Result<()>) -> Result<u64> {
+    let (mut stalls, mut written) = (0, 0);
     loop {
         let request = GetEvidenceRequest {
             sha256: sha256.to_owned(),
-            offset_bytes: sink.written,
+            offset_bytes: written,
         };
-        let before = sink.written;
+        let before = written;
         let mut stream = client
             .call(async |mut api| api.get_evidence(request.clone()).await)
             .await?;
         let broken = loop {
             match stream.message().await {
-                Ok(Some(part)) => sink.write(&part.data)?,
-                Ok(None) => return Ok(sink.written),
+                Ok(Some(part)) => {
+                    write(&part.data)?;
+                    written += part.data.len() as u64;
+                }
+                Ok(None) => return Ok(written),
                 Err(status) => break status,
             }
         };
-        stalls = if sink.written > before { 0 } else { stalls + 1 };
+        stalls = if written > before { 0 } else { stalls + 1 };
         if !is_transient(&broken) || stalls > STALLS_MAX {
             return Err(broken.into());
         }
@@ -173,7 +192,6 @@ async fn fetch(client: &mut Client, sha256: &str, sink: &mut Sink) -> Result<u64
 struct Sink {
     file: Option<(fs::File, PathBuf, PathBuf)>,
     hash: Sha256,
-    written: u64,
 }
 
 impl Sink {
@@ -182,7 +200,6 @@ impl Sink {
             return Ok(Sink {
                 file: None,
                 hash: Sha256::new(),
-                written: 0,
             });
         }
         if to.exists() {
@@ -205,13 +222,11 @@ impl Sink {
         Ok(Sink {
             file: Some((file, part, to.to_owned())),
             hash: Sha256::new(),
-            written: 0,
         })
     }
 
     fn write(&mut self, data: &[u8]) -> Result<()> {
         self.hash.update(data);
-        self.written += data.len() as u64;
         match &mut self.file {
             Some((file, part, _)) => file
                 .write_all(data)

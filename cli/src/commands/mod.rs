@@ -13,7 +13,10 @@ mod enroll_token;
 mod event;
 mod evidence;
 mod explain;
+mod hunt;
+mod inputs;
 mod keys;
+mod lists;
 mod offline;
 mod plan;
 mod playbook;
@@ -51,7 +54,7 @@ use crate::{
 /// Runs one command; the answer is the exit code.
 ///
 /// # Errors
-/// What stood against it.
+/// The command failed.
 pub fn run(cli: Cli) -> Result<u8> {
     let out = Output::new(cli.global.output);
     let global = &cli.global;
@@ -163,6 +166,7 @@ pub fn run(cli: Cli) -> Result<u8> {
             out.print(&String::from_utf8_lossy(&script))?;
             Ok(exit_codes::OK)
         }
+        Command::Hunt(args) => hunt::run(out, global, &args),
         Command::Status => online(global, async |mut client| status::run(out, &mut client).await),
         Command::Agent(command) => online(global, async |mut client| {
             agent::run(out, &mut client, command).await

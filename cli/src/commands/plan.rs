@@ -1,21 +1,20 @@
-//! `playbook plan`: what a run would do, for people who must answer for it.
+//! `playbook plan`: what a run would do.
 
 use std::collections::HashMap;
-use std::fmt;
 
 use playbook::{Loops, YaraRules};
 use proto::v1::{self, PlanRunRequest};
-use serde::de::{self, Deserialize, Deserializer, MapAccess, Visitor};
-use serde_json::{Map, Value};
+use serde_json::Value;
 
+use super::inputs::Inputs;
 use super::playbook::{Checked, check};
 use super::watch::left_out_text;
 use crate::{
     args::PlanArgs,
     client::Client,
-    error::{CliError, Result},
+    error::Result,
     exit_codes,
-    output::{Output, clean, plural},
+    output::{Format, Output, clean, plural},
     shape,
 };
 
@@ -25,74 +24,71 @@ const NAMED_MAX: usize = 20;
 /// A longer value of a parameter is shown once, however many steps have it: characters.
 const SHOWN_AGAIN_MAX: usize = 200;
 
-/// Rules of this length fit the parameters of a task, beside the others.
-const RULES_JSON_BYTES_MAX: usize = 192 << 10;
-
-/// What would run: a text that compiles, and its inputs.
-pub struct Asked {
+/// A playbook that compiles, and its inputs.
+pub struct Request {
     pub yaml: String,
     pub inputs_json: String,
+    /// The summaries of the files that inputs were read from.
+    pub notes: Vec<String>,
     loops: Loops,
 }
 
 pub async fn plan(out: Output, client: &mut Client, args: &PlanArgs) -> Result<u8> {
-    let asked = asked(client, args).await?;
-    let plan = draw(client, &asked).await?;
-    out.one(&asked.in_words(out, &plan), &shape::plan(&plan))?;
+    let request = prepare(client, args).await?;
+    let plan = fetch(client, &request).await?;
+    if out.format == Format::Table {
+        super::lists::show(&request.notes);
+    }
+    let mut value = shape::plan(&plan);
+    value["input_notes"] = request.notes.as_slice().into();
+    out.one(&request.in_words(out, &plan), &value)?;
     Ok(exit_codes::OK)
 }
 
-/// Reads what is to run.
+/// Reads the playbook and its inputs, and stores the evidence that the inputs name.
 ///
 /// # Errors
-/// All problems of the text; inputs that are not understood.
-pub async fn asked(client: &mut Client, args: &PlanArgs) -> Result<Asked> {
+/// All problems of the playbook; invalid inputs.
+pub async fn prepare(client: &mut Client, args: &PlanArgs) -> Result<Request> {
     let yaml = super::published::text(client, &args.playbook).await?;
     let checked = check(&args.playbook, &yaml)?;
-    let mut inputs = inputs(args, &checked)?;
-    for name in checked.rules() {
-        hand_in_long_rules(client, name, &mut inputs).await?;
-    }
-    let inputs_json = Value::Object(inputs).to_string();
-    Ok(Asked {
-        yaml,
-        inputs_json,
-        loops: checked.loops,
-    })
+    let inputs = Inputs::read(args, &checked.manifest)?;
+    Request::new(client, yaml, checked, inputs).await
 }
 
-/// The text and the inputs as JSON, like [`asked`], but nothing is stored in the cluster.
+/// The playbook and its inputs as JSON, like [`prepare`], but nothing is stored in the cluster.
 ///
 /// # Errors
-/// All problems of the text; inputs that are not understood.
+/// All problems of the playbook; invalid inputs.
 pub async fn read_only(client: &mut Client, args: &PlanArgs) -> Result<(String, String)> {
     let yaml = super::published::text(client, &args.playbook).await?;
-    let inputs = inputs(args, &check(&args.playbook, &yaml)?)?;
-    Ok((yaml, Value::Object(inputs).to_string()))
+    let inputs_json = Inputs::read(args, &check(&args.playbook, &yaml)?.manifest)?.to_json(&yaml)?;
+    Ok((yaml, inputs_json))
 }
 
-/// Rules that are too long for the inputs of a run become evidence, which the input names instead.
-async fn hand_in_long_rules(client: &mut Client, name: &str, inputs: &mut Map<String, Value>) -> Result<()> {
-    let Some(value @ Value::String(_)) = inputs.get_mut(name) else {
-        return Ok(());
-    };
-    if value.to_string().len() <= RULES_JSON_BYTES_MAX {
-        return Ok(());
+impl Request {
+    /// Checks the size of the inputs, and stores the evidence that they name.
+    pub(super) async fn new(
+        client: &mut Client,
+        yaml: String,
+        checked: Checked,
+        mut inputs: Inputs,
+    ) -> Result<Request> {
+        for name in YaraRules::inputs(&checked.manifest) {
+            inputs.move_long_rules(name)?;
+        }
+        let inputs_json = inputs.to_json(&yaml)?;
+        let notes = std::mem::take(&mut inputs.notes);
+        inputs.upload(client).await?;
+        Ok(Request {
+            yaml,
+            inputs_json,
+            notes,
+            loops: checked.loops,
+        })
     }
-    let Value::String(text) = value.take() else {
-        return Ok(());
-    };
-    if text.len() > yara::TEXT_BYTES_MAX {
-        let error = yara::CompileError::TooLong(text.len());
-        return Err(CliError::invalid(format!("input `{name}`: {error}")));
-    }
-    let sha256 = super::submission::keep(client, name, text.into()).await?;
-    *value = YaraRules::named(&sha256).into();
-    Ok(())
-}
 
-impl Asked {
-    /// Everything that somebody must know before it runs, escaped, with the names that the playbook has. Ends in the plan's hash.
+    /// The plan as escaped text, with the playbook's own names of steps. It ends in the plan's hash.
     pub fn in_words(&self, out: Output, plan: &v1::Plan) -> String {
         in_words(out, &as_written(plan, &self.loops))
     }
@@ -136,84 +132,15 @@ fn as_written(plan: &v1::Plan, loops: &Loops) -> v1::Plan {
 /// Asks the cluster what a run would do now.
 ///
 /// # Errors
-/// Why there can be no such run.
-pub async fn draw(client: &mut Client, asked: &Asked) -> Result<v1::Plan> {
+/// The cluster refuses the run.
+pub async fn fetch(client: &mut Client, request: &Request) -> Result<v1::Plan> {
     let request = PlanRunRequest {
-        playbook_yaml: asked.yaml.clone(),
-        inputs_json: asked.inputs_json.clone(),
+        playbook_yaml: request.yaml.clone(),
+        inputs_json: request.inputs_json.clone(),
     };
     client
         .call(async |mut api| api.plan_run(request.clone()).await)
         .await
-}
-
-/// A JSON object in which no name is given twice: of two values, one would be dropped in silence.
-struct Unique(Map<String, Value>);
-
-impl<'de> Deserialize<'de> for Unique {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> std::result::Result<Unique, D::Error> {
-        struct Fields;
-        impl<'de> Visitor<'de> for Fields {
-            type Value = Unique;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("an object")
-            }
-
-            fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> std::result::Result<Unique, A::Error> {
-                let mut all = Map::new();
-                while let Some((name, value)) = fields.next_entry::<String, Value>()? {
-                    if all.contains_key(&name) {
-                        return Err(de::Error::custom(format_args!("`{name}` is given twice")));
-                    }
-                    all.insert(name, value);
-                }
-                Ok(Unique(all))
-            }
-        }
-        from.deserialize_map(Fields)
-    }
-}
-
-/// The inputs of the file, then those of the command line over them. An input given several times is a list.
-fn inputs(args: &PlanArgs, checked: &Checked) -> Result<Map<String, Value>> {
-    let mut inputs = match &args.inputs_file {
-        None => Map::new(),
-        Some(path) => {
-            let text = CliError::read("read", path)?;
-            serde_json::from_str::<Unique>(&text)
-                .map(|unique| unique.0)
-                .map_err(|error| {
-                    CliError::invalid(format!(
-                        "{} is not a JSON object of inputs: {error}",
-                        path.display()
-                    ))
-                    .with_hint("write {\"name\": value, ...}")
-                })?
-        }
-    };
-    let mut given: Vec<(String, Vec<Value>)> = Vec::new();
-    for text in &args.inputs {
-        let (name, value) = text
-            .split_once('=')
-            .filter(|(name, _)| !name.is_empty())
-            .ok_or_else(|| CliError::new(exit_codes::USAGE, format!("`{text}` is not NAME=VALUE")))?;
-        let value = checked.input_value(name, value);
-        match given.iter_mut().find(|(known, _)| known == name) {
-            Some((_, values)) => values.push(value),
-            None => given.push((name.to_owned(), vec![value])),
-        }
-    }
-    for (name, mut values) in given {
-        let wrapped = values[0].is_array() || !checked.takes_list(&name);
-        let value = if values.len() == 1 && wrapped {
-            values.remove(0)
-        } else {
-            Value::Array(values)
-        };
-        inputs.insert(name, value);
-    }
-    Ok(inputs)
 }
 
 fn in_words(out: Output, plan: &v1::Plan) -> String {
@@ -340,7 +267,7 @@ fn gate_in_brief(step: &v1::PlannedStep) -> String {
 }
 
 fn parameters(plan: &v1::Plan, say: &mut impl FnMut(String)) {
-    // By value, as it is shown: the step that it was shown with.
+    // The step with which each long value was first shown.
     let mut long: HashMap<String, &str> = HashMap::new();
     for step in &plan.steps {
         let with = shape::parsed(&step.parameters_json);
@@ -392,7 +319,7 @@ fn people(plan: &v1::Plan, say: &mut impl FnMut(String)) {
         }
         let tasks = match (gate.waits, gate.of) {
             _ if gate.question => "asks people".to_owned(),
-            // How many there are, only the run can tell.
+            // The exact number is known only during the run.
             (Some(waits), _) if !step.when.is_empty() => format!("up to {} may wait", plural(waits, "task")),
             (Some(waits), Some(of)) => format!("{waits} of {of} tasks wait as things are"),
             _ => "some of its tasks may wait".to_owned(),
@@ -482,7 +409,8 @@ fn of(plan: &v1::Plan, holds: impl Fn(&v1::PlannedHost) -> bool) -> Vec<&str> {
         .collect()
 }
 
-fn named(ids: &[&str]) -> String {
+/// The first names, and the number of the others.
+pub(super) fn named(ids: &[&str]) -> String {
     let first = ids.iter().take(NAMED_MAX).copied().collect::<Vec<_>>().join(", ");
     match ids.len().saturating_sub(NAMED_MAX) {
         0 => first,

@@ -2,10 +2,7 @@
 
 use std::path::Path;
 
-use playbook::{
-    Compiled, Loops, Problem, Problems, YaraRules,
-    manifest::{Manifest, Type},
-};
+use playbook::{Compiled, Loops, Problem, Problems, YaraRules, manifest::Manifest};
 use proto::v1;
 use serde_json::{Value, json};
 
@@ -23,10 +20,10 @@ pub(super) const LIBRARY: &str = "library:";
 pub(super) const TEST: &str = ".test.yaml";
 
 /// Checks every file and shows all problems of all of them, those included that cannot be read; the exit code says whether there
-/// was any. Files with tests, which lie beside playbooks, are told and passed over.
+/// was any. Files with tests, which lie beside playbooks, are named and skipped.
 pub fn validate(out: Output, playbooks: &[String]) -> Result<u8> {
     let mut items = Vec::new();
-    let mut all_hold = true;
+    let mut all_valid = true;
     for name in playbooks {
         let shown = clean(name);
         if name.ends_with(TEST) {
@@ -37,10 +34,15 @@ pub fn validate(out: Output, playbooks: &[String]) -> Result<u8> {
             }
             continue;
         }
-        let compiled = read(name).and_then(|yaml| Ok((compile(&yaml)?, yaml)));
+        let compiled = read(name).and_then(|yaml| {
+            Ok((
+                compile(&yaml)?.and_then(|compiled| compiled.validated(&yaml)),
+                yaml,
+            ))
+        });
         let (text, item) = match compiled {
             Err(error) => {
-                all_hold = false;
+                all_valid = false;
                 let problem = json!({
                     "code": null, "line": null, "column": null, "message": error.what, "hint": error.hint,
                 });
@@ -65,7 +67,7 @@ pub fn validate(out: Output, playbooks: &[String]) -> Result<u8> {
                 )
             }
             Ok((Err(problems), _)) => {
-                all_hold = false;
+                all_valid = false;
                 let text = format!("{shown}: not valid\n{}", in_lines(&problems.to_string()));
                 let (warnings, problems): (Vec<_>, Vec<_>) =
                     problems.list.into_iter().partition(Problem::is_warning);
@@ -85,7 +87,7 @@ pub fn validate(out: Output, playbooks: &[String]) -> Result<u8> {
     if out.format != Format::Table {
         out.list(&[], &[], &items)?;
     }
-    Ok(if all_hold {
+    Ok(if all_valid {
         exit_codes::OK
     } else {
         exit_codes::INVALID
@@ -125,19 +127,19 @@ pub fn graph(out: Output, name: &str, yaml: &str, format: GraphFormat, run: Opti
     Ok(exit_codes::OK)
 }
 
-/// How a step of the picture stands in a run. Of a loop's step its last round tells that came to it.
+/// The status of a drawn step. In a loop it is that of the last round that began.
 fn status(run: &v1::Run, loops: &Loops, name: &str) -> Option<String> {
-    let is_it = |step: &&v1::Step| match loops.find(&step.name) {
+    let is_round = |step: &&v1::Step| match loops.find(&step.name) {
         Some(unrolled) => unrolled.body.is_some() && unrolled.whole_name() == name,
         None => step.name == name,
     };
     let has_begun = |step: &&v1::Step| !matches!(step.status.as_str(), "waiting" | "skipped" | "cancelled");
-    let of_it: Vec<&v1::Step> = run.steps.iter().filter(is_it).collect();
-    let step = of_it
+    let rounds: Vec<&v1::Step> = run.steps.iter().filter(is_round).collect();
+    let step = rounds
         .iter()
         .copied()
         .rfind(has_begun)
-        .or(of_it.first().copied())?;
+        .or(rounds.first().copied())?;
     let mut undoing = run
         .steps
         .iter()
@@ -164,8 +166,8 @@ pub fn read(name: &str) -> Result<String> {
 
 /// A playbook that compiles, before it is sent.
 pub struct Checked {
-    manifest: Manifest,
-    /// As they were written: the cluster speaks of their rounds.
+    pub manifest: Manifest,
+    /// The loops as written. The cluster knows only their unrolled rounds.
     pub loops: Loops,
 }
 
@@ -208,39 +210,6 @@ fn compile(yaml: &str) -> Result<std::result::Result<Compiled, Problems>> {
     }
     found.extend(compiled.warnings);
     Ok(Err(Problems::new(found, yaml)))
-}
-
-impl Checked {
-    /// The inputs that the playbook takes as sets of YARA rules.
-    pub fn rules(&self) -> impl Iterator<Item = &str> {
-        YaraRules::inputs(&self.manifest).into_iter()
-    }
-
-    /// The value of an input as it was typed. What is text by its type stays as it is, so that an id of digits
-    /// needs no quotes; everything else, and what is not declared, is JSON where it is JSON.
-    pub fn input_value(&self, name: &str, text: &str) -> Value {
-        let mut kind = self.manifest.inputs.get(name).map(|input| &input.kind);
-        if let Some(Type::List(inner)) = kind
-            && !text.starts_with('[')
-        {
-            kind = Some(inner);
-        }
-        let is_json = matches!(
-            kind,
-            None | Some(Type::Int | Type::Float | Type::Bool | Type::Json | Type::List(_) | Type::Map(_))
-        );
-        let as_text = || Value::String(text.to_owned());
-        if is_json {
-            serde_json::from_str(text).unwrap_or_else(|_| as_text())
-        } else {
-            as_text()
-        }
-    }
-
-    /// Whether an input takes a list, so that one value of it is a list of one.
-    pub fn takes_list(&self, name: &str) -> bool {
-        matches!(self.manifest.inputs.get(name), Some(input) if matches!(input.kind, Type::List(_)))
-    }
 }
 
 pub(super) fn invalid(name: &str, problems: &Problems) -> CliError {

@@ -1,5 +1,4 @@
-//! `run start|list|show|watch`. (What is done to a run that was started is in `control`, why it is as it is in `why`, and what
-//! happened in `timeline`.)
+//! `run start|list|show|watch`. The other subcommands are in `control`, `why` and `timeline`.
 
 use std::collections::BTreeSet;
 
@@ -44,12 +43,13 @@ pub async fn run(out: Output, client: &mut Client, command: Run) -> Result<u8> {
 /// # Errors
 /// Why it cannot run, or was not confirmed.
 pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> {
-    let asked = plan::asked(client, &args.asked).await?;
-    let plan = plan::draw(client, &asked).await?;
+    let request = plan::prepare(client, &args.asked).await?;
+    super::lists::show(&request.notes);
+    let plan = plan::fetch(client, &request).await?;
     let asks = !args.confirm && !plan.above_observe.is_empty();
     let shown = asks || out.format == Format::Table;
     if shown {
-        tell(asked.in_words(out, &plan).trim_end());
+        tell(request.in_words(out, &plan).trim_end());
     }
     if let Some(expected) = args.plan.filter(|expected| *expected != plan.sha256) {
         let what = format!(
@@ -63,16 +63,7 @@ pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> 
     if asks {
         confirm(&plan)?;
     }
-    let request = StartRunRequest {
-        playbook_yaml: asked.yaml,
-        inputs_json: asked.inputs_json,
-        request_id: request_id(),
-        // What was shown is what runs, also where nobody named its hash.
-        plan_sha256: plan.sha256,
-    };
-    let reply = client
-        .call(async |mut api| api.start_run(request.clone()).await)
-        .await?;
+    let reply = submit(client, request, plan.sha256).await?;
     for warning in reply.warnings.iter().filter(|_| !shown) {
         tell(format_args!("warning: {}", clean(warning)));
     }
@@ -99,6 +90,23 @@ pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> 
     } else {
         Ok(exit_codes::OK)
     }
+}
+
+/// Starts a run, but only with the plan that has this hash.
+pub(super) async fn submit(
+    client: &mut Client,
+    request: plan::Request,
+    plan_sha256: String,
+) -> Result<v1::StartRunReply> {
+    let request = StartRunRequest {
+        playbook_yaml: request.yaml,
+        inputs_json: request.inputs_json,
+        request_id: request_id(),
+        plan_sha256,
+    };
+    client
+        .call(async |mut api| api.start_run(request.clone()).await)
+        .await
 }
 
 /// Asks before a run that does more than observe: the number of hosts must be typed, so that nobody says yes
@@ -216,7 +224,7 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
             tasks.extend(tasks_of(client, &id, &step.name).await?);
         }
     }
-    // They are of the run's end, and say nothing of what was undone since.
+    // Outputs are computed when the run ends, so a rollback does not change them.
     let outputs = match run.rollback.is_empty() {
         true => "outputs",
         false => "outputs before the rollback",
@@ -313,8 +321,7 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
     Ok(exit_codes::OK)
 }
 
-/// Of the hosts of a run that isolates, those that last said that they are isolated. What the run's outputs say is of its end:
-/// a rollback, a release or the end of a lease come later.
+/// The hosts of an isolating run that last reported being isolated. Its outputs miss later releases.
 async fn isolated_now(client: &mut Client, run: &v1::Run) -> Result<Vec<v1::Agent>> {
     let isolates = |step: &v1::Step| ["host.isolate", "host.release"].contains(&step.action.as_str());
     if !run.steps.iter().any(isolates) {
@@ -340,7 +347,7 @@ fn isolated_text(hosts: &[v1::Agent], run: &str) -> String {
     named.collect::<Vec<_>>().join(", ")
 }
 
-/// What is asked about a run. Where it is about one that a step began, it says so.
+/// One line about an approval. It names the child run if the approval belongs to one.
 pub fn line_within(run: &v1::Run, approval: &v1::Approval) -> String {
     match approval.run_id == run.id {
         true => super::approval::line(approval),
@@ -348,7 +355,7 @@ pub fn line_within(run: &v1::Run, approval: &v1::Approval) -> String {
     }
 }
 
-/// What became of a rollback, to stand behind the run's status; empty: there was none, or it goes on.
+/// The result of a finished rollback, as a suffix of the run's status.
 pub fn rollback_text(run: &v1::Run) -> &'static str {
     match run.rollback.as_str() {
         "failed" => ", its rollback failed",
@@ -359,12 +366,12 @@ pub fn rollback_text(run: &v1::Run) -> &'static str {
     }
 }
 
-/// A rollback left something as it was.
+/// Whether a rollback failed to undo something.
 pub fn is_left_undone(run: &v1::Run) -> bool {
     ["failed", "incomplete"].contains(&run.rollback.as_str())
 }
 
-/// How many tasks of a run that is over may have been done, with nobody having said so or had them undone; otherwise empty.
+/// The number of unsettled `unknown` tasks of an ended run, as a suffix of its status.
 fn in_doubt(run: &v1::Run) -> String {
     let over = run.ended_at_ms > 0 && run.rollback.is_empty();
     let tasks = run.steps.iter().filter_map(|step| step.tasks.as_ref());
@@ -374,7 +381,7 @@ fn in_doubt(run: &v1::Run) -> String {
     }
 }
 
-/// The trigger, and the name of what it went by.
+/// The trigger, and the hash of its event.
 fn set_off_by(trigger: &v1::SetOff) -> String {
     format!(
         "trigger {}, by what has the SHA-256 {}",
@@ -439,7 +446,7 @@ pub async fn task(client: &mut Client, run_id: &str, step: &str, item: u32) -> R
     Ok(page.tasks.into_iter().find(|task| task.item == item))
 }
 
-async fn tasks_of(client: &mut Client, run_id: &str, step: &str) -> Result<Vec<v1::Task>> {
+pub(super) async fn tasks_of(client: &mut Client, run_id: &str, step: &str) -> Result<Vec<v1::Task>> {
     let mut tasks = Vec::new();
     let mut after = 0;
     loop {

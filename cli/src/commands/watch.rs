@@ -29,6 +29,22 @@ const PAUSE: Duration = Duration::from_millis(300);
 /// When there is no such run, or no node answers for two minutes.
 pub async fn watch(out: Output, client: &mut Client, run_id: &str) -> Result<u8> {
     let mut view = View::new(out);
+    let run = follow(&mut view, client, run_id).await?;
+    view.finish(&run)
+}
+
+/// Waits until a run has ended. Progress, pauses and approvals go to standard error, and nothing to standard output.
+pub(super) async fn wait(out: Output, client: &mut Client, run_id: &str) -> Result<Run> {
+    let mut view = View {
+        is_quiet: true,
+        ..View::new(out)
+    };
+    let run = follow(&mut view, client, run_id).await;
+    view.bar.finish_and_clear();
+    run
+}
+
+async fn follow(view: &mut View, client: &mut Client, run_id: &str) -> Result<Run> {
     let mut after_revision = 0;
     let mut give_up = Instant::now() + PATIENCE;
     loop {
@@ -46,7 +62,7 @@ pub async fn watch(out: Output, client: &mut Client, run_id: &str) -> Result<u8>
                         after_revision = run.revision;
                         view.show(&run)?;
                         if is_over(&run.status) {
-                            return view.finish(&run);
+                            return Ok(run);
                         }
                     }
                     // A node that stops closes its streams in good order; the run has not ended.
@@ -98,6 +114,8 @@ struct View {
     /// The status that was last shown of each step and of the run, and what of each approval.
     shown: HashMap<String, String>,
     bar: ProgressBar,
+    /// Standard output is left to the caller, and steps are not shown.
+    is_quiet: bool,
 }
 
 impl View {
@@ -120,11 +138,12 @@ impl View {
             out,
             shown: HashMap::new(),
             bar,
+            is_quiet: false,
         }
     }
 
     fn show(&mut self, run: &Run) -> Result<()> {
-        if self.out.format == Format::Jsonl {
+        if self.out.format == Format::Jsonl && !self.is_quiet {
             self.out.one("", &shape::run(run))?;
         }
         let is_paused = run.status == "paused";
@@ -149,7 +168,7 @@ impl View {
             if step.status == "running" {
                 running.push(clean(&step.name));
             }
-            if self.shown.get(&step.name) == Some(&step.status) || step.status == "waiting" {
+            if self.is_quiet || self.shown.get(&step.name) == Some(&step.status) || step.status == "waiting" {
                 continue;
             }
             self.shown.insert(step.name.clone(), step.status.clone());
@@ -215,13 +234,17 @@ impl View {
     }
 
     fn line(&self, text: &str) -> Result<()> {
+        if self.is_quiet {
+            self.bar.suspend(|| tell(clean(text)));
+            return Ok(());
+        }
         if self.out.format != Format::Table {
             return Ok(());
         }
         self.bar.suspend(|| self.out.line(&clean(text)))
     }
 
-    /// Said on standard error: it is about the way here, not about the run.
+    /// Reports a change of coordinator on standard error.
     fn moving(&self, from: &str) {
         self.bar.suspend(|| {
             tell(format_args!(

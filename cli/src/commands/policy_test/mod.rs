@@ -65,6 +65,8 @@ fn rpc(line: &Line) -> Result<Option<&'static str>> {
     let is_local = |id| line.text(id).is_some_and(|playbook| !is_published(&playbook));
     Ok(match line.name.as_str() {
         "stop" if line.one("lift") == Some(true) => Some("LiftStop"),
+        "hunt" if line.one("dry_run") == Some(true) => None,
+        "hunt" if line.text("run").is_some() => Some("GetRun"),
         "event send" if line.text("submission").is_some() => Some("Submit"),
         "playbook graph" if line.text("run").is_some() => Some("GetRun"),
         "playbook graph" if is_local("playbook") => None,

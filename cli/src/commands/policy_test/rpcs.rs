@@ -47,6 +47,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("explain", None),
     ("action list", None),
     ("action describe", None),
+    ("hunt", Some("StartRun")),
     ("run start", Some("StartRun")),
     ("run list", Some("ListRuns")),
     ("run show", Some("GetRun")),

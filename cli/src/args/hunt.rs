@@ -1,0 +1,42 @@
+//! The arguments of `hunt`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Exit codes: 0 nothing found, 9 found, 10 nothing found but not everything searched. See docs/hunting.md."
+)]
+pub struct Hunt {
+    /// Lists of indicators: text, CSV, JSON, STIX 2.1 or MISP. `-` is standard input.
+    #[arg(value_name = "FILE", required_unless_present = "run")]
+    pub files: Vec<PathBuf>,
+    /// Read this column, by name or number [default: found by header and content]
+    #[arg(long = "column", value_name = "NAME")]
+    pub columns: Vec<String>,
+    /// Only show the indicators that the files have, offline.
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Search this host [default: every host in your scope]
+    #[arg(long = "host", value_name = "HOST", value_delimiter = ',')]
+    pub hosts: Vec<String>,
+    /// Search only hosts with this label.
+    #[arg(long = "label", value_name = "KEY=VALUE", conflicts_with = "hosts")]
+    pub labels: Vec<String>,
+    /// Search only these places [default: all]
+    #[arg(long, value_name = "PLACE", value_delimiter = ',', value_parser = ["files", "processes", "sockets", "logs"])]
+    pub only: Vec<String>,
+    /// Compare the files in this folder [default: the usual folders of users, services and programs]
+    #[arg(long = "root", value_name = "PATH")]
+    pub roots: Vec<String>,
+    /// Search this log, or folder of logs [default: /var/log]
+    #[arg(long = "log", value_name = "PATH")]
+    pub logs: Vec<String>,
+    /// Skip larger files [default: 1GiB]
+    #[arg(long, value_name = "SIZE")]
+    pub max_file_size: Option<String>,
+    /// Show the result of a hunt that was started earlier.
+    #[arg(long, value_name = "ID", conflicts_with_all = ["files", "columns", "dry_run", "hosts", "labels", "only", "roots", "logs", "max_file_size"])]
+    pub run: Option<String>,
+}

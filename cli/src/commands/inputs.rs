@@ -1,0 +1,354 @@
+//! The inputs of a run, from `--input` and `--inputs-file`. Sets of indicators and long YARA rules become evidence.
+
+use std::path::Path;
+
+use bytes::Bytes;
+use indicators::{Kind, List};
+use playbook::{
+    YaraRules,
+    manifest::{Manifest, Type},
+};
+use proto::{limits::REQUEST_BYTES_MAX, v1::SubmitHeader};
+use serde_json::{Map, Value};
+use sha2::{Digest, Sha256};
+
+use super::{lists, submission};
+use crate::{
+    args::PlanArgs,
+    client::{Client, request_id},
+    error::{CliError, Result},
+    exit_codes,
+    output::plural,
+};
+
+/// Rules of this length fit the parameters of a task, beside the others.
+const RULES_JSON_BYTES_MAX: usize = 192 << 10;
+/// The room in a request for its id, the plan's hash and the framing.
+const REQUEST_OVERHEAD_BYTES: usize = 128;
+const USE_HUNT: &str = "`cordon hunt FILE` takes up to 1,000,000 indicators, and so does an input that a playbook passes to \
+     `scan.indicators`. Otherwise split the input over several runs";
+
+/// The values of inputs, and the evidence that they name.
+#[derive(Default)]
+pub(super) struct Inputs {
+    pub(super) values: Map<String, Value>,
+    /// What was read from files and what was left out, for people.
+    pub(super) notes: Vec<String>,
+    uploads: Vec<Upload>,
+}
+
+struct Upload {
+    submission: &'static str,
+    file: String,
+    media: &'static str,
+    content: Bytes,
+}
+
+impl Inputs {
+    /// Reads the file, then the command line over it. An input that is given several times is a list.
+    pub(super) fn read(args: &PlanArgs, manifest: &Manifest) -> Result<Inputs> {
+        let mut inputs = Inputs::default();
+        if let Some(path) = &args.inputs_file {
+            inputs.values = read_file(path)?;
+        }
+        let rules = YaraRules::inputs(manifest);
+        let sets = manifest.inputs_passed_to("scan.indicators", "indicators");
+        for (name, texts) in by_name(&args.inputs)? {
+            let value = match texts.as_slice() {
+                _ if sets.contains(name) && texts.iter().any(|text| text.starts_with('@')) => {
+                    let list = read_indicators(name, &texts, &mut inputs.notes)?;
+                    inputs.set_indicators(name, &list)?;
+                    continue;
+                }
+                [text] if rules.contains(name) && text.starts_with('@') => read_text(&text[1..])?.into(),
+                _ => value(manifest, name, &texts, &mut inputs.notes)?,
+            };
+            inputs.values.insert(name.to_owned(), value);
+        }
+        for name in sets {
+            let content = match inputs.values.get(name) {
+                None => continue,
+                Some(Value::String(text)) if text.is_empty() || text.starts_with("sha256:") => continue,
+                Some(Value::String(text)) => text.clone(),
+                Some(other) => other.to_string(),
+            };
+            // `iocs.txt` without its `@` would be searched for as a file name.
+            if Path::new(&content).is_file() {
+                return Err(CliError::invalid(format!("input `{name}` is the name of a file"))
+                    .with_hint(format!("to read the file, write --input {name}=@{content}")));
+            }
+            let mut list = List::default();
+            lists::add(
+                &mut list,
+                &format!("input `{name}`"),
+                content.as_bytes(),
+                &[],
+                &mut inputs.notes,
+            )?;
+            inputs.set_indicators(name, &list)?;
+        }
+        Ok(inputs)
+    }
+
+    /// Makes an input name this list as evidence.
+    pub(super) fn set_indicators(&mut self, name: &str, list: &List) -> Result<()> {
+        let content = list
+            .encode()
+            .map_err(|error| CliError::invalid(format!("input `{name}`: {error}")))?;
+        let upload = Upload {
+            submission: "indicators",
+            file: format!("{name}.set"),
+            media: "application/octet-stream",
+            content: content.into(),
+        };
+        self.set_evidence(name, upload);
+        Ok(())
+    }
+
+    /// The inputs as they are sent beside this playbook.
+    ///
+    /// # Errors
+    /// They do not fit a request.
+    pub(super) fn to_json(&self, playbook_yaml: &str) -> Result<String> {
+        let json = Value::Object(self.values.clone()).to_string();
+        let room = REQUEST_BYTES_MAX.saturating_sub(playbook_yaml.len() + REQUEST_OVERHEAD_BYTES);
+        let sizes = self
+            .values
+            .iter()
+            .map(|(name, value)| (value.to_string().len(), name));
+        if json.len() > room
+            && let Some((bytes, name)) = sizes.max()
+        {
+            let what = format!(
+                "the inputs have {} bytes, and a run of this playbook takes at most {room}; input `{name}` has {bytes}",
+                json.len()
+            );
+            return Err(CliError::invalid(what).with_hint(USE_HUNT));
+        }
+        Ok(json)
+    }
+
+    /// Stores the evidence that the inputs name.
+    pub(super) async fn upload(self, client: &mut Client) -> Result<()> {
+        for upload in self.uploads {
+            let header = SubmitHeader {
+                submission: upload.submission.to_owned(),
+                file: upload.file,
+                media: upload.media.to_owned(),
+                size_bytes: upload.content.len() as u64,
+                request_id: request_id(),
+                keep_only: true,
+                ..SubmitHeader::default()
+            };
+            submission::submit(client, &header, &upload.content).await?;
+        }
+        Ok(())
+    }
+
+    /// Makes rules evidence if they are too long for the parameters of a task.
+    pub(super) fn move_long_rules(&mut self, name: &str) -> Result<()> {
+        let long = self
+            .values
+            .get(name)
+            .filter(|value| value.to_string().len() > RULES_JSON_BYTES_MAX);
+        let Some(Value::String(text)) = long else {
+            return Ok(());
+        };
+        if text.len() > yara::TEXT_BYTES_MAX {
+            let error = yara::CompileError::TooLong(text.len());
+            return Err(CliError::invalid(format!("input `{name}`: {error}")));
+        }
+        let upload = Upload {
+            submission: YaraRules::SUBMISSION,
+            file: format!("{name}.yar"),
+            media: "text/plain",
+            content: text.clone().into(),
+        };
+        self.set_evidence(name, upload);
+        Ok(())
+    }
+
+    fn set_evidence(&mut self, name: &str, upload: Upload) {
+        let sha256 = hex::encode(Sha256::digest(&upload.content));
+        self.values
+            .insert(name.to_owned(), YaraRules::named(&sha256).into());
+        self.uploads.push(upload);
+    }
+}
+
+fn read_file(path: &Path) -> Result<Map<String, Value>> {
+    let text = CliError::decode("read the inputs", path, &lists::content(path)?)?;
+    let problem = match values::json::parse(&text) {
+        Ok(Value::Object(inputs)) => return Ok(inputs),
+        Ok(_) => "expected an object".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    Err(CliError::invalid(format!(
+        "{} is not a JSON object of inputs: {problem}",
+        path.display()
+    ))
+    .with_hint("write {\"name\": value, ...}, or give a list as --input NAME=@FILE"))
+}
+
+fn read_text(path: &str) -> Result<String> {
+    CliError::decode("read", Path::new(path), &lists::content(Path::new(path))?)
+}
+
+fn by_name(arguments: &[String]) -> Result<Vec<(&str, Vec<&str>)>> {
+    let mut given: Vec<(&str, Vec<&str>)> = Vec::new();
+    for text in arguments {
+        let (name, value) = text
+            .split_once('=')
+            .filter(|(name, _)| !name.is_empty())
+            .ok_or_else(|| CliError::new(exit_codes::USAGE, format!("`{text}` is not NAME=VALUE")))?;
+        match given.iter_mut().find(|(known, _)| *known == name) {
+            Some((_, values)) => values.push(value),
+            None => given.push((name, vec![value])),
+        }
+    }
+    Ok(given)
+}
+
+fn value(manifest: &Manifest, name: &str, texts: &[&str], notes: &mut Vec<String>) -> Result<Value> {
+    let input = manifest.inputs.get(name);
+    let kind = input.map(|input| &input.kind);
+    let Some(Type::List(item)) = kind else {
+        return match texts {
+            [text] => typed(name, kind, text),
+            _ => texts.iter().map(|text| typed(name, kind, text)).collect(),
+        };
+    };
+    let mut items = Vec::new();
+    for text in texts {
+        if let Some(file) = text.strip_prefix('@') {
+            // A text such as `@alice` may be meant as it is.
+            if !matches!(**item, Type::String | Type::Json)
+                || file == "-"
+                || Path::new(file_and_column(file).0).exists()
+            {
+                let read = read_items(name, item, file, notes)?;
+                if let Some(max) = input
+                    .and_then(|input| input.max)
+                    .filter(|max| read.len() as f64 > *max)
+                {
+                    let what = format!(
+                        "input `{name}` takes at most {max} items, and {file} has {}",
+                        read.len()
+                    );
+                    return Err(CliError::invalid(what).with_hint(USE_HUNT));
+                }
+                items.extend(read);
+                continue;
+            }
+            notes.push(format!(
+                "note: there is no file {file}, so input `{name}` gets the text `{text}`"
+            ));
+        }
+        match typed(name, if text.starts_with('[') { kind } else { Some(item) }, text)? {
+            list @ Value::Array(_) if texts.len() == 1 => return Ok(list),
+            value => items.push(value),
+        }
+    }
+    Ok(items.into())
+}
+
+/// A value whose type is a kind of text stays as it was typed, so an id of digits needs no quotes.
+fn typed(name: &str, kind: Option<&Type>, text: &str) -> Result<Value> {
+    if !matches!(
+        kind,
+        None | Some(Type::Int | Type::Float | Type::Bool | Type::Json | Type::List(_) | Type::Map(_))
+    ) {
+        return Ok(text.into());
+    }
+    match values::json::parse(text) {
+        Ok(value) => Ok(value),
+        Err(error) if error.is_data() => Err(CliError::invalid(format!("input `{name}`: {error}"))),
+        // The check of the input's type reports this text.
+        Err(_) => Ok(text.into()),
+    }
+}
+
+/// The items of a list from a file: the indicators of the list's type, or for other types the lines.
+fn read_items(name: &str, item: &Type, file: &str, notes: &mut Vec<String>) -> Result<Vec<Value>> {
+    let wanted: &[Kind] = match item {
+        Type::Sha256 => &[Kind::Sha256],
+        Type::Ip => &[Kind::Ip],
+        Type::Cidr => &[Kind::Cidr, Kind::Ip],
+        Type::Url => &[Kind::Url],
+        Type::Email => &[Kind::Email],
+        _ if file_and_column(file).1.is_empty() => return read_lines(name, item, file, notes),
+        _ => &Kind::ALL,
+    };
+    let mut list = List::default();
+    add_file(&mut list, file, notes)?;
+    let mut items = Vec::new();
+    for kind in Kind::ALL.into_iter().filter(|kind| !list.of(*kind).is_empty()) {
+        if !wanted.contains(&kind) {
+            notes.push(format!(
+                "  left out: {} {}, because input `{name}` takes {}",
+                list.of(kind).len(),
+                kind.name(),
+                wanted[0].name()
+            ));
+            continue;
+        }
+        items.extend(list.of(kind).iter().map(|value| match (item, kind) {
+            (Type::Cidr, Kind::Ip) => {
+                format!("{value}/{}", if value.contains(':') { 128 } else { 32 }).into()
+            }
+            _ => Value::from(value.as_str()),
+        }));
+    }
+    if items.is_empty() {
+        return Err(
+            CliError::invalid(format!("{file} has no {} for input `{name}`", wanted[0].name()))
+                .with_hint("`cordon hunt FILE` searches for every kind"),
+        );
+    }
+    Ok(items)
+}
+
+fn read_lines(name: &str, item: &Type, file: &str, notes: &mut Vec<String>) -> Result<Vec<Value>> {
+    let text = read_text(file)?;
+    let lines = text
+        .split(['\n', '\r'])
+        .map(str::trim)
+        .filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let items = match typed(name, None, &text)? {
+        Value::Array(items) => items,
+        _ => lines
+            .map(|line| typed(name, Some(item), line))
+            .collect::<Result<_>>()?,
+    };
+    if items.is_empty() {
+        return Err(CliError::invalid(format!(
+            "{file} has no items for input `{name}`"
+        )));
+    }
+    notes.push(format!("Read {} from {file}", plural(items.len() as u32, "item")));
+    Ok(items)
+}
+
+fn read_indicators(name: &str, texts: &[&str], notes: &mut Vec<String>) -> Result<List> {
+    let mut list = List::default();
+    for text in texts {
+        match text.strip_prefix('@') {
+            Some(file) => add_file(&mut list, file, notes)?,
+            None => lists::add(&mut list, &format!("input `{name}`"), text.as_bytes(), &[], notes)?,
+        };
+    }
+    Ok(list)
+}
+
+fn add_file(list: &mut List, file: &str, notes: &mut Vec<String>) -> Result<Value> {
+    let (path, columns) = file_and_column(file);
+    lists::add(list, path, &lists::content(Path::new(path))?, &columns, notes)
+}
+
+/// Splits `FILE#COLUMN`, unless a file has that name.
+fn file_and_column(text: &str) -> (&str, Vec<String>) {
+    match text.rsplit_once('#') {
+        Some((path, column)) if !Path::new(text).exists() => (path, vec![column.to_owned()]),
+        _ => (text, Vec::new()),
+    }
+}

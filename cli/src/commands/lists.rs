@@ -1,0 +1,116 @@
+//! Reads lists of indicators for `hunt` and `--input NAME=@FILE`, and says what was read.
+
+use std::{fs::File, io, path::Path};
+
+use indicators::{List, Report};
+use serde_json::{Map, Value, json};
+
+use super::submission::bounded;
+use crate::{
+    error::{CliError, Result},
+    output::{clean, plural, tell},
+};
+
+const FILE_BYTES_MAX: u64 = 512 << 20;
+/// The summary names this many entries that were left out.
+const LEFT_OUT_SHOWN_MAX: usize = 20;
+
+/// The content of a file, or for `-` of standard input.
+pub(super) fn content(path: &Path) -> Result<Vec<u8>> {
+    if path == Path::new("-") {
+        return bounded(io::stdin(), path, FILE_BYTES_MAX);
+    }
+    let file = File::open(path).map_err(|error| CliError::file("read", path, &error))?;
+    bounded(file, path, FILE_BYTES_MAX)
+}
+
+/// Adds the content of a file to the list, and its summary to `notes`. Returns the summary as JSON.
+///
+/// # Errors
+/// The content cannot be read, or has no indicator.
+pub(super) fn add(
+    list: &mut List,
+    name: &str,
+    content: &[u8],
+    columns: &[String],
+    notes: &mut Vec<String>,
+) -> Result<Value> {
+    let report = list
+        .read(content, columns)
+        .map_err(|error| CliError::invalid(format!("cannot use {name}: {error}")))?;
+    notes.extend(summary(name, &report));
+    if report.counts.is_empty() && report.duplicates == 0 {
+        show(notes);
+        return Err(CliError::invalid(format!("{name} has no indicator that can be searched for")).with_hint(
+            "write one on each line, or name the column: `hunt FILE --column NAME`, `--input NAME=@FILE#COLUMN`",
+        ));
+    }
+    let counts: Map<_, _> = report
+        .counts
+        .iter()
+        .map(|(kind, count)| (kind.name().to_owned(), json!(count)))
+        .collect();
+    let left_out: Vec<_> = report
+        .left_out
+        .iter()
+        .map(|entry| json!({"place": entry.place, "text": entry.text, "reason": entry.reason}))
+        .collect();
+    Ok(json!({
+        "file": name, "format": report.format, "counts": counts, "duplicates": report.duplicates,
+        "refanged": report.refanged, "comments": report.comments, "left_out": left_out,
+        "left_out_total": report.left_out_total, "ignored_columns": report.ignored_columns, "notes": report.notes,
+    }))
+}
+
+/// Writes notes to standard error.
+pub(super) fn show(notes: &[String]) {
+    notes.iter().for_each(|note| tell(clean(note)));
+}
+
+fn summary(name: &str, report: &Report) -> Vec<String> {
+    let total: usize = report.counts.values().sum();
+    let kinds: Vec<_> = report
+        .counts
+        .iter()
+        .map(|(kind, count)| format!("{count} {}", kind.name()))
+        .collect();
+    let heading = format!(
+        "Read {} from {name} ({}): {}",
+        plural(total as u32, "indicator"),
+        report.format,
+        kinds.join(", ")
+    );
+    let mut lines = vec![
+        heading.trim_end_matches(": ").to_owned(),
+        format!(
+            "  {}, {} refanged, {}, {} left out",
+            plural(report.duplicates as u32, "duplicate"),
+            report.refanged,
+            plural(report.comments as u32, "comment"),
+            report.left_out_total
+        ),
+    ];
+    for entry in report.left_out.iter().take(LEFT_OUT_SHOWN_MAX) {
+        lines.push(format!(
+            "  left out, {}: `{}`: {}",
+            entry.place, entry.text, entry.reason
+        ));
+    }
+    if report.left_out_total > LEFT_OUT_SHOWN_MAX {
+        let more = report.left_out_total - LEFT_OUT_SHOWN_MAX;
+        lines.push(format!(
+            "  and {more} more: see `cordon hunt FILE --dry-run -o json`"
+        ));
+    }
+    if !report.ignored_columns.is_empty() {
+        let columns: Vec<_> = report.ignored_columns.iter().map(String::as_str).collect();
+        lines.push(format!("  columns not read: {}", columns.join(", ")));
+    }
+    lines.extend(
+        report
+            .notes
+            .iter()
+            .map(|(note, times)| format!("  note ({times}x): {note}")),
+    );
+    lines
+}

@@ -1,0 +1,34 @@
+# Every branch of hunt.
+playbook: hunt
+fleet: {a1: {labels: {site: berlin}}, b2: {labels: {site: paris}}, c3: }
+inputs: {indicators: "sha256:1111111111111111111111111111111111111111111111111111111111111111"}
+fakes:
+  search: {output: {found: 0, complete: true}}
+
+cases:
+  a match is reported beside the gaps:
+    inputs: {webhook: soc}
+    fakes:
+      search: [{host: a1, output: {found: 2, complete: false}}, {host: b2, error: io}]
+    expect:
+      run: succeeded
+      notified: [{to: "log:soc", severity: high, text: "found, matches on 1 of 3"}, {to: "webhook:soc"}]
+      outputs_exact: {verdict: found, found_on: [a1], in_part: [a1], not_searched: [b2]}
+
+  labels choose the hosts:
+    inputs: {labels: [site=berlin]}
+    expect: {run: succeeded, asked: [{step: search, times: 1}], outputs: {verdict: not_found}}
+
+  a host that was searched in part is not clean:
+    inputs: {hosts: [a1, c3]}
+    fakes: {search: {host: c3, output: {found: 0, complete: false}}}
+    expect: {run: succeeded, asked: [{step: search, times: 2}], outputs: {verdict: incomplete, in_part: [c3]}}
+
+  a host that failed is not clean:
+    fakes: {search: {host: a1, error: io}}
+    expect: {run: succeeded, outputs: {verdict: incomplete, not_searched: [a1]}}
+
+  every host fails, and so does the webhook:
+    inputs: {webhook: soc}
+    fakes: {search: {error: io}, page: {error: io}}
+    expect: {run: succeeded, outputs: {verdict: incomplete, not_searched: [a1, b2, c3]}}
