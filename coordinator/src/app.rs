@@ -35,7 +35,7 @@ use crate::hub::presence::Presence;
 use crate::hub::reports::Reports;
 use crate::hub::{Hub, presence, reports};
 use crate::identity::{Credentials, CredentialsError};
-use crate::leader::Leader;
+use crate::leader::{Leader, LoadList};
 use crate::peers::PeerClients;
 use crate::protocol;
 use crate::raft::{self, Halted, PeerDirectory, RaftConfig, RaftHandle};
@@ -276,7 +276,13 @@ impl App {
         spawn(
             &mut tasks,
             "the leader's work",
-            Leader::new(control.clone(), config.clone(), connections, evidence.clone()).run(),
+            Leader::new(
+                control.clone(),
+                config.clone(),
+                connections,
+                list_loader(evidence.clone()),
+            )
+            .run(),
         );
         spawn(&mut tasks, "evidence upkeep", evidence.keep_copies());
         spawn(
@@ -474,4 +480,11 @@ fn raft_config(config: &Config) -> RaftConfig {
             (!config.join).then_some(voters),
         )
     }
+}
+
+fn list_loader(evidence: Evidence) -> LoadList {
+    Arc::new(move |request| {
+        let evidence = evidence.clone();
+        Box::pin(async move { evidence.load_list(request).await })
+    })
 }

@@ -69,9 +69,15 @@ impl Evidence {
                 .filter(|node| state.node(*node).is_some())
                 .collect()
         });
-        let silent = crate::leader::silent(control);
+        let status = control.raft().status();
+        let is_silent = |node: &NodeId| {
+            status
+                .peers
+                .iter()
+                .any(|peer| peer.id == node.0 && !peer.recently_active)
+        };
         let mut holders: Vec<_> = holders.into_iter().collect();
-        holders.sort_by_key(|node| (*node != self.inner.node, silent.contains(node)));
+        holders.sort_by_key(|node| (*node != self.inner.node, is_silent(node)));
         holders
     }
 

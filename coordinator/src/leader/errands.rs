@@ -9,9 +9,9 @@ use engine::leader::{Drawn, Input, RunRequest};
 use engine::lists::{List, ListError, ListId, ListRequest};
 use tokio::task::{AbortHandle, JoinError, JoinSet};
 
+use super::LoadList;
 use crate::connect::Connections;
 use crate::control::Control;
-use crate::evidence::Evidence;
 
 /// Everything that is under way. Dropped, it breaks all of it off.
 pub(super) struct Errands {
@@ -66,9 +66,9 @@ impl Errands {
     }
 
     /// Loads a long list.
-    pub fn load(&mut self, evidence: Evidence, request: ListRequest) {
-        self.done
-            .spawn(async move { Done::Loaded(request.id, evidence.load_list(request).await) });
+    pub fn load(&mut self, load_list: &LoadList, request: ListRequest) {
+        let (id, loading) = (request.id, load_list(request));
+        self.done.spawn(async move { Done::Loaded(id, loading.await) });
     }
 
     /// The next thing that is done; None while nothing is under way.

@@ -9,7 +9,7 @@ use crate::control::Control;
 use crate::raft::Change;
 
 /// The other members that this node has not heard of lately.
-pub(crate) fn silent(control: &Control) -> BTreeSet<NodeId> {
+pub(super) fn silent(control: &Control) -> BTreeSet<NodeId> {
     let status = control.raft().status();
     let others = status.peers.iter().filter(|peer| peer.id != control.node().0);
     others

@@ -12,8 +12,10 @@ use std::time::Duration;
 
 use engine::effect::Effect;
 use engine::leader::{Answer, Input, Leader as Machine, Notice, Now, Output, ProposalId, Settings};
+use engine::lists::{List, ListError, ListRequest};
 use engine::{Actor, Command, Envelope};
 use futures::FutureExt as _;
+use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::{RecvError, TryRecvError};
@@ -22,15 +24,16 @@ use tokio::time::Instant;
 use crate::config::Config;
 use crate::connect::Connections;
 use crate::control::Control;
-use crate::evidence::Evidence;
 use crate::raft::ProposeError;
 use errands::Errands;
-pub(crate) use members::silent;
 
 /// The longest sleep: clocks may be set.
 const SLEEP_MAX: Duration = Duration::from_secs(1);
 /// How often the members are looked at.
 const MEMBERS_LOOK: Duration = Duration::from_millis(500);
+
+/// Loads a long list from evidence, within a bounded time.
+pub type LoadList = Arc<dyn Fn(ListRequest) -> BoxFuture<'static, Result<List, ListError>> + Send + Sync>;
 
 /// Serves each term in which this node leads.
 #[derive(Clone)]
@@ -38,7 +41,7 @@ pub struct Leader {
     control: Control,
     config: Arc<Config>,
     connections: Connections,
-    evidence: Evidence,
+    load_list: LoadList,
 }
 
 /// Leadership is over, or this node is.
@@ -50,13 +53,13 @@ impl Leader {
         control: Control,
         config: Arc<Config>,
         connections: Connections,
-        evidence: Evidence,
+        load_list: LoadList,
     ) -> Leader {
         Leader {
             control,
             config,
             connections,
-            evidence,
+            load_list,
         }
     }
 
@@ -118,7 +121,7 @@ impl Leader {
                     Output::Call(call) => errands.call(call),
                     Output::Abort(attempt) => errands.abort(attempt),
                     Output::Draft(request) => errands.draw(*request),
-                    Output::Load(request) => errands.load(self.evidence.clone(), *request),
+                    Output::Load(request) => errands.load(&self.load_list, *request),
                     Output::Notice(notice) => tell(&notice),
                 }
             }
