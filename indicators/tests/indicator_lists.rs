@@ -317,3 +317,11 @@ fn to_ids_is_ignored_if_unused_or_overridden() {
         "ip=192.0.2.1 domain=a.example",
     );
 }
+
+#[test]
+fn headings_and_enumerations_are_understood() {
+    check(
+        "File names:\nkworkerd\nNetwork\n192.0.2.1 ; 192.0.2.2\nC2: a.example and b.example\nFirst seen: 192.0.2[.]3\n$A,https://r.example\n",
+        "sha256=$A ip=192.0.2.1 ip=192.0.2.2 ip=192.0.2.3 domain=a.example domain=b.example filename=kworkerd",
+    );
+}

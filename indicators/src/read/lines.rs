@@ -23,6 +23,8 @@ pub(super) struct Reader {
     excluded: Option<&'static str>,
     /// The last line was `Hash : ...`, which PowerShell follows with the file's path.
     after_hash: bool,
+    /// The present heading announces file names, which need no extension then.
+    lists_filenames: bool,
 }
 
 impl Reader {
@@ -52,7 +54,7 @@ impl Reader {
             names::role(label)
         };
         match role {
-            Role::Context => return out.leave_out(&place, line, REFERENCE),
+            Role::Context if values::refang(text) == text => return out.leave_out(&place, line, REFERENCE),
             Role::Unsupported => return out.leave_out(&place, line, super::record::UNSUPPORTED),
             Role::Value(Hint::File) if after_hash => return out.note(NAME_BESIDE_HASH),
             Role::Value(_) => {
@@ -64,8 +66,11 @@ impl Reader {
             }
             _ => {}
         }
-        let words: Vec<&str> = words(text).collect();
+        let words: Vec<&str> = words(text).filter(|word| *word != "and").collect();
         match words.as_slice() {
+            [name] if self.lists_filenames && !line.ends_with(':') && is_bare_name(name) => {
+                out.take(&place, name, Hint::File)
+            }
             [_, name, ..] if is_own_name(name) => {
                 out.leave_out(&place, line, "a standard entry of a hosts file")
             }
@@ -90,6 +95,7 @@ impl Reader {
         }
         let has_hash = classified.iter().flatten().any(|word| word.kind.is_hash());
         let is_enumeration = classified.iter().all(Result::is_ok) && line.contains([',', ';']);
+        let only_urls = is_enumeration && classified.iter().flatten().all(|word| word.kind == Kind::Url);
         // The kind of the indicators with which the line begins, until another word follows.
         let mut leading = classified[0].as_ref().ok().map(|word| word.kind);
         for (index, word) in classified.into_iter().enumerate() {
@@ -116,7 +122,12 @@ impl Reader {
                 }
                 Ok(word) => match self.exclusion(&word) {
                     Some(reason) => reason,
-                    None if word.is_unmistakable() || leading.is_some() || is_enumeration || is_labelled => {
+                    None if word.is_unmistakable()
+                        || leading.is_some()
+                        || (is_enumeration && word.kind != Kind::Url)
+                        || only_urls
+                        || is_labelled =>
+                    {
                         out.add(word);
                         continue;
                     }
@@ -139,6 +150,7 @@ impl Reader {
 
     fn heading(&mut self, text: &str) {
         let text = text.to_lowercase();
+        self.lists_filenames = text.replace(' ', "").contains("filenames");
         self.excluded = if ["references", "sources", "further reading", "see also"]
             .iter()
             .any(|word| text.contains(word))
@@ -195,6 +207,13 @@ fn may_name_file(word: &Candidate) -> bool {
     word.kind.names_file() || word.also_filename.is_some()
 }
 
+/// Whether a word is neither an indicator by its form nor the next heading.
+fn is_bare_name(word: &str) -> bool {
+    matches!(classify(word, Hint::Any), Err(UNRECOGNISED))
+        && !word.starts_with(char::is_uppercase)
+        && names::role(word) == Role::Unknown
+}
+
 fn is_own_name(name: &str) -> bool {
     matches!(
         name,
@@ -203,13 +222,17 @@ fn is_own_name(name: &str) -> bool {
 }
 
 fn without_comment(line: &str) -> &str {
-    let starts = line.match_indices([' ', '\t']).map(|(at, _)| at);
-    let mut starts = starts.filter(|at| {
-        ["#", "//", "; "]
-            .iter()
-            .any(|mark| line[at + 1..].starts_with(mark))
-    });
-    starts.next().map_or(line, |at| line[..at].trim_end())
+    let is_comment = |rest: &str| match rest.strip_prefix("; ") {
+        // A semicolon also separates indicators.
+        Some(rest) => !words(rest)
+            .next()
+            .is_some_and(|word| classify(word, Hint::Any).is_ok()),
+        None => rest.starts_with('#') || rest.starts_with("//"),
+    };
+    let start = line
+        .match_indices([' ', '\t'])
+        .find(|(at, _)| is_comment(&line[at + 1..]));
+    start.map_or(line, |(at, _)| line[..at].trim_end())
 }
 
 fn without_bullet(line: &str) -> &str {
