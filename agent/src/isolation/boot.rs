@@ -13,16 +13,16 @@ use tokio::process::Command;
 /// Where administrators' units are.
 const UNITS: &str = "/etc/systemd/system";
 
-/// Its name.
+/// The unit's name.
 const UNIT: &str = "cordon-isolation.service";
 
-/// What wants it: everything that a boot needs before any service.
+/// The unit is part of the early boot, before any service.
 const WANTED_BY: &str = "sysinit.target.wants";
 
-/// systemctl only hands the order on.
+/// systemctl only queues the job.
 const START_WITHIN: Duration = Duration::from_secs(5);
 
-/// What else starts hosts.
+/// Init systems other than systemd.
 const OTHER_INITS: [&str; 5] = ["init", "openrc-init", "runit", "s6-svscan", "busybox"];
 
 /// Has the next boot hold the isolation. False: this host boots without systemd.
@@ -36,14 +36,16 @@ pub fn arrange(state_dir: &Path) -> std::io::Result<bool> {
     if std::fs::read_to_string(&unit).is_ok_and(|present| present == text) && link.exists() {
         return Ok(true);
     }
-    std::fs::write(&unit, text)?;
-    if let Some(folder) = link.parent() {
-        std::fs::create_dir_all(folder)?;
-    }
+    // The next boot may follow a loss of power, so the unit and its link are synced.
+    let wants = Path::new(UNITS).join(WANTED_BY);
+    std::fs::create_dir_all(&wants)?;
+    certs::files::replace(&unit, text.as_bytes(), certs::files::PUBLIC_MODE)
+        .map_err(std::io::Error::other)?;
     match std::os::unix::fs::symlink(&unit, &link) {
-        Err(error) if error.kind() != ErrorKind::AlreadyExists => Err(error),
-        _ => Ok(true),
+        Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(error),
+        _ => std::fs::File::open(wants)?.sync_all()?,
     }
+    Ok(true)
 }
 
 /// Starts the unit: while the host shuts down it outlives the agent, and the service that flushes the firewall then.
@@ -81,7 +83,7 @@ fn on_disk(running: PathBuf) -> std::io::Result<PathBuf> {
     Err(std::io::Error::new(ErrorKind::NotFound, message))
 }
 
-/// Leaves no trace of it.
+/// Removes the unit.
 pub fn cancel() -> std::io::Result<()> {
     if init().as_deref() != Some("systemd") {
         return Ok(());
