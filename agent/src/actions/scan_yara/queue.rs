@@ -15,14 +15,17 @@ use crate::child::yara::{Answer, Item, Match, Outcome};
 /// After so many children have died of what they looked at, the scan ends.
 const CHILDREN_MAX: usize = 16;
 
-/// Handed over before their results are waited for, for each thread of the child.
-const AHEAD_PER_THREAD: usize = 4;
+/// Subjects without a result, for each thread of the child.
+const AHEAD_PER_THREAD: usize = 8;
+
+/// Results that may wait behind a slow subject. The other threads stay busy while one scans a large file.
+const WAITING_MAX: usize = 1024;
 
 /// Something to scan, open.
 pub struct Subject {
-    /// What the child is told.
+    /// Its description for the child.
     pub item: Item,
-    /// What the child is handed.
+    /// Its open files, until it has a result.
     pub files: Vec<File>,
     /// None: a file.
     pub process: Option<Process>,
@@ -32,9 +35,9 @@ pub struct Subject {
 pub struct Found {
     /// The rules that match.
     pub matches: Vec<Match>,
-    /// Of a file with matches.
+    /// The hash of a file with matches.
     pub sha256: String,
-    /// Not all is told.
+    /// There are more matches than these.
     pub truncated: bool,
 }
 
@@ -49,7 +52,7 @@ pub struct Queue<'a> {
     order: Order<'a>,
     worker: Worker,
     waiting: VecDeque<Waiting>,
-    /// Handed to this worker.
+    /// How many subjects the current child has received.
     sent: u64,
     /// Children that have died.
     deaths: usize,
@@ -58,7 +61,7 @@ pub struct Queue<'a> {
 }
 
 struct Waiting {
-    /// As this worker counts.
+    /// Its position among the subjects of the current child.
     number: u64,
     subject: Subject,
     verdict: Option<Verdict>,
@@ -95,10 +98,10 @@ impl<'a> Queue<'a> {
         if sent.is_err() {
             self.recover()?;
         }
-        while self.waiting.len() > AHEAD_PER_THREAD * self.order.request.threads && !self.is_settled() {
+        while self.is_full() && !self.is_settled() {
             self.receive()?;
         }
-        Ok(self.give(sink))
+        Ok(self.deliver(sink))
     }
 
     /// Waits for all results.
@@ -106,10 +109,21 @@ impl<'a> Queue<'a> {
     /// # Errors
     /// As [`Queue::push`].
     pub fn finish(&mut self, sink: Sink<'_>) -> Result<ControlFlow<()>, ActionError> {
-        while self.waiting.iter().any(|waiting| waiting.verdict.is_none()) {
+        while self.unanswered() > 0 {
             self.receive()?;
         }
-        Ok(self.give(sink))
+        Ok(self.deliver(sink))
+    }
+
+    fn is_full(&self) -> bool {
+        self.unanswered() > AHEAD_PER_THREAD * self.order.request.threads || self.waiting.len() > WAITING_MAX
+    }
+
+    fn unanswered(&self) -> usize {
+        self.waiting
+            .iter()
+            .filter(|waiting| waiting.verdict.is_none())
+            .count()
     }
 
     /// The oldest subject has its result.
@@ -117,7 +131,7 @@ impl<'a> Queue<'a> {
         self.waiting.front().is_some_and(|first| first.verdict.is_some())
     }
 
-    fn give(&mut self, sink: Sink<'_>) -> ControlFlow<()> {
+    fn deliver(&mut self, sink: Sink<'_>) -> ControlFlow<()> {
         while self.is_settled() {
             if let Some(Waiting {
                 subject,
@@ -142,6 +156,8 @@ impl<'a> Queue<'a> {
                 .filter(|waiting| waiting.verdict.is_none());
             if let Some(waiting) = open.find(|waiting| waiting.number == item) {
                 waiting.verdict = Some(verdict(outcome));
+                // Waiting results must not use up the agent's file descriptors.
+                waiting.subject.files.clear();
                 return Ok(());
             }
         }
@@ -151,11 +167,11 @@ impl<'a> Queue<'a> {
 
     /// Gives every subject of a dead child its result, and starts the next child.
     fn recover(&mut self) -> Result<(), ActionError> {
-        let mut death = Some(self.bury()?);
+        let mut death = Some(self.handle_death()?);
+        let open = self.unanswered();
         let mut waiting = std::mem::take(&mut self.waiting);
-        let open = waiting.iter().filter(|waiting| waiting.verdict.is_none()).count();
         for one in waiting.iter_mut().filter(|waiting| waiting.verdict.is_none()) {
-            // One that was alone with its child has ended it.
+            // If only one subject was open, that one killed the child.
             if open > 1 && !self.is_over {
                 if death.is_some() {
                     self.restart()?;
@@ -165,7 +181,7 @@ impl<'a> Queue<'a> {
                 death = None;
                 match answer {
                     Ok(Answer::Scanned { outcome, .. }) => one.verdict = Some(verdict(outcome)),
-                    _ => death = Some(self.bury()?),
+                    _ => death = Some(self.handle_death()?),
                 }
             }
             if one.verdict.is_none() {
@@ -180,13 +196,13 @@ impl<'a> Queue<'a> {
     }
 
     /// Finds out why the child died, and whether that ends the scan.
-    fn bury(&mut self) -> Result<Death, ActionError> {
+    fn handle_death(&mut self) -> Result<Death, ActionError> {
         let death = self.worker.end();
         if self.order.cancel.is_cancelled() {
             return Err(ActionError::cancelled());
         }
         self.deaths += 1;
-        // The processor time is of the scan as a whole: a new child would have it all again.
+        // The limit on processor time covers the whole scan, and a new child would start at zero.
         self.is_over |= death == Death::Cpu || self.deaths == CHILDREN_MAX;
         Ok(death)
     }

@@ -27,7 +27,7 @@ const ANSWERS_MAX: usize = 256;
 /// Of what a dying child says, this much is read.
 const STDERR_BYTES_MAX: u64 = 64 * 1024;
 
-/// The child of now, for whoever has to end it.
+/// The current child, so that a cancellation can kill it.
 #[derive(Clone, Default)]
 pub struct Victim(Arc<Mutex<Option<OwnedFd>>>);
 
@@ -51,7 +51,7 @@ pub struct Worker {
     errors: ChildStderr,
 }
 
-/// Why a child is no more.
+/// Why a child ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Death {
     /// It hit the limit on memory.
@@ -75,6 +75,8 @@ impl Worker {
             .arg0("cordon-agent-child")
             .args([CHILD_ARGUMENT, SCAN_YARA])
             .env_clear()
+            // Huge pages spare most page faults when a large file is read.
+            .env("GLIBC_TUNABLES", "glibc.malloc.hugetlb=1")
             .current_dir("/")
             .stdin(Stdio::from(OwnedFd::from(theirs)))
             .stdout(Stdio::piped())
@@ -87,10 +89,10 @@ impl Worker {
                 "the scanner's process has no output",
             ));
         };
-        order.victim.is(&child);
-        // Read at once: a child that waits to be heard takes nothing more, and both would wait for ever.
-        let (heard, answers) = sync_channel(ANSWERS_MAX);
-        std::thread::spawn(move || hear(stdout, &heard));
+        order.victim.set(&child);
+        // A child that blocks on its output reads no input, so answers are read on a thread of their own.
+        let (sender, answers) = sync_channel(ANSWERS_MAX);
+        std::thread::spawn(move || read_answers(stdout, &sender));
         let mut worker = Worker {
             child,
             socket: Some(ours),
@@ -117,7 +119,7 @@ impl Worker {
                 Err(ActionError::new("limit_patterns", message))
             }
             Ok(_) | Err(_) => {
-                let (death, said) = worker.end_and_tell();
+                let (death, said) = worker.end_with_message();
                 if order.cancel.is_cancelled() {
                     return Err(ActionError::cancelled());
                 }
@@ -155,12 +157,12 @@ impl Worker {
             .unwrap_or_else(|_| Err(std::io::ErrorKind::UnexpectedEof.into()))
     }
 
-    /// Sees to it that the child is no more, and finds out why.
+    /// Ends the child if it still runs, and returns the cause of its end.
     pub fn end(&mut self) -> Death {
-        self.end_and_tell().0
+        self.end_with_message().0
     }
 
-    fn end_and_tell(&mut self) -> (Death, String) {
+    fn end_with_message(&mut self) -> (Death, String) {
         self.socket = None;
         let mut said = Vec::new();
         // A dying child has said what it had to say; one that answered nonsense is ended.
@@ -195,7 +197,7 @@ impl Worker {
         (death, first)
     }
 
-    /// A child whose socket is closed ends by itself; how it ends is worth a moment.
+    /// A child whose socket is closed ends by itself; its exit status is worth a short wait.
     fn wait_or_kill(&mut self) -> Option<std::process::ExitStatus> {
         for _ in 0..200 {
             if let Ok(Some(status)) = self.child.try_wait() {
@@ -208,7 +210,7 @@ impl Worker {
 }
 
 /// Passes on what the child answers, until it ends or nobody listens.
-fn hear(stdout: ChildStdout, heard: &SyncSender<std::io::Result<Answer>>) {
+fn read_answers(stdout: ChildStdout, sender: &SyncSender<std::io::Result<Answer>>) {
     let mut stdout = BufReader::new(stdout);
     loop {
         let mut line = Vec::new();
@@ -218,7 +220,7 @@ fn hear(stdout: ChildStdout, heard: &SyncSender<std::io::Result<Answer>>) {
             Ok(_) => serde_json::from_slice(&line).map_err(std::io::Error::from),
             Err(error) => Err(error),
         };
-        if heard.send(answer).is_err() {
+        if sender.send(answer).is_err() {
             return;
         }
     }
@@ -234,13 +236,13 @@ impl Drop for Worker {
 
 impl Victim {
     /// The child is not reaped yet, so its id names it and nobody else.
-    fn is(&self, child: &Child) {
+    fn set(&self, child: &Child) {
         let pid = i32::try_from(child.id()).ok().and_then(Pid::from_raw);
         let pidfd = pid.and_then(|pid| pidfd_open(pid, PidfdFlags::empty()).ok());
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = pidfd;
     }
 
-    /// Ends the child of now.
+    /// Kills the current child.
     pub fn kill(&self) {
         if let Some(pidfd) = self.0.lock().unwrap_or_else(PoisonError::into_inner).as_ref() {
             // It may have ended already.
