@@ -12,7 +12,7 @@ use crate::limits::{CRITICAL_LABEL, FLEET_PERCENT_MAX};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LabelRule {
-    /// As they are written: runs of before there was another rule.
+    /// Exactly as written. Runs of the first release have this rule.
     #[default]
     Exact,
     /// In any case, and without blanks around them.
@@ -20,12 +20,12 @@ pub enum LabelRule {
 }
 
 impl LabelRule {
-    /// For serde.
+    /// The default is not stored, so runs of the first release keep their bytes.
     pub(crate) fn is_exact(&self) -> bool {
         *self == LabelRule::Exact
     }
 
-    /// Its labels say that two people must agree to what is done to it.
+    /// Whether these labels mark a critical host.
     pub(crate) fn is_critical(self, labels: &BTreeMap<String, String>) -> bool {
         let (name, value) = CRITICAL_LABEL;
         match self {
@@ -35,12 +35,12 @@ impl LabelRule {
     }
 }
 
-/// The same by the rule of runs that begin now.
+/// Whether these labels mark a critical host, by the rule of new runs.
 pub(crate) fn is_critical(labels: &BTreeMap<String, String>) -> bool {
     LabelRule::AnyCase.is_critical(labels)
 }
 
-/// Why one person alone may not let a step begin runs that do this at worst: on which hosts is not known before.
+/// Why starting a playbook of this impact needs two people. Its hosts are not known yet.
 pub(crate) fn why_two_of_run(impact: catalogue::Impact) -> Option<String> {
     (impact > catalogue::Impact::Collect).then(|| {
         format!(
@@ -50,13 +50,13 @@ pub(crate) fn why_two_of_run(impact: catalogue::Impact) -> Option<String> {
     })
 }
 
-/// Why one person alone may not have runs rolled back that another step began.
+/// Why rolling back child runs of this impact needs two people.
 pub(crate) fn why_two_of_rollback(impact: catalogue::Impact) -> Option<String> {
     (impact > catalogue::Impact::Collect)
         .then(|| "what it undoes took two people to begin, so two people must agree".to_owned())
 }
 
-/// Why one person alone may not let tasks go on so many different hosts; None: one may.
+/// Why tasks on this many hosts need two people. None: one is enough.
 pub(crate) fn why_two(
     impact: catalogue::Impact,
     hosts: usize,

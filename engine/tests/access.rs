@@ -142,6 +142,14 @@ fn carry_out(world: &mut World, line: &str) -> String {
             *world = World::new();
             Vec::new()
         }
+        ["without-roles"] => {
+            *world = World::with_agents(40);
+            Vec::new()
+        }
+        ["restart"] => {
+            world.state = State::decode(&world.state.encode()).expect("its own snapshot");
+            Vec::new()
+        }
         // Time passes, and the leader has not said so yet.
         ["wait", ms] => {
             world.now += ms.parse::<u64>().expect("ms");
