@@ -95,7 +95,7 @@ fn describe(error: &ValidationError<'_>) -> String {
             }
             DURATION_PATTERN => "must be a duration such as `30s`, `5m` or `1h30m`".to_owned(),
             SIZE_PATTERN => "must be a size: a number of bytes, or text such as `200MiB`".to_owned(),
-            SHA256_PATTERN => "must be a SHA-256: 64 lower-case hex digits".to_owned(),
+            SHA256_PATTERN => "must be a SHA-256: 64 hex digits".to_owned(),
             PATH_PATTERN => "must be an absolute path".to_owned(),
             HOST_PATTERN => "must be an agent's id".to_owned(),
             NAME_PATTERN => "must be a name: 1 to 63 of a-z, 0-9, `_`, `.` and `-`".to_owned(),

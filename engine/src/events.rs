@@ -13,7 +13,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use playbook::canonical::canonical_json;
-use playbook::eval::{EvalError, Scope, Shared};
+use playbook::eval::{EvalError, FieldsRead, Scope, Shared};
 use playbook::manifest::{Expression, Kind, Template, Trigger as Declared, TriggerOn};
 use serde_json::{Value, json};
 
@@ -106,6 +106,28 @@ struct Listening {
     waits: Vec<Waiting>,
 }
 
+impl Listening {
+    /// The fields of an event that conditions and keys read. Most of a typical event is never read.
+    fn fields_read(&self) -> FieldsRead {
+        let conditions = self.waits.iter().filter_map(|waiting| waiting.when.as_ref());
+        let mut expressions: Vec<&Expression> = conditions.map(|(when, _)| when).collect();
+        for (_, declared) in &self.triggers {
+            let (when, by) = condition_and_group_key(&declared.on);
+            expressions.extend(when.into_iter().chain(by));
+            expressions.extend(declared.dedupe.iter().flat_map(|dedupe| dedupe.key.expressions()));
+        }
+        FieldsRead::of("event", &expressions)
+    }
+}
+
+fn condition_and_group_key(on: &TriggerOn) -> (Option<&Expression>, Option<&Expression>) {
+    match on {
+        TriggerOn::Event { when, .. } => (when.as_ref(), None),
+        TriggerOn::Threshold { when, by, .. } => (when.as_ref(), Some(by)),
+        TriggerOn::Submission { .. } | TriggerOn::Webhook { .. } | TriggerOn::Schedule { .. } => (None, None),
+    }
+}
+
 /// A step that waits.
 #[derive(Debug)]
 struct Waiting {
@@ -181,9 +203,18 @@ impl Listeners {
             events: Vec::with_capacity(events.len()),
             broken: BTreeMap::new(),
         };
-        let config = Shared::new(&self.config);
+        let mut scope = Scope::new();
+        scope.bind("config", &self.config);
+        scope.bind("group", &Value::Null);
+        let mut fields_read = BTreeMap::new();
         for event in events {
-            let taken = asked.ask(event, self.by_source.get(&event.source), &config, &mut go_on)?;
+            let listening = self.by_source.get(&event.source);
+            let fields = fields_read
+                .entry(&event.source)
+                .or_insert_with(|| listening.unwrap_or(&Listening::default()).fields_read());
+            let value = fields.convert(&event.value);
+            scope.bind_shared("event", &value);
+            let taken = asked.ask(event, &value, listening, &scope, &mut go_on)?;
             asked.events.push(taken);
         }
         Ok(asked)
@@ -194,22 +225,18 @@ impl Asked {
     fn ask<'a, E>(
         &mut self,
         event: &Event,
+        value: &Shared,
         listening: Option<&'a Listening>,
-        config: &Shared,
+        scope: &Scope<'_>,
         mut go_on: impl FnMut(Listener<'a>) -> Result<(), E>,
     ) -> Result<(NewEvent, Matched), E> {
         let mut matched = Matched::default();
         let mut hits = Vec::new();
-        let value = Shared::new(&event.value);
-        let mut scope = Scope::new();
-        scope.bind_shared("event", &value);
-        scope.bind_shared("config", config);
-        scope.bind("group", &Value::Null);
         matched.problems.extend(misses(&event.source, listening));
         let triggers = listening.iter().flat_map(|listening| &listening.triggers);
         for (id, declared) in triggers {
             go_on(Listener::Trigger(id))?;
-            match hit(id, declared, &scope, event.sha256, &mut matched.problems) {
+            match hit(id, declared, scope, event.sha256, &mut matched.problems) {
                 Ok(None) => {}
                 Ok(Some(hit)) => {
                     matched.triggers += 1;
@@ -228,7 +255,7 @@ impl Asked {
         for waiting in listening.iter().flat_map(|listening| &listening.waits) {
             let (run, step) = (waiting.run, waiting.step);
             go_on(Listener::Wait(run, step))?;
-            match waiting.takes(&value) {
+            match waiting.takes(value) {
                 Ok(false) => {}
                 Ok(true) => {
                     matched.waits += 1;
@@ -345,11 +372,7 @@ fn hit(
     own: Digest,
     notes: &mut Vec<String>,
 ) -> Result<Option<Hit>, Asking> {
-    let (when, by) = match &declared.on {
-        TriggerOn::Event { when, .. } => (when.as_ref(), None),
-        TriggerOn::Threshold { when, by, .. } => (when.as_ref(), Some(by)),
-        TriggerOn::Submission { .. } | TriggerOn::Webhook { .. } | TriggerOn::Schedule { .. } => (None, None),
-    };
+    let (when, by) = condition_and_group_key(&declared.on);
     if let Some(when) = when
         && !scope.test(when).map_err(Asking::When)?
     {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use playbook::manifest::{Expression, Template, TextPart};
+use playbook::manifest::{Expression, Template};
 use serde_json::Value;
 
 /// The source texts of some expressions, to tell cheaply what they may read. A word within a literal
@@ -24,19 +24,8 @@ impl<'a> Sources<'a> {
     }
 
     pub fn add_template(&mut self, template: &'a Template) {
-        match template {
-            Template::Literal(_) => {}
-            Template::Expression(expression) => self.add(Some(expression)),
-            Template::Text(parts) => {
-                for part in parts {
-                    if let TextPart::Expression(expression) = part {
-                        self.add(Some(expression));
-                    }
-                }
-            }
-            Template::List(all) => all.iter().for_each(|t| self.add_template(t)),
-            Template::Map(all) => all.values().for_each(|t| self.add_template(t)),
-        }
+        self.texts
+            .extend(template.expressions().into_iter().map(|e| e.0.as_str()));
     }
 
     pub fn words(&self) -> impl Iterator<Item = &'a str> {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::eval::{self, Fact, Facts};
-use crate::manifest::{Expression, Kind, OnFailure, Over, Step, Template, TextPart};
+use crate::manifest::{Expression, Kind, OnFailure, Over, Step, Template};
 
 /// What a step reads below `config` without asking for it (`has`), and is not there: `config.firewalls`, each once.
 pub fn missing_constants(step: &Step, config: &Value) -> BTreeSet<String> {
@@ -83,22 +83,9 @@ fn expressions(step: &Step) -> Vec<&Expression> {
         Kind::WaitEvent { when, .. } => all.extend(when),
     }
     for template in templates {
-        within(template, &mut all);
+        all.extend(template.expressions());
     }
     all
-}
-
-fn within<'t>(template: &'t Template, all: &mut Vec<&'t Expression>) {
-    match template {
-        Template::Literal(_) => {}
-        Template::Expression(expression) => all.push(expression),
-        Template::Text(parts) => all.extend(parts.iter().filter_map(|part| match part {
-            TextPart::Text(_) => None,
-            TextPart::Expression(expression) => Some(expression),
-        })),
-        Template::List(items) => items.iter().for_each(|item| within(item, all)),
-        Template::Map(entries) => entries.values().for_each(|entry| within(entry, all)),
-    }
 }
 
 #[cfg(test)]

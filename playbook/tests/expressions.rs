@@ -1,8 +1,8 @@
 //! Typed literals, optional fields, times and patterns in expressions.
 
 use playbook::Compiled;
-use playbook::eval::Scope;
-use playbook::manifest::{Expression, Kind, Template};
+use playbook::eval::{FieldsRead, Scope};
+use playbook::manifest::{Expression, Kind, Template, TextPart};
 use serde_json::{Value, json};
 
 /// A playbook with these further steps. `HASH` stands for a SHA-256 in capitals, `PROCESSES` for a host's processes.
@@ -342,4 +342,49 @@ fn needs_are_followed_through_a_long_chain_that_is_written_backwards() {
             .code,
         "E0311"
     );
+}
+
+#[test]
+fn a_group_key_is_a_host_only_where_events_are_grouped_by_host() {
+    for (by, literal) in [("device.hostname", "dc-1"), ("user.name", "DC-1")] {
+        let text = format!(
+            "{{playbook: p, version: 1,
+              triggers: [{{threshold: {{event: authentication, by: event.{by}, at_least: 2, within: 1m}}}}],
+              steps: {{s: {{when: \"group.key == 'DC-1'\", decide: [{{else: {{}}}}]}}}}}}"
+        );
+        let manifest = playbook::compile(&text).expect("valid").manifest;
+        assert!(json!(manifest.steps).to_string().contains(literal), "{by}");
+    }
+}
+
+#[test]
+fn a_path_is_appended_to_a_canonical_url_with_one_slash() {
+    let link = Template::Text(vec![
+        TextPart::Expression(Expression("'https://example.org/'".into())),
+        TextPart::Text("/runs".into()),
+    ]);
+    assert_eq!(
+        Scope::new().render_text(&link).expect("text"),
+        "https://example.org/runs"
+    );
+}
+
+#[test]
+fn converting_only_the_fields_that_are_read_changes_no_result() {
+    let event = json!({"a": {"b": 1}, "key": "a", "other": 2});
+    for source in [
+        "event.a.b",
+        "has(event.a)",
+        "has(event.z)",
+        "event.othr",
+        "event[event.key]",
+        "size(event) + event.a.b",
+        "'a' in event",
+    ] {
+        let expression = Expression(source.into());
+        let (mut whole, mut part) = (Scope::new(), Scope::new());
+        whole.bind("event", &event);
+        part.bind_shared("event", &FieldsRead::of("event", &[&expression]).convert(&event));
+        assert_eq!(part.eval(&expression), whole.eval(&expression), "{source}");
+    }
 }

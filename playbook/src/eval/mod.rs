@@ -15,6 +15,7 @@
 //! Going through a map is refused: statically where the text shows it, otherwise when it happens. There is no
 //! function that reads a clock.
 
+mod fields;
 mod foreign;
 mod form;
 mod functions;
@@ -43,6 +44,7 @@ use serde_json::Value;
 
 use crate::manifest::{Expression, Template, TextPart};
 
+pub use fields::FieldsRead;
 pub(crate) use foreign::{braced, type_as_value};
 pub(crate) use form::{Mistake, Read, Schema, follow, form_of, in_words, list_of, missing, name_of, types};
 pub(crate) use functions::argument_error;
@@ -195,6 +197,10 @@ impl<'a> Scope<'a> {
                 let mut text = String::new();
                 for part in parts {
                     match part {
+                        // The canonical URL of a site ends in `/`, and playbooks append `/path` to it.
+                        TextPart::Text(part) if part.starts_with('/') && ends_with_site_root(&text) => {
+                            text.push_str(&part[1..]);
+                        }
                         TextPart::Text(part) => text.push_str(part),
                         TextPart::Expression(expression) => text.push_str(&readable(self.eval(expression)?)),
                     }
@@ -282,6 +288,12 @@ impl<'a> Scope<'a> {
         }
         None
     }
+}
+
+/// Whether the text ends like `https://example.org/`.
+fn ends_with_site_root(text: &str) -> bool {
+    let site = text.strip_suffix('/').and_then(|text| text.rsplit_once("://"));
+    site.is_some_and(|(_, host)| !host.is_empty() && !host.contains(['/', ' ']))
 }
 
 /// For people to read, never to be parsed.

@@ -23,7 +23,7 @@ pub(crate) struct Parsed {
     pub typed: BTreeMap<u64, typed::Operands>,
     /// Free names, without the dots.
     pub names: BTreeSet<String>,
-    /// Every chain of fields on a free name, the name first; the longest ones only.
+    /// Every chain of fields on a free name, the name first.
     pub paths: BTreeSet<Vec<String>>,
     /// Paths that a comprehension goes over.
     pub ranges: BTreeSet<Vec<String>>,

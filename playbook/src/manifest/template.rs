@@ -25,6 +25,25 @@ pub enum Template {
     Map(BTreeMap<String, Template>),
 }
 
+impl Template {
+    /// All expressions in it.
+    pub fn expressions(&self) -> Vec<&Expression> {
+        match self {
+            Template::Literal(_) => Vec::new(),
+            Template::Expression(expression) => vec![expression],
+            Template::Text(parts) => parts
+                .iter()
+                .filter_map(|part| match part {
+                    TextPart::Text(_) => None,
+                    TextPart::Expression(expression) => Some(expression),
+                })
+                .collect(),
+            Template::List(items) => items.iter().flat_map(Template::expressions).collect(),
+            Template::Map(entries) => entries.values().flat_map(Template::expressions).collect(),
+        }
+    }
+}
+
 /// As it is written in a playbook, on one line.
 impl std::fmt::Display for Template {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::Flow;
 use super::origin::{Leaf, Origins, Part};
-use crate::manifest::{Kind, Step, Template, Type};
+use crate::manifest::{Kind, Manifest, Step, Template, TriggerOn, Type};
 
 /// The result of `value.name`.
 #[derive(Default)]
@@ -51,6 +51,7 @@ impl<'a> Flow<'a> {
             (Leaf::Inputs, _) => Leaf::Declared(&self.manifest.inputs.get(name)?.kind),
             (Leaf::Declared(Type::Map(value)), _) => Leaf::Declared(value),
             (Leaf::Host, "id") => Leaf::Declared(&Type::Host),
+            (Leaf::Group, "key") if groups_by_host_name(self.manifest) => Leaf::Declared(&Type::Host),
             (Leaf::Group, "events") | (Leaf::Event(_), _) => Leaf::Event(name),
             (Leaf::Steps, _) => Leaf::Step(&self.steps.find(name)?.step),
             (Leaf::Step(step), "here") => Leaf::Task(step),
@@ -115,4 +116,16 @@ fn is_promised(step: &Step, action: &str, field: &str) -> bool {
         ("http.call", "json" | "text") => true,
         _ => false,
     }
+}
+
+/// Whether every threshold groups by a `hostname`. Other typed keys are recognised by their form when they are compared.
+fn groups_by_host_name(manifest: &Manifest) -> bool {
+    let is_path = |text: &str| {
+        text.chars()
+            .all(|c| c.is_ascii_alphanumeric() || "._".contains(c))
+    };
+    manifest.triggers.iter().all(|trigger| match &trigger.on {
+        TriggerOn::Threshold { by, .. } => by.0.strip_suffix(".hostname").is_some_and(is_path),
+        _ => true,
+    })
 }
