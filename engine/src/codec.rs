@@ -1,8 +1,11 @@
-//! The bytes of what travels: entries in the log, envelopes and replies between coordinators.
+//! Encodes log entries, and the envelopes and replies between coordinators.
 //!
 //! MessagePack with field names. An old reader skips a field that it does not know; a new reader fills
 //! in, by `#[serde(default)]`, one that an old writer did not send. An unknown variant is an error: a
 //! node that meets one in the log halts, for it cannot know what the others did with it.
+
+mod reader;
+mod token;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -10,7 +13,9 @@ use serde::de::DeserializeOwned;
 use crate::command::{Entry, Envelope};
 use crate::effect::Reply;
 
-/// Bytes that are no such thing, or of a version that this build does not know.
+pub(crate) use reader::read;
+
+/// Bytes that are damaged, or of an unknown version.
 #[derive(Debug, thiserror::Error)]
 #[error("these bytes are no {what} that this build can read: {reason}")]
 pub struct DecodeError {
@@ -46,7 +51,7 @@ pub(crate) fn to_bytes<T: Serialize>(value: &T) -> Vec<u8> {
 }
 
 fn from_bytes<T: DeserializeOwned>(bytes: &[u8], what: &'static str) -> Result<T, DecodeError> {
-    rmp_serde::from_slice(bytes).map_err(|e| DecodeError {
+    read(bytes).map_err(|e| DecodeError {
         what,
         reason: e.to_string(),
     })

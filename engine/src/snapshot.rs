@@ -150,7 +150,7 @@ impl State {
         if sha2::Sha256::digest(body)[..] != header[12..] {
             return Err(damaged("its hash is not the one in its header"));
         }
-        let body: Body = rmp_serde::from_slice(body).map_err(|e| SnapshotError::Damaged(e.to_string()))?;
+        let body: Body = crate::codec::read(body).map_err(|e| SnapshotError::Damaged(e.to_string()))?;
         State::from_body(body)
     }
 
@@ -169,8 +169,7 @@ impl State {
     pub(crate) fn corrected(&self, correction: SetBack) -> State {
         let body = crate::codec::to_bytes(&self.body(Some(&self.audit)));
         let read = || {
-            let body: Body =
-                rmp_serde::from_slice(&body).map_err(|e| SnapshotError::Damaged(e.to_string()))?;
+            let body: Body = crate::codec::read(&body).map_err(|e| SnapshotError::Damaged(e.to_string()))?;
             State::from_body(body)
         };
         let corrected = correction.while_reading(read);
