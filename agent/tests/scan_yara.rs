@@ -57,6 +57,10 @@ const TESTS: &[(&str, fn())] = &[
         "files_that_do_not_fit_are_listed",
         files_that_do_not_fit_are_listed,
     ),
+    (
+        "a_file_that_shrinks_is_scanned_again",
+        a_file_that_shrinks_is_scanned_again,
+    ),
     ("a_limit_that_is_hit_is_named", a_limit_that_is_hit_is_named),
     (
         "a_cancelled_scan_ends_with_its_child",
@@ -334,6 +338,30 @@ fn a_cancelled_scan_ends_with_its_child() {
     let error = scan.join().expect("did not panic").expect_err("cancelled");
     assert_eq!(error.code, "cancelled");
     assert_eq!(children(), Vec::<String>::new());
+}
+
+fn a_file_that_shrinks_is_scanned_again() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("shrinking");
+    std::fs::write(&path, vec![1u8; 1 << 20]).expect("written");
+    let rules =
+        "rule r { condition: filesize == 5 or for all i in (0..2000000000) : (uint8(i % filesize) < 2) }";
+    let parameters = json!({"rules": rules, "roots": [folder.path()]});
+    let context = context(environment(&[], &Arc::new(Shelf::default())), parameters);
+    let handle = tokio::runtime::Handle::current();
+    let scan = std::thread::spawn(move || handle.block_on(run("scan.yara", context)));
+    // After a second of processor time, the child is in the rule's loop.
+    let is_busy = |pid: &String| {
+        let stat = procfs::process::Process::new(pid.parse().expect("an id")).and_then(|child| child.stat());
+        stat.is_ok_and(|stat| stat.utime >= procfs::ticks_per_second())
+    };
+    while !scan.is_finished() && !children().iter().any(is_busy) {
+        std::thread::sleep(std::time::Duration::from_millis(10));
+    }
+    let file = std::fs::File::options().write(true).open(&path).expect("opens");
+    file.set_len(5).expect("shrinks");
+    let output = scan.join().expect("did not panic").expect("scans");
+    assert_eq!(output["matches"][0]["rule"], "r", "{output}");
 }
 
 /// The children of all threads of this process.

@@ -169,6 +169,7 @@ fn scan(
         },
         threads,
         file_bytes_max,
+        maps_files: true,
         page_bytes: procfs::page_size() as usize,
     };
     let order = Order {

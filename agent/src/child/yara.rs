@@ -1,8 +1,7 @@
 //! The child that scans with YARA rules: compiles them, then answers each file and process that it is handed.
 //!
-//! Everything here runs inside the sandbox. It never maps a file (one that shrinks would end it) but
-//! reads it, up to the size that the request allows. Several threads scan, each another item: answers carry the
-//! item's number, and what all threads hold in memory together stays within half of the child's limit.
+//! Everything here runs inside the sandbox. Several threads scan one item each, so answers carry the item's number.
+//! Together they hold at most half of the child's limit on memory.
 
 mod file;
 mod process;
@@ -42,7 +41,9 @@ pub struct Request {
     pub threads: usize,
     /// Of each file this much is looked at.
     pub file_bytes_max: u64,
-    /// Of this host's memory: inside the sandbox it cannot be asked for.
+    /// Whether large files are mapped instead of read.
+    pub maps_files: bool,
+    /// The page size, which the child cannot ask for in its sandbox.
     pub page_bytes: usize,
 }
 
@@ -196,14 +197,7 @@ fn scan_all(
                 .timeout_duration(Some(Duration::from_secs(item.timeout_s.max(1)))),
         );
         let outcome = match &item.memory {
-            None => file::scan(
-                &mut scanner,
-                &item,
-                files,
-                request.file_bytes_max,
-                memory,
-                &mut buffer,
-            ),
+            None => file::scan(&mut scanner, &item, files, request, memory, &mut buffer),
             Some(regions) => process::scan(&mut scanner, &item, regions, files, request.page_bytes, memory),
         };
         say(&Answer::Scanned {

@@ -168,11 +168,12 @@ impl<'a> Queue<'a> {
     /// Gives every subject of a dead child its result, and starts the next child.
     fn recover(&mut self) -> Result<(), ActionError> {
         let mut death = Some(self.handle_death()?);
-        let open = self.unanswered();
+        // A mapped file that shrinks kills the child, so later children read their files.
+        let was_mapping = std::mem::take(&mut self.order.request.maps_files);
+        let is_cause_known = self.unanswered() == 1 && !(was_mapping && death == Some(Death::Crash));
         let mut waiting = std::mem::take(&mut self.waiting);
         for one in waiting.iter_mut().filter(|waiting| waiting.verdict.is_none()) {
-            // If only one subject was open, that one killed the child.
-            if open > 1 && !self.is_over {
+            if !is_cause_known && !self.is_over {
                 if death.is_some() {
                     self.restart()?;
                 }

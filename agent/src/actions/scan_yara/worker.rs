@@ -75,8 +75,6 @@ impl Worker {
             .arg0("cordon-agent-child")
             .args([CHILD_ARGUMENT, SCAN_YARA])
             .env_clear()
-            // Huge pages spare most page faults when a large file is read.
-            .env("GLIBC_TUNABLES", "glibc.malloc.hugetlb=1")
             .current_dir("/")
             .stdin(Stdio::from(OwnedFd::from(theirs)))
             .stdout(Stdio::piped())

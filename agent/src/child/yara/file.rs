@@ -2,14 +2,19 @@
 
 use std::fs::File;
 use std::io::{ErrorKind, Read, Seek};
+use std::os::unix::fs::MetadataExt;
 
+use memmap2::{Mmap, MmapOptions};
 use sha2::{Digest, Sha256};
 use yara::Scanner;
 
-use super::{Item, Memory, Outcome, outcome};
+use super::{Item, Memory, Outcome, Request, outcome};
 
 /// A buffer that is larger is given back after its file.
 const BUFFER_BYTES_KEPT: usize = 8 << 20;
+
+/// A smaller file is quicker to read than to map.
+const MAPPED_BYTES_MIN: u64 = 128 << 10;
 
 /// What a file of a kind begins with, and its name as public rules write it (`filetype == "EXE"`). The first that fits counts.
 const TYPES: &[(&[u8], &str)] = &[
@@ -55,23 +60,41 @@ pub(super) fn scan(
     scanner: &mut Scanner,
     item: &Item,
     files: Vec<File>,
-    bytes_max: u64,
+    request: &Request,
     memory: &Memory,
     buffer: &mut Vec<u8>,
 ) -> Result<Outcome, &'static str> {
     let mut file = files.into_iter().next().ok_or("io")?;
-    let size = file.metadata().map_err(|_| "io")?.len().min(bytes_max);
+    let metadata = file.metadata().map_err(|_| "io")?;
+    let size = metadata.len().min(request.file_bytes_max);
     let _share = memory.take(size);
-    let result = read(&mut file, size, bytes_max, buffer).and_then(|()| {
-        describe(scanner, item, file_type(buffer));
-        outcome(scanner, scanner.scan_mem(buffer), || {
-            hex::encode(Sha256::digest(&buffer))
+    let mut scan = |content: &[u8]| {
+        describe(scanner, item, file_type(content));
+        outcome(scanner, scanner.scan_mem(content), || {
+            hex::encode(Sha256::digest(content))
         })
-    });
+    };
+    // Mapping would fill the holes of a file on tmpfs, and is not counted by the limit on memory.
+    let is_dense = metadata.blocks() * 512 >= metadata.len();
+    if request.maps_files
+        && is_dense
+        && (MAPPED_BYTES_MIN..=memory.bytes_max).contains(&size)
+        && let Ok(content) = map(&file, size)
+    {
+        return scan(&content);
+    }
+    let result = read(&mut file, size, request.file_bytes_max, buffer).and_then(|()| scan(buffer));
     if buffer.capacity() > BUFFER_BYTES_KEPT {
         *buffer = Vec::new();
     }
     result
+}
+
+#[expect(unsafe_code, reason = "copying the content takes two fifths of a scan's time")]
+fn map(file: &File, size: u64) -> std::io::Result<Mmap> {
+    // SAFETY: nothing keeps another process from changing the file, so this relies on the sandbox. The mapping is
+    // read-only and has a fixed length. A file that shrinks kills this child, and the next one reads it instead.
+    unsafe { MmapOptions::new().len(size as usize).populate().map(file) }
 }
 
 /// Reads from the beginning: an earlier child may have read from the same open file.
