@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use playbook::eval::Shared;
 use playbook::manifest::{Kind, Manifest};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
 use crate::access::Scope;
 use crate::id::{AgentId, RunId};
@@ -213,22 +214,30 @@ impl Ground {
 }
 
 impl Known {
-    /// As the conditions of target sets see it. What it says of itself only where that is asked: it is large. `at`: who has
-    /// which address.
-    pub fn value(&self, with_reported: bool, at: &BTreeMap<String, &AgentId>) -> Value {
-        let mut value = json!({"id": self.id, "online": self.online, "labels": self.labels});
-        if with_reported {
-            let facts = match parsed(&self.facts) {
-                Value::Object(facts) => facts,
-                _ => Map::new(),
-            };
-            let connected = texts(&facts, "connected").filter_map(|address| Some(at.get(address)?.as_str()));
-            let peers: BTreeSet<&str> = connected.chain(texts(&facts, "peers")).collect();
-            value["peers"] = json!(peers);
-            value["facts"] = Value::Object(facts);
-            value["version"] = json!(self.version);
+    /// The `agent` of a target set's condition, without its id. Reported facts are large, so they are optional. `at` has
+    /// the owner of each address.
+    pub fn without_id(&self, with_reported: bool, at: &BTreeMap<String, &AgentId>) -> Shared {
+        let labels = self
+            .labels
+            .iter()
+            .map(|(name, value)| (name.as_str(), Shared::text(value)));
+        let agent = Shared::map([
+            ("online", Shared::new(&self.online.into())),
+            ("labels", Shared::map(labels)),
+        ]);
+        if !with_reported {
+            return agent;
         }
-        value
+        let facts = match parsed(&self.facts) {
+            Value::Object(facts) => facts,
+            _ => Map::new(),
+        };
+        let connected = texts(&facts, "connected").filter_map(|address| Some(at.get(address)?.as_str()));
+        let peers: BTreeSet<&str> = connected.chain(texts(&facts, "peers")).collect();
+        agent
+            .with("peers", Shared::list(peers.into_iter().map(Shared::text)))
+            .with("facts", Shared::new(&Value::Object(facts)))
+            .with("version", Shared::text(&self.version))
     }
 }
 

@@ -342,21 +342,14 @@ fn resolve(
         false => BTreeMap::new(),
     };
     let candidates = ground.agents.iter().map(|known| {
-        let agent = match selects.is_empty() {
-            true => Value::Null,
-            false => known.value(with_reported, &at),
+        let fields = match selects.is_empty() {
+            true => Shared::new(&Value::Null),
+            false => known.without_id(with_reported, &at),
         };
-        let unconfirmed = (known.unconfirmed && reads_ids).then(|| {
-            let mut without_id = agent.clone();
-            if let Value::Object(fields) = &mut without_id {
-                fields.remove("id");
-            }
-            Shared::new(&without_id)
-        });
         Candidate {
             id: known.id.as_str(),
-            agent: Shared::new(&agent),
-            unconfirmed,
+            unconfirmed: (known.unconfirmed && reads_ids).then(|| fields.clone()),
+            agent: fields.with("id", Shared::text(known.id.as_str())),
         }
     });
     let agents: Vec<_> = candidates.collect();
@@ -441,8 +434,11 @@ fn hosts(
             *all.entry(host).or_default() |= touched;
         }
     }
+    // Both lists are sorted by id.
+    let mut agents = ground.agents.iter().peekable();
     let host = |(id, is_touched): (&AgentId, bool)| {
-        let known = ground.get(id);
+        while agents.next_if(|known| known.id < *id).is_some() {}
+        let known = agents.next_if(|known| known.id == *id);
         PlannedHost {
             id: id.clone(),
             is_online: known.is_some_and(|known| known.online),

@@ -93,6 +93,16 @@ impl Shared {
         Shared(Cel::from_json(value))
     }
 
+    /// A text.
+    pub fn text(text: &str) -> Shared {
+        Shared(Cel::text(text))
+    }
+
+    /// A map of values, which are not copied.
+    pub fn map<'a>(fields: impl IntoIterator<Item = (&'a str, Shared)>) -> Shared {
+        Shared(Cel::map(fields.into_iter().map(|(name, value)| (name, value.0))))
+    }
+
     /// A list of values, which are not copied.
     pub fn list(items: impl IntoIterator<Item = Shared>) -> Shared {
         Shared(Cel::list(items.into_iter().map(|item| item.0).collect()))

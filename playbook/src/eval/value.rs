@@ -36,6 +36,13 @@ impl Cel {
         Cel::List(Arc::new(items))
     }
 
+    pub(crate) fn map<'a>(fields: impl Iterator<Item = (&'a str, Cel)>) -> Cel {
+        // Most maps are small. `collect` would first sort them in a list of its own.
+        let mut map = BTreeMap::new();
+        map.extend(fields.map(|(name, value)| (Arc::from(name), value)));
+        Cel::Map(Arc::new(map))
+    }
+
     /// Integers are ints; one that does not fit 63 bits is a float.
     pub(crate) fn from_json(value: &Value) -> Cel {
         match value {
@@ -47,12 +54,11 @@ impl Cel {
             },
             Value::String(s) => Cel::text(s),
             Value::Array(items) => Cel::list(items.iter().map(Cel::from_json).collect()),
-            Value::Object(entries) => Cel::Map(Arc::new(
+            Value::Object(entries) => Cel::map(
                 entries
                     .iter()
-                    .map(|(key, value)| (Arc::from(key.as_str()), Cel::from_json(value)))
-                    .collect(),
-            )),
+                    .map(|(key, value)| (key.as_str(), Cel::from_json(value))),
+            ),
         }
     }
 
