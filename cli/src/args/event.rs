@@ -10,6 +10,9 @@ pub enum Event {
     Send(SendEvents),
 }
 
+/// Each flag of a submission names these, because clap skips `requires` if the required flag has a conflict.
+const FOR_EVENTS: [&str; 3] = ["class", "webhook", "file"];
+
 #[derive(Debug, Default, Args)]
 pub struct SendEvents {
     /// Where they are; `-` is standard input.
@@ -22,16 +25,16 @@ pub struct SendEvents {
     #[arg(long, value_name = "NAME")]
     pub webhook: Option<String>,
     /// Hand in one file under this name, as evidence, instead of events.
-    #[arg(long, value_name = "NAME", requires = "handed_in", conflicts_with_all = ["class", "webhook", "file"])]
+    #[arg(long, value_name = "NAME", requires = "handed_in", conflicts_with_all = FOR_EVENTS)]
     pub submission: Option<String>,
     /// The file, of at most 100 MiB.
-    #[arg(long = "file", value_name = "FILE", requires = "submission")]
+    #[arg(long = "file", value_name = "FILE", requires = "submission", conflicts_with_all = FOR_EVENTS)]
     pub handed_in: Option<PathBuf>,
     /// Its media type. Without it, a mail is recognised by its content, and an mbox is split into its mails.
-    #[arg(long, value_name = "TYPE", requires = "submission")]
+    #[arg(long, value_name = "TYPE", requires = "submission", conflicts_with_all = FOR_EVENTS)]
     pub media: Option<String>,
     /// A JSON object with further fields of the event, such as `reporter`; `-` is standard input.
-    #[arg(long, value_name = "FILE", requires = "submission")]
+    #[arg(long, value_name = "FILE", requires = "submission", conflicts_with_all = FOR_EVENTS)]
     pub json: Option<PathBuf>,
     /// End without waiting for the runs to start, or to be refused.
     #[arg(long)]

@@ -73,6 +73,16 @@ async fn a_file_that_is_too_large_is_not_sent() {
     assert!(cluster.asked[0].lock().unwrap().submissions.is_empty());
 }
 
+#[tokio::test]
+async fn flags_of_a_submission_are_refused_for_events() {
+    let cluster = Cluster::start(vec![Script::default()]).await;
+    for flags in ["--webhook w --file a", "--class 2004 --json a", "a --media b"] {
+        let output = cluster.cordon(&format!("event send {flags}")).await;
+        assert_eq!(output.status.code(), Some(2), "{flags}");
+        assert!(err(&output).contains("cannot be used with"), "{flags}");
+    }
+}
+
 /// Sends a file. Returns the events that arrived, without white space, and standard error.
 async fn arrived(file: impl AsRef<[u8]>) -> (String, String) {
     let cluster = Cluster::start(vec![Script::default()]).await;
