@@ -126,15 +126,32 @@ fn kinds_of_value(object: &str, fields: &Map<String, Value>) -> &'static [Kind] 
 }
 
 fn rewrite(kinds: &[Kind], text: &mut String) -> bool {
-    // A display name would be lost, and rules against phishing read it.
-    if kinds == [Kind::Email] && text.trim_start().find('<').is_some_and(|at| at > 0) {
-        return false;
-    }
-    match kinds.iter().find_map(|kind| values::parse(*kind, text).ok()) {
-        Some(parsed) if parsed.text != *text => {
+    match kinds
+        .iter()
+        .find_map(|&kind| Some((kind, values::parse(kind, text).ok()?)))
+    {
+        Some((kind, parsed)) if parsed.text != *text && is_plainly(kind, text, &parsed.text) => {
             *text = parsed.text;
             true
         }
         _ => false,
+    }
+}
+
+/// Whether a field's text is plainly of the type that it parses as. Outside OCSF, the name may mean something else.
+pub(crate) fn is_plainly(kind: Kind, text: &str, canonical: &str) -> bool {
+    match kind {
+        // Without a prefix length, it may be a netmask.
+        Kind::Cidr => text.contains('/'),
+        // With a prefix length, it is the address of an interface.
+        Kind::Ip => !text.contains('/'),
+        Kind::Email => {
+            // A display name would be lost, and rules against phishing read it.
+            let has_display_name = text.trim_start().find('<').is_some_and(|at| at > 0);
+            let is_path_or_url = canonical.contains(['/', '\\', ':']);
+            let has_domain = |(_, domain)| values::parse(Kind::Domain, domain).is_ok();
+            !has_display_name && !is_path_or_url && canonical.rsplit_once('@').is_some_and(has_domain)
+        }
+        _ => true,
     }
 }

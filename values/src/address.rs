@@ -44,8 +44,7 @@ pub(crate) fn network(text: &str) -> Result<IpNet, Cause> {
         }
         _ => IpNet::new(first, bits).ok(),
     });
-    let network = network.ok_or("the prefix length must be 0 to 32 for IPv4, or 0 to 128 for IPv6")?;
-    Ok(network.trunc())
+    network.ok_or("the prefix length must be 0 to 32 for IPv4, or 0 to 128 for IPv6".into())
 }
 
 fn address(text: &str) -> Result<IpAddr, Cause> {

@@ -21,6 +21,8 @@ const CALENDAR_UNITS: [&str; 8] = ["mo", "mon", "month", "months", "y", "yr", "y
 
 pub(crate) const FORM: &str =
     "write numbers with units, greatest first, e.g. `30s`, `5m`, `1h30m`, `7d` (units: d, h, m, s, ms)";
+/// Why a duration such as `0.5ms` is refused.
+pub const NOT_WHOLE_MILLISECONDS: &str = "it must be a whole number of milliseconds";
 const NO_FIXED_LENGTH: &str = "months and years differ in length; write days, such as `30d`";
 
 /// The milliseconds of a duration. A day has 24 hours.
@@ -98,7 +100,7 @@ fn sum(mut rest: &str) -> Result<u64, Cause> {
             return Err("it is too long; the longest duration is 36500d".into());
         }
         if !is_exact {
-            return Err("it must be a whole number of milliseconds".into());
+            return Err(NOT_WHOLE_MILLISECONDS.into());
         }
         if after.is_empty() {
             return Ok(total);

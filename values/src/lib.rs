@@ -28,8 +28,9 @@ mod url;
 use std::borrow::Cow;
 
 pub use defang::refang;
-pub use duration::{format_duration, parse_duration};
+pub use duration::{NOT_WHOLE_MILLISECONDS, format_duration, parse_duration};
 pub use size::parse_size;
+pub use url::url_with_path;
 
 /// An error quotes at most this many characters of the refused text.
 const QUOTED_CHARS_MAX: usize = 70;
@@ -45,7 +46,7 @@ pub enum Kind {
     Md5,
     /// IPv4, or IPv6 as in RFC 5952. An IPv4-mapped address is IPv4.
     Ip,
-    /// The first address of a network, and the prefix length.
+    /// An address and a prefix length. The address keeps its host bits.
     Cidr,
     /// An absolute URL with scheme and host in lower case.
     Url,

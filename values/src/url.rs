@@ -44,12 +44,20 @@ pub(crate) fn parse(text: &str) -> Result<String, Cause> {
     };
     let port = port.filter(|port| port != default_port);
     let port = port.map(|port| format!(":{port}")).unwrap_or_default();
-    let root = if url.rest.starts_with(['/', '\\']) {
-        ""
-    } else {
-        "/"
-    };
-    Ok(format!("{scheme}://{}{host}{port}{root}{}", url.user, url.rest))
+    Ok(format!("{scheme}://{}{host}{port}{}", url.user, url.rest))
+}
+
+/// A canonical URL with `/` for an empty path. Both request the same resource, so indicators must match both.
+///
+/// The canonical spelling keeps an empty path, because playbooks append ports and paths to a URL.
+pub fn url_with_path(canonical: &str) -> String {
+    let has_host = |url: &Parts<'_>| DEFAULT_PORTS.iter().any(|(scheme, _)| *scheme == url.scheme);
+    match split(canonical).filter(has_host) {
+        Some(url) if !url.rest.starts_with(['/', '\\']) => {
+            format!("{}://{}{}/{}", url.scheme, url.user, url.host_and_port, url.rest)
+        }
+        _ => canonical.to_owned(),
+    }
 }
 
 struct Parts<'t> {

@@ -21,6 +21,18 @@ fn same(kind: Kind, canonical: &str, spellings: &[&str]) {
 }
 
 #[test]
+fn an_empty_path_can_be_filled_in() {
+    for (url, expected) in [
+        ("https://a.example", "https://a.example/"),
+        ("https://a.example:8443?q=/", "https://a.example:8443/?q=/"),
+        ("https://a.example/b", "https://a.example/b"),
+        ("s3://bucket", "s3://bucket"),
+    ] {
+        assert_eq!(values::url_with_path(url), expected);
+    }
+}
+
+#[test]
 fn hashes() {
     for (kind, prefix, bytes) in [
         (Sha256, "SHA-256: ", 32),
@@ -49,8 +61,9 @@ fn addresses_and_names() {
     same(
         Cidr,
         "192.0.2.0/24",
-        &["192.0.2.5 /24", "192.0.2.0/255.255.255.0", "::ffff:192.0.2.0/120"],
+        &["192.0.2.0 /24", "192.0.2.0/255.255.255.0", "::ffff:192.0.2.0/120"],
     );
+    same(Cidr, "192.0.2.5/24", &["192.0.2.5/255.255.255.0"]);
     same(Cidr, "2001:db8::1/128", &["[2001:DB8::1]"]);
     same(Host, "web-1.example", &["WEB-1.Example."]);
     same(Host, "::1", &["[0::1]"]);
@@ -66,10 +79,10 @@ fn addresses_and_names() {
 fn a_url_requests_what_it_did() {
     same(
         Url,
-        "https://example.org/",
+        "https://example.org",
         &["HTTPS://Example.ORG:443", "<https://example.org>"],
     );
-    same(Url, "http://[::1]:443/?Q", &["http://[0::1]:443?Q"]);
+    same(Url, "http://[::1]:443?Q", &["http://[0::1]:443?Q"]);
     for url in [
         "https://Ann:P(at)w@example.org./A/../%2f//ü?q=a[.]b&Z=(at)#F",
         "http://example.org\\@Other.example/",

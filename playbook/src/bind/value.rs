@@ -15,7 +15,7 @@ const PATTERN_BYTES_MAX: usize = 1 << 20;
 
 /// A regular expression that the whole text must match. Matching takes linear time.
 pub(crate) fn pattern(pattern: &str) -> Result<regex::Regex, String> {
-    let pattern = crate::eval::ascii_classes(pattern);
+    let pattern = crate::eval::from_re2(pattern);
     regex::RegexBuilder::new(&format!("^(?:{pattern})$"))
         .size_limit(PATTERN_BYTES_MAX)
         .build()

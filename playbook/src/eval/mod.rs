@@ -51,7 +51,7 @@ pub(crate) use functions::argument_error;
 pub(crate) use here::PREFIX as HERE_PREFIX;
 pub use here::{as_written, here_variables, here_variables_of};
 pub(crate) use known::{Fact, Facts, STATUSES, follows, implied, left_over, reads};
-pub(crate) use pattern::ascii_classes;
+pub(crate) use pattern::from_re2;
 pub(crate) use program::{Parsed, parse};
 pub(crate) use shape::Shape;
 use value::Cel;
@@ -81,6 +81,13 @@ pub struct EvalError {
     pub expression: String,
     /// The cause, for people.
     pub reason: String,
+}
+
+impl EvalError {
+    /// Whether the result exceeds [`RESULT_BYTES_MAX`].
+    pub fn is_too_large(&self) -> bool {
+        self.reason.starts_with(value::TOO_LARGE)
+    }
 }
 
 /// A value made ready for expressions once, to be bound into many scopes for the price of a pointer.
@@ -207,10 +214,6 @@ impl<'a> Scope<'a> {
                 let mut text = String::new();
                 for part in parts {
                     match part {
-                        // The canonical URL of a site ends in `/`, and playbooks append `/path` to it.
-                        TextPart::Text(part) if part.starts_with('/') && ends_with_site_root(&text) => {
-                            text.push_str(&part[1..]);
-                        }
                         TextPart::Text(part) => text.push_str(part),
                         TextPart::Expression(expression) => text.push_str(&readable(self.eval(expression)?)),
                     }
@@ -298,12 +301,6 @@ impl<'a> Scope<'a> {
         }
         None
     }
-}
-
-/// Whether the text ends like `https://example.org/`.
-fn ends_with_site_root(text: &str) -> bool {
-    let site = text.strip_suffix('/').and_then(|text| text.rsplit_once("://"));
-    site.is_some_and(|(_, host)| !host.is_empty() && !host.contains(['/', ' ']))
 }
 
 /// For people to read, never to be parsed.

@@ -353,7 +353,7 @@ impl Walk {
         let Some(Expr::Literal(LiteralValue::String(pattern))) = call.args.last().map(|a| &a.expr) else {
             return self.refuse("the pattern of `matches` must be written out in quotes");
         };
-        match RegexBuilder::new(&super::ascii_classes(pattern.inner()))
+        match RegexBuilder::new(&super::from_re2(pattern.inner()))
             .case_insensitive(self.typed.contains_key(&id))
             .size_limit(PATTERN_BYTES_MAX)
             .build()

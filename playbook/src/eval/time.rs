@@ -2,7 +2,7 @@
 //!
 //! Errors leave out the text, because it may come from a host.
 
-use chrono::{Offset as _, TimeZone as _};
+use chrono::{Datelike as _, NaiveDateTime, Offset as _, TimeZone as _};
 use jiff::Timestamp;
 use jiff::tz::Offset;
 use values::Kind;
@@ -46,6 +46,7 @@ pub(super) fn duration(text: &str) -> Result<i64, &'static str> {
         Err(_) if ["ns", "us", "µs"].into_iter().any(has_unit) => {
             Err("the units `us` and `ns` are not supported: durations count milliseconds")
         }
+        Err(error) if error.cause() == values::NOT_WHOLE_MILLISECONDS => Err(values::NOT_WHOLE_MILLISECONDS),
         Err(_) => Err("the text is not a duration such as `5m` or `1h30m`, of at most 100 years"),
     }
 }
@@ -60,12 +61,27 @@ pub(super) fn offset(zone: &str, at: Timestamp) -> Result<Offset, &'static str> 
     let named = || {
         let zone: chrono_tz::Tz = zone.parse().ok()?;
         let utc = chrono::DateTime::from_timestamp(at.as_second(), 0)?.naive_utc();
-        Some(zone.offset_from_utc_datetime(&utc).fix().local_minus_utc())
+        Some(
+            zone.offset_from_utc_datetime(&within_zone_table(utc)?)
+                .fix()
+                .local_minus_utc(),
+        )
     };
     fixed_offset_seconds(zone)
         .or_else(named)
         .and_then(|seconds| Offset::from_seconds(seconds).ok())
         .ok_or("the text is not a time zone such as `Europe/Zurich`, `UTC` or `+01:00`")
+}
+
+/// The zone database ends with 2099. A later year has the offsets of the last year with the same calendar.
+fn within_zone_table(utc: NaiveDateTime) -> Option<NaiveDateTime> {
+    const YEAR_MAX: i32 = 2099;
+    if utc.year() <= YEAR_MAX {
+        return Some(utc);
+    }
+    let calendar = |at: &NaiveDateTime| (at.weekday(), at.date().leap_year());
+    let mut earlier = (2000..=YEAR_MAX).rev().filter_map(|year| utc.with_year(year));
+    earlier.find(|at| calendar(at) == calendar(&utc))
 }
 
 fn fixed_offset_seconds(zone: &str) -> Option<i32> {

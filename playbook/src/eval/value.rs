@@ -12,6 +12,9 @@ use super::{DEPTH_MAX, RESULT_BYTES_MAX};
 /// The key under which a map holds its short form.
 pub(super) const SHORT_FORM: &str = "";
 
+/// The start of the error for a result beyond its limit.
+pub(super) const TOO_LARGE: &str = "the result is larger than";
+
 /// A value of the expression language.
 #[derive(Clone, Debug)]
 pub(crate) enum Cel {
@@ -77,7 +80,7 @@ impl Cel {
                 Cel::Text(text) => text.len() as u64 + 2,
                 _ => 8,
             })
-            .ok_or_else(|| format!("the result is larger than {RESULT_BYTES_MAX} bytes"))?;
+            .ok_or_else(|| format!("{TOO_LARGE} {RESULT_BYTES_MAX} bytes"))?;
         Ok(match self {
             Cel::Null => Value::Null,
             Cel::Bool(b) => Value::Bool(*b),

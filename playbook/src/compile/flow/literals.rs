@@ -230,7 +230,9 @@ fn canonical(kind: Kind, typed: &Origins<'_>, text: &str) -> Result<String, Stri
             short(text)
         )),
         // Events keep display names and text that does not parse. Their `from` or `url` may mean something else.
-        Ok(_) if is_of_event && text.contains('<') => Ok(text.to_owned()),
+        Ok(parsed) if is_of_event && !crate::ocsf::is_plainly(kind, text, &parsed.text) => {
+            Ok(text.to_owned())
+        }
         Err(_) if is_of_event && !is_strict => Ok(text.to_owned()),
         Ok(parsed) => Ok(parsed.text),
         Err(error) => Err(error.to_string()),
