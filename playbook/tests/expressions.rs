@@ -2,7 +2,7 @@
 
 use playbook::Compiled;
 use playbook::eval::{FieldsRead, Scope};
-use playbook::manifest::{Expression, Kind, Template, TextPart};
+use playbook::manifest::{Expression, Kind, Template};
 use serde_json::{Value, json};
 
 /// A playbook with these further steps. `HASH` stands for a SHA-256 in capitals, `PROCESSES` for a host's processes.
@@ -234,7 +234,7 @@ fn a_parameter_can_make_a_field_certain() {
 fn the_library_has_no_such_findings() {
     for (name, text) in playbook::library::all() {
         let mut warnings = playbook::compile(text).expect(name).warnings;
-        warnings.retain(|warning| ["W0407", "E0320"].contains(&warning.code));
+        warnings.retain(|warning| ["W0407", "W0408", "E0320"].contains(&warning.code));
         assert_eq!(warnings, [], "{name}");
     }
 }
@@ -279,6 +279,14 @@ fn functions_give_these_values() {
              t.getDayOfYear(), t.getDayOfWeek(), t.getMinutes(), t.getSeconds(), t.getMilliseconds()])[0]",
             json!([2026, 1, 1, 0, 31, 0, 5, 6, 7]),
         ),
+        (
+            "timestamp('2100-03-28T00:59:00Z').getHours('Europe/Zurich')",
+            json!(1),
+        ),
+        (
+            "timestamp('2100-03-28T01:00:00Z').getHours('Europe/Zurich')",
+            json!(3),
+        ),
         ("duration('-1.5h').getMinutes()", json!(-90)),
         ("string(duration('1m500ms'))", json!("60.5s")),
         (
@@ -309,6 +317,7 @@ fn functions_give_these_values() {
 #[test]
 fn refusals_name_their_cause() {
     for (source, cause) in [
+        ("duration('0.5ms')", "whole number of milliseconds"),
         ("duration('7ns')", "milliseconds"),
         ("timestamp('0001-01-01T00:00:00Z') - duration('1ms')", "range"),
         ("timestamp(0).getHours('+24:00')", "time zone"),
@@ -358,15 +367,65 @@ fn a_group_key_is_a_host_only_where_events_are_grouped_by_host() {
 }
 
 #[test]
-fn a_path_is_appended_to_a_canonical_url_with_one_slash() {
-    let link = Template::Text(vec![
-        TextPart::Expression(Expression("'https://example.org/'".into())),
-        TextPart::Text("/runs".into()),
-    ]);
-    assert_eq!(
-        Scope::new().render_text(&link).expect("text"),
-        "https://example.org/runs"
-    );
+fn patterns_have_the_syntax_of_re2() {
+    for (pattern, matching, other) in [
+        (r"\<\?php\>", "<?php>", "?php"),
+        ("[a&&b~~]+", "a&~", "c"),
+        (r"\Qa.b\E+\Q[", "a.bb[", "axb["),
+        ("[[]", "[", "]"),
+        ("[^][]", "a", "]"),
+        ("a{x}{2}", "a{x}}", "a{x}"),
+        (r"[\w-.]+", "a-.", ","),
+        (r"[+--\x41-\x{43}[:digit:]\p{Greek}-]+", ",B7λ", "D"),
+        ("[a-z&&[^x]]", "a", "x"),
+    ] {
+        let source = format!("['{matching}', '{other}'].map(t, t.matches(r'^{pattern}'))");
+        assert_eq!(eval(&source), Ok(json!([true, false])), "{pattern}");
+    }
+}
+
+#[test]
+fn event_fields_that_may_mean_something_else_stay_as_sent() {
+    for (field, text) in [
+        ("from", "/Srv/A@2x.PNG"),
+        ("from", "git@example.org:Repo.git"),
+        ("to", "Package@1.2.0"),
+        ("subnet", "255.255.255.0"),
+        ("subnet", "192.0.2.5/24"),
+        ("ip", "192.0.2.5/32"),
+        ("url", "https://api.example"),
+    ] {
+        assert!(!playbook::ocsf::canonicalize(&mut json!({field: text})), "{text}");
+        let condition = format!("event.{field} == '{text}'");
+        assert_eq!(
+            compile(&when(&condition)).manifest.steps[1].when,
+            Some(Expression(condition))
+        );
+    }
+}
+
+#[test]
+fn a_list_that_can_outgrow_a_parameter_gets_a_warning() {
+    for (limit, paths, is_warned) in [
+        ("1001", "MATCHES.map(m, m.path)", true),
+        (
+            "'${size(inputs.note)}'",
+            "['/a'] + MATCHES.map(m, {'path': m.path}).distinct()",
+            true,
+        ),
+        ("1001", "steps.d.output.paths", true),
+        ("1000", "MATCHES.map(m, m.path)", false),
+        ("1001", "MATCHES.take(9).map(m, m.path)", false),
+        ("1001", "[MATCHES[0].path]", false),
+    ] {
+        let steps = "f: {do: file.find, targets: all, with: {roots: [/a], max_matches: LIMIT}}\n\
+             d: {needs: [f], decide: [{else: {paths: '${steps.f.ok.map(i, i.output.matches.map(m, m.path)).flatten()}'}}]}\n\
+             x: {needs: [f, d], do: file.hash, targets: all, with: {paths: \"${PATHS}\"}}"
+            .replace("LIMIT", limit)
+            .replace("PATHS", paths)
+            .replace("MATCHES", "steps.f.here.output.matches");
+        assert_eq!(codes(&steps).contains(&"W0408"), is_warned, "{steps}");
+    }
 }
 
 #[test]

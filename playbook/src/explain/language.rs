@@ -731,6 +731,17 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: process.list, targets: all, expect: \"output.unseen == 0\"}",
         "look: {do: process.list, targets: all, expect: \"!has(output.unseen) || output.unseen == 0\"}",
     ),
+    shown(
+        "W0408",
+        "The list can be too long for the parameter",
+        "A warning: an earlier step may find more entries than the parameter takes. The task then fails and acts on none of \
+         them. Lower the limit of that step, use a `foreach`, or choose a part with `take`.",
+        Steps,
+        "find: {do: file.find, targets: all, with: {roots: [/srv], max_matches: 5000}}\n\
+         hash: {do: file.hash, targets: all, needs: [find], with: {paths: \"${steps.find.here.output.matches.map(m, m.path)}\"}}",
+        "find: {do: file.find, targets: all, with: {roots: [/srv], max_matches: 1000}}\n\
+         hash: {do: file.hash, targets: all, needs: [find], with: {paths: \"${steps.find.here.output.matches.map(m, m.path)}\"}}",
+    ),
     plain(
         "E0501",
         "The inputs are no map",

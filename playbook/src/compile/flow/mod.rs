@@ -1,8 +1,10 @@
 //! Follows values from their origins through expressions, `foreach` and `decide`.
 //!
-//! It finds reads of optional output fields that no `has` guards, and literals that are compared with typed values.
+//! It finds reads of optional output fields that no `has` guards, literals that are compared with typed values, and lists
+//! that can outgrow a parameter.
 //! Its findings never keep a playbook from running, so it can follow values further than the type checks do.
 
+mod lengths;
 mod literals;
 mod origin;
 mod select;
@@ -110,6 +112,7 @@ impl Compiler {
                 item = flow.traced[number].as_ref().map(|list| list.origins.items());
             }
         }
+        self.check_lengths(flow, placed);
         flow.record_decision(placed);
         present
     }

@@ -53,6 +53,8 @@ pub(super) struct Origin<'a> {
     pub within: Vec<Part<'a>>,
     /// The optional fields that a `filter` has asked for.
     pub present: Bits,
+    /// The level of `within`, counted from 1, whose list has an item for each entry of a long list.
+    pub long_level: Option<usize>,
 }
 
 impl<'a> Origin<'a> {
@@ -60,6 +62,7 @@ impl<'a> Origin<'a> {
     pub fn unwrapped(&self) -> Origins<'a> {
         let mut inner = self.clone();
         inner.within.pop();
+        inner.long_level.take_if(|level| *level > inner.within.len());
         Origins(vec![inner])
     }
 
@@ -157,6 +160,7 @@ impl<'a> Origins<'a> {
             .map(flat)
             .collect::<Origins<'a>>()
             .within(Part::Item)
+            .long_if(self.may_be_long() || self.items().may_be_long())
     }
 
     /// The literals among the origins.
@@ -174,6 +178,7 @@ impl<'a> From<Leaf<'a>> for Origins<'a> {
             leaf,
             within: Vec::new(),
             present: Bits::default(),
+            long_level: None,
         }])
     }
 }

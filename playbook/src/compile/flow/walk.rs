@@ -195,7 +195,8 @@ impl<'a> Walk<'_, 'a> {
                 }
             }
             (operators::INDEX | "min" | "max", [list, ..]) => traced.origins = list.origins.items(),
-            ("distinct" | "sort" | "take" | "string", [value, ..]) => traced.origins = value.origins.clone(),
+            ("distinct" | "sort" | "string", [value, ..]) => traced.origins = value.origins.clone(),
+            ("take", [list, ..]) => traced.origins = list.origins.items().within(Part::Item),
             ("flatten", [list]) => traced.origins = list.origins.flattened(),
             _ => {}
         }
@@ -221,7 +222,8 @@ impl<'a> Walk<'_, 'a> {
                 traced.origins = item
                     .origins
                     .with_present(guard.present_if(true))
-                    .within(Part::Item);
+                    .within(Part::Item)
+                    .long_if(list.origins.may_be_long());
                 traced
                     .unguarded
                     .extend(guard.unguarded.into_iter().chain(item.unguarded));
