@@ -161,8 +161,8 @@ steps:
     do: file.collect
     with:
       paths: >-
-        ${((steps.scan.here.status == "succeeded" ? steps.scan.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path) : [])
-        + (steps.starters.here.status == "succeeded" ? steps.starters.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path) : [])).distinct().take(1000, 250000)}
+        ${((steps.scan.here.status == "succeeded" ? steps.scan.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct().take(500, 125000) : [])
+        + (steps.starters.here.status == "succeeded" ? steps.starters.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct().take(500, 125000) : [])).distinct()}
       max_bytes: 512MiB
       max_files: 1000
     strategy: {fail_when: failed + unknown == total}
@@ -252,3 +252,7 @@ outputs:
   not_looked_at: "${(steps.coverage.output.not + steps.back.output.unseen).distinct()}"
   in_part: "${steps.coverage.output.part}"
   nowhere: "${steps.coverage.output.nowhere}"
+  collected_in_part: >-
+    ${((steps.scan.ok + steps.starters.ok).filter(i, [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
+    .exists(paths, size(paths.take(500, 125000)) < size(paths)))
+    + steps.evidence.ok.filter(i, i.output.truncated)).map(i, i.target.id).distinct()}

@@ -112,3 +112,7 @@ outputs:
     ${(steps.keep_persistence.ok + steps.keep_logs.ok).filter(i, i.output.truncated || size(i.output.skipped) > 0).map(i,
     {'host': i.target.id, 'files': i.output.skipped.map(s, s.path)})}
   incomplete: "${steps.coverage.output.not}"
+  collected_in_part: >-
+    ${(steps.persistence.ok.filter(i, inputs.collect && [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
+    .exists(paths, size(paths.take(1000, 250000)) < size(paths)))
+    + steps.keep_persistence.ok.filter(i, i.output.truncated)).map(i, i.target.id).distinct()}

@@ -47,7 +47,7 @@ cases:
         - {step: sweep, host: b2, with: {sha256: [*dropper]}}
         - {step: sweep, host: a1, times: 0}
         - {step: notes, host: a1, with: {paths: [/srv/data/README_RESTORE.txt, /srv/hr/README_RESTORE.txt], roots: [/home, /srv]}}
-      outputs_exact: {verdict: infected, infected: [a1], isolated: [a1], not_isolated: [], killed: [a1], not_killed: [], not_kept: [], also_present: [c3], not_swept: [], not_scanned: [], nowhere: [], still_isolated: []}
+      outputs_exact: {verdict: infected, collected_in_part: [], infected: [a1], isolated: [a1], not_isolated: [], killed: [a1], not_killed: [], not_kept: [], also_present: [c3], not_swept: [], not_scanned: [], nowhere: [], still_isolated: []}
       took: {at_least: 3m, at_most: 5m}
 
   a clean fleet is left alone:

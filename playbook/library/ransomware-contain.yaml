@@ -278,3 +278,7 @@ outputs:
     ${(inputs.release && steps.release.status != 'skipped' ? steps.release.items.filter(i, !(i.status in ['succeeded', 'skipped']))
     : steps.isolate.ok + steps.isolate.unknown + steps.isolate_critical.ok + steps.isolate_critical.unknown
     + steps.isolate_others.ok + steps.isolate_others.unknown).map(i, i.target.id)}
+  collected_in_part: >-
+    ${((steps.scan.ok + steps.scan_critical.ok).filter(i, [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
+    .exists(paths, size(paths.take(1000, 250000)) < size(paths)))
+    + steps.notes.ok.filter(i, i.output.truncated)).map(i, i.target.id).distinct()}

@@ -231,3 +231,7 @@ outputs:
   came_back: "${steps.back.output.hosts}"
   not_looked_at: "${(steps.coverage.output.not + steps.back.output.unseen).distinct()}"
   nowhere: "${steps.coverage.output.nowhere}"
+  collected_in_part: >-
+    ${(steps.scan.ok.filter(i, [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
+    .exists(paths, size(paths.take(1000, 250000)) < size(paths)))
+    + steps.evidence.ok.filter(i, i.output.truncated)).map(i, i.target.id).distinct()}

@@ -95,6 +95,7 @@ fn what_is_planted_on_one_host_is_found_there_cut_off_and_let_go() {
         let expected = json!({
             "verdict": "found", "found_on": ["host-1"], "by_hash": ["host-1"], "by_rule": ["host-1"],
             "cut_short": [], "in_part": [], "not_asked": 0, "not_searched": [], "nowhere": [],
+            "collected_in_part": [],
         });
         assert_eq!(found, expected);
 
@@ -104,7 +105,7 @@ fn what_is_planted_on_one_host_is_found_there_cut_off_and_let_go() {
         let expected = json!({
             "verdict": "infected", "infected": ["host-1"], "not_scanned": [], "nowhere": [], "isolated": ["host-1"],
             "not_isolated": [], "killed": [], "not_killed": [], "not_kept": [], "also_present": [], "not_swept": [],
-            "still_isolated": [],
+            "still_isolated": [], "collected_in_part": [],
         });
         assert_eq!(contained, expected);
 

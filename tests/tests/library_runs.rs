@@ -124,6 +124,7 @@ async fn ioc_sweep(stage: &Stage) -> anyhow::Result<()> {
     let expected = json!({
         "verdict": "found", "found_on": ["host-1", "host-2"], "by_hash": ["host-1"], "by_rule": ["host-2"],
         "cut_short": [], "not_asked": 0, "not_searched": [], "in_part": [], "nowhere": [],
+        "collected_in_part": [],
     });
     assert_eq!(outputs(&run)?, expected);
     stage
@@ -222,6 +223,7 @@ async fn webshell(stage: &Stage) -> anyhow::Result<()> {
     let expected = json!({
         "verdict": "found", "found_on": ["host-1"], "shells_on": ["host-1"], "isolated": ["host-1"],
         "killed": ["host-1"], "came_back": [], "not_looked_at": ["host-3"], "nowhere": [],
+        "collected_in_part": [], "files_total": 1,
         "files": [{"host": "host-1", "path": shell.0, "rule": "php_request_into_code", "sha256": shell.1}],
     });
     assert_eq!(outputs(&run)?, expected);
