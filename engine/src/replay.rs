@@ -42,7 +42,10 @@ pub enum ReplayError {
         /// The first index.
         first: u64,
     },
-    /// The log has a gap or bytes that are no entry, or a long list is unavailable.
+    /// No coordinator delivers a long list that the run has read.
+    #[error("the run cannot be replayed: {0}")]
+    ListUnavailable(String),
+    /// The log has a gap or bytes that are no entry.
     #[error("entry {index} of the log cannot be applied again: {why}")]
     Unreadable {
         /// Which.
@@ -198,7 +201,7 @@ fn compare(
             continue;
         }
         if let Some(why) = lists.failure() {
-            return Err(ReplayError::Unreadable { index: *index, why });
+            return Err(ReplayError::ListUnavailable(why));
         }
         // The place at which the most agree says best what is different.
         let agree = |from: usize| {

@@ -21,6 +21,8 @@ const NODE_MAX: Duration = Duration::from_secs(10);
 /// The pause after every node has failed.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
+const NO_ANSWER: &str = "no node answered";
+
 /// Limits the work on lists that goes on at once.
 pub(super) struct ListPermits {
     /// Each fetch holds a file or a stream open.
@@ -41,19 +43,38 @@ impl Default for ListPermits {
 impl Evidence {
     /// Fetches a list from any node with a good copy, and checks it. Always returns.
     pub(crate) async fn load_list(&self, request: ListRequest) -> Result<List, ListError> {
-        let mut problem = "no node answered".to_owned();
+        let mut problem = NO_ANSWER.to_owned();
         let fetched = timeout(FETCH_MAX, async {
             loop {
-                for node in self.list_holders(&request) {
-                    match self.fetch_list(node, &request).await {
-                        Ok(content) => return content,
-                        Err(why) => problem = format!("node {}: {why}", node.0),
-                    }
+                match self.fetch_from_holders(&request).await {
+                    Ok(content) => return content,
+                    Err(why) => problem = why,
                 }
                 sleep(RETRY_PAUSE).await;
             }
         });
         let content = fetched.await.map_err(|_| unavailable(problem))?;
+        self.parse_list(request, content).await
+    }
+
+    /// The same, but asks each node only once, because a client waits for the answer.
+    pub(crate) async fn load_list_once(&self, request: ListRequest) -> Result<List, ListError> {
+        let content = self.fetch_from_holders(&request).await.map_err(unavailable)?;
+        self.parse_list(request, content).await
+    }
+
+    async fn fetch_from_holders(&self, request: &ListRequest) -> Result<Vec<u8>, String> {
+        let mut problem = NO_ANSWER.to_owned();
+        for node in self.list_holders(request) {
+            match self.fetch_list(node, request).await {
+                Ok(content) => return Ok(content),
+                Err(why) => problem = format!("node {}: {why}", node.0),
+            }
+        }
+        Err(problem)
+    }
+
+    async fn parse_list(&self, request: ListRequest, content: Vec<u8>) -> Result<List, ListError> {
         let _permit = self.inner.lists.parsing.acquire().await.map_err(unavailable)?;
         let parsed = tokio::task::spawn_blocking(move || request.parse(&content));
         parsed.await.map_err(unavailable)?

@@ -71,9 +71,10 @@ impl<'a> Lists<'a> {
     /// Names a list that this replay could not fetch.
     pub fn failure(&self) -> Option<String> {
         self.loaded.borrow().iter().find_map(|(id, loaded)| match loaded {
-            Err(error @ ListError::Unavailable(_)) => {
-                Some(format!("it reads the long list {}, and {error}", id.sha256))
-            }
+            Err(error @ ListError::Unavailable(_)) => Some(format!(
+                "it reads a long list, and {error}; check `cordon evidence verify {}`",
+                id.sha256
+            )),
             _ => None,
         })
     }

@@ -41,7 +41,7 @@ impl Operators {
             let base = State::decode(&history.base)
                 .map_err(|error| ApiError::Internal(format!("the checkpoint: {error}")))?;
             answer(replay(base, &history.entries, &run, &|list| {
-                runtime.block_on(evidence.load_list(list.clone()))
+                runtime.block_on(evidence.load_list_once(list.clone()))
             }))
         })
         .await
@@ -63,7 +63,7 @@ fn answer(found: Result<Replayed, ReplayError>) -> Result<v1::ReplayRunReply, Ap
                 ..v1::ReplayRunReply::default()
             })
         }
-        Err(error @ ReplayError::TooOld { .. }) => {
+        Err(error @ (ReplayError::TooOld { .. } | ReplayError::ListUnavailable(_))) => {
             Err(ApiError::Refused(engine::Refusal::State(error.to_string())))
         }
         Err(error @ ReplayError::Unreadable { .. }) => Err(ApiError::Internal(error.to_string())),
