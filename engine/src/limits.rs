@@ -25,6 +25,8 @@ pub const LABELS_MAX: usize = 64;
 pub const LABEL_BYTES_MAX: usize = 256;
 /// Output of one task, bytes of JSON.
 pub const OUTPUT_BYTES_MAX: usize = 64 * 1024;
+/// Child runs of one step whose outputs exceed [`OUTPUT_BYTES_MAX`] and can be read together.
+pub const LARGE_CHILD_OUTPUTS_MAX: usize = 64;
 /// An error message of one task, bytes; longer ones are cut.
 pub const MESSAGE_BYTES_MAX: usize = 1024;
 /// The text of one published playbook.

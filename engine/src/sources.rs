@@ -34,9 +34,27 @@ impl<'a> Sources<'a> {
             .flat_map(|text| text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_'))
     }
 
-    /// The word stands somewhere.
+    /// Whether any expression contains the word.
     pub fn has(&self, word: &str) -> bool {
         self.words().any(|w| w == word)
+    }
+
+    /// Whether a field of this name may be read: by its name, or by a computed key.
+    pub fn may_read_field(&self, name: &str) -> bool {
+        self.has(name) || self.before_computed_keys().next().is_some()
+    }
+
+    /// The source before each `[key]` whose key is neither a number nor plain text in quotes.
+    pub fn before_computed_keys(&self) -> impl Iterator<Item = &'a str> {
+        self.texts.iter().flat_map(|&text| {
+            text.match_indices('[').filter_map(move |(at, _)| {
+                let before = text[..at].trim_end();
+                let is_index = before.ends_with(|c: char| c.is_ascii_alphanumeric() || "_)]}".contains(c))
+                    && !before.ends_with(" in");
+                let (key, _) = text[at + 1..].split_once(']')?;
+                (is_index && !is_literal(key)).then_some(before)
+            })
+        })
     }
 
     /// False if the step is only named to read another field than its output, as in `steps.NAME.status`.
@@ -60,7 +78,15 @@ impl<'a> Sources<'a> {
     }
 }
 
-/// Text that was JSON when it was taken; facts may not be.
+fn is_literal(key: &str) -> bool {
+    let is_quoted = |quote: char| {
+        let inner = key.strip_prefix(quote).and_then(|key| key.strip_suffix(quote));
+        inner.is_some_and(|inner| !inner.contains([quote, '\\']))
+    };
+    key.bytes().all(|byte| byte.is_ascii_digit()) || is_quoted('"') || is_quoted('\'')
+}
+
+/// Parses stored JSON. Invalid text, which only facts can be, is null.
 pub(crate) fn parsed(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or(Value::Null)
 }

@@ -232,10 +232,6 @@ fn values_too_large_for_the_log_are_refused_by_the_name_of_the_limit() {
     let notify = "notify: {to: ['log:soc'], text: found}";
     for (rest, limit) in [
         (
-            format!("\noutputs: {{all: '${{{list}}}'}}"),
-            "the outputs of a run",
-        ),
-        (
             step(format!("decide: [{{else: {{all: '${{{list}}}'}}}}]")),
             "the output of a step",
         ),
@@ -288,4 +284,110 @@ fn the_library_acts_on_a_host_with_thousands_of_processes() {
             .as_deref();
         assert_eq!(parameters.expect("parameters").matches("pid").count(), count);
     }
+}
+
+#[test]
+fn computed_keys_read_whole_lists() {
+    for list in [
+        "steps.find.ok[0].output[inputs.list]",
+        "steps.find[inputs.tasks][0].output.matches",
+    ] {
+        let inputs = "inputs: {list: {type: string, default: matches}, tasks: {type: string, default: ok}}";
+        let mut fleet = Fleet::start(1, &format!("\n{inputs}\noutputs: {{n: '${{size({list})}}'}}"));
+        fleet.find("r/find/a0", 500);
+        fleet.load_all();
+        assert_eq!(fleet.outputs()["n"], 500, "{list}");
+    }
+}
+
+const ALL_FILES: &str = "\n  all: '${steps.find.ok.map(i, i.output.matches).flatten()}'";
+
+#[test]
+fn outputs_that_outgrow_the_log_are_cut_and_say_so() {
+    // With four hosts, the list is also too large for the result of an expression.
+    for hosts in [1, 4] {
+        let mut fleet = Fleet::start(hosts, &format!("{COUNT}{ALL_FILES}"));
+        (0..hosts).for_each(|host| fleet.find(&format!("r/find/a{host}"), 10_000));
+        fleet.load_all();
+        assert_eq!(fleet.run().word(), "succeeded");
+        let expected = json!({
+            "_truncated": ["all", "cut"], "all": vec![files(SHOWN); hosts].concat(),
+            "cut": vec![true; hosts], "files": vec![10_000; hosts],
+        });
+        assert_eq!(*fleet.outputs(), expected);
+        assert!(fleet.why().contains("start of long lists: all, cut"));
+        fleet.check_log();
+    }
+}
+
+#[test]
+fn outputs_that_cannot_be_cut_fail_the_run() {
+    let list = "steps.find.ok[0].output.matches";
+    let mut fleet = Fleet::start(1, &format!("\noutputs: {{all: '${{[{list}, {list}[999]]}}'}}"));
+    fleet.find("r/find/a0", 10_000);
+    fleet.load_all();
+    assert_eq!(fleet.run().word(), "failed");
+    assert!(fleet.run().reason.contains("the outputs of a run"));
+}
+
+#[test]
+fn a_parent_reads_large_outputs_of_a_child_whole_or_fails() {
+    for (count, task, output, expected) in [
+        (3_000, "steps.k", "all", Some(3_000)),
+        (3_000, "steps.k.ok[0]", "all", Some(3_000)),
+        (3_000, "steps.copy.output.task", "all", None),
+        (10_000, "steps.k", "all", None),
+        (10_000, "steps.k.ok[0]", "all", None),
+        (10_000, "steps.k", "files", Some(1)),
+    ] {
+        let parent = format!(
+            "playbook: p\nversion: 1\nsteps:\n  k: {{playbook: {{name: child}}}}\n  \
+             copy: {{needs: [k], decide: [{{else: {{task: '${{steps.k.ok[0]}}'}}}}]}}\n\
+             outputs: {{n: '${{has({task}.output.{output}) ? size({task}.output.{output}) : 0}}'}}"
+        );
+        let mut fleet = Fleet::start_parent(&parent, &format!("{COUNT}{ALL_FILES}"));
+        fleet.find("c1/find/a0", count);
+        fleet.load_all();
+        assert_eq!(fleet.outputs()["n"], json!(expected), "{parent}");
+        assert_eq!(
+            fleet.run().reason.contains("output_too_large"),
+            expected.is_none()
+        );
+    }
+}
+
+#[test]
+fn the_preview_of_a_rollback_leaves_out_parameters_from_a_long_list() {
+    let mut fleet = Fleet::start(
+        1,
+        "\n    compensate: {do: file.hash, with: {paths: ['${output.matches[499].path}']}}",
+    );
+    fleet.find("r/find/a0", 500);
+    let plan = engine::planner::undo_plan(&fleet.world.state, fleet.run());
+    assert_eq!(plan[0].tasks[0].parameters, Ok(String::new()));
+}
+
+#[test]
+fn the_library_names_hosts_with_more_paths_than_it_collects() {
+    let text = include_str!("../../playbook/library/ioc-sweep.yaml");
+    let inputs =
+        json!({"hosts": ["a0", "a1"], "sha256": ["ab".repeat(32)], "roots": ["/srv"], "collect": true});
+    let mut fleet = Fleet::start_playbook(2, text, &inputs);
+    for (host, width) in [("a0", 10), ("a1", 3_000)] {
+        let mut found = files(100);
+        for (number, file) in found.iter_mut().enumerate() {
+            file["path"] = json!(format!("/{number:0width$}"));
+        }
+        let list = fleet.store(&format!("r/hashes/{host}"), &found, None);
+        fleet.report(&format!("r/hashes/{host}"), &list);
+        fleet.load_all();
+    }
+    let output = json!({"files": [], "skipped": [], "total_bytes": 0, "truncated": false});
+    for host in ["a0", "a1"] {
+        fleet
+            .world
+            .line(&format!("ended r/evidence/{host} succeeded {output}"));
+    }
+    fleet.world.line("called r/log_summary/0 succeeded {}");
+    assert_eq!(fleet.outputs()["collected_in_part"], json!(["a1"]));
 }

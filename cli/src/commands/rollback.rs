@@ -138,6 +138,9 @@ fn shown(out: Output, plan: &PlanRollbackReply) -> String {
 /// With what a task is undone, or why it is not, and what else to know of it.
 fn with(undo: &Undo, task: &UndoTask) -> String {
     let mut text = match (task.problem.as_str(), undo.action.as_str()) {
+        ("", _) if task.parameters_json.is_empty() && !task.goes_on => {
+            "worked out later, from a long list".to_owned()
+        }
         ("", _) => task.parameters_json.clone(),
         (problem, "") => problem.to_owned(),
         (problem, _) => format!("will fail: {problem}"),

@@ -153,7 +153,7 @@ pub fn status(run: &Run, about: About) -> &'static str {
 pub fn explain(state: &State, run: &Run, about: About, now: Timestamp) -> String {
     let it = Explainer::new(state, run, now);
     cut(match about {
-        About::Run => it.run() + &it.begun_by() + &it.cut_lists(None),
+        About::Run => it.run() + &it.begun_by() + &it.cut_lists(None) + &it.cut_outputs(),
         About::Step(step) => it.step(step) + &it.left_out(step) + &it.cut_lists(Some(step)),
         About::Task(step, item) => {
             format!("task {}/{item}: {}", run.declared(step).name, it.task(step, item))

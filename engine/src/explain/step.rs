@@ -52,6 +52,19 @@ impl Explainer<'_> {
         refusals(self.state, self.run, step).map_or(String::new(), |text| format!("; {text}"))
     }
 
+    /// The outputs of the run that are incomplete; empty: none.
+    pub(super) fn cut_outputs(&self) -> String {
+        let outputs = self.run.outputs.as_deref().into_iter();
+        let names: Vec<_> = outputs.flat_map(crate::lists::truncated_outputs).collect();
+        match names.is_empty() {
+            true => String::new(),
+            false => format!(
+                "; its outputs were too large, so these cover only the start of long lists: {}",
+                names.join(", ")
+            ),
+        }
+    }
+
     fn has_long_lists(&self) -> bool {
         let mut evidence = self.state.evidence_of_run(&self.run.id);
         evidence.any(|record| is_list_name(&record.path))

@@ -21,6 +21,9 @@ pub(crate) use admission::{Admission, refusals};
 /// The field of an output that names the evidence.
 pub(crate) const WHOLE_LIST: &str = "whole_list";
 
+/// The entry of a run's outputs that names those which are incomplete. No declared output can have this name.
+pub(crate) const TRUNCATED_OUTPUTS: &str = "_truncated";
+
 /// The most bytes of one entry. It is checked before the entry is parsed.
 const ENTRY_BYTES_MAX: usize = 1 << 20;
 
@@ -150,6 +153,15 @@ impl ListField {
 /// The evidence that an object of an output names in its `whole_list`.
 pub(crate) fn named_evidence(object: &Value) -> Option<Digest> {
     object.get(WHOLE_LIST)?["sha256"].as_str()?.parse().ok()
+}
+
+/// The names of those outputs of a run that are incomplete.
+pub(crate) fn truncated_outputs(outputs: &Value) -> impl Iterator<Item = &str> {
+    outputs[TRUNCATED_OUTPUTS]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Value::as_str)
 }
 
 /// The error of an expression whose list could not be fetched. A replay recognises this text in the log.

@@ -8,15 +8,17 @@ use playbook::eval::{Scope, Shared};
 use playbook::manifest::Kind;
 use serde_json::{Value, json};
 
+use super::child_outputs::refuse_truncated;
 use super::run::RunPlanner;
 use crate::id::Digest;
 use crate::lists::{
-    Admission, List, ListError, ListField, ListId, ListRequest, WHOLE_LIST, named_evidence, unavailable,
+    Admission, List, ListError, ListField, ListId, ListRequest, TRUNCATED_OUTPUTS, WHOLE_LIST,
+    named_evidence, unavailable,
 };
 use crate::sources::{Sources, parsed};
 
-/// Only the preview of a rollback shows this. The leader proposes nothing that waits for a list.
-const NOT_LOADED: &str = "it reads a long list, and is worked out when the step begins";
+/// Only the preview of a rollback meets this error. The leader proposes nothing that waits for a list.
+pub(super) const NOT_LOADED: &str = "it reads a long list, and is worked out when the step begins";
 
 /// Looks a list up for the planner.
 pub(crate) type Lookup<'a> = &'a dyn Fn(&ListRequest, Reader) -> ListState;
@@ -65,6 +67,8 @@ pub(super) struct Lists<'a> {
     admission: OnceCell<Admission>,
     /// The current reader, and whether it has met a list that is still loading.
     reading: Cell<(Reader, bool)>,
+    /// Whether every list counts as cut.
+    is_cutting: Cell<bool>,
     /// How many entries of long lists were put into values.
     pub entries: Cell<u64>,
 }
@@ -75,6 +79,7 @@ impl<'a> Lists<'a> {
             lookup,
             admission: OnceCell::new(),
             reading: Cell::new((Reader::Outputs, false)),
+            is_cutting: Cell::new(false),
             entries: Cell::new(0),
         }
     }
@@ -84,6 +89,14 @@ impl<'a> Lists<'a> {
         let outer = self.enter(reader);
         let result = evaluate();
         (!self.leave(outer)).then_some(result)
+    }
+
+    /// Evaluates with only the start of every list.
+    pub fn cut<T>(&self, evaluate: impl FnOnce() -> T) -> T {
+        self.is_cutting.set(true);
+        let result = evaluate();
+        self.is_cutting.set(false);
+        result
     }
 
     /// Makes `reader` the current one, and returns the argument for [`Lists::leave`].
@@ -125,9 +138,12 @@ impl RunPlanner<'_> {
         via: Option<&str>,
     ) -> Result<Shared, String> {
         let Some(text) = &self.run.task(step, item).output else {
-            return Ok(Shared::new(&Value::Null));
+            return self.child_outputs(step, item, sources);
         };
         let answer = parsed(text);
+        if self.run.steps[usize::from(step)].is_call() {
+            refuse_truncated(&answer, sources)?;
+        }
         let short = Shared::new(&answer);
         if evidence_in(&answer).is_none() {
             return Ok(short);
@@ -144,8 +160,11 @@ impl RunPlanner<'_> {
         // The start of a list is truncated, whatever the agent says.
         let short = short.with("truncated", flag(true));
         let is_read = |field: &ListField| sources.has(field.within.unwrap_or(field.name));
-        let is_named = sources.has("truncated") || fields.iter().any(is_read);
-        if !is_named || via.is_some_and(|name| !sources.may_read_output_of(name)) {
+        let is_named = sources.may_read_field("truncated") || fields.iter().any(is_read);
+        if !is_named
+            || self.lists.is_cutting.get()
+            || via.is_some_and(|name| !sources.may_read_output_of(name))
+        {
             return Ok(short);
         }
         let list_of = |field: &ListField| self.list((step, item), action, *field, (text, &answer));
@@ -234,6 +253,7 @@ impl RunPlanner<'_> {
         if !names_a_list(value) {
             return Ok(Shared::new(value));
         }
+        refuse_truncated(value, sources)?;
         if let Some((step, item)) = self.task_with_output(value) {
             return self.output_value(step, item, sources, None);
         }
@@ -306,7 +326,9 @@ fn evidence_in(output: &Value) -> Option<Digest> {
 fn names_a_list(value: &Value) -> bool {
     match value {
         Value::Array(items) => items.iter().any(names_a_list),
-        Value::Object(fields) => fields.contains_key(WHOLE_LIST) || fields.values().any(names_a_list),
+        Value::Object(fields) => fields
+            .iter()
+            .any(|(name, field)| name == WHOLE_LIST || name == TRUNCATED_OUTPUTS || names_a_list(field)),
         _ => false,
     }
 }

@@ -4,6 +4,7 @@
 //! playbook's expressions and proposes [`Decision`]s; the log records those, never an expression. While a
 //! proposal of a run is on its way, the run is left alone: what changes meanwhile is seen afterwards.
 
+mod child_outputs;
 mod gate;
 mod judge;
 mod lists;

@@ -70,19 +70,26 @@ impl RunPlanner<'_> {
             ended => ended.as_str(),
         };
         // A step with a single call has the output of that call.
-        let once = (state.is_call() && matches!(self.run.declared(step).over, Over::Once))
-            .then(|| state.tasks.first().and_then(|task| task.output.as_ref()))
-            .flatten();
-        let output = self
-            .outputs
-            .get(&step)
-            .or(state.output.as_ref())
-            .or(once)
-            .map_or(Value::Null, |text| parsed(text));
-        let output = self.restored(&output, sources);
-        let mut lists =
-            ["items", "ok", "failed", "unknown"].map(|name| (name, words.contains(name), Vec::new()));
+        let declared = self.run.declared(step);
+        let once = state
+            .tasks
+            .first()
+            .filter(|_| state.is_call() && matches!(declared.over, Over::Once));
+        let text = self.outputs.get(&step).or(state.output.as_ref());
+        let output = match text.or(once.and_then(|task| task.output.as_ref())) {
+            Some(text) => self.restored(&parsed(text), sources),
+            None if once.is_some() => self.child_outputs(step, 0, sources),
+            None => Ok(Shared::new(&Value::Null)),
+        };
+        let has_computed_key = sources.before_computed_keys().any(|before| {
+            before
+                .trim_end_matches([')', ']', '"', '\''])
+                .ends_with(declared.name.as_str())
+        });
+        let mut lists = ["items", "ok", "failed", "unknown"]
+            .map(|name| (name, has_computed_key || words.contains(name), Vec::new()));
         if lists.iter().any(|(_, is_read, _)| *is_read) {
+            self.limit_child_outputs(step, sources)?;
             for item in 0..state.tasks.len() as u32 {
                 let class = match self.task_result(step, item).0 {
                     TaskStatus::Succeeded => "ok",

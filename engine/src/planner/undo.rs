@@ -53,7 +53,7 @@ pub struct UndoTask {
     pub item: u32,
     /// The host on which that was; None: on the coordinator.
     pub agent: Option<AgentId>,
-    /// The JSON text of its parameters, or why they cannot be made (or that nothing undoes it).
+    /// The JSON text of its parameters, or why they cannot be made (or that nothing undoes it). Empty: not known yet.
     pub parameters: Result<String, TaskError>,
     /// It is not known whether what it undoes was done.
     pub unknown: bool,
@@ -110,6 +110,7 @@ pub fn undo_plan(state: &State, run: &Run) -> Vec<UndoView> {
                         parameters: match parameters {
                             // What it gives is known when it has ended.
                             Err(_) if goes_on && undone => Ok(String::new()),
+                            Err(why) if why.message.ends_with(super::lists::NOT_LOADED) => Ok(String::new()),
                             parameters => parameters.map(|text| text.to_string()),
                         },
                         unknown: run.has_done(of, item) == Did::Perhaps,

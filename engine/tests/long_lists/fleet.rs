@@ -15,6 +15,14 @@ use crate::world::{World, agent, digest, uuid};
 /// The entries that fit an answer here.
 pub const SHOWN: usize = 2;
 
+const FIND: &str = "version: 1
+targets: {hosts: {select: 'true'}}
+steps:
+  find:
+    targets: hosts
+    do: file.find
+    with: {roots: [/srv]}";
+
 pub struct Fleet {
     pub world: World,
     evidence: BTreeMap<Digest, String>,
@@ -28,13 +36,24 @@ pub fn files(count: usize) -> Vec<Value> {
 impl Fleet {
     /// Starts the run `r`, whose first step is `find`. `rest` continues that step.
     pub fn start(hosts: usize, rest: &str) -> Fleet {
-        let start = "playbook: p\nversion: 1\ntargets: {hosts: {select: 'true'}}\nsteps:\n  find:\n    targets: hosts\n    \
-                     do: file.find\n    with: {roots: [/srv]}";
-        Fleet::start_playbook(hosts, &format!("{start}{rest}"), &json!({}))
+        Fleet::start_playbook(hosts, &format!("playbook: p\n{FIND}{rest}"), &json!({}))
+    }
+
+    /// Publishes such a playbook as `child`, and starts `parent` as `r`.
+    pub fn start_parent(parent: &str, rest: &str) -> Fleet {
+        let mut world = World::with_agents(1);
+        for line in format!("playbook: child\n{FIND}{rest}").lines() {
+            world.line(&format!("| {line}"));
+        }
+        world.line("publish child");
+        Fleet::start_in(world, parent, &json!({}))
     }
 
     pub fn start_playbook(hosts: usize, text: &str, inputs: &Value) -> Fleet {
-        let mut world = World::with_agents(hosts);
+        Fleet::start_in(World::with_agents(hosts), text, inputs)
+    }
+
+    fn start_in(mut world: World, text: &str, inputs: &Value) -> Fleet {
         world.line(&format!("inputs {inputs}"));
         for line in text.lines() {
             world.line(&format!("| {line}"));
