@@ -117,6 +117,13 @@ impl Set {
         found
     }
 
+    pub(crate) fn urls_starting_with(&self, prefix: &str) -> impl Iterator<Item = &[u8]> {
+        let offsets = &self.offsets[Kind::Url as usize];
+        let first = offsets.partition_point(|offset| self.entry(*offset) < prefix.as_bytes());
+        let urls = offsets[first..].iter().map(|offset| self.entry(*offset));
+        urls.take_while(move |url| url.starts_with(prefix.as_bytes()))
+    }
+
     fn contains(&self, kind: Kind, key: &[u8]) -> bool {
         self.offsets[kind as usize]
             .binary_search_by(|offset| self.entry(*offset).cmp(key))
@@ -153,6 +160,7 @@ fn key(kind: Kind, value: &str) -> Option<Vec<u8>> {
         Kind::Sha256 | Kind::Sha1 | Kind::Md5 => hex::decode(value).ok(),
         Kind::Ip => value.parse().ok().map(address_key),
         Kind::Cidr => value.parse().ok().map(network_key),
+        Kind::Url => Some(values::url_with_path(value).into_bytes()),
         _ => Some(value.as_bytes().to_vec()),
     }
 }
