@@ -74,7 +74,10 @@ impl YaraRules {
             .iter()
             .filter_map(|(name, input)| Some((name.clone(), input.default.clone()?)));
         let defaults = Value::Object(defaults.collect::<Map<_, _>>());
-        YaraRules::of(manifest, loops, &defaults, None)
+        let mut rules = YaraRules::of(manifest, loops, &defaults, None);
+        // A default may be a placeholder. Only a plan that scans with it is refused.
+        rules.retain(|rules| !has_only_comments(&rules.text));
+        rules
     }
 
     /// The inputs that steps scan with as they are. Their texts may be long: evidence can be named in their place.
@@ -111,6 +114,22 @@ impl YaraRules {
                 self.step
             ),
             hint: String::new(),
+        }
+    }
+}
+
+fn has_only_comments(mut text: &str) -> bool {
+    loop {
+        text = text.trim_start();
+        if let Some(comment) = text.strip_prefix("//") {
+            text = comment.trim_start_matches(|c| c != '\n' && c != '\r');
+        } else if let Some((_, rest)) = text
+            .strip_prefix("/*")
+            .and_then(|comment| comment.split_once("*/"))
+        {
+            text = rest;
+        } else {
+            return text.is_empty();
         }
     }
 }

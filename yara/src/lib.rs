@@ -3,8 +3,8 @@
 //! The agent's scanner and the commands that check a playbook compile rules in this one place, so that
 //! rules which pass a check also compile on every host. Scanning itself is the agent's work.
 //!
-//! Compiling has no limit of its own on time or memory: a short text can take both. Who compiles rules of others
-//! does it in a child process ([`child`]).
+//! Compiling has no limit of its own on time or memory: a short text can take both. Untrusted rules are
+//! compiled in a child process ([`child`]).
 
 pub mod child;
 
@@ -73,13 +73,28 @@ impl CompileError {
 /// [`VARIABLES`] are defined and empty.
 ///
 /// # Errors
-/// The first error in the text, with its place; or too many rules.
+/// The first error in the text, with its place; no rule; or too many rules.
 pub fn compile(text: &str) -> Result<Scanner, CompileError> {
     if text.len() > TEXT_BYTES_MAX {
         return Err(CompileError::TooLong(text.len()));
     }
     // Editors on Windows begin a file with it.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    if text.split("\r\n").all(|part| !part.contains('\r')) {
+        return compile_lines(text);
+    }
+    // YARA ends a comment only at LF. In a text that has LF, a lone CR may also be part of a string.
+    match compile_lines(&text.replace("\r\n", "\n").replace('\r', "\n")) {
+        Err(error) if text.trim_end().contains('\n') => compile_lines(text).map_err(|_| error),
+        compiled => compiled,
+    }
+}
+
+fn compile_lines(text: &str) -> Result<Scanner, CompileError> {
+    // The parser needs a line end after a comment, also after the last one.
+    if text.rsplit('\n').next().is_some_and(|last| last.contains("//")) {
+        return compile_lines(&format!("{text}\n"));
+    }
     let mut compiler = Compiler::new();
     for name in VARIABLES {
         // False only for a name that is defined twice.
@@ -98,6 +113,13 @@ pub fn compile(text: &str) -> Result<Scanner, CompileError> {
     let rules = scanner.rules().count();
     if rules > RULES_MAX || strings > STRINGS_MAX {
         return Err(CompileError::TooMany { rules, strings });
+    }
+    if scanner.rules().all(|rule| rule.is_private) {
+        return Err(CompileError::Invalid {
+            line: 1,
+            column: 1,
+            message: "the text has no rule, or only private ones, so nothing could be found: check that it is complete".to_owned(),
+        });
     }
     Ok(scanner)
 }
