@@ -238,9 +238,18 @@ pub fn draw(
     warnings.extend(touched.filter_map(copied).take(NAMED_MAX));
     warnings.extend(missing_constants(&manifest, &config, &scope));
     warnings.extend(bad_parameters(&manifest, &scope));
-    let nobody = targets.iter().filter(|(_, hosts)| hosts.is_empty());
-    warnings
-        .extend(nobody.map(|(name, _)| format!("target set {name} has no host: nothing is done over it")));
+    let is_used = |name: &str| {
+        manifest
+            .steps
+            .iter()
+            .chain(&manifest.finally)
+            .filter_map(set_of)
+            .any(|set| set == name)
+    };
+    let empty = targets
+        .iter()
+        .filter(|(name, hosts)| hosts.is_empty() && is_used(name));
+    warnings.extend(empty.map(|(name, _)| format!("target set {name} has no host: nothing is done over it")));
     for value in &held {
         let run = &ground.held[value];
         warnings.push(format!("{value} is left out: run {run} has locked it"));
@@ -373,16 +382,18 @@ fn resolve(
     ))
 }
 
+/// Whether the step's `when` is known to be false before the run.
+fn is_skipped(step: &Step, scope: &Scope<'_>) -> bool {
+    let when = step.when.as_ref().filter(|when| scope.knows(when));
+    when.is_some_and(|when| scope.test(when) == Ok(false))
+}
+
 /// Warnings for constants that steps read and that are not set. Skipped steps read none.
 fn missing_constants(manifest: &Manifest, config: &Value, scope: &Scope<'_>) -> Vec<String> {
-    let is_skipped = |step: &Step| {
-        let when = step.when.as_ref().filter(|when| scope.knows(when));
-        when.is_some_and(|when| scope.test(when) == Ok(false))
-    };
     let mut all = Vec::new();
     for step in manifest.steps.iter().chain(&manifest.finally) {
         let missing = playbook::missing_constants(step, config);
-        if missing.is_empty() || is_skipped(step) {
+        if missing.is_empty() || is_skipped(step, scope) {
             continue;
         }
         all.extend(missing.into_iter().map(|path| {
@@ -414,7 +425,10 @@ fn bad_parameters(manifest: &Manifest, scope: &Scope<'_>) -> Vec<String> {
         (!problems.is_empty()).then(|| format!("step {} would fail: {action}: {all}", step.name))
     };
     let steps = manifest.steps.iter().chain(&manifest.finally);
-    steps.filter_map(problem).collect()
+    steps
+        .filter(|step| !is_skipped(step, scope))
+        .filter_map(problem)
+        .collect()
 }
 
 fn hosts(
