@@ -154,3 +154,67 @@ async fn a_process_matches_by_program_command_line_and_socket() -> anyhow::Resul
     );
     Ok(())
 }
+
+#[tokio::test]
+async fn a_frequent_indicator_does_not_hide_a_rare_one() -> anyhow::Result<()> {
+    let folder = tempfile::tempdir()?;
+    let root = folder.path();
+    for number in 0..20 {
+        std::fs::write(root.join(number.to_string()), "abc")?;
+    }
+    // Logs are searched after files.
+    std::fs::write(root.join("log"), "192.0.2.1")?;
+    let parameters = json!({"search": ["files", "logs"], "roots": [root], "logs": [root], "max_matches": 10});
+    let output = scan(&format!("{ABC}192.0.2.1"), root, parameters).await?;
+    assert!(column(&output["matches"], "indicator").contains("192.0.2.1"));
+    assert_eq!(
+        json!([output["found"], output["complete"], output["truncated"]]),
+        json!([61, true, true])
+    );
+    Ok(())
+}
+
+/// A file of journald with these fields, each behind its flag of compression.
+fn journal(fields: &[(u8, &[u8])]) -> Vec<u8> {
+    let mut file = b"LPKSHHRH".to_vec();
+    file.resize(240, 0);
+    file[88] = 240;
+    for (compression, field) in fields {
+        let at = file.len();
+        file[136..144].copy_from_slice(&(at as u64).to_le_bytes());
+        file.extend([1, *compression, 0, 0, 0, 0, 0, 0]);
+        file.extend((64 + field.len() as u64).to_le_bytes());
+        file.resize(at + 64, 0);
+        file.extend(*field);
+        file.resize(file.len().next_multiple_of(8), 0);
+    }
+    file
+}
+
+#[tokio::test]
+async fn a_journal_that_is_not_read_whole_is_a_gap() -> anyhow::Result<()> {
+    let folder = tempfile::tempdir()?;
+    let root = folder.path();
+    let plain = (0, b"MESSAGE=from 192.0.2.1".as_slice());
+    // A frame with two blocks, so that the address is whole only after decoding.
+    let zstd = b"\x28\xb5\x2f\xfd\x20\x09\x20\0\x00192.\x29\0\x000.2.1";
+    for (content, gap) in [
+        (journal(&[(4, zstd)]), ""),
+        (journal(&[plain]), ""),
+        (journal(&[(2, b"lz4"), plain]), "journal_compressed"),
+        (journal(&[(4, b"not zstd"), plain]), "journal_compressed"),
+        (journal(&[plain, plain])[..350].to_vec(), "journal_damaged"),
+    ] {
+        std::fs::write(root.join("system.journal"), content)?;
+        let output = scan(
+            "192.0.2.1",
+            root,
+            json!({"search": ["logs"], "logs": [root], "missing": "allow"}),
+        )
+        .await?;
+        assert_eq!(column(&output["skipped"], "code"), gap);
+        assert_eq!(output["found"], 1);
+        assert_eq!(output["complete"], gap.is_empty());
+    }
+    Ok(())
+}

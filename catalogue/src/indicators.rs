@@ -52,7 +52,7 @@ fn parameters() -> Value {
             ),
             "logs": about(list(given_file(), FOLDERS_MAX), "Logs, or folders of logs. Default, and if empty: `/var/log`."),
             "max_file_bytes": about(size(), "Larger files are skipped, and logs are read up to this size. Default: `1GiB`."),
-            "max_matches": about(between(1, 10_000), "Stop after this many matches. Default: 10000."),
+            "max_matches": about(between(1, 10_000), "Stop after this many listed matches. Repeats of an indicator take at most half, and further ones are only counted. Default: 10000."),
             "missing": missing(),
         }),
         &["indicators"],

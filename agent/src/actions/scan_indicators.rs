@@ -3,6 +3,7 @@
 //! A file is read once for all kinds of hash. A place is searched only if the set has a kind that can occur there.
 
 mod files;
+mod journald;
 mod logs;
 mod processes;
 mod results;

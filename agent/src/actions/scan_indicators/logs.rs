@@ -8,7 +8,7 @@ use indicators::Indicator;
 
 use super::files::visit_files;
 use super::results::{Match, Results};
-use super::{MATCHES_MAX, Roots, Search};
+use super::{MATCHES_MAX, Roots, Search, journald};
 use crate::actions::ActionError;
 use crate::actions::beneath::{Refusal, RegularFile, code_of_io};
 
@@ -24,21 +24,38 @@ const OTHER_COMPRESSIONS: &[&[u8]] = &[
     b"PK\x03\x04",
 ];
 
-/// For each indicator, its first line and the number of lines that have it.
-type Found = BTreeMap<Indicator, (u64, u64)>;
+/// The state of the search in one log.
+#[derive(Default)]
+struct Found {
+    /// For each indicator, its first line and the number of lines that have it.
+    indicators: BTreeMap<Indicator, (u64, u64)>,
+    /// Counted after decompression.
+    total_bytes: u64,
+    /// A file of journald has no lines.
+    is_journal: bool,
+}
 
 /// Returns whether any log was read.
 pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> Result<bool, ActionError> {
     results.searched.logs = visit_files(search, roots, results, |path, open, results| {
-        let mut found = Found::new();
+        let mut found = Found::default();
         // Matches before an error count too.
         let outcome = read_log(search, open()?, &mut found);
-        for (indicator, (line, times)) in found {
-            let mut found = Match::new(indicator, "log", path, None);
-            (found.line, found.times) = (Some(line), Some(times));
-            results.add(found);
+        for (indicator, (line, times)) in found.indicators {
+            let mut entry = Match::new(indicator, "log", path, None);
+            if !found.is_journal {
+                (entry.line, entry.times) = (Some(line), Some(times));
+            }
+            results.add(entry);
         }
-        outcome
+        match outcome {
+            // A log that was searched in part counts as searched, and is a gap.
+            Err(code) if found.total_bytes > 0 => {
+                results.skip(path, code);
+                Ok(())
+            }
+            outcome => outcome,
+        }
     })?;
     Ok(results.searched.logs > 0)
 }
@@ -46,45 +63,78 @@ pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> R
 fn read_log(search: &Search, opened: RegularFile, found: &mut Found) -> Result<(), Refusal> {
     let size_bytes = u64::try_from(opened.stat.st_size).unwrap_or(0);
     let mut reader = BufReader::with_capacity(PIECE_BYTES, opened.file.take(size_bytes));
-    let start = reader.fill_buf().map_err(|error| code_of_io(&error))?;
-    if OTHER_COMPRESSIONS.iter().any(|magic| start.starts_with(magic)) {
-        Err("compressed")
-    } else if start.starts_with(b"\xff\xfe") || start.starts_with(b"\xfe\xff") {
-        Err("utf16")
-    } else if start.starts_with(GZIP) {
-        read_lines(search, &mut BufReader::new(MultiGzDecoder::new(reader)), found)
+    if reader
+        .fill_buf()
+        .map_err(|error| code_of_io(&error))?
+        .starts_with(GZIP)
+    {
+        read_content(search, &mut BufReader::new(MultiGzDecoder::new(reader)), found)
     } else {
-        read_lines(search, &mut reader, found)
+        read_content(search, &mut reader, found)
     }
 }
 
+fn read_content(search: &Search, reader: &mut dyn BufRead, found: &mut Found) -> Result<(), Refusal> {
+    let start = reader.fill_buf().map_err(|error| code_of_io(&error))?;
+    if start.starts_with(GZIP) || OTHER_COMPRESSIONS.iter().any(|magic| start.starts_with(magic)) {
+        Err("compressed")
+    } else if is_utf16(start) {
+        Err("utf16")
+    } else if start.starts_with(journald::MAGIC) {
+        found.is_journal = true;
+        let outcome = journald::read(reader, |field| read_lines(search, field, found));
+        // The rest of a damaged file still has plain fields.
+        outcome.and(read_lines(search, reader, found))
+    } else {
+        read_lines(search, reader, found)
+    }
+}
+
+/// Without a byte-order mark, UTF-16 shows as characters that alternate with zeros.
+fn is_utf16(start: &[u8]) -> bool {
+    let alternates = |bytes: &[u8]| bytes.windows(2).all(|pair| (pair[0] == 0) != (pair[1] == 0));
+    matches!(start, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) || start.get(..16).is_some_and(alternates)
+}
+
 fn read_lines(search: &Search, reader: &mut dyn BufRead, found: &mut Found) -> Result<(), Refusal> {
-    let (mut piece, mut line, mut total_bytes) = (Vec::new(), 1, 0);
+    let (mut piece, mut line) = (Vec::new(), 1);
     while !search.cancel.is_cancelled() {
         let read = (&mut *reader)
             .take(PIECE_BYTES as u64)
             .read_until(b'\n', &mut piece)
             .map_err(|error| code_of_io(&error))?;
-        // The last token of a full piece continues in the next one.
-        let boundary = piece
-            .iter()
-            .rposition(|byte| *byte <= b' ' || b"\",".contains(byte));
-        let end = boundary
-            .filter(|_| read == PIECE_BYTES)
-            .map_or(piece.len(), |at| at + 1);
+        let is_cut = read == PIECE_BYTES && !piece.ends_with(b"\n");
+        let end = if is_cut {
+            last_token_start(&piece)
+        } else {
+            piece.len()
+        };
         for indicator in search.set.find_in_text(&piece[..end]) {
-            found.entry(indicator).or_insert((line, 0)).1 += 1;
+            found.indicators.entry(indicator).or_insert((line, 0)).1 += 1;
         }
         line += u64::from(piece.ends_with(b"\n"));
         piece.drain(..end);
-        total_bytes += read as u64;
+        found.total_bytes += read as u64;
         if read == 0 {
             return Ok(());
-        } else if total_bytes > search.file_bytes_max {
+        } else if found.total_bytes > search.file_bytes_max {
             return Err("too_large");
-        } else if found.len() > MATCHES_MAX {
+        } else if found.indicators.len() > MATCHES_MAX {
             return Err("limit");
         }
     }
     Err("cancelled")
+}
+
+/// The last token of a cut line continues in the next piece. It keeps its separator, which may begin an escape.
+fn last_token_start(piece: &[u8]) -> usize {
+    let last_of = |separators: &[u8]| {
+        piece
+            .iter()
+            .rposition(|byte| separators.contains(byte))
+            .filter(|at| piece.len() - at < PIECE_BYTES)
+    };
+    last_of(b" \t\r\0\"")
+        .or_else(|| last_of(b",;|&#%\\\x1b"))
+        .unwrap_or(piece.len())
 }

@@ -1,6 +1,6 @@
 //! The matches and the gaps of a search, and the output that they become.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 
 use indicators::{Indicator, Kind};
@@ -15,6 +15,12 @@ use crate::actions::whole_list::LongList;
 use crate::actions::{ActionError, Context};
 
 const ROOTS_BYTES_MAX: usize = 4096;
+/// Further matches of one indicator in one kind of place are only counted.
+const LISTED_PER_INDICATOR_MAX: usize = 1000;
+/// The room for repeats in the list, so that long paths cannot fill it.
+const REPEATS_BYTES_MAX: usize = 2 << 20;
+/// Beyond this many matches, one that nested roots lead to twice is counted twice.
+const SEEN_MAX: usize = 1_000_000;
 
 #[derive(Debug, Serialize)]
 pub(super) struct Match {
@@ -69,6 +75,12 @@ pub(super) struct Results {
     /// A keyed hash of each match. Nested roots lead to a file twice.
     seen: HashSet<u64>,
     hasher: RandomState,
+    /// The number of listed matches, by a keyed hash of the indicator and the kind of place.
+    listed: HashMap<u64, usize>,
+    /// Repeats get half of the list, so that frequent indicators cannot hide a rare one.
+    repeats_left: usize,
+    repeats_bytes: usize,
+    unlisted: usize,
     skipped: Listing<FileProblem>,
     skipped_total: u64,
     pub(super) roots: Listing<String>,
@@ -84,6 +96,10 @@ impl Results {
             matches: LongList::new(matches_max, LISTS_BYTES_MAX - ERRORS_BYTES_MAX - ROOTS_BYTES_MAX),
             seen: HashSet::new(),
             hasher: RandomState::new(),
+            listed: HashMap::new(),
+            repeats_left: matches_max / 2,
+            repeats_bytes: 0,
+            unlisted: 0,
             skipped: Listing::of_problems(),
             skipped_total: 0,
             roots: Listing::new(usize::MAX, ROOTS_BYTES_MAX),
@@ -105,11 +121,29 @@ impl Results {
         if self.seen.contains(&key) {
             return;
         }
-        if self.matches.push(found) {
-            self.seen.insert(key);
+        let indicator = self.hasher.hash_one((&found.indicator, found.found_in));
+        let listed = self.listed.get(&indicator).copied().unwrap_or(0);
+        if listed > 0 && (listed >= LISTED_PER_INDICATOR_MAX || !self.reserve_repeat(&found)) {
+            self.unlisted += 1;
+        } else if self.matches.push(found) {
+            self.listed.insert(indicator, listed + 1);
         } else {
             self.is_stopped = true;
+            return;
         }
+        if self.seen.len() < SEEN_MAX {
+            self.seen.insert(key);
+        }
+    }
+
+    /// Returns whether the list has room for another match of an indicator that it has already.
+    fn reserve_repeat(&mut self, found: &Match) -> bool {
+        let has_room = self.repeats_left > 0 && self.repeats_bytes < REPEATS_BYTES_MAX;
+        if has_room {
+            self.repeats_left -= 1;
+            self.repeats_bytes += json!(found).to_string().len();
+        }
+        has_room
     }
 
     /// Records a place that was not searched.
@@ -135,10 +169,15 @@ impl Results {
         }
         let matches = self
             .matches
-            .finish(context, "scan.indicators/matches.jsonl", self.is_stopped)
+            .finish(
+                context,
+                "scan.indicators/matches.jsonl",
+                self.is_stopped || self.unlisted > 0,
+            )
             .await?;
+        let found = self.listed.values().sum::<usize>() + self.unlisted;
         let mut output = json!({
-            "matches": matches.items, "found": self.seen.len(), "complete": unseen.is_empty(),
+            "matches": matches.items, "found": found, "complete": unseen.is_empty(),
             "searched": self.searched, "roots": self.roots.items(), "skipped": self.skipped.items(),
             "skipped_total": self.skipped_total, "kinds_not_searched": kinds, "stopped": self.is_stopped,
             "truncated": matches.truncated,
