@@ -32,3 +32,23 @@ cases:
     inputs: {webhook: soc}
     fakes: {search: {error: io}, page: {error: io}}
     expect: {run: succeeded, outputs: {verdict: incomplete, not_searched: [a1, b2, c3]}}
+
+  values that could not be read are a gap:
+    inputs: {indicators_unread: 1}
+    expect: {run: succeeded, outputs: {verdict: incomplete}}
+
+  that gap can be accepted:
+    inputs: {indicators_unread: 1, accept_unread: true}
+    expect: {run: succeeded, outputs: {verdict: not_found}}
+
+  a host that dies during its search is a gap after a minute:
+    fleet: {c3: {offline: {from: 10s}}}
+    fakes: {search: {host: c3, after: 30m, output: {found: 0, complete: true}}}
+    expect:
+      run: succeeded
+      steps: {search: {hosts: {a1: succeeded, b2: succeeded, c3: {status: failed, error: heartbeat}}}}
+      outputs: {verdict: incomplete, not_searched: [c3]}
+
+  an agent that was restarted searches again:
+    fakes: {search: {host: a1, attempts: [{error: interrupted}, {output: {found: 0, complete: true}}]}}
+    expect: {run: succeeded, outputs: {verdict: not_found}}

@@ -4,6 +4,8 @@ version: 1
 info: {category: threat-hunting, impact: 10, owner: soc, description: Search the fleet for a list of indicators}
 inputs:
   indicators: {type: string, pattern: "sha256:[0-9a-f]{64}"}            # give --input indicators=@FILE
+  indicators_unread: {type: int, default: 0, min: 0}                    # values of FILE that could not be read; `cordon` sets it
+  accept_unread: {type: bool, default: false}                           # true: those values are no gap
   hosts:      {type: list<host>, default: [], max: 1000, distinct: true}   # none: every host
   labels:     {type: list<string>, default: [], max: 16}                # KEY=VALUE: only hosts with all of these
   search:     {type: list<string>, default: [], max: 4, distinct: true} # files, processes, sockets, logs; none: all
@@ -30,13 +32,16 @@ steps:
       max_file_bytes: "${inputs.size_max}"
       missing: allow
     strategy: {max_parallel: 200, fail_when: "ok == 0"}
-    timeout: {queue: 1m, attempt: 2h}
+    retry: {max: 2, initial: 1s, when: 'error.code == "interrupted"'}   # the agent was restarted
+    timeout: {queue: 1m, heartbeat: 1m, attempt: 2h}
     on_failure: continue
   verdict:
     needs: [search.done]
     decide:
       - when: steps.search.ok.exists(i, i.output.found > 0)
         set: {verdict: found, severity: high}
+      - when: inputs.indicators_unread > 0 && !inputs.accept_unread
+        set: {verdict: incomplete, severity: medium}
       - when: size(steps.search.ok) > 0 && size(steps.search.ok) == size(steps.search.items) && steps.search.ok.all(i, i.output.complete)
         set: {verdict: not_found, severity: low}
       - else: {verdict: incomplete, severity: medium}

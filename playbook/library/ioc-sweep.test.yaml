@@ -23,7 +23,7 @@ cases:
         - {step: hashes, times: 3}
         - {step: evidence, host: a1, with: {paths: [/opt/bad]}}
       notified: [{to: "log:soc", severity: high, text: "found, on 2 of 3"}]
-      outputs_exact: {verdict: found, found_on: [a1, b2], by_hash: [a1], by_rule: [a1, b2], cut_short: [a1], not_asked: 0, not_searched: [], in_part: [], nowhere: []}
+      outputs_exact: {verdict: found, found_on: [a1, b2], by_hash: [a1], by_rule: [a1, b2], cut_short: [a1], not_asked: 0, not_searched: [], in_part: [], nowhere: [], collected_in_part: []}
 
   nothing is found, and nothing is touched:
     inputs: {sha256: [*bad], rules: "rule x { condition: true }"}
@@ -116,3 +116,7 @@ cases:
       run: succeeded
       steps: {evidence: failed, yara: skipped}
       outputs: {verdict: found, found_on: [a1, b2, c3]}
+
+  values of the list that were left out are a gap:
+    inputs: {sha256: [*bad], sha256_unread: 1}
+    expect: {run: succeeded, outputs: {verdict: incomplete}}

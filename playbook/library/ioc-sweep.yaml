@@ -6,6 +6,7 @@ info: {category: threat-hunting, impact: 10, owner: soc, description: Find files
 inputs:
   hosts:     {type: list<host>, min: 1, max: 10000, distinct: true}
   sha256:    {type: list<sha256>, default: [], max: 1000, distinct: true}   # none: no search by hash
+  sha256_unread: {type: int, default: 0, min: 0}                            # values of sha256=@FILE that were left out; `cordon` sets it
   rules:     {type: string, default: ""}                                    # empty: no scan
   roots:     {type: list<path>, default: &usual [/home, /root, /opt, /srv, /tmp, /var/tmp, /dev/shm, /usr/local, /var/www], min: 1, max: 64}
   size_max:  {type: string, default: 64MiB, pattern: "[1-9][0-9]{0,5}(KiB|MiB|GiB)"}   # larger files are passed over
@@ -25,7 +26,7 @@ steps:
       size(output.matches) > 0 || !(output.truncated || output.errors.exists(e, !(e.code in
       ["not_found", "gone", "not_regular", "too_large", "other_mount", "link_outside", "outside_policy", "partly_outside_policy", "denied"])))
     strategy: {max_parallel: 200, waves: [1, 5%, 25%], fail_when: "failed + unknown >= 10 && failed + unknown > ok"}
-    timeout: {queue: 5m, attempt: 45m}
+    timeout: {queue: 5m, heartbeat: 5m, attempt: 45m}
     on_failure: continue
   yara:
     needs: [hashes.done]
@@ -37,7 +38,7 @@ steps:
       size(output.matches) > 0 || !(output.truncated || output.skipped.exists(s, !(s.code in
       ["not_found", "gone", "not_regular", "too_large", "other_mount", "link_outside", "outside_policy", "partly_outside_policy", "denied"])))
     strategy: {max_parallel: 200, waves: [1, 5%, 25%], fail_when: "failed + unknown >= 10 && failed + unknown > ok"}
-    timeout: {queue: 5m, attempt: 45m}
+    timeout: {queue: 5m, heartbeat: 5m, attempt: 45m}
     on_failure: continue
   evidence:
     needs: [hashes.done, yara.done]
@@ -48,8 +49,8 @@ steps:
     do: file.collect
     with:
       paths: >-
-        ${((steps.hashes.here.status == "succeeded" ? steps.hashes.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path) : [])
-        + (steps.yara.here.status == "succeeded" ? steps.yara.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path) : [])).distinct().take(1000, 250000)}
+        ${((steps.hashes.here.status == "succeeded" ? steps.hashes.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct().take(500, 125000) : [])
+        + (steps.yara.here.status == "succeeded" ? steps.yara.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct().take(500, 125000) : [])).distinct()}
       max_bytes: 512MiB
       max_files: 200
     timeout: {queue: 5m, attempt: 30m}
@@ -84,7 +85,7 @@ steps:
           severity: high
       - when: >-
           size(steps.coverage.output.not + steps.coverage.output.nowhere) > 0 || (size(inputs.sha256) > 0 && size(steps.hashes.ok) < size(inputs.hosts))
-          || (inputs.rules != "" && size(steps.yara.ok) < size(inputs.hosts))
+          || (inputs.rules != "" && size(steps.yara.ok) < size(inputs.hosts)) || inputs.sha256_unread > 0
         set: {verdict: incomplete, hosts: [], severity: medium}
       - else: {verdict: not_found, hosts: [], severity: low}
   summary:
@@ -103,3 +104,7 @@ outputs:
   not_searched: "${steps.coverage.output.not}"
   in_part: "${steps.coverage.output.part}"
   nowhere: "${steps.coverage.output.nowhere}"
+  collected_in_part: >-
+    ${((steps.hashes.ok + steps.yara.ok).filter(i, inputs.collect && [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
+    .exists(paths, size(paths.take(500, 125000)) < size(paths)))
+    + steps.evidence.ok.filter(i, i.output.truncated)).map(i, i.target.id).distinct()}

@@ -2,8 +2,9 @@
 
 mod support;
 
+use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 use support::{Deployment, RUN_MAX, executable, in_real_world};
@@ -28,17 +29,21 @@ impl Shell {
         std::fs::write(self.folder.path().join(name), content).expect("written");
     }
 
-    /// Checks the exit code, and returns the answer and standard error.
-    #[track_caller]
-    fn run(&self, code: i32, line: &str) -> (Value, String) {
+    fn command(&self, line: &str) -> Command {
         let mut command = Command::new(executable());
         command
             .current_dir(&self.folder)
             .arg("--config")
-            .arg(&self.config);
-        let output = command
-            .args(["-o", "json"])
-            .args(line.split(' '))
+            .arg(&self.config)
+            .args(line.split(' '));
+        command
+    }
+
+    /// Checks the exit code, and returns the answer and standard error.
+    #[track_caller]
+    fn run(&self, code: i32, line: &str) -> (Value, String) {
+        let output = self
+            .command(&format!("-o json {line}"))
             .output()
             .expect("it starts");
         let answer: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
@@ -81,7 +86,7 @@ fn a_hunt_reports_matches_and_gaps_within_a_scope() {
         assert_eq!(partial["hosts"][0]["skipped"][0]["path"], "/typo");
         assert!(
             shell
-                .run(7, &format!("{hunt} --host host-2,host-9"))
+                .run(3, &format!("{hunt} --host host-2,host-9"))
                 .1
                 .contains("host-9")
         );
@@ -174,6 +179,98 @@ fn inputs_come_from_files_and_are_refused_by_name() {
                 .as_str()
                 .is_some_and(|name| name.starts_with("sha256:"))
         );
+        deployment.end().await
+    });
+}
+
+#[test]
+fn an_absent_host_holds_back_no_match() {
+    in_real_world(async |world| {
+        let deployment = Deployment::start(world, 1, 2).await?;
+        let shell = Shell::new(&deployment)?;
+        std::fs::write(deployment.agents[0].disk_outside.join("plant"), "abc")?;
+        deployment.agents[1].kill().await?;
+        shell.write("iocs.txt", MD5);
+        let playbook = playbook::library::find("hunt").expect("in the library");
+        shell.write("patient.yaml", playbook.replace("queue: 1m", "queue: 10m"));
+        let root = deployment.world.disk().display().to_string();
+        let (started, _) = shell.run(
+            0,
+            &format!("run start patient.yaml -i indicators=@iocs.txt -i search=files -i roots={root}"),
+        );
+        let id = started["run_id"].as_str().expect("an id");
+
+        let mut hunt = shell
+            .command(&format!("hunt --run {id}"))
+            .stdout(Stdio::piped())
+            .spawn()?;
+        let mut lines = BufReader::new(hunt.stdout.take().expect("a pipe")).lines();
+        assert_eq!(lines.next().transpose()?.as_deref(), Some("host-1: 1 match"));
+        let (so_far, _) = shell.run(9, &format!("hunt --run {id} --no-wait"));
+        assert_eq!(
+            so_far["hosts"][1]["not_searched"],
+            json!(["everything: the host has not answered yet"])
+        );
+
+        shell.run(0, &format!("run cancel {id} --reason enough"));
+        let rest = lines.collect::<Result<String, _>>()?;
+        assert!(
+            rest.contains("host-2: everything: the hunt was cancelled") && !rest.contains("host-1:"),
+            "{rest}"
+        );
+        assert_eq!(hunt.wait()?.code(), Some(9));
+        deployment.end().await
+    });
+}
+
+#[test]
+fn what_was_not_searched_for_is_never_not_found() {
+    in_real_world(async |world| {
+        let deployment = Deployment::start(world, 1, 1).await?;
+        let shell = Shell::new(&deployment)?;
+        std::fs::write(deployment.agents[0].disk_outside.join("other"), "other")?;
+        let hash = "a1".repeat(32);
+        shell.write("iocs.txt", format!("{hash}\n{}\n", &"b2".repeat(32)[1..]));
+        let root = deployment.world.disk().display().to_string();
+        let hunt = format!("hunt iocs.txt --only files --root {root}");
+        for (code, flag) in [(10, ""), (0, " --accept-unread")] {
+            let (answer, _) = shell.run(code, &format!("{hunt}{flag}"));
+            let id = answer["run_id"].as_str().expect("an id");
+            assert_eq!(shell.run(code, &format!("hunt --run {id}")).0["unread"], 1);
+        }
+        assert!(shell.run(7, "hunt iocs.txt --root d").1.contains("--root d"));
+
+        let sweep = format!("run start library:ioc-sweep -i hosts=host-1 -i roots={root} --confirm --watch");
+        let playbook = format!("run start library:hunt -i search=files -i roots={root} --watch");
+        for (line, verdict) in [
+            (format!("{sweep} -i sha256={hash}"), "not_found"),
+            (format!("{sweep} -i sha256=@iocs.txt"), "incomplete"),
+            (format!("{playbook} -i indicators=@iocs.txt"), "incomplete"),
+        ] {
+            let output = shell.command(&line).output()?;
+            let text = String::from_utf8([output.stderr, output.stdout].concat())?;
+            assert!(text.contains(&format!("\n  verdict: {verdict}\n")), "{text}");
+            assert!(
+                !text.contains("would fail") && !text.contains("has no host"),
+                "{text}"
+            );
+        }
+        for rules in ["// none yet", ""] {
+            shell.write("rules.yar", rules);
+            assert!(
+                shell
+                    .run(7, &format!("{sweep} -i rules=@rules.yar"))
+                    .1
+                    .contains("has no")
+            );
+        }
+        shell.write(
+            "placeholder.yaml",
+            "playbook: p\nversion: 1\ninputs: {rules: {type: string, default: '/* a */ // b'}}\n\
+            targets: {all: {hosts: [host-1]}}\n\
+            steps: {a: {targets: all, do: scan.yara, with: {rules: '${inputs.rules}', roots: [/srv]}}}\n",
+        );
+        shell.run(0, "playbook validate placeholder.yaml");
         deployment.end().await
     });
 }

@@ -22,7 +22,7 @@ pub struct Hunt {
     #[arg(long = "host", value_name = "HOST", value_delimiter = ',')]
     pub hosts: Vec<String>,
     /// Search only hosts with this label.
-    #[arg(long = "label", value_name = "KEY=VALUE", conflicts_with = "hosts")]
+    #[arg(long = "label", value_name = "KEY=VALUE")]
     pub labels: Vec<String>,
     /// Search only these places [default: all]
     #[arg(long, value_name = "PLACE", value_delimiter = ',', value_parser = ["files", "processes", "sockets", "logs"])]
@@ -36,6 +36,12 @@ pub struct Hunt {
     /// Skip larger files [default: 1GiB]
     #[arg(long, value_name = "SIZE")]
     pub max_file_size: Option<String>,
+    /// Allow "not found" although some values of the list could not be read.
+    #[arg(long)]
+    pub accept_unread: bool,
+    /// With --run: show the result so far.
+    #[arg(long, requires = "run", conflicts_with = "files")]
+    pub no_wait: bool,
     /// Show the result of a hunt that was started earlier.
     #[arg(long, value_name = "ID", conflicts_with_all = ["files", "columns", "dry_run", "hosts", "labels", "only", "roots", "logs", "max_file_size"])]
     pub run: Option<String>,

@@ -1,6 +1,11 @@
 //! `hunt`: reads lists of indicators, runs the library's playbook `hunt` with them, and shows the matches.
 
+mod host;
+mod matches;
+mod progress;
 mod result;
+
+use std::path::Path;
 
 use indicators::{Kind, List};
 use serde_json::{Value, json};
@@ -16,12 +21,14 @@ use crate::{
 
 const PLAYBOOK: &str = "library:hunt";
 const EMPTY_TARGET_SET: &str = "E0512";
+const UNKNOWN_HOST: &str = "target set `named`: ";
 
 pub(super) fn run(out: Output, global: &Global, args: &Hunt) -> Result<u8> {
+    check_flags(args)?;
     let mut list = List::default();
     let mut reports = Vec::new();
     for path in &args.files {
-        let (content, mut notes) = (lists::content(path)?, Vec::new());
+        let (content, mut notes) = (content(path)?, Vec::new());
         reports.push(lists::add(
             &mut list,
             &path.to_string_lossy(),
@@ -39,18 +46,70 @@ pub(super) fn run(out: Output, global: &Global, args: &Hunt) -> Result<u8> {
             Some(id) => id.clone(),
             None => start(&mut client, args, list).await?,
         };
-        let run = watch::wait(out, &mut client, &id).await?;
-        result::show(out, &mut client, &run, &reports).await
+        let mut run = runs::get(&mut client, id.clone()).await?;
+        host::search_step(&run)?;
+        let mut progress = progress::Progress::new(out);
+        if !args.no_wait && !watch::is_over(&run.status) {
+            if args.run.is_some() && run.status != "cancelling" {
+                tell("The hunt has not ended. --no-wait shows the result so far.");
+            }
+            run = watch::wait(out, &mut client, &id, async |client, run, bar| {
+                progress.update(client, run, bar).await
+            })
+            .await?;
+        }
+        let hosts = host::load_all(&mut client, &run).await?;
+        progress.finish(&hosts)?;
+        result::show(out, &run, hosts, &reports, args.accept_unread)
     })
+}
+
+/// The playbook checks these too, but its errors name inputs instead of flags.
+fn check_flags(args: &Hunt) -> Result<()> {
+    for (flag, paths) in [("--root", &args.roots), ("--log", &args.logs)] {
+        if let Some(path) = paths
+            .iter()
+            .find(|path| !path.starts_with('/') || path.split('/').any(|part| part == ".."))
+        {
+            return Err(CliError::invalid(format!("{flag} {path} is not a full path"))
+                .with_hint("give the path on the hosts from `/`, without `..`"));
+        }
+    }
+    if let Some(size) = &args.max_file_size {
+        values::parse(values::Kind::Size, size)
+            .map_err(|error| CliError::invalid(format!("--max-file-size: {error}")))?;
+    }
+    // A malformed label would select no host.
+    key_values(&args.labels).map(drop)
+}
+
+fn content(path: &Path) -> Result<Vec<u8>> {
+    lists::content(path).map_err(|error| match path.try_exists() {
+        Ok(false) if path != Path::new("-") => {
+            error.with_hint("check the path; to search for one value: echo VALUE | cordon hunt -")
+        }
+        _ => error,
+    })
+}
+
+/// Rewords the problems of the playbook's target sets.
+fn explain_targets(error: CliError) -> CliError {
+    let what = match error.what.lines().find_map(|line| line.split_once(UNKNOWN_HOST)) {
+        Some((_, why)) => format!("--host: {why}"),
+        None if error.what.contains(EMPTY_TARGET_SET) => "there is no host to search".to_owned(),
+        None => return error,
+    };
+    CliError::new(exit_codes::NOT_FOUND, what)
+        .with_hint("`cordon agent list` shows the hosts in your scope and their labels")
 }
 
 /// Starts the run and returns its id.
 async fn start(client: &mut Client, args: &Hunt, list: List) -> Result<String> {
-    // A malformed label would select no host.
-    key_values(&args.labels)?;
     let mut inputs = Inputs::default();
     inputs.set_indicators("indicators", &list)?;
     let given = [
+        ("indicators_unread", json!(list.unread())),
+        ("accept_unread", json!(args.accept_unread)),
         ("hosts", json!(args.hosts)),
         ("labels", json!(args.labels)),
         ("search", json!(args.only)),
@@ -65,24 +124,15 @@ async fn start(client: &mut Client, args: &Hunt, list: List) -> Result<String> {
     let yaml = playbook::read(PLAYBOOK)?;
     let checked = playbook::check(PLAYBOOK, &yaml)?;
     let request = plan::Request::new(client, yaml, checked, inputs).await?;
-    let mut plan =
-        plan::fetch(client, &request)
-            .await
-            .map_err(|error| match error.what.contains(EMPTY_TARGET_SET) {
-                true => CliError::new(exit_codes::NOT_FOUND, "there is no host to search")
-                    .with_hint("`cordon agent list` shows the hosts in your scope and their labels"),
-                false => error,
-            })?;
-    // The playbook's set `named` only checks the names of `--host`, so it may be empty.
-    plan.warnings
-        .retain(|warning| !warning.starts_with("target set named "));
+    let plan = plan::fetch(client, &request).await.map_err(explain_targets)?;
     warn(&plan.warnings);
     let id = runs::submit(client, request, plan.sha256).await?.run_id;
     tell(clean(&format!(
-        "Searching {} for {}. To see the result later: cordon hunt --run {id}",
+        "Searching {} for {}. To see the result later:",
         plural(plan.hosts.len() as u32, "host"),
         plural(list.len() as u32, "indicator"),
     )));
+    tell(clean(&format!("  cordon hunt --run {id}")));
     Ok(id)
 }
 

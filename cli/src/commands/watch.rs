@@ -4,7 +4,8 @@ use std::{collections::HashMap, io::IsTerminal, time::Duration};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use proto::v1::{Run, WatchRunRequest};
-use tokio::time::{Instant, sleep, timeout};
+use serde_json::Value;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::run::{is_left_undone, rollback_text};
 use crate::{
@@ -19,9 +20,13 @@ use crate::{
 const PATIENCE: Duration = Duration::from_secs(120);
 /// How long a node may take to open the stream.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
-/// Of the hosts that a step leaves out for one reason; `-o json` has more.
+/// The most hosts named for one reason to leave them out. `-o json` has more.
 const NAMED_MAX: usize = 10;
 const PAUSE: Duration = Duration::from_millis(300);
+/// The shortest pause between two calls of `on_tick`.
+const TICK: Duration = Duration::from_secs(1);
+/// A longer output is named, but not shown.
+const OUTPUT_BYTES_MAX: usize = 200;
 
 /// Follows a run until it has ended; the answer is 0 when it succeeded (and so did its rollback, if any) and 1 otherwise.
 ///
@@ -29,22 +34,35 @@ const PAUSE: Duration = Duration::from_millis(300);
 /// When there is no such run, or no node answers for two minutes.
 pub async fn watch(out: Output, client: &mut Client, run_id: &str) -> Result<u8> {
     let mut view = View::new(out);
-    let run = follow(&mut view, client, run_id).await?;
+    let run = follow(&mut view, client, run_id, async |_, _, _| Ok(())).await?;
     view.finish(&run)
 }
 
-/// Waits until a run has ended. Progress, pauses and approvals go to standard error, and nothing to standard output.
-pub(super) async fn wait(out: Output, client: &mut Client, run_id: &str) -> Result<Run> {
+/// Waits until a run has ended or is being cancelled. Progress, pauses and approvals go to standard error.
+///
+/// `on_tick` is called regularly with the latest state. It must suspend the bar to print.
+pub(super) async fn wait(
+    out: Output,
+    client: &mut Client,
+    run_id: &str,
+    on_tick: impl AsyncFnMut(&mut Client, &Run, &ProgressBar) -> Result<()>,
+) -> Result<Run> {
     let mut view = View {
         is_quiet: true,
         ..View::new(out)
     };
-    let run = follow(&mut view, client, run_id).await;
+    let run = follow(&mut view, client, run_id, on_tick).await;
     view.bar.finish_and_clear();
     run
 }
 
-async fn follow(view: &mut View, client: &mut Client, run_id: &str) -> Result<Run> {
+async fn follow(
+    view: &mut View,
+    client: &mut Client,
+    run_id: &str,
+    mut on_tick: impl AsyncFnMut(&mut Client, &Run, &ProgressBar) -> Result<()>,
+) -> Result<Run> {
+    let (mut latest, mut tick_at) = (None, Instant::now() + TICK);
     let mut after_revision = 0;
     let mut give_up = Instant::now() + PATIENCE;
     loop {
@@ -55,15 +73,30 @@ async fn follow(view: &mut View, client: &mut Client, run_id: &str) -> Result<Ru
         let broken = match open(client, request).await {
             Err(error) => error,
             Ok(mut stream) => loop {
-                match stream.message().await {
+                let message = tokio::select! {
+                    message = stream.message() => message,
+                    () = sleep_until(tick_at) => {
+                        let began = Instant::now();
+                        if let Some(run) = &latest
+                            && let Err(error) = on_tick(client, run, &view.bar).await
+                        {
+                            break error;
+                        }
+                        // Slow calls, as in a large fleet, are made less often.
+                        tick_at = Instant::now() + TICK + began.elapsed() * 4;
+                        continue;
+                    }
+                };
+                match message {
                     Ok(Some(event)) => {
                         give_up = Instant::now() + PATIENCE;
                         let Some(run) = event.run else { continue };
                         after_revision = run.revision;
                         view.show(&run)?;
-                        if is_over(&run.status) {
+                        if is_over(&run.status) || (view.is_quiet && run.status == "cancelling") {
                             return Ok(run);
                         }
+                        latest = Some(run);
                     }
                     // A node that stops closes its streams in good order; the run has not ended.
                     Ok(None) => {
@@ -111,7 +144,7 @@ async fn open(
 /// What the watcher sees.
 struct View {
     out: Output,
-    /// The status that was last shown of each step and of the run, and what of each approval.
+    /// The status that was last shown of the run, each step and each approval.
     shown: HashMap<String, String>,
     bar: ProgressBar,
     /// Standard output is left to the caller, and steps are not shown.
@@ -257,6 +290,7 @@ impl View {
         self.bar.finish_and_clear();
         match self.out.format {
             Format::Table => {
+                output_lines(run).iter().try_for_each(|line| self.line(line))?;
                 let reason = if run.reason.is_empty() {
                     String::new()
                 } else {
@@ -273,13 +307,42 @@ impl View {
             Format::Json => self.out.json(&shape::run(run))?,
             Format::Jsonl => {}
         }
-        // What was to undo it came last: if that failed, so did what was watched.
+        // A failed rollback fails the command, even after a successful run.
         Ok(if run.status == "succeeded" && !is_left_undone(run) {
             exit_codes::OK
         } else {
             exit_codes::FAILED
         })
     }
+}
+
+/// The outputs that are not empty. A run that succeeded may still have the verdict `incomplete`.
+fn output_lines(run: &Run) -> Vec<String> {
+    let (mut lines, mut warning) = (Vec::new(), None);
+    let outputs = shape::parsed(&run.outputs_json);
+    for (name, value) in outputs.as_object().into_iter().flatten() {
+        let text = match value {
+            Value::String(text) => text.clone(),
+            other => other.to_string(),
+        };
+        if name == "_truncated" {
+            warning = Some(format!("  INCOMPLETE: {text} cover only the start of long lists"));
+        } else if text.len() > OUTPUT_BYTES_MAX {
+            lines.push(format!("  {name}: (long; see `cordon run show`)"));
+        } else if !["", "null", "[]", "{}"].contains(&text.as_str()) {
+            lines.push(format!("  {name}: {text}"));
+        }
+    }
+    lines.extend(warning);
+    if !lines.is_empty() {
+        let heading = if run.rollback.is_empty() {
+            "outputs:"
+        } else {
+            "outputs before the rollback:"
+        };
+        lines.insert(0, heading.to_owned());
+    }
+    lines
 }
 
 /// How a fan-out went, and why a step failed.
@@ -313,9 +376,9 @@ pub fn counts_text(step: &proto::v1::Step) -> String {
     format!("{counts}{reason}{}", left_out_text(&step.left_out))
 }
 
-/// The hosts to which a step does not come, with the reasons; empty: none.
+/// The hosts that a step leaves out, with the reasons.
 pub fn left_out_text(left_out: &[proto::v1::LeftOut]) -> String {
-    let said = left_out.iter().map(|left_out| {
+    let texts = left_out.iter().map(|left_out| {
         let named: Vec<&str> = left_out
             .agent_ids
             .iter()
@@ -334,5 +397,5 @@ pub fn left_out_text(left_out: &[proto::v1::LeftOut]) -> String {
             named.join(", ")
         )
     });
-    said.collect()
+    texts.collect()
 }

@@ -1,0 +1,196 @@
+//! The answer of one host to a hunt: its matches and its gaps.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use proto::v1;
+use serde_json::{Value, json};
+
+use crate::{
+    client::Client,
+    commands::{evidence, plan::named, run::tasks_of},
+    error::{CliError, Result},
+    shape,
+};
+
+pub(super) struct Host {
+    pub(super) id: String,
+    /// The output of `scan.indicators`. Null if the host was not searched.
+    pub(super) output: Value,
+    /// The things that were not searched, in words.
+    pub(super) gaps: Vec<String>,
+    /// Why the evidence with all matches could not be read.
+    pub(super) list_error: Option<String>,
+}
+
+impl Host {
+    pub(super) fn found(&self) -> u64 {
+        number(&self.output["found"])
+    }
+
+    pub(super) fn not_listed(&self) -> u64 {
+        self.found()
+            .saturating_sub(items(&self.output["matches"]).len() as u64)
+    }
+
+    pub(super) fn coverage(&self) -> &'static str {
+        match self.output["complete"].as_bool() {
+            Some(true) => "complete",
+            Some(false) => "partial",
+            None => "none",
+        }
+    }
+
+    pub(super) fn into_json(self) -> Value {
+        let mut host = json!({
+            "agent_id": self.id, "coverage": self.coverage(), "found": self.found(), "not_searched": self.gaps,
+            "searched": self.output["searched"], "matches_not_listed": self.not_listed(), "list_error": self.list_error,
+        });
+        for field in ["matches", "roots", "skipped", "kinds_not_searched"] {
+            host[field] = items(&self.output[field]).into();
+        }
+        host
+    }
+}
+
+pub(super) fn search_step(run: &v1::Run) -> Result<&v1::Step> {
+    let mut steps = run.steps.iter().filter(|step| step.action == "scan.indicators");
+    let (Some(step), None) = (steps.next(), steps.next()) else {
+        return Err(CliError::invalid(format!(
+            "run {} is not a hunt: it must have one step `scan.indicators`",
+            run.id
+        ))
+        .with_hint("`cordon run show` shows any run"));
+    };
+    Ok(step)
+}
+
+/// Every target of the run, also those without a task.
+pub(super) async fn load_all(client: &mut Client, run: &v1::Run) -> Result<Vec<Host>> {
+    let tasks = tasks_of(client, &run.id, &search_step(run)?.name).await?;
+    let tasks: BTreeMap<_, _> = tasks.iter().map(|task| (&task.agent_id, task)).collect();
+    let ids: BTreeSet<_> = run.targets.iter().flat_map(|set| &set.agent_ids).collect();
+    let mut hosts = Vec::new();
+    for id in ids {
+        hosts.push(load(client, run, id, tasks.get(id).copied()).await);
+    }
+    Ok(hosts)
+}
+
+pub(super) async fn load(client: &mut Client, run: &v1::Run, id: &str, task: Option<&v1::Task>) -> Host {
+    let mut output = task.map_or(Value::Null, |task| shape::parsed(&task.output_json));
+    let (mut gaps, mut list_error) = (gaps(&output), None);
+    if !output["matches"].is_array() {
+        output = Value::Null;
+        gaps.push(format!("everything: {}", failure(run, task)));
+    } else if let Some(sha256) = output["whole_list"]["sha256"].as_str() {
+        match all_matches(client, sha256).await {
+            Ok(matches) => output["matches"] = matches,
+            Err(error) => list_error = Some(error.what),
+        }
+    }
+    Host {
+        id: id.to_owned(),
+        output,
+        gaps,
+        list_error,
+    }
+}
+
+pub(super) fn is_open(task: &v1::Task) -> bool {
+    matches!(task.status.as_str(), "waiting" | "gated" | "assigned" | "running")
+}
+
+async fn all_matches(client: &mut Client, sha256: &str) -> Result<Value> {
+    let lines = evidence::read(client, sha256).await?;
+    let matches: serde_json::Result<Value> = serde_json::Deserializer::from_slice(&lines)
+        .into_iter::<Value>()
+        .collect();
+    matches.map_err(|error| CliError::invalid(format!("evidence {sha256} is not a list: {error}")))
+}
+
+fn failure(run: &v1::Run, task: Option<&v1::Task>) -> String {
+    match task {
+        None => format!(
+            "the run has no result of this host ({})",
+            format!("{} {}", run.status, run.reason).trim()
+        ),
+        Some(task) if task.status == "expired" => "the host was offline".to_owned(),
+        Some(task) if task.status == "cancelled" || (is_open(task) && run.status == "cancelling") => {
+            "the hunt was cancelled".to_owned()
+        }
+        Some(task) if is_open(task) => "the host has not answered yet".to_owned(),
+        Some(task) if task.error_code == "heartbeat" => "the host went offline during the search".to_owned(),
+        Some(task) if task.error_message.is_empty() => format!("the task ended as {}", task.status),
+        Some(task) => format!("{} ({})", task.error_message, task.error_code),
+    }
+}
+
+fn gaps(output: &Value) -> Vec<String> {
+    let mut by_code: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for place in items(&output["skipped"]) {
+        by_code
+            .entry(text(&place["code"]))
+            .or_default()
+            .push(text(&place["path"]));
+    }
+    let mut gaps: Vec<_> = by_code
+        .iter()
+        .map(|(code, paths)| format!("{}: {}", named(paths), explain(code, paths)))
+        .collect();
+    let unnamed = number(&output["skipped_total"]).saturating_sub(items(&output["skipped"]).len() as u64);
+    if unnamed > 0 {
+        gaps.push(format!("{unnamed} further places"));
+    }
+    let kinds: Vec<_> = items(&output["kinds_not_searched"]).iter().map(text).collect();
+    if !kinds.is_empty() {
+        gaps.push(format!(
+            "indicators of the kinds {}: no place for them was searched",
+            kinds.join(", ")
+        ));
+    }
+    if output["stopped"] == true {
+        gaps.push(
+            "the rest: a limit on matches or files ended the search; split the list or the folders"
+                .to_owned(),
+        );
+    }
+    gaps
+}
+
+fn explain<'a>(code: &'a str, paths: &[&str]) -> &'a str {
+    match code {
+        "outside_policy" => "outside the host's policy",
+        "partly_outside_policy" => "partly outside the host's policy",
+        "not_found" if paths.iter().any(|path| path.contains(['*', '?'])) => {
+            "no such file or folder; patterns are not expanded, so name the folder"
+        }
+        "not_found" => "no such file or folder",
+        "journal_compressed" => {
+            "journald's compressed messages; save the output of `journalctl` and name it with --log"
+        }
+        "journal_damaged" => "a damaged file of journald, searched only in part",
+        "limit" => "too many different indicators match; split the list",
+        "no_files" => "no file was read there",
+        "denied" => "the agent may not read it",
+        "too_large" => "larger than --max-file-size",
+        "other_mount" => "another mount; name it with --root or --log",
+        "symlink" | "link_outside" | "not_regular" => {
+            "a link or a special file; name its target with --root or --log"
+        }
+        "compressed" => "compressed, and not with gzip",
+        "utf16" => "a log in UTF-16",
+        other => other,
+    }
+}
+
+pub(super) fn items(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+pub(super) fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+pub(super) fn number(value: &Value) -> u64 {
+    value.as_u64().unwrap_or(0)
+}
