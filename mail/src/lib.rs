@@ -1,9 +1,11 @@
 //! Mails as people save them: RFC 822 text, Outlook's compound file, or many in an mbox.
 //!
-//! The content decides what a file is, never its name. Bodies and attachments are not read.
+//! The content decides what a file is, never its name. Only [`parts()`] reads bodies and attachments.
 
+mod date;
 mod mbox;
 mod outlook;
+mod parts;
 mod rfc822;
 
 use std::borrow::Cow;
@@ -11,6 +13,7 @@ use std::borrow::Cow;
 use serde::Serialize;
 
 pub use mbox::split_mbox;
+pub use parts::{Part, parts};
 
 /// The media type of a mail as text.
 pub const RFC822: &str = "message/rfc822";
@@ -54,6 +57,9 @@ pub enum MailError {
         "it is no mail (message/rfc822): its beginning has no From, Date, Subject or Message-ID; name what it is with --media"
     )]
     NoHeaders,
+    /// A body or an attachment cannot be decoded.
+    #[error("a part of the mail is cut off or wrongly encoded: save its text and attachments as files")]
+    Damaged,
     /// It is an mbox.
     #[error("it is an mbox with several mails: submit each by itself, as `cordon event send` does")]
     Several,
@@ -133,7 +139,9 @@ fn byte_text(file: &[u8]) -> Cow<'_, [u8]> {
         [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [1..=255, 0, 1..=255, 0, ..] | [0, 1..=255, 0, 1..=255, ..] => {
             Cow::Owned(values::text::decode_lossy(file).trim_start().into())
         }
-        [0xef, 0xbb, 0xbf, text @ ..] | text => Cow::Borrowed(text.trim_ascii_start()),
+        [0xef, 0xbb, 0xbf, text @ ..] | text => {
+            Cow::Borrowed(within_emlx(text).unwrap_or(text).trim_ascii_start())
+        }
     };
     if text.contains(&b'\n') {
         return text;
@@ -142,6 +150,16 @@ fn byte_text(file: &[u8]) -> Cow<'_, [u8]> {
     text.iter()
         .map(|&byte| if byte == b'\r' { b'\n' } else { byte })
         .collect()
+}
+
+/// Apple Mail writes the length of the mail on a line before it, and its own data after it.
+fn within_emlx(text: &[u8]) -> Option<&[u8]> {
+    let (first, rest) = text.split_at(lines(text).next()?.len());
+    let length: usize = str::from_utf8(first).ok()?.trim().parse().ok()?;
+    let split = rest
+        .split_at_checked(length)
+        .filter(|(_, after)| after.trim_ascii_start().starts_with(b"<?xml"));
+    Some(split.map_or(rest, |(mail, _)| mail))
 }
 
 /// The lines of a text, with their ends.

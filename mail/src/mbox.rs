@@ -34,6 +34,9 @@ pub(crate) fn skip_separator(text: &[u8]) -> &[u8] {
 fn after_separator(text: &[u8]) -> Option<&[u8]> {
     let text = text.strip_prefix(b"From ")?;
     let (line, rest) = text.split_at(lines(text).next()?.len());
+    // A mail that was in an mbox before keeps its old separator, quoted.
+    let quoted = lines(rest).take_while(|line| line.starts_with(b">From "));
+    let rest = &rest[quoted.map(<[u8]>::len).sum()..];
     let has_time = line
         .windows(3)
         .any(|part| matches!(part, [b'0'..=b'9', b':', b'0'..=b'9']));

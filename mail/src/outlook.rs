@@ -6,7 +6,7 @@ use cfb::CompoundFile;
 use mail_parser::DateTime;
 use mail_parser::decoders::charsets::map::charset_decoder;
 
-use crate::{HEADERS_BYTES_MAX, Headers, rfc822};
+use crate::{HEADERS_BYTES_MAX, Headers, Part, date, rfc822};
 
 /// The first bytes of every compound file.
 pub(crate) const SIGNATURE: &[u8] = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1";
@@ -23,6 +23,7 @@ const SUBMIT_TIME: u16 = 0x0039;
 const TRANSPORT_HEADERS: u16 = 0x007d;
 const RECIPIENT_TYPE: u16 = 0x0c15;
 const MESSAGE_ID: u16 = 0x1035;
+const ATTACHMENT_NAME: u16 = 0x3707;
 const CODE_PAGE: u16 = 0x3ffd;
 /// The represented sender, then the actual one; of each the SMTP address first.
 const SENDER_ADDRESSES: &[u16] = &[0x5d02, 0x0065, 0x5d01, 0x0c1f];
@@ -50,7 +51,7 @@ pub(crate) fn headers(file: &[u8]) -> io::Result<Headers> {
         let sent = message.number("", SUBMIT_TIME)?;
         let sent =
             sent.map(|steps| DateTime::from_timestamp((steps / 10_000_000) as i64 - SECONDS_1601_TO_1970));
-        headers.date = headers.date.or(sent.as_ref().and_then(rfc822::rfc3339));
+        headers.date = headers.date.or(sent.as_ref().and_then(date::rfc3339));
     }
     if headers.to.is_empty() {
         headers.to = message.recipients()?;
@@ -61,6 +62,47 @@ pub(crate) fn headers(file: &[u8]) -> io::Result<Headers> {
         .message_uid
         .or(id.map(|id| id.trim_matches(['<', '>', ' ']).to_owned()));
     Ok(headers)
+}
+
+/// The subjects, bodies and attachments, also of attached mails.
+pub(crate) fn parts(file: &[u8]) -> io::Result<Vec<Part>> {
+    let mut message = Message::open(file)?;
+    let streams: Vec<_> = message.0.walk().filter(cfb::Entry::is_stream).collect();
+    if streams.iter().map(cfb::Entry::len).fold(0, u64::saturating_add) > file.len() as u64 {
+        return Err(io::Error::other("its streams are larger than the file"));
+    }
+    let mut parts = Vec::new();
+    for stream in streams {
+        let path = stream.path().to_string_lossy();
+        let Some((storage, tag)) = path
+            .rsplit_once("/__substg1.0_")
+            .filter(|_| !path.contains("__nameid"))
+        else {
+            continue;
+        };
+        let name = match tag {
+            "0037001F" | "0037001E" => "subject".to_owned(),
+            "1000001F" | "1000001E" | "10130102" => "body".to_owned(),
+            "37010102" => message
+                .text(storage, ATTACHMENT_NAME)?
+                .unwrap_or_else(|| "attachment".to_owned()),
+            _ => continue,
+        };
+        let mut content = if tag.ends_with("001F") {
+            vec![0xff, 0xfe]
+        } else {
+            Vec::new()
+        };
+        message.0.open_stream(stream.path())?.read_to_end(&mut content)?;
+        if !tag.ends_with("0102") {
+            content = values::text::decode_lossy(&content).trim_end_matches('\0').into();
+        }
+        parts.push((name, content));
+    }
+    if !parts.iter().any(|(name, _)| name == "body") && message.0.is_stream("__substg1.0_10090102") {
+        return Err(io::Error::other("its body is only in rich text"));
+    }
+    Ok(parts)
 }
 
 /// An open mail. In its methods, the storage `""` is the mail itself.

@@ -1,9 +1,9 @@
 //! The headers of a mail in text form (RFC 5322).
 
 use mail_parser::decoders::charsets::map::charset_decoder;
-use mail_parser::{DateTime, HeaderName, Message, MessageParser, MimeHeaders as _};
+use mail_parser::{HeaderName, Message, MessageParser, MimeHeaders as _};
 
-use crate::{HEADERS_BYTES_MAX, Headers, lines};
+use crate::{HEADERS_BYTES_MAX, Headers, date, lines};
 
 /// Whether the text begins with headers that only a mail has. A `Date` or a `Subject` alone may begin any note.
 pub(crate) fn is_mail(text: &[u8]) -> bool {
@@ -29,7 +29,8 @@ pub(crate) fn header_name(text: &[u8]) -> Option<&[u8]> {
     let end = text
         .iter()
         .position(|byte| !byte.is_ascii_alphanumeric() && !b"-_.".contains(byte))?;
-    (end > 0 && text[end] == b':').then_some(&text[..end])
+    // The obsolete syntax allows spaces before the colon.
+    (end > 0 && text[end..].iter().find(|byte| !b" \t".contains(byte)) == Some(&b':')).then_some(&text[..end])
 }
 
 /// None if the text has no header of a mail.
@@ -64,13 +65,23 @@ pub(crate) fn headers(text: &[u8]) -> Option<Headers> {
             "only the first {HEADERS_BYTES_MAX} bytes of the headers are read"
         ));
     }
-    let date = message.date().and_then(rfc3339);
+    let date = message.header_raw(HeaderName::Date).and_then(date::parse);
     if date.is_none() && count(&HeaderName::Date) > 0 {
-        notes.push("the mail's Date is no valid date, and is left out".to_owned());
+        notes.push("the mail's Date is no valid date with a known time zone, and is left out".to_owned());
+    }
+    let from_all = addresses(&message, &HeaderName::From);
+    if from_all.len() < count(&HeaderName::From) {
+        notes.push("the mail has a From header without an address".to_owned());
+    }
+    if message
+        .subject()
+        .is_some_and(|subject| subject.contains('\u{fffd}'))
+    {
+        notes.push("the mail's Subject has characters that cannot be decoded".to_owned());
     }
     Some(Headers {
         from: None,
-        from_all: addresses(&message, &HeaderName::From),
+        from_all,
         to: addresses(&message, &HeaderName::To),
         subject: message.subject().map(str::to_owned),
         message_uid: message.message_id().map(str::to_owned),
@@ -79,14 +90,7 @@ pub(crate) fn headers(text: &[u8]) -> Option<Headers> {
     })
 }
 
-/// None for a date that does not exist.
-pub(crate) fn rfc3339(date: &DateTime) -> Option<String> {
-    // `is_valid` allows 31 days in every month.
-    let exists = date.is_valid() && DateTime::from_timestamp(date.to_timestamp_local()).day == date.day;
-    exists.then(|| date.to_rfc3339())
-}
-
-fn header_block(text: &[u8]) -> &[u8] {
+pub(crate) fn header_block(text: &[u8]) -> &[u8] {
     let text = &text[..text.len().min(HEADERS_BYTES_MAX)];
     let headers = lines(text).take_while(|line| !matches!(*line, b"\n" | b"\r\n"));
     &text[..headers.map(<[u8]>::len).sum()]
@@ -106,7 +110,25 @@ fn decoded(block: &[u8]) -> String {
         Some(decode) if std::str::from_utf8(line).is_err() || line.contains(&0x1b) => decode(line),
         _ => values::text::decode_lossy(line).into_owned(),
     };
-    lines(block).map(decode).collect()
+    lines(block).map(decode).map(standard_spelling).collect()
+}
+
+/// Rewrites what the parser would misread: Outlook's `Name [mailto:ADDRESS]`, and Windows' names of charsets.
+fn standard_spelling(mut line: String) -> String {
+    if (line.starts_with("From:") || line.starts_with("To:"))
+        && line.contains("[mailto:")
+        && !line.contains('<')
+    {
+        line = line.replace("[mailto:", "<").replace(']', ">");
+    }
+    for (alias, name) in [
+        ("=?cp932?", "=?shift_jis?"),
+        ("=?cp949?", "=?euc-kr?"),
+        ("=?cp950?", "=?big5?"),
+    ] {
+        line = line.replace(alias, name).replace(&alias.to_uppercase(), name);
+    }
+    line
 }
 
 fn addresses(message: &Message<'_>, name: &HeaderName<'_>) -> Vec<String> {

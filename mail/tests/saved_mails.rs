@@ -2,7 +2,7 @@
 
 use std::io::{Cursor, Write as _};
 
-use mail::{Headers, MailError, OUTLOOK, RFC822, headers, recognize, split_mbox};
+use mail::{Headers, MailError, OUTLOOK, RFC822, headers, parts, recognize, split_mbox};
 
 const MAIL: &str = "From: Anna <anna@EXAMPLE.org>\r\nTo: b@example.org\r\nSubject: Grüße\r\n\
     Message-ID: <1@example.org>\r\nDate: Tue, 24 Nov 2026 10:00:00 +0000\r\n\r\nhello\r\n";
@@ -56,6 +56,11 @@ fn text_is_read_in_every_encoding() {
         MAIL.chars().map(|latin1| latin1 as u8).collect(),
         MAIL.replace('\n', "").into(),
         utf16(MAIL),
+        MAIL.replace(": ", " : ").into(),
+        MAIL.replace("<anna@EXAMPLE.org>", "[mailto:anna@example.org]")
+            .into(),
+        format!("{}  \n{MAIL}<?xml", MAIL.len()).into(),
+        format!("{SEPARATOR}>{SEPARATOR}{MAIL}").into(),
         utf16(&format!("\u{feff}{MAIL}")),
     ] {
         assert_eq!(recognize(&file), Some(RFC822), "{}", file.escape_ascii());
@@ -67,6 +72,7 @@ fn text_is_read_in_every_encoding() {
 fn subjects_are_decoded_from_any_charset() {
     for (file, subject) in [
         (&b"Subject: =?shift_jis?Q?=93=FA=96=7B?=\n"[..], "日本"),
+        (b"Subject: =?CP932?Q?=93=FA=96=7B?=\n", "日本"),
         (b"Subject: =?gb2312?Q?=D6=D0=CE=C4?=\n", "中文"),
         (
             b"Subject: \xc4\xe0\nContent-Type: text/plain; charset=windows-1251\n",
@@ -82,6 +88,8 @@ fn both_senders_are_reported() {
     let read = headers(format!("From: boss@example.org\r\n{MAIL}").as_bytes()).unwrap();
     assert_eq!(read.from_all, ["boss@example.org", "anna@example.org"]);
     assert!(read.notes[0].contains("boss@example.org, anna@example.org"));
+    let read = headers(format!("From: CEO\r\n{MAIL}").as_bytes()).unwrap();
+    assert!(read.notes[0].contains("without an address"));
 }
 
 #[test]
@@ -90,6 +98,8 @@ fn an_invalid_date_is_left_out() {
         "30 Feb 2026 10:00:00 +0000",
         "24 Nov 2026 25:61:00 +0000",
         "yesterday",
+        "24 Nov 2026 10:00:00 IST",
+        "24 Nov 2026 10:00:00",
     ] {
         let read = headers(format!("Subject: a\nDate: {date}\n").as_bytes()).unwrap();
         assert_eq!(read.date, None, "{date}");
@@ -162,5 +172,45 @@ fn outlook_mails_are_read_with_and_without_transport_headers() {
     for file in [received, internal] {
         assert_eq!(recognize(&file), Some(OUTLOOK));
         assert_eq!(headers(&file).unwrap(), expected());
+    }
+}
+
+#[test]
+fn dates_keep_their_hour_and_zone() {
+    for (date, expected) in [
+        ("Tue, 1 Jul 2025 08:30:00 CEST", "08:30:00+02:00"),
+        ("1 Jul 25 8:30 PM +0100 (BST)", "20:30:00+01:00"),
+        ("1 Jul 125 12:30 AM EST", "00:30:00-05:00"),
+        ("1 Jul 2025 08:30:07 GMT+0530", "08:30:07+05:30"),
+    ] {
+        let read = headers(format!("Date: {date}\n").as_bytes()).unwrap();
+        assert_eq!(read.date, Some(format!("2025-07-01T{expected}")));
+    }
+}
+
+#[test]
+fn parts_are_decoded_and_have_no_envelope() {
+    let mime = "From: a@example.org\nSubject: s\nContent-Type: multipart/mixed; boundary=b\n\n\
+        --b\nContent-Transfer-Encoding: quoted-printable\n\nid=3D=\n5\n\
+        --b\nContent-Type: application/zip; name=a.zip\nContent-Transfer-Encoding: base64\n\naGk=\n--b--\n";
+    let outlook = compound(&[
+        ("__properties_version1.0", vec![0; 32]),
+        ("__substg1.0_1000001F", utf16("id=5")),
+        ("__attach_version1.0_#00000000/__substg1.0_37010102", b"hi".into()),
+    ]);
+    for (file, expected) in [
+        (mime.as_bytes(), "subject: s, body: id=5, a.zip: hi"),
+        (&outlook, "body: id=5, attachment: hi"),
+        (
+            b"From: a@example.org\nSubject: s\nIP: 192.0.2.1\n",
+            "subject: s, text: IP: 192.0.2.1",
+        ),
+        (b"192.0.2.1", ""),
+    ] {
+        let parts = parts(file).unwrap().into_iter();
+        let texts: Vec<_> = parts
+            .map(|(name, content)| format!("{name}: {}", content.trim_ascii().escape_ascii()))
+            .collect();
+        assert_eq!(texts.join(", "), expected);
     }
 }
