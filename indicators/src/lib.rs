@@ -1,26 +1,30 @@
 //! Indicators of compromise, from the lists that people have to the set that agents match against.
 //!
-//! - [`List`] reads text, tables, JSON, STIX 2.1 and MISP, and reports what it took and what it left out.
+//! - [`List`] reads text, tables, documents, JSON, XML, STIX and MISP, and reports what it took and what it left out.
 //! - [`Set`] is the compact form that travels as evidence.
 //! - [`Set::find_in_text`] finds addresses, domains, URLs and email addresses in logs and command lines.
 //!
 //! # Invariants
 //! - Indicators are in the canonical form of `values`, so equal lists give the same set, byte for byte.
 //! - References and comments never become indicators.
+//! - A value that looks like an indicator is taken, left out on purpose, or counted by [`List::unread`].
 //! - The crate is pure: it opens no file.
 
+mod collector;
 mod list;
 mod read;
 mod set;
 mod text;
 
-pub use list::{LeftOut, List, ReadError, Report};
+pub use list::{LeftOut, List, ReadError, Report, Unpack};
 pub use set::{InvalidSet, Set};
 
 /// The most indicators in one set.
 pub const INDICATORS_MAX: usize = 1_000_000;
 /// The largest set, which is the largest file that the cluster takes.
 pub const SET_BYTES_MAX: usize = 100 << 20;
+/// The most bytes that are unpacked from one file.
+pub const UNPACKED_BYTES_MAX: usize = 512 << 20;
 /// The longest indicator.
 pub const INDICATOR_BYTES_MAX: usize = 4096;
 

@@ -1,25 +1,25 @@
 //! The indicators of one or more files, with a report about each file.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Display;
 
-use crate::read::classify::{Candidate, Hint, classify};
-use crate::{INDICATORS_MAX, Kind, SET_BYTES_MAX, read, set};
+use crate::collector::Collector;
+use crate::{INDICATORS_MAX, Kind, SET_BYTES_MAX, UNPACKED_BYTES_MAX, read, set};
 
-/// A report names this many entries that were left out, and counts the others.
-const LEFT_OUT_MAX: usize = 1000;
-const QUOTED_CHARS_MAX: usize = 100;
+/// Splits a container that this crate does not know, such as a mail, into named parts. Another file has no parts.
+pub type Unpack = fn(&[u8]) -> Result<Vec<(String, Vec<u8>)>, String>;
 
 /// Distinct indicators by kind.
 #[derive(Debug, Default)]
 pub struct List {
-    values: [BTreeSet<String>; Kind::ALL.len()],
+    pub(crate) values: [BTreeSet<String>; Kind::ALL.len()],
+    /// Unread values, in canonical form if they have one. A later file may still add them to the list.
+    pub(crate) unread: BTreeSet<String>,
 }
 
 /// The result of reading one file.
 #[derive(Debug, Default)]
 pub struct Report {
-    /// `text`, `table`, `json`, `stix` or `misp`.
+    /// `text`, `table`, `json`, `xml`, `stix` or `misp`; `parts` for a mail, an archive or a document.
     pub format: &'static str,
     /// The number of new indicators of each kind.
     pub counts: BTreeMap<Kind, usize>,
@@ -28,9 +28,12 @@ pub struct Report {
     pub refanged: usize,
     /// Lines that are comments.
     pub comments: usize,
-    /// The first entries that were left out.
+    /// The first entries that are harmless text, or were left out on purpose.
     pub left_out: Vec<LeftOut>,
     pub left_out_total: usize,
+    /// The first values that look like indicators and were not taken.
+    pub unread: Vec<LeftOut>,
+    pub unread_total: usize,
     /// Columns and JSON fields that were not read.
     pub ignored_columns: BTreeSet<String>,
     /// Interpretations that the reader should know of, and how often each was made.
@@ -40,7 +43,7 @@ pub struct Report {
 /// An entry that did not become an indicator.
 #[derive(Debug)]
 pub struct LeftOut {
-    /// `line 7`, or in JSON a path such as `.objects[3]`.
+    /// `line 7`, or in JSON a path such as `.objects[3]`. The name of a sheet or attachment comes first.
     pub place: String,
     pub text: String,
     pub reason: String,
@@ -49,8 +52,12 @@ pub struct LeftOut {
 /// Why a file cannot be used at all.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    #[error("it is {0}, not a list in text, CSV or JSON: {1}")]
+    #[error("it is {0}: {1}")]
     Format(&'static str, &'static str),
+    #[error("it cannot be unpacked: {0}")]
+    Unpack(String),
+    #[error("it unpacks to more than {UNPACKED_BYTES_MAX} bytes: split the list")]
+    UnpacksTooLarge,
     #[error("its JSON is not valid: {0}")]
     Json(String),
     #[error("it has no column `{name}`; its columns are: {known}")]
@@ -68,20 +75,28 @@ impl List {
     /// # Errors
     /// The file is in no known format, lacks a named column, or makes the list too long.
     pub fn read(&mut self, content: &[u8], columns: &[String]) -> Result<Report, ReadError> {
-        let mut collector = Collector {
-            list: self,
-            report: Report::default(),
-            obeys_to_ids: columns.is_empty(),
-            has_unflagged: false,
-        };
-        read::read(content, columns, &mut collector)?;
+        self.read_with(content, columns, |_| Ok(Vec::new()))
+    }
+
+    /// Like [`List::read`], with one more kind of container.
+    ///
+    /// # Errors
+    /// As for [`List::read`].
+    pub fn read_with(
+        &mut self,
+        content: &[u8],
+        columns: &[String],
+        unpack: Unpack,
+    ) -> Result<Report, ReadError> {
+        let mut collector = Collector::new(self, columns.is_empty());
+        read::parts::read(content, columns, unpack, &mut collector)?;
         // Many published MISP events do not use the flag at all.
-        if collector.has_unflagged && collector.report.counts.is_empty() && collector.report.duplicates == 0 {
-            (collector.report, collector.obeys_to_ids) = (Report::default(), false);
+        if collector.has_unflagged && collector.is_empty() {
+            collector = Collector::new(self, false);
             collector.note("no indicator has `to_ids` on, so the flag is ignored");
-            read::read(content, columns, &mut collector)?;
+            read::parts::read(content, columns, unpack, &mut collector)?;
         }
-        let report = collector.report;
+        let report = collector.finish();
         match self.len() {
             count if count > INDICATORS_MAX => Err(ReadError::TooMany(count)),
             _ => Ok(report),
@@ -91,6 +106,19 @@ impl List {
     /// The indicators of a kind.
     pub fn of(&self, kind: Kind) -> &BTreeSet<String> {
         &self.values[kind as usize]
+    }
+
+    /// The number of values in all files that look like indicators, and were neither taken nor left out on purpose.
+    pub fn unread(&self) -> usize {
+        self.unread.iter().filter(|value| !self.covers(value)).count()
+    }
+
+    /// Whether the list has this canonical value, or the host of this URL.
+    pub(crate) fn covers(&self, value: &str) -> bool {
+        let host = read::suspects::host_of(value);
+        self.values
+            .iter()
+            .any(|values| values.contains(value) || values.contains(host))
     }
 
     /// The number of indicators.
@@ -112,91 +140,5 @@ impl List {
             bytes if bytes.len() > SET_BYTES_MAX => Err(ReadError::TooLarge(bytes.len())),
             bytes => Ok(bytes),
         }
-    }
-}
-
-/// Receives the entries of one file from the reader of its format.
-pub(crate) struct Collector<'a> {
-    list: &'a mut List,
-    pub(crate) report: Report,
-    /// Values without MISP's flag `to_ids` are left out.
-    pub(crate) obeys_to_ids: bool,
-    has_unflagged: bool,
-}
-
-impl Collector<'_> {
-    /// Takes a field that is meant to hold one or more indicators.
-    pub(crate) fn take(&mut self, place: &dyn Display, text: &str, hint: Hint) {
-        let reason = match classify(text, hint) {
-            Ok(candidate) => return self.add(candidate),
-            Err(reason) => reason,
-        };
-        let parts: Vec<_> = read::lines::words(text)
-            .map(|word| (word, classify(word, hint)))
-            .collect();
-        if hint == Hint::File || parts.iter().all(|(_, part)| part.is_err()) {
-            return self.leave_out(place, text, reason);
-        }
-        let mut is_sentence = false;
-        for (word, part) in parts {
-            is_sentence |= part.is_err();
-            match part {
-                Ok(candidate) if !is_sentence || candidate.is_unmistakable() => self.add(candidate),
-                Ok(_) => self.leave_out(place, word, read::lines::MAYBE_REFERENCE),
-                Err(reason) => self.leave_out(place, word, reason),
-            }
-        }
-    }
-
-    pub(crate) fn add(&mut self, candidate: Candidate) {
-        self.report.refanged += usize::from(candidate.was_defanged);
-        if let Some(note) = candidate.note {
-            self.note(note);
-        }
-        if let Some(name) = candidate.also_filename {
-            self.insert(Kind::Filename, name);
-        }
-        if !self.insert(candidate.kind, candidate.value) {
-            self.report.duplicates += 1;
-        }
-    }
-
-    pub(crate) fn note(&mut self, note: &'static str) {
-        *self.report.notes.entry(note).or_default() += 1;
-    }
-
-    pub(crate) fn leave_out(&mut self, place: &dyn Display, text: &str, reason: impl Display) {
-        self.report.left_out_total += 1;
-        if self.report.left_out.len() < LEFT_OUT_MAX {
-            self.report.left_out.push(LeftOut {
-                place: place.to_string(),
-                text: text.trim().chars().take(QUOTED_CHARS_MAX).collect(),
-                reason: reason.to_string(),
-            });
-        }
-    }
-
-    pub(crate) fn leave_out_unflagged(&mut self, place: &dyn Display, text: &str) {
-        self.has_unflagged = true;
-        self.leave_out(
-            place,
-            text,
-            "`to_ids` is off; name the column `value` to take it anyway",
-        );
-    }
-
-    pub(crate) fn ignore_column(&mut self, name: &str) {
-        let ignored = &mut self.report.ignored_columns;
-        if ignored.len() < LEFT_OUT_MAX && !ignored.contains(name) {
-            ignored.insert(name.to_owned());
-        }
-    }
-
-    fn insert(&mut self, kind: Kind, value: String) -> bool {
-        let is_new = self.list.values[kind as usize].insert(value);
-        if is_new {
-            *self.report.counts.entry(kind).or_default() += 1;
-        }
-        is_new
     }
 }

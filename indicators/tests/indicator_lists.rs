@@ -51,7 +51,7 @@ fn mixed_lines_are_told_apart_and_counted() {
          email=a@evil.example path=/tmp/.x/run filename=evil.exe",
     );
     assert_eq!((report.duplicates, report.refanged, report.comments), (1, 1, 1));
-    assert_eq!(places(&report), ["line 4", "line 13", "line 14"]);
+    assert_eq!((places(&report), report.unread_total), (vec!["line 14"], 2));
     check(
         "a.example, 192.0.2.1,b.example",
         "ip=192.0.2.1 domain=a.example domain=b.example",
@@ -205,7 +205,7 @@ fn stix_gives_equalities_and_observables() {
     );
     assert_eq!(
         places(&report),
-        [2, 3, 4, 5, 6].map(|index| format!(".objects[{index}]"))
+        [2, 3, 4, 5].map(|index| format!(".objects[{index}]"))
     );
 }
 

@@ -58,10 +58,16 @@ impl Inputs {
                 _ if sets.contains(name) && texts.iter().any(|text| text.starts_with('@')) => {
                     let list = read_indicators(name, &texts, &mut inputs.notes)?;
                     inputs.set_indicators(name, &list)?;
+                    inputs.set_unread(manifest, name, list.unread());
                     continue;
                 }
-                [text] if rules.contains(name) && text.starts_with('@') => read_text(&text[1..])?.into(),
-                _ => value(manifest, name, &texts, &mut inputs.notes)?,
+                [text] if rules.contains(name) && text.starts_with('@') => read_rules(&text[1..])?.into(),
+                _ => {
+                    let mut unread = 0;
+                    let value = value(manifest, name, &texts, &mut inputs.notes, &mut unread)?;
+                    inputs.set_unread(manifest, name, unread);
+                    value
+                }
             };
             inputs.values.insert(name.to_owned(), value);
         }
@@ -86,6 +92,7 @@ impl Inputs {
                 &mut inputs.notes,
             )?;
             inputs.set_indicators(name, &list)?;
+            inputs.set_unread(manifest, name, list.unread());
         }
         Ok(inputs)
     }
@@ -168,6 +175,14 @@ impl Inputs {
         Ok(())
     }
 
+    /// Tells a playbook that asks for it how many values of a list are not searched for. A given number stays.
+    fn set_unread(&mut self, manifest: &Manifest, name: &str, count: usize) {
+        let name = format!("{name}_unread");
+        if count > 0 && manifest.inputs.contains_key(name.as_str()) {
+            self.values.entry(name).or_insert(count.into());
+        }
+    }
+
     fn set_evidence(&mut self, name: &str, upload: Upload) {
         let sha256 = hex::encode(Sha256::digest(&upload.content));
         self.values
@@ -194,6 +209,15 @@ fn read_text(path: &str) -> Result<String> {
     CliError::decode("read", Path::new(path), &lists::content(Path::new(path))?)
 }
 
+fn read_rules(path: &str) -> Result<String> {
+    let text = read_text(path)?;
+    if text.trim().is_empty() {
+        return Err(CliError::invalid(format!("{path} has no YARA rule"))
+            .with_hint("check the download, or leave out the input"));
+    }
+    Ok(text)
+}
+
 fn by_name(arguments: &[String]) -> Result<Vec<(&str, Vec<&str>)>> {
     let mut given: Vec<(&str, Vec<&str>)> = Vec::new();
     for text in arguments {
@@ -209,9 +233,25 @@ fn by_name(arguments: &[String]) -> Result<Vec<(&str, Vec<&str>)>> {
     Ok(given)
 }
 
-fn value(manifest: &Manifest, name: &str, texts: &[&str], notes: &mut Vec<String>) -> Result<Value> {
+fn value(
+    manifest: &Manifest,
+    name: &str,
+    texts: &[&str],
+    notes: &mut Vec<String>,
+    unread: &mut usize,
+) -> Result<Value> {
     let input = manifest.inputs.get(name);
     let kind = input.map(|input| &input.kind);
+    if matches!(kind, Some(Type::Path))
+        || matches!(kind, Some(Type::List(item)) if matches!(**item, Type::Path))
+    {
+        let odd = texts
+            .iter()
+            .filter(|text| text.contains(",/") || text.contains(", /") || text.trim() != **text);
+        notes.extend(odd.map(|text| {
+            format!("warning: input `{name}` gets {text:?} as one path, with its commas and spaces; for several, repeat --input")
+        }));
+    }
     let Some(Type::List(item)) = kind else {
         return match texts {
             [text] => typed(name, kind, text),
@@ -226,7 +266,7 @@ fn value(manifest: &Manifest, name: &str, texts: &[&str], notes: &mut Vec<String
                 || file == "-"
                 || Path::new(file_and_column(file).0).exists()
             {
-                let read = read_items(name, item, file, notes)?;
+                let read = read_items(name, item, file, notes, unread)?;
                 if let Some(max) = input
                     .and_then(|input| input.max)
                     .filter(|max| read.len() as f64 > *max)
@@ -241,7 +281,7 @@ fn value(manifest: &Manifest, name: &str, texts: &[&str], notes: &mut Vec<String
                 continue;
             }
             notes.push(format!(
-                "note: there is no file {file}, so input `{name}` gets the text `{text}`"
+                "warning: there is no file {file}, so input `{name}` gets the text `{text}`"
             ));
         }
         match typed(name, if text.starts_with('[') { kind } else { Some(item) }, text)? {
@@ -269,7 +309,14 @@ fn typed(name: &str, kind: Option<&Type>, text: &str) -> Result<Value> {
 }
 
 /// The items of a list from a file: the indicators of the list's type, or for other types the lines.
-fn read_items(name: &str, item: &Type, file: &str, notes: &mut Vec<String>) -> Result<Vec<Value>> {
+/// Adds to `unread` the unread values and the indicators of other types.
+fn read_items(
+    name: &str,
+    item: &Type,
+    file: &str,
+    notes: &mut Vec<String>,
+    unread: &mut usize,
+) -> Result<Vec<Value>> {
     let wanted: &[Kind] = match item {
         Type::Sha256 => &[Kind::Sha256],
         Type::Ip => &[Kind::Ip],
@@ -299,6 +346,12 @@ fn read_items(name: &str, item: &Type, file: &str, notes: &mut Vec<String>) -> R
             _ => Value::from(value.as_str()),
         }));
     }
+    *unread += list.unread() + list.len() - items.len();
+    if items.len() < list.len() {
+        notes.push(format!(
+            "warning: the result covers only a part of {file}; `cordon hunt` searches for every kind"
+        ));
+    }
     if items.is_empty() {
         return Err(
             CliError::invalid(format!("{file} has no {} for input `{name}`", wanted[0].name()))
@@ -316,9 +369,21 @@ fn read_lines(name: &str, item: &Type, file: &str, notes: &mut Vec<String>) -> R
         .filter(|line| !line.is_empty() && !line.starts_with('#'));
     let items = match typed(name, None, &text)? {
         Value::Array(items) => items,
-        _ => lines
-            .map(|line| typed(name, Some(item), line))
-            .collect::<Result<_>>()?,
+        _ => {
+            let is_row = |line: &&str| line.contains([',', ';', '\t', '"']) || line.contains(" #");
+            if let Some(line) = lines
+                .clone()
+                .find(is_row)
+                .filter(|_| !matches!(item, Type::Json | Type::Map(_) | Type::List(_)))
+            {
+                notes.push(format!(
+                    "warning: each whole line of {file} is one item, also `{line}`; for a column of a table, write @{file}#COLUMN"
+                ));
+            }
+            lines
+                .map(|line| typed(name, Some(item), line))
+                .collect::<Result<_>>()?
+        }
     };
     if items.is_empty() {
         return Err(CliError::invalid(format!(

@@ -2,7 +2,7 @@
 
 use std::{fs::File, io, path::Path};
 
-use indicators::{List, Report};
+use indicators::{LeftOut, List, Report};
 use serde_json::{Map, Value, json};
 
 use super::submission::bounded;
@@ -12,8 +12,9 @@ use crate::{
 };
 
 const FILE_BYTES_MAX: u64 = 512 << 20;
-/// The summary names this many entries that were left out.
-const LEFT_OUT_SHOWN_MAX: usize = 20;
+/// The summary names this many entries that were left out, and this many unread ones.
+const LEFT_OUT_SHOWN_MAX: usize = 10;
+const UNREAD_SHOWN_MAX: usize = 20;
 
 /// The content of a file, or for `-` of standard input.
 pub(super) fn content(path: &Path) -> Result<Vec<u8>> {
@@ -36,7 +37,9 @@ pub(super) fn add(
     notes: &mut Vec<String>,
 ) -> Result<Value> {
     let report = list
-        .read(content, columns)
+        .read_with(content, columns, |file| {
+            mail::parts(file).map_err(|error| error.to_string())
+        })
         .map_err(|error| CliError::invalid(format!("cannot use {name}: {error}")))?;
     notes.extend(summary(name, &report));
     if report.counts.is_empty() && report.duplicates == 0 {
@@ -50,14 +53,16 @@ pub(super) fn add(
         .iter()
         .map(|(kind, count)| (kind.name().to_owned(), json!(count)))
         .collect();
-    let left_out: Vec<_> = report
-        .left_out
-        .iter()
-        .map(|entry| json!({"place": entry.place, "text": entry.text, "reason": entry.reason}))
-        .collect();
+    let entries = |entries: &[LeftOut]| -> Vec<Value> {
+        entries
+            .iter()
+            .map(|entry| json!({"place": entry.place, "text": entry.text, "reason": entry.reason}))
+            .collect()
+    };
     Ok(json!({
         "file": name, "format": report.format, "counts": counts, "duplicates": report.duplicates,
-        "refanged": report.refanged, "comments": report.comments, "left_out": left_out,
+        "refanged": report.refanged, "comments": report.comments, "left_out": entries(&report.left_out),
+        "unread": entries(&report.unread), "unread_total": report.unread_total,
         "left_out_total": report.left_out_total, "ignored_columns": report.ignored_columns, "notes": report.notes,
     }))
 }
@@ -90,18 +95,12 @@ fn summary(name: &str, report: &Report) -> Vec<String> {
             report.left_out_total
         ),
     ];
-    for entry in report.left_out.iter().take(LEFT_OUT_SHOWN_MAX) {
-        lines.push(format!(
-            "  left out, {}: `{}`: {}",
-            entry.place, entry.text, entry.reason
-        ));
-    }
-    if report.left_out_total > LEFT_OUT_SHOWN_MAX {
-        let more = report.left_out_total - LEFT_OUT_SHOWN_MAX;
-        lines.push(format!(
-            "  and {more} more: see `cordon hunt FILE --dry-run -o json`"
-        ));
-    }
+    lines.extend(first_entries(
+        "left out",
+        &report.left_out,
+        report.left_out_total,
+        LEFT_OUT_SHOWN_MAX,
+    ));
     if !report.ignored_columns.is_empty() {
         let columns: Vec<_> = report.ignored_columns.iter().map(String::as_str).collect();
         lines.push(format!("  columns not read: {}", columns.join(", ")));
@@ -112,5 +111,31 @@ fn summary(name: &str, report: &Report) -> Vec<String> {
             .iter()
             .map(|(note, times)| format!("  note ({times}x): {note}")),
     );
+    if report.unread_total > 0 {
+        lines.push(format!(
+            "warning: {name} has {} that will not be searched for",
+            plural(report.unread_total as u32, "possible indicator")
+        ));
+        lines.extend(first_entries(
+            "unread",
+            &report.unread,
+            report.unread_total,
+            UNREAD_SHOWN_MAX,
+        ));
+    }
+    lines
+}
+
+fn first_entries(label: &str, entries: &[LeftOut], total: usize, shown_max: usize) -> Vec<String> {
+    let shown = entries.iter().take(shown_max);
+    let mut lines: Vec<_> = shown
+        .map(|entry| format!("  {label}, {}: `{}`: {}", entry.place, entry.text, entry.reason))
+        .collect();
+    if total > shown_max {
+        lines.push(format!(
+            "  and {} more: see `cordon hunt FILE --dry-run -o json`",
+            total - shown_max
+        ));
+    }
     lines
 }

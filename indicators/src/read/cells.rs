@@ -2,7 +2,9 @@
 
 use std::borrow::Cow;
 
+use super::archive::Budget;
 use super::{Line, comment};
+use crate::ReadError;
 
 pub(super) struct Row<'a> {
     pub(super) line: Line,
@@ -50,9 +52,35 @@ pub(super) fn rows(mut text: &str, delimiter: char) -> impl Iterator<Item = Row<
     rows.filter(|row| row.text.contains(char::is_alphanumeric))
 }
 
+/// Appends a row with tabs between its cells. A single cell is written as text, because it may hold a pasted list.
+pub(super) fn write_row(
+    cells: &[impl AsRef<str>],
+    table: &mut String,
+    budget: &mut Budget,
+) -> Result<(), ReadError> {
+    for (index, cell) in cells.iter().enumerate() {
+        let cell = cell.as_ref().trim();
+        budget.spend(cell.len() + 1)?;
+        if index > 0 {
+            table.push('\t');
+        }
+        if cells.len() > 1 && (cell.contains(['\t', '\n', '"']) || comment(cell).is_some()) {
+            table.extend(["\"", &cell.replace('"', "\"\""), "\""]);
+        } else {
+            table.push_str(cell);
+        }
+    }
+    table.push('\n');
+    Ok(())
+}
+
 /// The cells of the first row, and the text after it.
 fn split_row(mut text: &str, delimiter: char) -> (Vec<Cow<'_, str>>, &str) {
     let mut cells = Vec::new();
+    // Jira doubles the bars of a header.
+    let is_doubled = delimiter == '|'
+        && text.starts_with("||")
+        && text.lines().next().is_some_and(|line| line.ends_with("||"));
     loop {
         let (cell, rest) = quoted(text, delimiter).unwrap_or_else(|| {
             let (cell, rest) = text.split_at(text.find([delimiter, '\n']).unwrap_or(text.len()));
@@ -60,6 +88,7 @@ fn split_row(mut text: &str, delimiter: char) -> (Vec<Cow<'_, str>>, &str) {
         });
         cells.push(cell);
         match rest.strip_prefix(delimiter) {
+            Some(rest) if is_doubled => text = rest.strip_prefix('|').unwrap_or(rest),
             Some(rest) => text = rest,
             None => return (cells, rest.strip_prefix('\n').unwrap_or(rest)),
         }

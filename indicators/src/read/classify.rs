@@ -1,15 +1,20 @@
 //! Decides which kind of indicator one value is.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 
-use ipnet::IpNet;
+use ipnet::{IpNet, Ipv4Subnets};
 
 use crate::{INDICATOR_BYTES_MAX, Kind};
 
-pub(super) const UNRECOGNISED: &str = "not a hash, address, domain, URL, email address or path";
+pub(crate) const UNRECOGNISED: &str = "not a hash, address, domain, URL, email address or path";
 pub(super) const WINDOWS_PATH: &str = "a Windows path or registry key; agents run on Linux";
 pub(super) const PORT_IGNORED: &str = "a port was dropped: the host is searched for on every port";
 const EVERY_ADDRESS: &str = "it stands for every address";
+const EMPTY_HASH: &str = "the hash of every empty file";
+const HASH_CUT: &str = "a hash that was cut short";
+const HASH_LENGTH: &str = "not the length of a SHA-256 (64), SHA-1 (40) or MD5 (32)";
+const INVALID_ADDRESS: &str = "not an IP address: four numbers up to 255, without leading zeros";
+const INVALID_NETWORK: &str = "write it as a network such as 192.0.2.0/24";
 
 /// Extensions of files that are not top-level domains.
 const EXTENSIONS: &[&str] = &[
@@ -46,8 +51,8 @@ pub(crate) struct Candidate {
     pub(crate) value: String,
     pub(crate) was_defanged: bool,
     pub(crate) note: Option<&'static str>,
-    /// The value as it was written, if it can be a file name as well as a domain.
-    pub(crate) also_filename: Option<String>,
+    /// Further indicators that the value stands for: a domain as a file name, or the rest of a range.
+    pub(crate) also: Vec<(Kind, String)>,
 }
 
 impl Candidate {
@@ -57,7 +62,7 @@ impl Candidate {
             value: value.into(),
             was_defanged: false,
             note: None,
-            also_filename: None,
+            also: Vec::new(),
         }
     }
 
@@ -65,6 +70,20 @@ impl Candidate {
     pub(crate) fn is_unmistakable(&self) -> bool {
         self.was_defanged || self.kind.is_hash() || self.kind.is_address()
     }
+
+    pub(super) fn may_name_file(&self) -> bool {
+        self.kind.names_file() || self.also.iter().any(|(kind, _)| kind.names_file())
+    }
+}
+
+/// Whether a reason of [`classify`] means that a search for the value would be useless.
+pub(crate) fn is_deliberate(reason: &str) -> bool {
+    [WINDOWS_PATH, EVERY_ADDRESS, EMPTY_HASH].contains(&reason)
+}
+
+/// Whether a reason of [`classify`] means that the value is a damaged hash or address.
+pub(super) fn is_damaged(reason: &str) -> bool {
+    [HASH_CUT, HASH_LENGTH, INVALID_ADDRESS, INVALID_NETWORK].contains(&reason)
 }
 
 /// The indicator that a text is, or the reason why it is none.
@@ -100,20 +119,21 @@ fn hash(text: &str) -> Option<Result<Candidate, &'static str>> {
             .or(text.strip_prefix("0x"))
             .unwrap_or(text),
     };
-    let whole = digits.trim_end_matches(['.', '…']);
-    if whole.len() < 20 || !whole.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+    let (whole, tail) = digits.split_at(digits.bytes().take_while(u8::is_ascii_hexdigit).count());
+    let is_cut = whole.len() >= 6 && (tail.starts_with("..") || tail.starts_with('…'));
+    if !is_cut && (whole.len() < 20 || !tail.is_empty()) {
         return None;
     }
     let kind = match whole.len() {
-        _ if whole != digits => return Some(Err("a hash that was cut short")),
         64 => Kind::Sha256,
+        _ if is_cut => return Some(Err(HASH_CUT)),
         40 => Kind::Sha1,
         32 => Kind::Md5,
-        _ => return Some(Err("not the length of a SHA-256 (64), SHA-1 (40) or MD5 (32)")),
+        _ => return Some(Err(HASH_LENGTH)),
     };
     let value = whole.to_ascii_lowercase();
     Some(match EMPTY_FILE.contains(&value.as_str()) {
-        true => Err("the hash of every empty file"),
+        true => Err(EMPTY_HASH),
         false => Ok(Candidate::new(kind, value)),
     })
 }
@@ -134,7 +154,7 @@ fn file_or_network(text: &str, was_defanged: bool) -> Result<Candidate, &'static
     }
     let both = network(text).map(|domain| Candidate {
         note: Some("a name such as `run.sh` can be a domain or a file, and is searched for as both"),
-        also_filename: Some(text.to_owned()),
+        also: vec![(Kind::Filename, text.to_owned())],
         ..domain
     });
     both.or_else(|_| file(text))
@@ -146,7 +166,9 @@ fn file(text: &str) -> Result<Candidate, &'static str> {
         .filter(|part| !matches!(*part, "" | "."))
         .collect();
     match parts.as_slice() {
-        _ if text.contains('\\') => Err(WINDOWS_PATH),
+        _ if text.contains('\\') || text.starts_with('%') || text.get(1..3) == Some(":/") => {
+            Err(WINDOWS_PATH)
+        }
         _ if text.contains(['*', '?', '<']) => Err("a pattern; only exact paths and names are searched for"),
         _ if parts.is_empty() || parts.contains(&"..") || text.contains(char::is_control) => {
             Err(UNRECOGNISED)
@@ -158,12 +180,15 @@ fn file(text: &str) -> Result<Candidate, &'static str> {
 }
 
 fn network(text: &str) -> Result<Candidate, &'static str> {
+    if let Some(range) = range(text) {
+        return range;
+    }
     if text.contains(char::is_whitespace) {
         return Err(UNRECOGNISED);
     }
     let url = |text: &str| {
         canonical(values::Kind::Url, text)
-            .map(|url| Candidate::new(Kind::Url, url))
+            .map(|url| Candidate::new(Kind::Url, values::url_with_path(&url)))
             .ok_or("not a valid URL")
     };
     if text.contains("://") {
@@ -188,8 +213,34 @@ fn network(text: &str) -> Result<Candidate, &'static str> {
     host_and_port(text)
 }
 
+/// Reads `192.0.2.10-192.0.2.20` and `192.0.2.10-20`. None: the text is no range.
+fn range(text: &str) -> Option<Result<Candidate, &'static str>> {
+    let (first, last) = text.split_once(['-', '–'])?;
+    let first: Ipv4Addr = first.parse().ok()?;
+    let [a, b, c, d] = first.octets();
+    let last = last
+        .parse()
+        .or_else(|_| last.parse().map(|end| Ipv4Addr::new(a, b, c, end)))
+        .ok()?;
+    // A dash also stands between unrelated addresses.
+    let is_block = d == 0 && last.octets()[3] == 255;
+    if first > last || a == 0 || !(is_block || last.octets().starts_with(&[a, b])) {
+        return Some(Err(INVALID_NETWORK));
+    }
+    let mut networks = Ipv4Subnets::new(first, last, 1).map(|network| match network.prefix_len() {
+        32 => (Kind::Ip, network.addr().to_string()),
+        _ => (Kind::Cidr, network.to_string()),
+    });
+    let (kind, value) = networks.next()?;
+    Some(Ok(Candidate {
+        note: Some("a range of addresses is searched for as the networks that make it up"),
+        also: networks.collect(),
+        ..Candidate::new(kind, value)
+    }))
+}
+
 fn cidr(text: &str) -> Result<Candidate, &'static str> {
-    let network: IpNet = text.parse().map_err(|_| "not a network such as 192.0.2.0/24")?;
+    let network: IpNet = text.parse().map_err(|_| INVALID_NETWORK)?;
     match network.prefix_len() {
         0 => Err(EVERY_ADDRESS),
         length if length == network.max_prefix_len() => host(&network.addr().to_string()),
@@ -217,14 +268,11 @@ fn host(text: &str) -> Result<Candidate, &'static str> {
             false => Ok(Candidate::new(Kind::Ip, address.to_canonical().to_string())),
         };
     }
-    if text.split('.').count() >= 4
-        && text
-            .bytes()
-            .all(|byte| byte.is_ascii_digit() || b".-".contains(&byte))
-    {
-        return Err(
-            "not an IP address: four numbers up to 255, without leading zeros; write a range as a network",
-        );
+    // Versions have longer numbers. A last `x` or `*` stands for a network.
+    let is_octet =
+        |part: &str| matches!(part, "x" | "xxx" | "*") || (part.len() < 4 && part.parse::<u16>().is_ok());
+    if text.split('.').count() == 4 && text.split('.').all(is_octet) {
+        return Err(INVALID_ADDRESS);
     }
     let name = text.trim_start_matches('*').trim_start_matches('.');
     let has_top_level = |name: &String| {

@@ -6,54 +6,124 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value};
 
 use super::classify::{Hint, classify};
-use super::lines::MAYBE_REFERENCE;
 use super::names::{self, Role};
-use super::record::Layout;
-use super::{misp, stix};
-use crate::Kind;
-use crate::list::{Collector, ReadError};
+use super::record::{Layout, exclusion};
+use super::suspects::{MAYBE_REFERENCE, Scrutiny};
+use super::{Line, comment, misp, stix};
+use crate::collector::Collector;
+use crate::{Kind, ReadError};
 
 /// `[2001:db8::1]` and `[Section]` begin text.
-pub(super) fn is_json(text: &str) -> bool {
-    let text = text.trim_start();
+fn is_json(text: &str) -> bool {
+    let text = text.trim_start_matches([' ', '\t']);
     text.starts_with('{')
         || text
             .strip_prefix('[')
             .is_some_and(|rest| rest.trim_start().starts_with(['"', '{', '[', ']']))
 }
 
-pub(super) fn read(text: &str, columns: &[String], out: &mut Collector<'_>) -> Result<(), ReadError> {
+/// Reads each JSON document that begins a line. Returns the text around them, in its lines, or None if there is no JSON.
+pub(super) fn read(
+    text: &str,
+    columns: &[String],
+    out: &mut Collector<'_>,
+) -> Result<Option<String>, ReadError> {
     let mut reader = Reader {
         columns,
         fields: BTreeSet::new(),
     };
-    let mut documents = serde_json::Deserializer::from_str(text).into_iter::<values::json::Strict>();
-    let (mut line, mut offset) = (1, 0);
-    while let Some(document) = documents.next() {
-        let document = document.map_err(|error| ReadError::Json(error.to_string()))?.0;
-        let end = documents.byte_offset();
-        line += text[offset..end].matches('\n').count();
-        let is_only = offset == 0 && text[end..].trim_start().is_empty();
-        offset = end;
-        let place = if is_only {
-            String::new()
-        } else {
-            format!("line {line}")
-        };
-        reader.value(&place, &document, columns.is_empty().then_some(Hint::Any), out);
+    let (mut around, mut copied, mut offset, mut line) = (String::new(), 0, 0, 1);
+    // In a report, braces may also begin source code.
+    let mut has_prose = false;
+    while let Some(first) = text[offset..].split_inclusive('\n').next() {
+        let rest = &text[offset..];
+        match is_json(rest).then(|| first_document(rest)).flatten() {
+            Some(Ok((document, length))) => {
+                if copied == 0 {
+                    out.report.format = "json";
+                }
+                let is_only = copied == 0 && rest[length..].trim_start().is_empty();
+                let place = if is_only {
+                    String::new()
+                } else {
+                    Line(line).to_string()
+                };
+                reader.value(&place, &document, columns.is_empty().then_some(Hint::Any), out);
+                let line_ends = rest[..length].matches('\n').count();
+                around.push_str(&text[copied..offset]);
+                offset += length;
+                if !is_only {
+                    around.push_str(&"\n".repeat(line_ends));
+                }
+                (copied, line) = (offset, line + line_ends);
+            }
+            Some(Err(error)) if !has_prose => {
+                let (in_document, in_file) = (Line(error.line()), Line(error.line() + line - 1));
+                return Err(ReadError::Json(
+                    error
+                        .to_string()
+                        .replace(&in_document.to_string(), &in_file.to_string()),
+                ));
+            }
+            _ => {
+                has_prose = has_prose
+                    || !(first.trim().is_empty() || first.starts_with("```") || comment(first).is_some());
+                (offset, line) = (offset + first.len(), line + 1);
+            }
+        }
     }
-    let exists = |column: &&String| {
-        reader
-            .fields
-            .iter()
-            .any(|field| field.eq_ignore_ascii_case(column))
+    if copied == 0 {
+        return Ok(None);
+    }
+    reader.check_columns()?;
+    Ok(Some(around + &text[copied..]))
+}
+
+pub(super) fn read_value(
+    document: &Value,
+    columns: &[String],
+    out: &mut Collector<'_>,
+) -> Result<(), ReadError> {
+    let mut reader = Reader {
+        columns,
+        fields: BTreeSet::new(),
     };
-    match columns.iter().find(|column| !exists(column)) {
-        Some(name) => Err(ReadError::NoColumn {
-            name: name.clone(),
-            known: Vec::from_iter(reader.fields).join(", "),
-        }),
-        None => Ok(()),
+    reader.value("", document, columns.is_empty().then_some(Hint::Any), out);
+    reader.check_columns()
+}
+
+/// The document with which the text begins, and its length.
+fn first_document(text: &str) -> Option<serde_json::Result<(Value, usize)>> {
+    let mut documents = serde_json::Deserializer::from_str(text).into_iter::<values::json::Strict>();
+    Some(
+        documents
+            .next()?
+            .map(|document| (document.0, documents.byte_offset())),
+    )
+}
+
+/// Reads a field that describes an indicator. Only unmistakable values under names such as `sha256` are taken.
+fn read_details(place: &str, name: &str, value: &Value, out: &mut Collector<'_>) {
+    match value {
+        Value::String(text) => {
+            let candidate = names::hint(name).and_then(|hint| classify(text, hint).ok());
+            match candidate.filter(|candidate| candidate.is_unmistakable()) {
+                Some(candidate) => out.add(&place, candidate),
+                None => out.inspect_field(&place, name, text),
+            }
+        }
+        Value::Array(items) => {
+            for (index, item) in items.iter().enumerate() {
+                read_details(&format!("{place}[{index}]"), name, item, out);
+            }
+        }
+        Value::Object(fields) if names::scrutiny(name) != Scrutiny::Exempt => {
+            for (name, value) in fields {
+                out.inspect(&place, name, Scrutiny::Unmistakable, "the name of a field");
+                read_details(&format!("{place}.{name}"), name, value, out);
+            }
+        }
+        _ => {}
     }
 }
 
@@ -64,6 +134,17 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
+    fn check_columns(self) -> Result<(), ReadError> {
+        let exists = |column: &&String| self.fields.iter().any(|field| field.eq_ignore_ascii_case(column));
+        match self.columns.iter().find(|column| !exists(column)) {
+            Some(name) => Err(ReadError::NoColumn {
+                name: name.clone(),
+                known: Vec::from_iter(self.fields).join(", "),
+            }),
+            None => Ok(()),
+        }
+    }
+
     /// Without a hint, plain texts are not indicators.
     fn value(&mut self, place: &str, value: &Value, hint: Option<Hint>, out: &mut Collector<'_>) {
         match (value, hint) {
@@ -78,26 +159,45 @@ impl Reader<'_> {
                 self.fields.insert("value".to_owned());
                 misp::read(place, value, out);
             }
-            (Value::Object(fields), _) => self.record(place, fields, out),
+            (Value::Object(fields), _) => self.record(place, fields, hint, out),
             (Value::String(text), Some(hint)) => out.take(&place, text, hint),
             (other, Some(_)) => out.leave_out(&place, &other.to_string(), "not a text"),
             (_, None) => {}
         }
     }
 
-    fn record(&mut self, place: &str, fields: &Map<String, Value>, out: &mut Collector<'_>) {
+    fn record(
+        &mut self,
+        place: &str,
+        fields: &Map<String, Value>,
+        hint: Option<Hint>,
+        out: &mut Collector<'_>,
+    ) {
         let is_automatic = self.columns.is_empty();
         if !is_automatic {
             self.fields.extend(fields.keys().cloned());
         }
+        let next_page = fields
+            .get("next")
+            .and_then(Value::as_str)
+            .is_some_and(|next| next.starts_with("http"));
+        if next_page || fields.get("more").is_some_and(|more| more == true) {
+            out.mark_unread(
+                &place,
+                "further pages",
+                "the server has more; fetch all pages, and remove `more` and `next`",
+            );
+        }
         let (mut names, mut cells, mut nested) = (Vec::new(), Vec::<Cow<'_, str>>::new(), Vec::new());
         for (name, value) in fields {
-            if is_automatic
-                && let Ok(key) = classify(name, Hint::Any)
-                && key.is_unmistakable()
-            {
-                out.add(key);
-            } else if value.is_array() || value.is_object() {
+            if is_automatic && let Ok(key) = classify(name, Hint::Any) {
+                if key.is_unmistakable() {
+                    out.add(&place, key);
+                } else if names::role(name) == Role::Unknown {
+                    out.inspect(&place, name, Scrutiny::Field, MAYBE_REFERENCE);
+                }
+            }
+            if value.is_array() || value.is_object() {
                 nested.push((name, value));
             } else {
                 names.push(name.clone());
@@ -109,17 +209,41 @@ impl Reader<'_> {
             && nested
                 .iter()
                 .any(|(name, value)| value.is_array() && names::role(name) == Role::Value(Hint::Any));
+        // Sentinel and OpenCTI keep a STIX pattern in records of their own.
+        let pattern = fields.get("pattern").and_then(Value::as_str);
+        if let Some(pattern) = pattern.filter(|pattern| is_automatic && pattern.starts_with('[')) {
+            return match exclusion(&names, &cells) {
+                Some(reason) => out.leave_out(&place, pattern, reason),
+                None => stix::read_pattern(place, pattern, out),
+            };
+        }
+        // VirusTotal has the value in `id`, beside its `type`.
+        let kind = fields.get("type").and_then(Value::as_str);
+        if is_automatic && names.len() == 2 && matches!(kind, Some("file" | "domain" | "ip_address")) {
+            names
+                .iter_mut()
+                .filter(|name| *name == "id")
+                .for_each(|name| *name = "value".to_owned());
+        }
         let layout = Layout::new(names, self.columns);
         let was_read = !is_envelope && layout.read(&place, &cells, out);
         for (index, cell) in cells.iter().enumerate().filter(|_| !was_read) {
             let is_open = is_automatic && !is_envelope && layout.roles[index] == Role::Unknown;
             match classify(cell, Hint::Any) {
-                Ok(value) if is_open && (value.is_unmistakable() || value.kind == Kind::Domain) => {
-                    out.add(value)
+                Ok(value)
+                    if is_open
+                        && (value.is_unmistakable()
+                            || value.kind == Kind::Domain
+                            || hint == Some(Hint::Network)) =>
+                {
+                    out.add(&place, value);
+                    continue;
                 }
-                Ok(_) if is_open => out.leave_out(&place, cell, MAYBE_REFERENCE),
                 Ok(_) => out.ignore_column(&layout.names[index]),
                 Err(_) => {}
+            }
+            if is_automatic {
+                out.inspect_field(&place, &layout.names[index], cell);
             }
         }
         for (name, value) in nested {
@@ -132,12 +256,26 @@ impl Reader<'_> {
                     .then_some(hint),
                 Role::Value(_) => Some(hint),
                 Role::Unknown if !was_read && !is_envelope => Some(hint),
+                Role::Context if !was_read && has_indicator_list(value) => Some(hint),
                 _ => {
                     out.ignore_column(name);
+                    read_details(&format!("{place}.{name}"), name, value, out);
                     continue;
                 }
             };
             self.value(&format!("{place}.{name}"), value, hint, out);
         }
+    }
+}
+
+/// Whether a field such as `report` wraps the indicators.
+fn has_indicator_list(value: &Value) -> bool {
+    match value {
+        Value::Array(items) => items.iter().any(has_indicator_list),
+        Value::Object(fields) => fields.iter().any(|(name, value)| {
+            (value.is_array() || value.is_object())
+                && (names::hint(name).is_some() || has_indicator_list(value))
+        }),
+        _ => false,
     }
 }

@@ -1,15 +1,14 @@
-//! Text: one indicator a line, the output of hash programs, hosts files, and the appendix of a report.
+//! Text: one indicator a line, the output of hash programs, blocklists, YAML, chats and reports.
 
-use std::borrow::Cow;
-
-use super::classify::{Candidate, Hint, UNRECOGNISED, WINDOWS_PATH, classify};
+use super::classify::{Candidate, Hint, UNRECOGNISED, WINDOWS_PATH, classify, is_deliberate};
 use super::names::{self, Role};
+use super::record::{UNSUPPORTED, take_typed};
+use super::suspects::{self, MAYBE_REFERENCE, Scrutiny};
+use super::words::{joined, words};
 use super::{Line, NAME_BESIDE_HASH, comment};
 use crate::Kind;
-use crate::list::Collector;
+use crate::collector::Collector;
 
-pub(crate) const MAYBE_REFERENCE: &str =
-    "it may be a reference; to search for it, put it on a line of its own";
 const REFERENCE: &str = "a reference or comment";
 /// The addresses to which hosts files send blocked names.
 const SINKHOLES: &[&str] = &["0.0.0.0", "127.0.0.1", "::", "::1"];
@@ -25,16 +24,38 @@ pub(super) struct Reader {
     after_hash: bool,
     /// The present heading announces file names, which need no extension then.
     lists_filenames: bool,
+    /// The present paragraph is the signature of a mail.
+    is_signature: bool,
+    /// The type of the present item of a list in YAML.
+    item_type: Option<String>,
 }
 
 impl Reader {
     pub(super) fn read(&mut self, place: Line, line: &str, out: &mut Collector<'_>) {
+        // The longest lists are bare hashes, which need none of the checks below.
+        if self.excluded.is_none() && line.len() >= 32 && line.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            self.after_hash = false;
+            return out.take(&place, line, Hint::Hash);
+        }
         if let Some(text) = comment(line) {
             out.report.comments += 1;
+            if may_be_content(line.trim_start()) {
+                let reason = "the line is read as a comment; remove its mark, or begin it with `# `";
+                out.inspect(&place, text, Scrutiny::Unmistakable, reason);
+            }
             // A single `#` begins a comment, which says nothing of the next lines. More begin a heading in Markdown.
             return self.heading(text.strip_prefix('#').unwrap_or_default());
         }
-        let line = join_defanged(without_comment(line.trim()));
+        self.is_signature = begins_signature(line)
+            || (self.is_signature && !line.is_empty() && !line.starts_with("PS") && !line.starts_with("P.S"));
+        let line = line.trim_start_matches(['>', ' ']).trim();
+        if let Some(item) = line.strip_prefix("- ") {
+            self.item_type = item.strip_prefix("type: ").map(str::to_owned);
+        }
+        if read_blocklist_rule(place, line, out) {
+            return;
+        }
+        let line = joined(without_comment(line));
         let line = without_bullet(&line);
         if !line.contains(char::is_alphanumeric) {
             return;
@@ -47,6 +68,12 @@ impl Reader {
             return out.take(&place, digits, Hint::Hash);
         }
         let (label, text) = split_label(line);
+        if is_mail_header(label, text) {
+            return out.skip(&place, line, Scrutiny::Unmistakable, "a header of a quoted mail");
+        }
+        if let Some(kind) = self.item_type.take_if(|_| matches!(label, "value" | "indicator")) {
+            return take_typed(&place, &kind, text.trim_matches(['"', '\'']), out);
+        }
         let after_hash = std::mem::replace(&mut self.after_hash, label == "Hash");
         let role = if label.is_empty() {
             Role::Unknown
@@ -54,8 +81,26 @@ impl Reader {
             names::role(label)
         };
         match role {
-            Role::Context if values::refang(text) == text => return out.leave_out(&place, line, REFERENCE),
-            Role::Unsupported => return out.leave_out(&place, line, super::record::UNSUPPORTED),
+            Role::Context | Role::Unsupported => {
+                // More words may follow the value of the label.
+                let (rest, scrutiny) = match names::scrutiny(label) {
+                    Scrutiny::Exempt => (text.split_once(' ').unwrap_or_default().1, Scrutiny::Unmistakable),
+                    scrutiny => (text, scrutiny),
+                };
+                if !suspects::find(rest, scrutiny).is_empty() {
+                    let words: Vec<_> = ["-"].into_iter().chain(words(rest)).collect();
+                    return self.read_words(place, line, &words, out);
+                }
+                return out.leave_out(
+                    &place,
+                    line,
+                    if role == Role::Context {
+                        REFERENCE
+                    } else {
+                        UNSUPPORTED
+                    },
+                );
+            }
             Role::Value(Hint::File) if after_hash => return out.note(NAME_BESIDE_HASH),
             Role::Value(_) => {
                 self.excluded = None;
@@ -66,12 +111,14 @@ impl Reader {
             }
             _ => {}
         }
-        let words: Vec<&str> = words(text).filter(|word| *word != "and").collect();
+        let words: Vec<&str> = words(text)
+            .filter(|word| !matches!(*word, "and" | "is" | "are"))
+            .collect();
         match words.as_slice() {
             [name] if self.lists_filenames && !line.ends_with(':') && is_bare_name(name) => {
                 out.take(&place, name, Hint::File)
             }
-            [_, name, ..] if is_own_name(name) => {
+            [address, name, ..] if is_own_name(name) && is_own_address(address) => {
                 out.leave_out(&place, line, "a standard entry of a hosts file")
             }
             [address, names @ ..]
@@ -87,17 +134,32 @@ impl Reader {
 
     fn read_words(&mut self, place: Line, line: &str, words: &[&str], out: &mut Collector<'_>) {
         let classified: Vec<_> = words.iter().map(|word| classify(word, Hint::Any)).collect();
-        if classified.iter().all(|word| matches!(word, Err(UNRECOGNISED))) {
+        if classified.iter().all(|word| matches!(word, Err(UNRECOGNISED)))
+            && suspects::find(line, Scrutiny::Prose).is_empty()
+        {
             if words.len() <= LABEL_WORDS_MAX {
                 self.heading(line);
             }
-            return out.leave_out(&place, line, UNRECOGNISED);
+            return match words {
+                [name] if *name == line && is_bare_name(name) => {
+                    out.leave_out(
+                        &place,
+                        line,
+                        "not an indicator; for a file name write `filename: NAME`",
+                    );
+                }
+                _ => out.leave_out(&place, line, UNRECOGNISED),
+            };
         }
         let has_hash = classified.iter().flatten().any(|word| word.kind.is_hash());
-        let is_enumeration = classified.iter().all(Result::is_ok) && line.contains([',', ';']);
+        let only_values = classified.iter().all(Result::is_ok);
+        let is_enumeration = only_values && line.contains([',', ';']);
         let only_urls = is_enumeration && classified.iter().flatten().all(|word| word.kind == Kind::Url);
         // The kind of the indicators with which the line begins, until another word follows.
-        let mut leading = classified[0].as_ref().ok().map(|word| word.kind);
+        let mut leading = classified
+            .first()
+            .and_then(|word| word.as_ref().ok())
+            .map(|word| word.kind);
         for (index, word) in classified.into_iter().enumerate() {
             leading = leading.filter(|kind| {
                 word.as_ref()
@@ -107,104 +169,154 @@ impl Reader {
                 .checked_sub(1)
                 .map(|index| words[index])
                 .filter(|word| !word.contains('.'));
-            let previous_role = previous.map(names::role);
-            let is_labelled = index == 1 && matches!(previous_role, Some(Role::Value(_)));
-            let reason = match word {
-                Err(UNRECOGNISED) => continue,
-                Err(WINDOWS_PATH) if has_hash => NAME_BESIDE_HASH,
-                Err(reason) => reason,
-                Ok(word) if has_hash && may_name_file(&word) => NAME_BESIDE_HASH,
-                Ok(word) if word.kind.is_hash() && previous_role == Some(Role::Unsupported) => {
-                    super::record::UNSUPPORTED
+            let (written, previous) = (words[index], previous.unwrap_or_default());
+            let role = names::role(previous);
+            let is_fingerprint = role == Role::Unsupported && names::scrutiny(previous) == Scrutiny::Exempt;
+            let is_in_sentence = !previous.is_empty() && previous.chars().all(char::is_lowercase);
+            match word {
+                _ if previous.eq_ignore_ascii_case("version") => {
+                    out.leave_out(&place, written, "a version number")
                 }
-                Ok(_) if previous.is_some_and(|word| word.eq_ignore_ascii_case("version")) => {
-                    "a version number"
+                _ if is_fingerprint && !written.contains('.') => out.leave_out(&place, written, UNSUPPORTED),
+                Err(WINDOWS_PATH) if has_hash => out.note(NAME_BESIDE_HASH),
+                Err(reason) if is_deliberate(reason) => {
+                    out.skip(&place, written, Scrutiny::Unmistakable, reason)
                 }
-                Ok(word) => match self.exclusion(&word) {
-                    Some(reason) => reason,
-                    None if word.is_unmistakable()
-                        || leading.is_some()
+                Err(reason) => read_within(place, written, reason, words.len() == 1, out),
+                Ok(word) if has_hash && word.may_name_file() && !is_in_sentence => out.note(NAME_BESIDE_HASH),
+                Ok(word) => {
+                    // In a chat, the value follows the time and the author.
+                    let is_message = line
+                        .strip_suffix(written)
+                        .is_some_and(|start| start.ends_with(": "));
+                    let is_announced = word.kind == Kind::Domain
+                        && (only_values || is_message || role == Role::Value(Hint::Network))
+                        && suspects::is_plausible_site(written, &word);
+                    let is_listed = leading.is_some()
                         || (is_enumeration && word.kind != Kind::Url)
                         || only_urls
-                        || is_labelled =>
-                    {
-                        out.add(word);
-                        continue;
+                        || (index == 1 && matches!(role, Role::Value(_)));
+                    if let Some((reason, scrutiny)) = self.exclusion(&word) {
+                        out.skip(&place, written, scrutiny, reason);
+                    } else if word.is_unmistakable() || is_listed || is_announced {
+                        out.add(&place, word);
+                    } else if suspects::is_cited(previous, written) {
+                        out.leave_out(&place, written, REFERENCE);
+                    } else {
+                        out.skip(&place, written, Scrutiny::Prose, MAYBE_REFERENCE);
                     }
-                    None => MAYBE_REFERENCE,
-                },
-            };
-            match reason {
-                NAME_BESIDE_HASH => out.note(reason),
-                _ => out.leave_out(&place, words[index], reason),
+                }
             }
         }
     }
 
-    fn exclusion(&self, word: &Candidate) -> Option<&'static str> {
-        self.excluded.filter(|reason| match *reason {
-            REFERENCE => !word.is_unmistakable(),
-            _ => word.kind.is_hash(),
-        })
+    /// Why the present section excludes a value, and which values are unread all the same.
+    fn exclusion(&self, word: &Candidate) -> Option<(&'static str, Scrutiny)> {
+        match self.excluded {
+            Some(UNSUPPORTED) if word.kind == Kind::Sha256 => Some((UNSUPPORTED, Scrutiny::Unmistakable)),
+            Some(UNSUPPORTED) if word.kind.is_hash() => Some((UNSUPPORTED, Scrutiny::Exempt)),
+            _ if word.is_unmistakable() => None,
+            _ if self.is_signature => Some(("the signature of a mail", Scrutiny::Exempt)),
+            Some(REFERENCE) => Some(("it stands under a heading of references", Scrutiny::Remark)),
+            _ => None,
+        }
     }
 
     fn heading(&mut self, text: &str) {
         let text = text.to_lowercase();
         self.lists_filenames = text.replace(' ', "").contains("filenames");
-        self.excluded = if ["references", "sources", "further reading", "see also"]
+        self.excluded = if ["references", "further reading", "see also"]
             .iter()
             .any(|word| text.contains(word))
-        {
+            || matches!(
+                text.trim_matches(|c: char| !c.is_alphabetic()),
+                "sources" | "resources"
+            ) {
             Some(REFERENCE)
-        } else if ["ja3", "imphash", "fingerprint"]
-            .iter()
-            .any(|word| text.contains(word))
+        } else if !text.contains("file")
+            && !text.contains("md5")
+            && ["ja3", "imphash", "fingerprint"]
+                .iter()
+                .any(|word| text.contains(word))
         {
-            Some(super::record::UNSUPPORTED)
+            Some(UNSUPPORTED)
         } else {
             None
         };
     }
 }
 
-/// The words of a text, without the quotes, brackets and punctuation around them.
-pub(crate) fn words(text: &str) -> impl Iterator<Item = &str> {
-    let parts = text.split_whitespace().flat_map(|word| {
-        // A single URL may contain these separators.
-        let is_url = word.matches("//").count() == 1 && word.find("//") < word.find([',', ';', '|']);
-        word.split(move |c| !is_url && matches!(c, ',' | ';' | '|'))
-    });
-    parts.map(without_punctuation).filter(|word| !word.is_empty())
-}
-
-fn without_punctuation(mut word: &str) -> &str {
-    loop {
-        let before = word.len();
-        word = word.trim_matches(['"', '\'', '`', '<', '>', '“', '”', '‘', '’', ',', ';', '^']);
-        word = word.trim_start_matches('*').trim_end_matches("**");
-        for (mark, doubled) in [('.', ".."), (':', "::")] {
-            if !word.ends_with(doubled) {
-                word = word.strip_suffix(mark).unwrap_or(word);
-            }
-        }
-        for (open, close) in [('(', ')'), ('[', ']')] {
-            let inner = match (word.strip_prefix(open), word.strip_suffix(close)) {
-                (Some(rest), Some(_)) => rest.strip_suffix(close),
-                (None, None) => None,
-                (start, end) => start
-                    .or(end)
-                    .filter(|_| word.matches(open).count() != word.matches(close).count()),
-            };
-            word = inner.unwrap_or(word);
-        }
-        if word.len() == before {
-            return word;
+/// Reads a word such as `dst=192.0.2.1`, which is no indicator for `reason`.
+fn read_within(place: Line, word: &str, reason: &str, is_alone: bool, out: &mut Collector<'_>) {
+    let found = suspects::find(word, Scrutiny::Prose);
+    if found.is_empty() && reason != UNRECOGNISED {
+        return match is_alone {
+            true => out.mark_unread(&place, word, reason),
+            false => out.leave_out(&place, word, reason),
+        };
+    }
+    for (piece, value) in found {
+        match value {
+            // The host of an invalid URL may be harmless.
+            Ok(value) if value.is_unmistakable() && reason == UNRECOGNISED => out.add(&place, value),
+            _ => out.skip(&place, piece, Scrutiny::Prose, MAYBE_REFERENCE),
         }
     }
 }
 
-fn may_name_file(word: &Candidate) -> bool {
-    word.kind.names_file() || word.also_filename.is_some()
+/// Reads the rules of dnsmasq, Adblock and DNS zones that do not begin with a blocked name. False: it is another line.
+fn read_blocklist_rule(place: Line, line: &str, out: &mut Collector<'_>) -> bool {
+    let dnsmasq = ["address=/", "server=/", "local=/"]
+        .iter()
+        .find_map(|start| line.strip_prefix(start)?.rsplit_once('/'));
+    let is_zone_header = line.starts_with("$ORIGIN")
+        || line.split_whitespace().any(|word| word == "SOA")
+        || (line.ends_with('.') && line.split_whitespace().nth_back(1) == Some("NS"));
+    if let Some((names, _)) = dnsmasq {
+        names
+            .split('/')
+            .for_each(|name| out.take(&place, name, Hint::Network));
+    } else if line.starts_with("@@|") || line.contains("rpz-passthru") {
+        out.leave_out(&place, line, "an exception of the blocklist");
+    } else if let Some((reversed, _)) = line.split_once(".rpz-ip") {
+        let (length, address) = reversed.split_once('.').unwrap_or_default();
+        let octets: Vec<_> = address.rsplit('.').collect();
+        out.take(&place, &format!("{}/{length}", octets.join(".")), Hint::Network);
+    } else if is_zone_header {
+        out.skip(&place, line, Scrutiny::Unmistakable, "the header of a DNS zone");
+    } else {
+        return false;
+    }
+    true
+}
+
+/// Whether a comment may be a hashtag, a heading or an exclamation instead.
+fn may_be_content(line: &str) -> bool {
+    let is_hashtag = line.strip_prefix('#').is_some_and(|rest| {
+        rest.starts_with(char::is_alphabetic)
+            && words(rest)
+                .next()
+                .is_some_and(|word| classify(word, Hint::Any).is_err())
+    });
+    is_hashtag || line.starts_with("##") || line.starts_with("!!")
+}
+
+fn begins_signature(line: &str) -> bool {
+    let end = line.trim_end_matches([',', ' ']);
+    line == "-- "
+        || (end.len() < 32
+            && ["regards", "Regards", "Sincerely", "Grüße", "Grüßen"]
+                .iter()
+                .any(|word| end.ends_with(word)))
+}
+
+/// `From:` with a bare address is also how lists name a malicious sender.
+fn is_mail_header(label: &str, text: &str) -> bool {
+    text.contains('@')
+        && values::refang(text) == text
+        && (matches!(label, "To" | "Cc")
+            || (label == "From" && text.contains(' '))
+            || text.ends_with("wrote:"))
 }
 
 /// Whether a word is neither an indicator by its form nor the next heading.
@@ -212,6 +324,13 @@ fn is_bare_name(word: &str) -> bool {
     matches!(classify(word, Hint::Any), Err(UNRECOGNISED))
         && !word.starts_with(char::is_uppercase)
         && names::role(word) == Role::Unknown
+}
+
+fn is_own_address(address: &str) -> bool {
+    ["127.", "255.", "0.", "::", "fe", "ff"]
+        .iter()
+        .any(|start| address.starts_with(start))
+        && address.contains(['.', ':'])
 }
 
 fn is_own_name(name: &str) -> bool {
@@ -232,7 +351,16 @@ fn without_comment(line: &str) -> &str {
     let start = line
         .match_indices([' ', '\t'])
         .find(|(at, _)| is_comment(&line[at + 1..]));
-    start.map_or(line, |(at, _)| line[..at].trim_end())
+    // Only a value has a comment: `ticket #7` is part of a sentence.
+    start
+        .map(|(at, _)| line[..at].trim_end())
+        .filter(|before| {
+            words(before)
+                .last()
+                .is_some_and(|word| classify(word, Hint::Any).is_ok())
+                || line[before.len()..].contains("# ")
+        })
+        .unwrap_or(line)
 }
 
 fn without_bullet(line: &str) -> &str {
@@ -244,24 +372,6 @@ fn without_bullet(line: &str) -> &str {
         Some((first, rest)) if first.chars().count() == 1 || is_number(first) => rest.trim_start(),
         _ => line.trim_start_matches('•'),
     }
-}
-
-/// Makes one word of `evil [.] example`.
-fn join_defanged(line: &str) -> Cow<'_, str> {
-    let mut line = Cow::Borrowed(line);
-    if line.contains(' ') {
-        for mark in ["[.]", "(.)", "[dot]", "(dot)", "[@]", "[at]", "(at)"] {
-            if line.contains(mark) {
-                line = line
-                    .split(mark)
-                    .map(str::trim)
-                    .collect::<Vec<_>>()
-                    .join(mark)
-                    .into();
-            }
-        }
-    }
-    line
 }
 
 /// Splits `C2 server: value` and `domain=value`. Without a label the first part is empty.

@@ -6,12 +6,16 @@ use serde_json::Value;
 
 use super::NAME_BESIDE_HASH;
 use super::classify::{Hint, PORT_IGNORED};
-use crate::list::Collector;
+use super::record::skip_type;
+use crate::collector::Collector;
+
+const HASH_TYPES: &[&str] = &["md5", "sha1", "sha256"];
 
 /// Whether it is an event, an object or an attribute.
 pub(super) fn is_misp(value: &Value) -> bool {
     value["Attribute"].is_array()
-        || value["Object"].is_array()
+        || value["Object"][0]["Attribute"].is_array()
+        || (value["Object"].is_array() && value["info"].is_string())
         || (is_attribute(value) && !value["to_ids"].is_null())
 }
 
@@ -34,10 +38,29 @@ fn visit(place: &str, value: &Value, is_deleted: bool, out: &mut Collector<'_>) 
             out.leave_out(&place, text, "a reference");
         }
         (Some(kind), Some(text)) => take(&place, kind, text, out),
-        _ if !is_misp(value) => out.leave_out(&place, &value.to_string(), "it has no type and value"),
+        _ if !is_misp(value) => {
+            if !is_deleted && !value["value"].is_null() {
+                out.mark_unread(
+                    &place,
+                    &value.to_string(),
+                    "it has no type, or its value is not a text",
+                );
+            }
+        }
         _ => {
+            // The hashes of an object are of one file, so any of them finds it.
+            let mut attributes = value["Attribute"].as_array().into_iter().flatten();
+            let is_hashed_file = value["name"].is_string()
+                && attributes.any(|item| HASH_TYPES.iter().any(|kind| item["type"] == *kind));
             for list in ["Attribute", "Object"] {
                 for (index, item) in value[list].as_array().into_iter().flatten().enumerate() {
+                    let kind = item["type"].as_str().unwrap_or_default();
+                    if is_hashed_file && kind.starts_with("sha") && !HASH_TYPES.contains(&kind) {
+                        out.note(
+                            "a file is searched for by its SHA-256, SHA-1 or MD5, not by its other hashes",
+                        );
+                        continue;
+                    }
                     visit(&format!("{place}.{list}[{index}]"), item, is_deleted, out);
                 }
             }
@@ -56,7 +79,7 @@ pub(super) fn take(place: &dyn Display, kind: &str, text: &str, out: &mut Collec
         (kind.split_once('|'), text.rsplit_once('|'))
     {
         match first_kind {
-            "filename" => out.note(NAME_BESIDE_HASH),
+            "filename" if HASH_TYPES.contains(&second_kind) => out.note(NAME_BESIDE_HASH),
             _ => take(place, first_kind, first, out),
         }
         return match second_kind {
@@ -65,17 +88,11 @@ pub(super) fn take(place: &dyn Display, kind: &str, text: &str, out: &mut Collec
         };
     }
     let hint = match kind {
-        "md5" | "sha1" | "sha256" => Hint::Hash,
+        _ if HASH_TYPES.contains(&kind) => Hint::Hash,
         "ip" | "ip-src" | "ip-dst" | "domain" | "hostname" | "url" | "uri" | "onion-address" | "email"
         | "email-src" | "email-dst" | "email-reply-to" => Hint::Network,
         "filename" | "email-attachment" => Hint::File,
-        _ => {
-            return out.leave_out(
-                place,
-                text,
-                format_args!("the type `{kind}` cannot be searched for"),
-            );
-        }
+        _ => return skip_type(place, kind, text, out),
     };
     out.take(place, text, hint);
 }

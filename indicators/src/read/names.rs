@@ -1,6 +1,7 @@
 //! What the names of columns, fields, labels and types mean.
 
 use super::classify::Hint;
+use super::suspects::Scrutiny;
 
 /// Words for information about an indicator.
 #[rustfmt::skip]
@@ -16,7 +17,35 @@ const CONTEXT: &[&str] = &[
 const UNSUPPORTED: &[&str] = &[
     "agent", "authentihash", "cert", "certificate", "cve", "fingerprint", "hassh", "imp", "imphash", "ja3",
     "ja3s", "ja4", "jarm", "mutex", "pehash", "registry", "regkey", "sha3", "sha384", "sha512", "ssdeep",
-    "subject", "tlsh", "vhash", "x509", "yara",
+    "subject", "tlsh", "vhash", "x509", "yara", "dhash", "fuzzy", "gimphash", "humanhash", "impfuzzy", "rich", "serial",
+    "telfhash", "thumbprint",
+];
+/// Unsupported kinds whose names also occur in other labels, as in `Agent Tesla` or `CERT-EU`.
+const AMBIGUOUS: &[&str] = &["agent", "cert", "cve", "rich", "subject", "yara"];
+/// Fields whose values only resemble indicators.
+const IDENTIFIERS: &[&str] = &[
+    "by",
+    "cid",
+    "etag",
+    "group",
+    "guid",
+    "id",
+    "pagination",
+    "tag",
+    "uuid",
+    "version",
+    "victim",
+];
+/// Fields with the names of malware and providers, which resemble domains.
+#[rustfmt::skip]
+const PROPER_NAMES: &[&str] = &[
+    "as", "asn", "clamav", "detection", "family", "feed", "isp", "malware", "org", "provider", "signature", "vendor",
+];
+/// Fields with free text.
+#[rustfmt::skip]
+const REMARKS: &[&str] = &[
+    "bemerkung", "beschreibung", "comment", "context", "desc", "description", "detail", "info", "kommentar", "note",
+    "remark", "title",
 ];
 #[rustfmt::skip]
 const HASH: &[&str] = &[
@@ -52,22 +81,15 @@ pub(super) enum Role {
 
 pub(super) fn role(name: &str) -> Role {
     let words = words(name);
-    let has = |known: &[&str]| {
-        let mut forms = words
-            .iter()
-            .flat_map(|word| {
-                [
-                    Some(word.as_str()),
-                    word.strip_suffix('s'),
-                    word.strip_suffix("es"),
-                ]
-            })
-            .flatten();
-        forms.any(|form| known.contains(&form))
-    };
+    let has = |known: &[&str]| has_any(&words, known);
     if words == ["to", "ids"] {
         Role::ToIds
-    } else if has(CONTEXT) || (has(&["source"]) && !has(&["ip", "address"])) {
+    } else if words == ["observable", "key"] {
+        Role::Type
+    } else if words == ["host", "groups"]
+        || has(CONTEXT)
+        || (has(&["source"]) && name != "_source" && !has(&["ip", "address"]))
+    {
         Role::Context
     } else if has(&["type", "typ", "kind", "algorithm"]) {
         match words.len() == 1 || has(GENERIC) || has(&["attribute", "data", "hash"]) {
@@ -105,6 +127,42 @@ pub(super) fn hint(name: &str) -> Option<Hint> {
         Role::Value(hint) => Some(hint),
         _ => None,
     }
+}
+
+/// Which values are suspects in a field of this name that is not read.
+pub(crate) fn scrutiny(name: &str) -> Scrutiny {
+    let words = words(name);
+    let has = |known: &[&str]| has_any(&words, known);
+    let is_identifier = words
+        .last()
+        .is_some_and(|last| has_any(std::slice::from_ref(last), IDENTIFIERS));
+    match role(name) {
+        _ if is_identifier && !has(&["sample", "dropped"]) => Scrutiny::Exempt,
+        Role::Unsupported
+            if has(AMBIGUOUS) && !has(&["user", "fingerprint", "serial", "thumbprint"]) && !has(HASH) =>
+        {
+            Scrutiny::Unmistakable
+        }
+        Role::Unsupported => Scrutiny::Exempt,
+        // Samples are often named after a hash.
+        Role::Value(Hint::File) if hint(name) == Some(Hint::File) => Scrutiny::Exempt,
+        Role::Value(_) => Scrutiny::Remark,
+        Role::Context if has(REMARKS) || has(NETWORK) => Scrutiny::Remark,
+        Role::Unknown if !has(PROPER_NAMES) => Scrutiny::Field,
+        _ => Scrutiny::Unmistakable,
+    }
+}
+
+/// Whether a known word is among the words, also in the plural.
+fn has_any(words: &[String], known: &[&str]) -> bool {
+    let forms = words.iter().flat_map(|word| {
+        [
+            Some(word.as_str()),
+            word.strip_suffix('s'),
+            word.strip_suffix("es"),
+        ]
+    });
+    forms.flatten().any(|form| known.contains(&form))
 }
 
 /// The words of `first_seen`, `DstIP` or `File name`, in lower case.

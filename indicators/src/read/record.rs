@@ -1,11 +1,13 @@
 //! Chooses the fields that hold indicators, for a row of a table or an object in JSON.
 
+use std::cell::OnceCell;
 use std::fmt::Display;
 
 use super::classify::Hint;
 use super::misp;
 use super::names::{self, Role};
-use crate::list::Collector;
+use super::suspects::{self, Scrutiny};
+use crate::collector::Collector;
 
 pub(super) const UNSUPPORTED: &str = "this type of indicator cannot be searched for";
 
@@ -15,6 +17,10 @@ pub(super) struct Layout {
     pub(super) roles: Vec<Role>,
     /// The fields to read, in groups. The first group that has a value is read, and the others describe that value.
     pub(super) groups: Vec<Vec<(usize, Hint)>>,
+    /// The user chose no columns, so none is excluded on purpose.
+    is_automatic: bool,
+    /// For each field that is not read. It is worked out once, at the first possible suspect.
+    scrutinies: Vec<OnceCell<Scrutiny>>,
 }
 
 impl Layout {
@@ -40,7 +46,13 @@ impl Layout {
             }
         }
         groups.retain(|group| !group.is_empty());
-        Layout { names, roles, groups }
+        Layout {
+            scrutinies: vec![OnceCell::new(); names.len()],
+            names,
+            roles,
+            groups,
+            is_automatic: columns.is_empty(),
+        }
     }
 
     /// Reads a record. False: it has no value in the chosen fields.
@@ -66,20 +78,34 @@ impl Layout {
         };
         let is_off =
             with_role(Role::ToIds).is_some_and(|flag| flag == "0" || flag.eq_ignore_ascii_case("false"));
+        let is_off = is_off && out.obeys_to_ids;
+        let exclusion = exclusion(&self.names, cells).filter(|_| self.is_automatic);
         for (index, name) in self.names.iter().enumerate() {
             let Some(text) = cell(index) else { continue };
             match (
                 group.iter().find(|(chosen, _)| *chosen == index),
                 with_role(Role::Type),
             ) {
-                (None, _) if matches!(self.roles[index], Role::Type | Role::ToIds) => {}
-                (None, _) => out.ignore_column(name),
-                (Some(_), _) if is_off && out.obeys_to_ids => out.leave_out_unflagged(place, text),
+                (None, _) => {
+                    if !matches!(self.roles[index], Role::Type | Role::ToIds) {
+                        out.ignore_column(name);
+                    }
+                    if self.is_automatic && !is_off && exclusion.is_none() && self.has_suspect(index, text) {
+                        out.inspect_field(place, name, text);
+                    }
+                }
+                (Some(_), _) if is_off => out.leave_out_unflagged(place, text),
+                (Some(_), _) if let Some(reason) = exclusion => out.leave_out(place, text, reason),
                 (Some((_, Hint::Any)), Some(kind)) => take_typed(place, kind, text, out),
                 (Some((_, hint)), _) => out.take(place, text, *hint),
             }
         }
         true
+    }
+
+    fn has_suspect(&self, index: usize, text: &str) -> bool {
+        let scrutiny = || *self.scrutinies[index].get_or_init(|| names::scrutiny(&self.names[index]));
+        suspects::is_possible(text) && !suspects::find(text, scrutiny()).is_empty()
     }
 }
 
@@ -88,24 +114,56 @@ pub(super) fn is_column(column: &str, index: usize, name: &str) -> bool {
     column.trim().eq_ignore_ascii_case(name) || column.parse() == Ok(index + 1)
 }
 
-fn take_typed(place: &dyn Display, kind: &str, text: &str, out: &mut Collector<'_>) {
-    if kind.contains('|') {
+/// Why a record says of itself that it is no indicator.
+pub(super) fn exclusion(names: &[String], cells: &[impl AsRef<str>]) -> Option<&'static str> {
+    let field = |wanted: &str| {
+        let index = names.iter().position(|name| name.eq_ignore_ascii_case(wanted))?;
+        Some(cells.get(index)?.as_ref().to_ascii_lowercase())
+    };
+    // Defender and Falcon export allowed values too. In a firewall's log, `allow` means no such thing.
+    if field("action").is_some_and(|action| action.starts_with("allow"))
+        && field("IndicatorValue").or_else(|| field("value")).is_some()
+    {
+        return Some("marked as allowed");
+    }
+    ["revoked", "deleted", "negated"]
+        .into_iter()
+        .find(|flag| field(flag).is_some_and(|value| value == "true"))
+}
+
+pub(super) fn take_typed(place: &dyn Display, kind: &str, text: &str, out: &mut Collector<'_>) {
+    if kind.contains('|') || kind == "malware-sample" {
         return misp::take(place, kind, text, out);
     }
     let lower = kind.to_lowercase();
+    // OTX names a YARA rule by a hash.
+    if lower == "yara" && !text.contains(' ') {
+        return out.leave_out(place, text, UNSUPPORTED);
+    }
     let is_free_text = lower == "text" || (lower.starts_with("command") && !lower.contains("control"));
     if is_free_text || matches!(names::role(kind), Role::Context | Role::Unsupported) {
-        return out.leave_out(
-            place,
-            text,
-            format_args!("the type `{kind}` cannot be searched for"),
-        );
+        return skip_type(place, kind, text, out);
     }
     out.take(place, text, names::hint(kind).unwrap_or_default());
 }
 
+/// Skips a value of a type that cannot be searched for.
+pub(super) fn skip_type(place: &dyn Display, kind: &str, text: &str, out: &mut Collector<'_>) {
+    // A hash such as SHA-512 names a file that a host may have. A description links to the report.
+    let scrutiny = match kind.to_lowercase().starts_with("sha") || kind.eq_ignore_ascii_case("description") {
+        true => Scrutiny::Unmistakable,
+        false => names::scrutiny(kind).min(Scrutiny::Remark),
+    };
+    out.skip(
+        place,
+        text,
+        scrutiny,
+        format_args!("the type `{kind}` cannot be searched for"),
+    );
+}
+
 fn is_blank(cell: &str) -> bool {
-    ["", "-", "n/a", "none", "null", "unknown"]
+    ["", "-", "n/a", "#n/a", "[]", "—", "–", "none", "null", "unknown"]
         .iter()
         .any(|blank| cell.eq_ignore_ascii_case(blank))
 }

@@ -9,7 +9,8 @@ use serde_json::Value;
 use super::NAME_BESIDE_HASH;
 use super::classify::Hint;
 use super::record::UNSUPPORTED;
-use crate::list::Collector;
+use super::suspects::Scrutiny;
+use crate::collector::Collector;
 
 const NETWORK_TYPES: &[&str] = &[
     "ipv4-addr",
@@ -65,33 +66,46 @@ pub(super) fn read(place: &str, objects: &[Value], out: &mut Collector<'_>) {
 
 fn read_object(place: &str, object: &Value, out: &mut Collector<'_>) {
     let text = |field: &str| object[field].as_str().unwrap_or_default();
+    let is_benign = object["indicator_types"]
+        .as_array()
+        .is_some_and(|types| types.iter().any(|kind| kind == "benign"));
+    if is_benign {
+        return out.leave_out(&place, text("pattern"), "marked as benign");
+    }
+    for field in ["description", "content", "command_line"] {
+        out.inspect(
+            &place,
+            text(field),
+            Scrutiny::Unmistakable,
+            format_args!("the `{field}` of an object is not read"),
+        );
+    }
     match text("type") {
         "indicator" if !matches!(text("pattern_type"), "" | "stix") => {
-            out.leave_out(
+            out.mark_unread(
                 &place,
                 text("pattern"),
                 format_args!("a pattern in {}, not in STIX", text("pattern_type")),
             );
         }
-        "indicator"
-            if object["indicator_types"]
-                .as_array()
-                .is_some_and(|types| types.iter().any(|kind| kind == "benign")) =>
-        {
-            out.leave_out(&place, text("pattern"), "marked as benign");
-        }
         "indicator" => read_pattern(place, text("pattern"), out),
         "file" | "artifact" => match object["hashes"].as_object().filter(|hashes| !hashes.is_empty()) {
             None => out.take(&place, text("name"), Hint::File),
             Some(hashes) => {
-                if !text("name").is_empty() {
-                    out.note(NAME_BESIDE_HASH);
+                let has_known = hashes
+                    .keys()
+                    .any(|algorithm| hint(&format!("file:hashes.{algorithm}")).is_some());
+                match text("name") {
+                    "" => {}
+                    _ if has_known => out.note(NAME_BESIDE_HASH),
+                    name => out.take(&place, name, Hint::File),
                 }
                 for (algorithm, hash) in hashes {
                     let hash = hash.as_str().unwrap_or_default();
                     match hint(&format!("file:hashes.{algorithm}")) {
                         Some(hint) => out.take(&place, hash, hint),
-                        None => out.leave_out(&place, hash, UNSUPPORTED),
+                        None if has_known => out.leave_out(&place, hash, UNSUPPORTED),
+                        None => out.mark_unread(&place, hash, UNSUPPORTED),
                     }
                 }
             }
@@ -103,18 +117,27 @@ fn read_object(place: &str, object: &Value, out: &mut Collector<'_>) {
         }
         kind if NETWORK_TYPES.contains(&kind) => out.take(&place, text("value"), Hint::Network),
         kind if OTHER_OBSERVABLES.contains(&kind) => out.leave_out(&place, text("id"), UNSUPPORTED),
+        kind if object["pattern"].is_string() || object["hashes"].is_object() => {
+            out.mark_unread(
+                &place,
+                &object.to_string(),
+                format_args!("`{kind}` is not a type of STIX"),
+            );
+        }
+        _ if !text("value").is_empty() => out.skip(&place, text("value"), Scrutiny::Field, UNSUPPORTED),
         _ => out.note("an object such as a report or a relationship holds no indicator"),
     }
 }
 
-fn read_pattern(place: &str, pattern: &str, out: &mut Collector<'_>) {
+pub(super) fn read_pattern(place: &str, pattern: &str, out: &mut Collector<'_>) {
     let parsed = tokens(pattern).and_then(|tokens| {
         let mut tokens = tokens.into_iter().peekable();
-        expression(&mut tokens, 0).filter(|_| tokens.next().is_none())
+        expression(&mut tokens, 0, false).filter(|_| tokens.next().is_none())
     });
     let Some(comparisons) = parsed else {
-        return out.leave_out(&place, pattern, "not a valid STIX pattern");
+        return out.mark_unread(&place, pattern, "not a valid STIX pattern");
     };
+    let has_hash = comparisons.iter().any(Comparison::is_hash);
     for Comparison {
         path,
         operator,
@@ -135,12 +158,23 @@ fn read_pattern(place: &str, pattern: &str, out: &mut Collector<'_>) {
                 values.iter().for_each(|value| out.take(&place, value, hint));
             }
             hint => {
-                let reason = hint.map_or(UNSUPPORTED, |_| "only =, IN and ISSUBSET can be searched for");
-                out.leave_out(
-                    &place,
-                    &format!("{path} {operator} {}", values.join(", ")),
-                    reason,
-                );
+                let text = format!("{path} {operator} {}", values.join(", "));
+                let is_other_hash = path.contains("hashes.");
+                match hint {
+                    _ if operator.starts_with(['N', '!']) => out.leave_out(&place, &text, "negated"),
+                    Some(_) => out.mark_unread(&place, &text, "only =, IN and ISSUBSET can be searched for"),
+                    None if is_other_hash && path.starts_with("file:") && !has_hash => {
+                        out.mark_unread(&place, &text, UNSUPPORTED)
+                    }
+                    None if is_other_hash
+                        || is_beside_hash
+                        || path.starts_with("x509")
+                        || path.starts_with("mutex") =>
+                    {
+                        out.leave_out(&place, &text, UNSUPPORTED);
+                    }
+                    None => out.skip(&place, &text, Scrutiny::Unmistakable, UNSUPPORTED),
+                }
             }
         }
     }
@@ -160,6 +194,7 @@ fn hint(path: &str) -> Option<Hint> {
     let has_addresses = NETWORK_TYPES.contains(&kind) || matches!(kind, "network-traffic" | "email-message");
     match (kind, property) {
         ("file", "name") | ("process", "image_ref.name") => Some(Hint::File),
+        ("email-message", _) if property.ends_with("body_raw_ref.name") => Some(Hint::File),
         _ => (has_addresses && property.rsplit('.').next() == Some("value")).then_some(Hint::Network),
     }
 }
@@ -171,13 +206,20 @@ struct Comparison {
     values: Vec<String>,
     /// The pattern demands more than this comparison.
     is_partial: bool,
-    /// The pattern also demands a hash.
+    /// The pattern also demands a hash of the same file.
     is_beside_hash: bool,
+}
+
+impl Comparison {
+    fn is_hash(&self) -> bool {
+        hint(&self.path) == Some(Hint::Hash) && matches!(self.operator.as_str(), "=" | "IN")
+    }
 }
 
 #[derive(PartialEq)]
 enum Token {
     Open,
+    OpenSquare,
     Close,
     /// A path, an operator or a literal, without quotes.
     Word(String),
@@ -186,19 +228,21 @@ enum Token {
 type Tokens = Peekable<vec::IntoIter<Token>>;
 
 /// Reads alternatives up to a closing bracket. AND binds more tightly than OR.
-fn expression(tokens: &mut Tokens, depth: usize) -> Option<Vec<Comparison>> {
+/// `is_observation`: they are within square brackets.
+fn expression(tokens: &mut Tokens, depth: usize, is_observation: bool) -> Option<Vec<Comparison>> {
     let mut all = Vec::new();
     loop {
-        let mut joined = operand(tokens, depth)?;
-        let mut is_partial = false;
+        let mut operands = vec![operand(tokens, depth, is_observation)?];
         while keyword(tokens, &["AND", "FOLLOWEDBY"]) {
-            joined.extend(operand(tokens, depth)?);
-            is_partial = true;
+            operands.push(operand(tokens, depth, is_observation)?);
         }
-        let has_hash = joined
-            .iter()
-            .any(|comparison| hint(&comparison.path) == Some(Hint::Hash));
-        for mut comparison in joined {
+        let is_partial = operands.len() > 1;
+        // Separate observations are of separate files, and a hash among other alternatives is optional.
+        let has_hash = is_observation
+            && operands
+                .iter()
+                .any(|operand| operand.iter().all(Comparison::is_hash));
+        for mut comparison in operands.into_iter().flatten() {
             comparison.is_partial |= is_partial;
             comparison.is_beside_hash |= is_partial && has_hash;
             all.push(comparison);
@@ -209,9 +253,11 @@ fn expression(tokens: &mut Tokens, depth: usize) -> Option<Vec<Comparison>> {
     }
 }
 
-fn operand(tokens: &mut Tokens, depth: usize) -> Option<Vec<Comparison>> {
-    if depth < DEPTH_MAX && tokens.next_if_eq(&Token::Open).is_some() {
-        let inner = expression(tokens, depth + 1)?;
+fn operand(tokens: &mut Tokens, depth: usize, is_observation: bool) -> Option<Vec<Comparison>> {
+    if depth < DEPTH_MAX
+        && let Some(open) = tokens.next_if(|token| matches!(token, Token::Open | Token::OpenSquare))
+    {
+        let inner = expression(tokens, depth + 1, is_observation || open == Token::OpenSquare)?;
         tokens.next_if_eq(&Token::Close)?;
         while keyword(tokens, &["WITHIN", "REPEATS", "START", "STOP"]) {
             word(tokens)?;
@@ -250,7 +296,7 @@ fn keyword(tokens: &mut Tokens, keywords: &[&str]) -> bool {
 fn word(tokens: &mut Tokens) -> Option<String> {
     match tokens.next()? {
         Token::Word(word) => Some(word),
-        Token::Open | Token::Close => None,
+        _ => None,
     }
 }
 
@@ -262,7 +308,8 @@ fn tokens(pattern: &str) -> Option<Vec<Token>> {
     while chars.peek().is_some() {
         if let Some(c) = chars.next_if(|c| c.is_whitespace() || "[](),".contains(*c)) {
             match c {
-                '[' | '(' => tokens.push(Token::Open),
+                '[' => tokens.push(Token::OpenSquare),
+                '(' => tokens.push(Token::Open),
                 ']' | ')' => tokens.push(Token::Close),
                 _ => {}
             }

@@ -7,8 +7,9 @@ use super::classify::{Hint, classify};
 use super::lines;
 use super::names::{self, Role};
 use super::record::{Layout, is_column};
-use crate::Kind;
-use crate::list::{Collector, ReadError};
+use super::suspects::{self, Scrutiny};
+use crate::collector::Collector;
+use crate::{Kind, ReadError};
 
 /// The shape of a table is judged by its first rows.
 const SAMPLE_ROWS: usize = 500;
@@ -58,34 +59,72 @@ pub(super) fn read(
     let header = header(&sample, columns);
     let mut layout = first_layout(&sample, header, columns)?;
     let mut prose = lines::Reader::default();
+    let scrutiny = if columns.is_empty() {
+        Scrutiny::Field
+    } else {
+        Scrutiny::Exempt
+    };
     // Tables with these delimiters also stand within reports.
     let is_in_report = matches!(delimiter, '\t' | '|');
-    for (index, row) in rows(text, delimiter).enumerate() {
+    let range = range_columns(&sample).filter(|_| columns.is_empty());
+    for (index, mut row) in rows(text, delimiter).enumerate() {
+        if let Some([first, last]) = range.and_then(|at| row.cells.get_mut(at..at + 2))
+            && classify(first, Hint::Any).is_ok_and(|value| value.kind == Kind::Ip)
+            && !last.is_empty()
+        {
+            (*first, *last) = (format!("{first}-{last}").into(), "".into());
+        }
         let is_title = header.is_some_and(|header| index < header);
         let is_prose =
             row.cells.len() == 1 && columns.is_empty() && (is_in_report || !is_title || has_indicator(&row));
         if header == Some(index) {
-            continue;
+            out.inspect(&row.line, row.text, scrutiny, "it is in the header of the table");
         } else if row.is_comment || is_prose {
             prose.read(row.line, row.text, out);
         } else if is_title {
-            out.leave_out(&row.line, row.text, "above the header of the table");
+            let is_labelled = is_name(&row.cells[0]) && names::role(&row.cells[0]) == Role::Context;
+            let scrutiny = if is_labelled {
+                scrutiny.min(Scrutiny::Unmistakable)
+            } else {
+                scrutiny
+            };
+            out.skip(&row.line, row.text, scrutiny, "above the header of the table");
         } else if is_further_header(&row, &layout, columns) {
             layout = Layout::new(names_of(&row), columns);
-        } else if !layout.read(&row.line, &row.cells, out) {
-            out.leave_out(&row.line, row.text, "no value in a column of indicators");
         } else {
+            if !layout.read(&row.line, &row.cells, out) {
+                out.leave_out(&row.line, row.text, "no value in a column of indicators");
+                for (name, cell) in layout.names.iter().zip(&row.cells).filter(|_| columns.is_empty()) {
+                    out.inspect_field(&row.line, name, cell);
+                }
+            }
             for cell in row
                 .cells
                 .iter()
                 .skip(layout.names.len())
                 .filter(|cell| !cell.is_empty())
             {
-                out.leave_out(&row.line, cell, "the row has more cells than the header");
+                out.skip(
+                    &row.line,
+                    cell,
+                    Scrutiny::Prose,
+                    "the row has more cells than the header",
+                );
             }
         }
     }
     Ok(())
+}
+
+/// The first of two columns such as `Start` and `End`, which may hold ranges of addresses.
+fn range_columns(sample: &[Row<'_>]) -> Option<usize> {
+    let has = |cell: &str, word| cell.to_lowercase().contains(word);
+    let mut headers = sample.iter().take_while(|row| !has_indicator(row));
+    headers.find_map(|row| {
+        row.cells
+            .windows(2)
+            .position(|pair| has(&pair[0], "start") && has(&pair[1], "end"))
+    })
 }
 
 /// The index of the header: the row of names that fits best, before the data.
@@ -124,7 +163,16 @@ fn header(sample: &[Row<'_>], columns: &[String]) -> Option<usize> {
                             .any(|row| !row.is_comment && row.cells.len() > 1 && has_indicator(row)))
             }
         };
+        // A sentence with a comma is no header.
+        let is_sentence = 2 * row
+            .cells
+            .iter()
+            .filter(|cell| is_name(cell) || !cell.contains(' '))
+            .count()
+            <= row.cells.len()
+            || !suspects::find(row.text, Scrutiny::Unmistakable).is_empty();
         if fits
+            && !is_sentence
             && is_header
             && best.is_none_or(|(_, most)| known > most || (known == most && row.is_after_gap))
         {
@@ -222,13 +270,20 @@ fn choose_by_content(layout: &mut Layout, data: &[&Row<'_>]) {
         .iter()
         .any(|role| matches!(role, Role::Value(hint) if *hint != Hint::File));
     let (mut chosen, mut others) = (Vec::new(), Vec::new());
-    for index in (0..layout.roles.len()).filter(|index| layout.roles[*index] == Role::Unknown) {
+    for (index, name) in layout.names.iter().enumerate() {
+        // `Source` is a reference, unless it holds addresses.
+        let is_endpoint =
+            ["source", "src", "destination", "dest", "dst"].contains(&name.to_lowercase().as_str());
+        if layout.roles[index] != Role::Unknown && !is_endpoint {
+            continue;
+        }
         let cells = cells_of(data, index);
         let values: Vec<_> = cells
             .iter()
             .filter_map(|cell| classify(cell, Hint::Any).ok())
             .collect();
-        if values.is_empty() {
+        let has_addresses = is_endpoint && values.iter().all(|value| value.kind.is_address());
+        if values.is_empty() || (layout.roles[index] != Role::Unknown && !has_addresses) {
             continue;
         }
         let is_full = 2 * values.len() >= cells.len();
@@ -239,7 +294,13 @@ fn choose_by_content(layout: &mut Layout, data: &[&Row<'_>]) {
                 .iter()
                 .all(|value| matches!(value.kind, Kind::Domain | Kind::Email));
         let is_chosen = match has_named {
-            true => is_full && values.iter().all(|value| value.kind == Kind::Sha256),
+            true => {
+                is_full
+                    && (has_addresses
+                        || values
+                            .iter()
+                            .all(|value| value.kind == Kind::Sha256 || value.was_defanged))
+            }
             false => {
                 follows_type
                     || (is_full && (is_first_name || values.iter().any(|value| value.is_unmistakable())))
@@ -294,10 +355,19 @@ fn names_of(row: &Row<'_>) -> Vec<String> {
 fn is_name(cell: &str) -> bool {
     cell.len() < 32
         && cell.split_whitespace().count() <= HEADER_WORDS_MAX
-        && !cell.contains(['.', '\\'])
+        && (!cell.contains(['.', '\\']) || is_dotted_name(cell))
         && !cell.starts_with('/')
 }
 
+/// Whether it is a name such as `source.ip`, which has the form of a domain.
+fn is_dotted_name(cell: &str) -> bool {
+    classify(cell, Hint::Any).map_or(cell.contains(".hash."), |value| {
+        value.kind == Kind::Domain && !value.was_defanged && !suspects::is_plausible_site(cell, &value)
+    }) && names::role(cell) != Role::Unknown
+}
+
 fn has_indicator(row: &Row<'_>) -> bool {
-    row.cells.iter().any(|cell| classify(cell, Hint::Any).is_ok())
+    row.cells
+        .iter()
+        .any(|cell| classify(cell, Hint::Any).is_ok() && !is_dotted_name(cell))
 }

@@ -1,0 +1,208 @@
+//! Accounts for each entry of a file: it is taken, left out, or unread.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+
+use crate::read::classify::{Candidate, Hint, UNRECOGNISED, classify, is_deliberate};
+use crate::read::suspects::{self, Scrutiny};
+use crate::read::{names, words};
+use crate::{Kind, LeftOut, List, Report};
+
+/// A report names this many entries of each sort, and counts the others.
+const ENTRIES_MAX: usize = 1000;
+const QUOTED_CHARS_MAX: usize = 100;
+
+/// Receives the entries of one file from the reader of its format.
+pub(crate) struct Collector<'a> {
+    list: &'a mut List,
+    pub(crate) report: Report,
+    /// Values without MISP's flag `to_ids` are left out.
+    pub(crate) obeys_to_ids: bool,
+    pub(crate) has_unflagged: bool,
+    /// The names of the attachment, sheet or table that is being read, each followed by a comma.
+    pub(crate) part: String,
+    pub(crate) is_encoding_guessed: bool,
+    /// The first occurrence of each unread value, with its position among them.
+    unread: BTreeMap<String, (usize, LeftOut)>,
+}
+
+impl<'a> Collector<'a> {
+    pub(crate) fn new(list: &'a mut List, obeys_to_ids: bool) -> Collector<'a> {
+        Collector {
+            list,
+            report: Report::default(),
+            obeys_to_ids,
+            has_unflagged: false,
+            part: String::new(),
+            is_encoding_guessed: false,
+            unread: BTreeMap::new(),
+        }
+    }
+
+    /// Whether the file has given no indicator so far.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.report.counts.is_empty() && self.report.duplicates == 0
+    }
+
+    /// Completes the report. A value that was taken in another place is not unread.
+    pub(crate) fn finish(mut self) -> Report {
+        self.unread.retain(|value, _| !self.list.covers(value));
+        let (values, mut entries): (Vec<_>, Vec<_>) = self.unread.into_iter().unzip();
+        self.list.unread.extend(values);
+        entries.sort_by_key(|(position, _)| *position);
+        self.report.unread_total = entries.len();
+        self.report.unread = entries
+            .into_iter()
+            .take(ENTRIES_MAX)
+            .map(|(_, entry)| entry)
+            .collect();
+        self.report
+    }
+
+    /// Takes a field that is meant to hold one or more indicators.
+    pub(crate) fn take(&mut self, place: &dyn Display, text: &str, hint: Hint) {
+        if text.contains('\n') {
+            let lines = text.lines().filter(|line| !line.trim().is_empty());
+            return lines.for_each(|line| self.take(place, line, hint));
+        }
+        let reason = match classify(text, hint) {
+            Ok(candidate) => return self.add(place, candidate),
+            Err(reason) => reason,
+        };
+        let joined = words::joined(text);
+        let parts: Vec<_> = words::words(&joined)
+            .map(|word| (word, classify(word, hint)))
+            .collect();
+        if hint == Hint::File || parts.iter().all(|(_, part)| part.is_err()) {
+            // Words such as `pending` fill empty cells.
+            let is_words = text.chars().all(|c| c.is_alphabetic() || c == ' ');
+            if is_words || is_deliberate(reason) || (hint == Hint::Any && reason == UNRECOGNISED) {
+                return self.skip(place, text, Scrutiny::Prose, reason);
+            }
+            return self.mark_unread(place, text, reason);
+        }
+        let mut is_sentence = false;
+        for (word, part) in parts {
+            is_sentence |= part.is_err();
+            match part {
+                Ok(candidate) if !is_sentence || candidate.is_unmistakable() => self.add(place, candidate),
+                Ok(_) => self.skip(place, word, Scrutiny::Prose, suspects::MAYBE_REFERENCE),
+                Err(reason) => self.skip(place, word, Scrutiny::Prose, reason),
+            }
+        }
+    }
+
+    pub(crate) fn add(&mut self, place: &dyn Display, candidate: Candidate) {
+        if self.is_encoding_guessed && !candidate.value.is_ascii() {
+            let entry = self.entry(
+                place,
+                &candidate.value,
+                "it is searched for as Windows-1252, which may be wrong; save the file as UTF-8",
+            );
+            self.insert_unread(&format!("the original of {}", candidate.value), entry);
+        }
+        self.report.refanged += usize::from(candidate.was_defanged);
+        if let Some(note) = candidate.note {
+            self.note(note);
+        }
+        for (kind, value) in candidate.also {
+            self.insert(kind, value);
+        }
+        if !self.insert(candidate.kind, candidate.value) {
+            self.report.duplicates += 1;
+        }
+    }
+
+    pub(crate) fn note(&mut self, note: &'static str) {
+        *self.report.notes.entry(note).or_default() += 1;
+    }
+
+    /// Leaves out an entry on purpose. For text that was not understood, use [`Collector::skip`].
+    pub(crate) fn leave_out(&mut self, place: &dyn Display, text: &str, reason: impl Display) {
+        self.report.left_out_total += 1;
+        if self.report.left_out.len() < ENTRIES_MAX {
+            self.report.left_out.push(self.entry(place, text, reason));
+        }
+    }
+
+    pub(crate) fn leave_out_unflagged(&mut self, place: &dyn Display, text: &str) {
+        self.has_unflagged = true;
+        self.leave_out(
+            place,
+            text,
+            "`to_ids` is off; `--column value` or `@FILE#value` takes it anyway",
+        );
+    }
+
+    /// Leaves out a text if it is harmless. Otherwise its suspects are unread.
+    pub(crate) fn skip(&mut self, place: &dyn Display, text: &str, scrutiny: Scrutiny, reason: impl Display) {
+        if !self.inspect(place, text, scrutiny, &reason) {
+            self.leave_out(place, text, reason);
+        }
+    }
+
+    /// Marks the suspects of a text as unread. True: it has some.
+    pub(crate) fn inspect(
+        &mut self,
+        place: &dyn Display,
+        text: &str,
+        scrutiny: Scrutiny,
+        reason: impl Display,
+    ) -> bool {
+        let found = suspects::find(text, scrutiny);
+        for (word, value) in &found {
+            match value {
+                Ok(candidate) => self.insert_unread(&candidate.value, self.entry(place, word, &reason)),
+                Err(damage) => self.mark_unread(place, word, damage),
+            }
+        }
+        !found.is_empty()
+    }
+
+    /// Inspects the value of a column or field that is not read.
+    pub(crate) fn inspect_field(&mut self, place: &dyn Display, name: &str, text: &str) {
+        if suspects::is_possible(text) {
+            let reason = format_args!("the column `{name}` is not read; `--column` chooses the columns");
+            self.inspect(place, text, names::scrutiny(name), reason);
+        }
+    }
+
+    /// Records that an entry should be searched for, and is not.
+    pub(crate) fn mark_unread(&mut self, place: &dyn Display, text: &str, reason: impl Display) {
+        self.insert_unread(text, self.entry(place, text, reason));
+    }
+
+    pub(crate) fn ignore_column(&mut self, name: &str) {
+        let ignored = &mut self.report.ignored_columns;
+        if ignored.len() < ENTRIES_MAX && !ignored.contains(name) {
+            ignored.insert(name.to_owned());
+        }
+    }
+
+    fn entry(&self, place: &dyn Display, text: &str, reason: impl Display) -> LeftOut {
+        let place = format!("{}{place}", self.part);
+        LeftOut {
+            place: if place.is_empty() {
+                "top level"
+            } else {
+                place.trim_end_matches(", ")
+            }
+            .to_owned(),
+            text: text.trim().chars().take(QUOTED_CHARS_MAX).collect(),
+            reason: reason.to_string(),
+        }
+    }
+
+    fn insert_unread(&mut self, value: &str, entry: LeftOut) {
+        let position = self.unread.len();
+        self.unread.entry(value.to_owned()).or_insert((position, entry));
+    }
+
+    fn insert(&mut self, kind: Kind, value: String) -> bool {
+        let is_new = self.list.values[kind as usize].insert(value);
+        if is_new {
+            *self.report.counts.entry(kind).or_default() += 1;
+        }
+        is_new
+    }
+}

@@ -1,0 +1,130 @@
+//! Opens mails, archives and documents, and reads each of their parts as a list.
+
+use super::archive::{self, Budget};
+use super::{Part, decode, document, markup, read_text, workbook, xml};
+use crate::collector::Collector;
+use crate::{ReadError, Unpack};
+
+/// Containers may be nested this deep.
+const DEPTH_MAX: usize = 8;
+const IMAGES: &[&[u8]] = &[b"\x89PNG", b"\xff\xd8\xff", b"GIF8", b"II*\0", b"MM\0*"];
+
+pub(crate) fn read(
+    content: &[u8],
+    columns: &[String],
+    unpack: Unpack,
+    out: &mut Collector<'_>,
+) -> Result<(), ReadError> {
+    Reader {
+        columns,
+        unpack,
+        budget: Budget::new(),
+    }
+    .file(content, 0, out)
+}
+
+struct Reader<'a> {
+    columns: &'a [String],
+    unpack: Unpack,
+    budget: Budget,
+}
+
+impl Reader<'_> {
+    fn file(&mut self, content: &[u8], depth: usize, out: &mut Collector<'_>) -> Result<(), ReadError> {
+        if depth > DEPTH_MAX {
+            return Err(ReadError::Format("nested too deeply", "unpack it"));
+        }
+        if content.starts_with(b"\x1f\x8b") {
+            let content = archive::gunzip(content, &mut self.budget)?;
+            return self.file(&content, depth + 1, out);
+        }
+        let parts = if content.starts_with(b"PK\x03\x04") {
+            self.zip(content)?
+        } else {
+            (self.unpack)(content).map_err(ReadError::Unpack)?
+        };
+        if !parts.is_empty() {
+            return read_each(parts, out, |part, out| self.file(part, depth + 1, out));
+        }
+        let text = decode::text(content, out)?;
+        if markup::is_html(&text) {
+            out.note("of a web page, only the visible text is read, without the targets of links");
+            let parts = document::parts(&text, &mut self.budget)?;
+            read_each(parts, out, |part, out| {
+                read_text(&decode::text(part, out)?, self.columns, out)
+            })
+        } else if markup::is_xml(&text) {
+            xml::read(&text, self.columns, out)
+        } else {
+            read_text(&text, self.columns, out)
+        }
+    }
+
+    /// Office files are ZIP archives of XML.
+    fn zip(&mut self, content: &[u8]) -> Result<Vec<Part>, ReadError> {
+        let mut files = archive::unzip(content, &mut self.budget)?;
+        let has = |wanted: &str| files.iter().any(|(name, _)| name == wanted);
+        let mut parts = if has("xl/workbook.xml") {
+            workbook::sheets(&files, &mut self.budget)?
+        } else if has("word/document.xml") || (has("mimetype") && has("content.xml")) {
+            let texts = [
+                "word/document.xml",
+                "word/footnotes.xml",
+                "word/endnotes.xml",
+                "content.xml",
+            ];
+            document::parts(
+                &texts.map(|name| archive::text_of(&files, name)).concat(),
+                &mut self.budget,
+            )?
+        } else if has("[Content_Types].xml") {
+            return Err(ReadError::Format(
+                "an Office file of another kind",
+                "save it as .xlsx, .docx or CSV",
+            ));
+        } else {
+            files.retain(|(name, _)| !name.starts_with("__MACOSX/") && !name.ends_with(".DS_Store"));
+            return Ok(files);
+        };
+        parts.extend(
+            files
+                .into_iter()
+                .filter(|(name, _)| name.contains("/embeddings/")),
+        );
+        Ok(parts)
+    }
+}
+
+/// A part that cannot be read is unread, and does not stop the others. Its error counts if no part has an indicator.
+fn read_each(
+    parts: Vec<Part>,
+    out: &mut Collector<'_>,
+    mut read: impl FnMut(&[u8], &mut Collector<'_>) -> Result<(), ReadError>,
+) -> Result<(), ReadError> {
+    let outer = out.part.clone();
+    let mut failure = None;
+    for (name, content) in parts {
+        out.part = format!("{outer}{name}, ");
+        if IMAGES.iter().any(|magic| content.starts_with(magic)) {
+            out.leave_out(&"", &name, "an image");
+            continue;
+        }
+        match read(&content, out) {
+            Ok(()) => {}
+            Err(error @ ReadError::UnpacksTooLarge) => return Err(error),
+            Err(error @ ReadError::NoColumn { .. }) => {
+                out.leave_out(&"", &name, &error);
+                failure = Some(error);
+            }
+            Err(error) => {
+                out.mark_unread(&"", &format!("all of {name}"), &error);
+                failure = Some(ReadError::Unpack(format!("{name}: {error}")));
+            }
+        }
+    }
+    out.part = outer;
+    out.report.format = "parts";
+    failure
+        .filter(|_| out.part.is_empty() && out.is_empty())
+        .map_or(Ok(()), Err)
+}

@@ -1,0 +1,153 @@
+//! Finds suspects: values that look like indicators, in text that a reader does not take.
+
+use super::classify::{Candidate, Hint, classify, is_damaged};
+use super::words::{without_punctuation, words};
+use crate::Kind;
+
+pub(crate) const MAYBE_REFERENCE: &str =
+    "it may be a reference; to search for it, put it on a line of its own";
+
+/// Frequent top-level domains of more than two letters. They tell `evil.top` from `elf.mirai`.
+#[rustfmt::skip]
+const TOP_LEVEL_DOMAINS: &[&str] = &[
+    "app", "asia", "best", "bid", "biz", "blog", "bond", "buzz", "cam", "center", "cfd", "click", "cloud", "club",
+    "com", "cyou", "dev", "digital", "download", "edu", "email", "example", "fun", "gov", "help", "host", "icu",
+    "info", "ink", "invalid", "lat", "life", "link", "live", "lol", "ltd", "mobi", "monster", "net", "network",
+    "news", "one", "onion", "online", "org", "page", "pro", "pub", "quest", "rest", "run", "sbs", "services",
+    "shop", "site", "space", "store", "support", "tech", "test", "today", "top", "vip", "website", "wiki", "win",
+    "work", "world", "xyz", "zone",
+];
+/// Sites that lists cite, and on which attackers host nothing.
+#[rustfmt::skip]
+const REFERENCE_SITES: &[&str] = &[
+    "abuse.ch", "abuseipdb.com", "alienvault.com", "any.run", "cisa.gov", "fraunhofer.de", "hybrid-analysis.com",
+    "joesandbox.com", "mitre.org", "nist.gov", "shodan.io", "tria.ge", "urlscan.io", "virustotal.com",
+];
+/// Ever finer ways to split a word that is no value as a whole.
+const SEPARATORS: &[fn(char) -> bool] = &[
+    |c| !c.is_ascii() || "=\"'`(){}<>".contains(c),
+    |c| !c.is_ascii_alphanumeric() && !".-_[]".contains(c),
+    |c| !c.is_ascii_alphanumeric() && c != '.',
+    |c| c == '.',
+];
+
+/// Which values are suspects. Each level includes those before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Scrutiny {
+    /// None: ids, versions and fingerprints only resemble indicators.
+    Exempt,
+    /// Hashes, addresses and defanged values.
+    Unmistakable,
+    /// Domains and URLs, unless the whole text is one link.
+    Remark,
+    /// Also a link on its own.
+    Field,
+    /// Email addresses and paths.
+    Prose,
+}
+
+/// A word, and its indicator or its damage.
+pub(crate) type Suspect<'a> = (&'a str, Result<Candidate, &'static str>);
+
+pub(crate) fn find(text: &str, scrutiny: Scrutiny) -> Vec<Suspect<'_>> {
+    let mut found = Vec::new();
+    if scrutiny == Scrutiny::Exempt {
+        return found;
+    }
+    let is_link = scrutiny == Scrutiny::Remark && text.starts_with("http") && !text.contains(' ');
+    let mut previous = "";
+    for word in words(text) {
+        if !previous.eq_ignore_ascii_case("version") {
+            let scrutiny = if is_link || is_cited(previous, word) {
+                Scrutiny::Unmistakable
+            } else {
+                scrutiny
+            };
+            search(word, SEPARATORS, scrutiny, &mut found);
+        }
+        previous = word;
+    }
+    found
+}
+
+/// A quick test that most texts without a suspect fail.
+pub(crate) fn is_possible(text: &str) -> bool {
+    text.len() >= 20 || text.contains(['.', '/', '[', '(']) || text.contains("::")
+}
+
+/// Whether the previous word makes a link or an email address a reference.
+pub(super) fn is_cited(previous: &str, word: &str) -> bool {
+    if word.contains('@') {
+        return previous.eq_ignore_ascii_case("contact");
+    }
+    word.starts_with("https://")
+        && ["see", "source", "ref", "reference", "report", "blog", "advisory"]
+            .iter()
+            .any(|cue| previous.eq_ignore_ascii_case(cue))
+}
+
+/// The host of a canonical URL. Another value is returned as it is.
+pub(crate) fn host_of(value: &str) -> &str {
+    value
+        .split_once("://")
+        .and_then(|(_, rest)| rest.split(['/', ':', '?']).next())
+        .unwrap_or(value)
+}
+
+/// Whether a domain or URL is more likely an indicator than a known source or the name of a malware family.
+pub(super) fn is_plausible_site(word: &str, candidate: &Candidate) -> bool {
+    let host = host_of(&candidate.value);
+    let top = host.rsplit('.').next().unwrap_or_default();
+    let is_source = REFERENCE_SITES
+        .iter()
+        .filter_map(|site| host.strip_suffix(site))
+        .any(|rest| rest.is_empty() || rest.ends_with('.'));
+    let has_top_level = TOP_LEVEL_DOMAINS.contains(&top)
+        || top.starts_with("xn--")
+        || top.parse::<u8>().is_ok()
+        // `Trojan.Agent.AB` has capitals.
+        || (top.len() == 2 && top != "ip" && word.contains(&format!(".{top}")));
+    !is_source && (word.contains("://") || has_top_level)
+}
+
+fn search<'a>(
+    word: &'a str,
+    separators: &[fn(char) -> bool],
+    scrutiny: Scrutiny,
+    found: &mut Vec<Suspect<'a>>,
+) {
+    // Browsers have versions such as `Chrome/120.0.0.0`.
+    if !is_possible(word) || word.ends_with(".0.0") {
+        return;
+    }
+    match classify(word, Hint::Any) {
+        Ok(candidate) if least_scrutiny(word, &candidate).is_some_and(|least| scrutiny >= least) => {
+            found.push((word, Ok(candidate)));
+        }
+        Ok(candidate) if candidate.kind == Kind::Url => {}
+        Err(reason) if is_damaged(reason) => found.push((word, Err(reason))),
+        other => {
+            let scrutiny = if other.is_ok() || word.contains('\\') {
+                Scrutiny::Unmistakable
+            } else {
+                scrutiny
+            };
+            if let Some(at) = separators.iter().position(|separator| word.contains(*separator)) {
+                for piece in word.split(separators[at]) {
+                    search(without_punctuation(piece), &separators[at + 1..], scrutiny, found);
+                }
+            }
+        }
+    }
+}
+
+fn least_scrutiny(word: &str, candidate: &Candidate) -> Option<Scrutiny> {
+    match candidate.kind {
+        _ if candidate.is_unmistakable() => Some(Scrutiny::Unmistakable),
+        Kind::Domain if candidate.may_name_file() => Some(Scrutiny::Prose),
+        Kind::Domain | Kind::Url if is_plausible_site(word, candidate) => Some(Scrutiny::Remark),
+        Kind::Email => Some(Scrutiny::Prose),
+        Kind::Path if candidate.value.matches('/').count() > 1 => Some(Scrutiny::Prose),
+        _ => None,
+    }
+}

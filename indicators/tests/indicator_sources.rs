@@ -1,0 +1,280 @@
+//! Documents, archives and exports as lists, and the count of values that were not read.
+
+use std::io::Write as _;
+
+use flate2::{Compression, Crc, write::DeflateEncoder, write::GzEncoder};
+use indicators::{Kind, List};
+use serde_json::json;
+
+/// Replaces `$A` and `$B` by a SHA-256, and `$H` by half of `$A`.
+fn expand(text: &str) -> String {
+    text.replace("$A", "$H$H")
+        .replace("$H", &"a1".repeat(16))
+        .replace("$B", &"b2".repeat(32))
+}
+
+/// The indicators, then the place of each unread value behind a `!`.
+fn read(content: &[u8]) -> String {
+    let mut list = List::default();
+    let report = match list.read(content, &[]) {
+        Ok(report) => report,
+        Err(error) => return error.to_string(),
+    };
+    assert_eq!(list.unread(), report.unread_total);
+    let taken = Kind::ALL.iter().flat_map(|kind| list.of(*kind)).cloned();
+    taken
+        .chain(report.unread.iter().map(|entry| format!("!{}", entry.place)))
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
+#[track_caller]
+fn check(cases: &[(&str, &str)]) {
+    let results = cases
+        .iter()
+        .map(|(text, expected)| (text, expand(expected), read(expand(text).as_bytes())));
+    let wrong: Vec<_> = results.filter(|(_, expected, got)| expected != got).collect();
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+fn zip(files: &[(&str, &str)]) -> Vec<u8> {
+    let number = |value: usize| (value as u32).to_le_bytes();
+    let (mut zip, mut directory) = (Vec::new(), Vec::new());
+    for (name, text) in files {
+        let text = expand(text);
+        let (mut crc, mut encoder) = (Crc::new(), DeflateEncoder::new(Vec::new(), Compression::fast()));
+        crc.update(text.as_bytes());
+        encoder.write_all(text.as_bytes()).unwrap();
+        let packed = encoder.finish().unwrap();
+        let sizes = [crc.sum() as usize, packed.len(), text.len(), name.len()]
+            .map(number)
+            .concat();
+        let header = [&[20, 0, 0, 0, 8, 0, 0, 0, 0, 0][..], &sizes].concat();
+        directory.extend(
+            [
+                &b"PK\x01\x02\x14\0"[..],
+                &header,
+                &[0; 10],
+                &number(zip.len()),
+                name.as_bytes(),
+            ]
+            .concat(),
+        );
+        zip.extend([&b"PK\x03\x04"[..], &header, name.as_bytes(), &packed].concat());
+    }
+    let end = [0, files.len() * 0x1_0001, directory.len(), zip.len()]
+        .map(number)
+        .concat();
+    [&zip[..], &directory, b"PK\x05\x06", &end, &[0; 2]].concat()
+}
+
+#[test]
+fn possible_indicators_that_are_not_taken_are_unread() {
+    check(&[
+        ("$B\n$H...\n192.0.2.x", "$B !line 2 !line 3"),
+        ("It calls evil.example and drops /tmp/x", "!line 1 !line 1"),
+        (
+            "ip,description\n192.0.2.1,drops $A\n192.0.2.2,calls evil.example",
+            "192.0.2.1 192.0.2.2 !line 2 !line 3",
+        ),
+        ("name,sha256,comment\na,$A,x\nb, c,$B,y", "$A !line 3"),
+        ("#emotet calls 192.0.2.1", "!line 1"),
+        ("192.0.2.1 - 203.0.113.9", "!line 1"),
+        (
+            r#"{"sha256": "$A", "dropped": [{"h": "$B", "ip": "192.0.2.1"}]}"#,
+            "$A 192.0.2.1 !.dropped[0].h",
+        ),
+        (
+            r#"[{"type": "x", "id": "x--1", "hashes": {"MD5": "$H"}}]"#,
+            "![0]",
+        ),
+        (r#"{"more": true, "objects": []}"#, "!top level"),
+        (
+            r#"[{"type": "uri", "value": "/gate.php", "to_ids": true}]"#,
+            "![0]",
+        ),
+        (
+            r#"[{"type": "filename|sha512", "value": "x.sh|$A$A", "to_ids": true}]"#,
+            "x.sh ![0]",
+        ),
+    ]);
+    assert_eq!(read(b"\xf1\xf7.exe\n192.0.2.1"), "192.0.2.1 ñ÷.exe !line 1");
+    assert!(read(b"\xff\xfea\0\n\0evil.example\n").contains("partly UTF-16"));
+}
+
+#[test]
+fn harmless_text_is_not_unread() {
+    check(&[
+        (
+            "# $B\n#$B\n$A # was $B\nPage 1 of 2, Trojan.Agent.AB, Chrome/120.0.0.0\nImphash: $H\nC:\\a.exe",
+            "$A",
+        ),
+        (
+            "It calls evil.example, see https://r.example/1\nevil[.]example\n-- \nJo\nwww.corp.example",
+            "evil.example",
+        ),
+        (
+            "id,sha256,file_name,imphash,malware,tags,link\n$B,$A,$B.exe,$H,win.xy,192.0.2.9,https://r.example/$B",
+            "$A",
+        ),
+    ]);
+}
+
+#[test]
+fn chosen_columns_and_further_files_settle_unread_values() {
+    let (mut list, table) = (List::default(), b"ip,note\n192.0.2.1,192.0.2.2");
+    list.read(table, &["ip".to_owned()]).unwrap();
+    assert_eq!(list.unread(), 0);
+    list.read(table, &[]).unwrap();
+    assert_eq!(list.unread(), 1);
+    list.read(b"192.0.2.2", &[]).unwrap();
+    assert_eq!(list.unread(), 0);
+}
+
+#[test]
+fn a_hash_is_never_lost_wherever_it_stands() {
+    for sample in [
+        "Report~\nSource: x~\nC2: a.example~\nJA3: $H~\nticket #7~\nTo: a@b.example~\nReferences~\n0.0.0.0 b.example~",
+        "Title~,,\ntype,value,note~\nip~,192.0.2.1~,x~\nip,,~\ntext,x~,y,~",
+        r#"{"name": "~", "meta": {"a": ["~"]}, "indicators": [{"ip": "192.0.2.1~", "x": "~", "y": {"z": "~"}}]}"#,
+        "<html>~<table>~<tr><th>IP~<th>Note<tr><td>192.0.2.1~<td>~</table>~</html>",
+    ] {
+        for (at, _) in sample.match_indices('~') {
+            let text = format!("{} $B {}", &sample[..at], &sample[at..]).replace('~', "");
+            let result = read(expand(&text).as_bytes());
+            assert!(result.contains(&expand("$B")) || result.contains('!'), "{text}");
+        }
+    }
+}
+
+#[test]
+fn split_values_are_joined() {
+    check(&[
+        ("SHA256: $H\n$H", "$A"),
+        ("x.so $Ha1a1a1a1\na1a1a1a1a1a1a1a1a1a1a1a1 Backdoor", "$A"),
+        ("SHA256\n$B\n$H\n$H\n20260101", "$B $H"),
+        (&"a1 ".repeat(32), "$A"),
+        (
+            "192.0.2.4 - 192.0.2.8\n192.0.2.16-31",
+            "192.0.2.8 192.0.2.16/28 192.0.2.4/30",
+        ),
+    ]);
+}
+
+#[test]
+fn exports_and_pasted_text_are_read() {
+    check(&[
+        ("family,sha256\n#N/A,$A\n#1,$B", "$A $B"),
+        (
+            "Start,End,Hits\n192.0.2.0,192.0.2.3,5\n192.0.2.8,192.0.2.9,1",
+            "192.0.2.0/30 192.0.2.8/31",
+        ),
+        (
+            "IndicatorType,IndicatorValue,Action\nFileSha256,$A,Block\nFileSha256,$B,Allowed",
+            "$A",
+        ),
+        ("||Type||Value||\n|SHA256|{{$A}}|", "$A"),
+        (r#"{"data": [{"type": "file", "id": "$A"}]}"#, "$A"),
+        (
+            r#"<table><tr><th>Type<th>Value<tr><td rowspan="2">Hash<td>$A<tr><td>$B</table>"#,
+            "$A $B",
+        ),
+        ("Source,Destination\n192.0.2.1,192.0.2.2", "192.0.2.1 192.0.2.2"),
+        (
+            "Also 192.0.2.1\n```json\n{\"sha256\": \"$A\",\n\"id\": \"$B\"}\n```\n$H...",
+            "$A 192.0.2.1 !line 6",
+        ),
+        (
+            r#"{"$A": {"ip": "192.0.2.1"}, "report": {"domains": ["a.example"]}}"#,
+            "$A 192.0.2.1 a.example",
+        ),
+        (
+            "#fields\tindicator\tindicator_type\tmeta.source\n$A\tIntel::FILE_HASH\tr.example\nminer\tIntel::FILE_NAME\t-",
+            "$A miner",
+        ),
+        (
+            "iocs:\n  - type: filename\n    value: miner\n  - value: \"$A\"\n    type: sha256",
+            "$A miner",
+        ),
+        (
+            "[10:32] jo: a.example\n[10:33] al: seen dst=192.0.2.1?\nb.example<http://b.example/>",
+            "192.0.2.1 a.example b.example",
+        ),
+        (
+            "||a.example^$third-party\n@@||ok.example^\naddress=/b.example/0.0.0.0",
+            "a.example b.example",
+        ),
+        (
+            "@ SOA ns.example. h.example. 1\n NS ns.example.\na.example CNAME .\n32.1.2.0.192.rpz-ip CNAME .",
+            "192.0.2.1 a.example",
+        ),
+        (
+            "<!DOCTYPE html><html><script>a<b; '$B'</script><p>Calls a&#91;.]example</p>\
+             <table><tr><th>SHA256<th>Imphash<tr><td>$H<wbr>$H<td>$H</table></html>",
+            "$A a.example",
+        ),
+        (
+            r#"<ioc xmlns="http://r.example"><definition><Indicator operator="OR">
+            <IndicatorItem><Context search="FileItem/FileName"/><Content type="string">miner</Content></IndicatorItem>
+            <IndicatorItem condition="isnot"><Context search="FileItem/Md5sum"/><Content>$H</Content></IndicatorItem>
+            </Indicator></definition></ioc>"#,
+            "miner",
+        ),
+    ]);
+}
+
+#[test]
+fn a_stix_name_is_dropped_only_for_a_required_hash_of_its_file() {
+    for (pattern, expected) in [
+        (
+            "[(file:name='x' OR file:hashes.MD5='$H') AND file:size>0]",
+            "$H x",
+        ),
+        ("[file:name='x'] FOLLOWEDBY [file:hashes.MD5='$H']", "$H x"),
+        ("[file:name='x' AND file:hashes.MD5='$H']", "$H"),
+        ("[email-message:body_multipart[*].body_raw_ref.name = 'x']", "x"),
+        ("[file:name LIKE 'x%']", "![0]"),
+    ] {
+        check(&[(
+            &json!({"type": "indicator", "pattern": pattern}).to_string(),
+            expected,
+        )]);
+    }
+}
+
+#[test]
+fn archives_are_unpacked_and_must_be_whole() {
+    let archive = zip(&[("a.txt", "$A"), ("b.pdf", "%PDF")]);
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+    encoder.write_all(&archive).unwrap();
+    for file in [encoder.finish().unwrap(), archive] {
+        assert_eq!(read(&file), expand("$A !b.pdf"));
+        assert!((4..file.len() - 2).all(|end| List::default().read(&file[..end], &[]).is_err()));
+    }
+}
+
+#[test]
+fn office_files_are_read() {
+    let workbook = zip(&[
+        ("xl/workbook.xml", r#"<sheet name="Files" r:id="r1"/>"#),
+        (
+            "xl/_rels/workbook.xml.rels",
+            r#"<Relationship Id="r1" Target="worksheets/1.xml"/>"#,
+        ),
+        (
+            "xl/sharedStrings.xml",
+            "<si><t/></si><si><r><t>$H</t></r><r><t>$H</t></r></si>",
+        ),
+        (
+            "xl/worksheets/1.xml",
+            r#"<row><c r="B1" t="s"><v>1</v></c></row><row r="7"><c r="B7"><v>$H...</v></c></row>"#,
+        ),
+        (
+            "xl/worksheets/2.xml",
+            "<row><c><is><t>192.0.2.1</t></is></c></row>",
+        ),
+    ]);
+    assert_eq!(read(&workbook), expand("$A 192.0.2.1 !sheet Files, line 7"));
+    let text = "<w:p><w:t>$H</w:t><w:t>$H</w:t></w:p><w:p><w:t>a.example</w:t></w:p>";
+    assert_eq!(read(&zip(&[("word/document.xml", text)])), expand("$A a.example"));
+}
