@@ -1,4 +1,4 @@
-//! The agents: who they are, what they said of themselves, where they are attached, what they owe.
+//! Agents: their identities, reported facts, sessions and open tasks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,64 +13,64 @@ use crate::state::machines::Machines;
 use crate::state::sessions::continuity::Continuity;
 use crate::time::Timestamp;
 
-/// Of a machine that took the place of an isolated one.
+/// The alarm for a machine that replaced an isolated one.
 pub(super) const LOST_ISOLATION: &str =
     "its host was isolated, and the machine that took its place is not: isolate it again";
 
 /// An enrolled agent. Never removed: its id is never given to another.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Agent {
-    /// Its name for good.
+    /// Its permanent id.
     pub id: AgentId,
     /// SHA-256 of its key.
     pub key: Digest,
-    /// Its key before the last renewal; good until the new one was seen in a session.
+    /// Its key before the last renewal. Valid until a session presents the new key.
     pub previous_key: Option<Digest>,
     /// Set by admins.
     pub labels: BTreeMap<String, String>,
-    /// What it says of its host, a JSON object. Never used to authorise.
+    /// The host facts that it reported, as a JSON object. Never used to authorise.
     pub facts: Arc<str>,
-    /// Its version, as it says.
+    /// The version that it reported.
     pub version: String,
-    /// The join token that it came with.
+    /// The id of the join token that it enrolled with.
     pub token: String,
-    /// When.
+    /// When it enrolled.
     pub enrolled_at: Timestamp,
     /// When its last session began.
     pub last_attached_at: Option<Timestamp>,
     /// When its last session ended, while it has none.
     pub detached_at: Option<Timestamp>,
-    /// Where it is attached.
+    /// Its current session, if any.
     pub session: Option<Session>,
-    /// Something about it that a person should look at.
+    /// A problem that needs a person's attention.
     pub alarm: Option<String>,
-    /// Why it is denied for good.
+    /// The reason for its permanent revocation, if it is revoked.
     pub revoked: Option<String>,
     /// Sessions that replaced a live one, and since when they are counted.
     pub superseded: (u32, Timestamp),
-    /// It chose its id itself when it enrolled, and no admin has confirmed it. (False of those that were recorded before this
-    /// was asked.) Nothing above `collect` may rest on such an id.
+    /// The agent chose its own id at enrolment, and no admin has confirmed it. No action above `collect` may rely on
+    /// such an id. False for agents enrolled before this field existed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unconfirmed: bool,
     /// The host name with which it enrolled; empty: not recorded.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub enrolled_as: String,
-    /// What it last reported of its host.
+    /// The last host status that it reported.
     #[serde(default, skip_serializing_if = "Observed::is_empty")]
     pub observed: Observed,
-    /// The machines that show its identity.
+    /// The machines that present its identity.
     #[serde(default, skip_serializing_if = "Machines::is_empty")]
     pub machines: Machines,
-    /// Where keys were shown that it no longer uses.
+    /// Sightings of keys that it no longer uses.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) former_keys: Vec<FormerKey>,
-    /// Further keys that are good, while several machines show its identity and each renews its own.
+    /// Additional valid keys, while several machines share its identity and each renews its own key.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) other_keys: Vec<Digest>,
-    /// Keys of machines whose place another one has taken.
+    /// Keys of machines that were replaced.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) denied_keys: Vec<Digest>,
-    /// The machine that this one replaced was isolated, and would be until then. This one has not been isolated since.
+    /// When the isolation of the replaced machine would have ended. Cleared once the new machine is isolated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) lost_isolation_until: Option<Timestamp>,
     /// The newest sessions that used one journal. None: the agent keeps no marks.
@@ -81,7 +81,7 @@ pub struct Agent {
     pub(crate) open: BTreeSet<TaskKey>,
 }
 
-/// What an agent last reported of its host. Shown to people; never used to authorise.
+/// The last host status that an agent reported. Shown to people; never used to authorise.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Observed {
     /// None: the host is not isolated.
@@ -95,15 +95,15 @@ pub struct Observed {
 pub struct Isolation {
     /// When its lease ends.
     pub until: Timestamp,
-    /// What stays reachable, in words.
+    /// Descriptions of the destinations that stay reachable.
     pub allowed: Vec<String>,
-    /// The runs that want it, as the agent says.
+    /// The runs that requested the isolation, as reported by the agent.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub runs: Vec<String>,
 }
 
 impl Observed {
-    /// Takes a report, within the limits.
+    /// Converts a status report, truncating it to the limits.
     pub(crate) fn new(status: &HostStatus, now: Timestamp) -> Observed {
         let cut = |text: &str| text.chars().take(MESSAGE_BYTES_MAX / 4).collect::<String>();
         Observed {
@@ -145,18 +145,18 @@ impl Observed {
 pub struct Session {
     /// The node that holds it.
     pub node: NodeId,
-    /// Drawn by the node.
+    /// The session id, chosen by the node.
     pub session: u64,
-    /// Since when.
+    /// When the session began.
     pub since: Timestamp,
-    /// The kernel's boot id, as the agent says.
+    /// The kernel's boot id, as reported by the agent.
     pub boot_id: String,
-    /// SHA-256 of the key that it showed.
+    /// SHA-256 of the key that the agent presented.
     pub key: Digest,
 }
 
 impl Agent {
-    /// A new one.
+    /// Creates a newly enrolled agent.
     pub(crate) fn enrolled(
         id: AgentId,
         key: Digest,
@@ -192,7 +192,7 @@ impl Agent {
         }
     }
 
-    /// What people should look at now, beside what the agent reports of its host.
+    /// The current alarms, excluding the problems that the agent itself reports.
     pub fn alarms(&self, now: Timestamp) -> Vec<String> {
         let lost = self.lost_isolation_until.filter(|until| *until > now);
         let former = self.former_keys.iter().map(|former| former.in_words(&self.id));
@@ -204,17 +204,17 @@ impl Agent {
         all.chain(former).collect()
     }
 
-    /// It has a session.
+    /// Whether the agent has a session.
     pub fn is_online(&self) -> bool {
         self.session.is_some()
     }
 
-    /// Tasks that it has been given, or will be, and has not ended.
+    /// The number of its unfinished tasks, assigned or not.
     pub fn tasks_open(&self) -> u32 {
         self.open.len() as u32
     }
 
-    /// A certificate with this key is good for a session.
+    /// Whether a certificate with this key may open a session.
     pub fn accepts_key(&self, key: &Digest) -> bool {
         self.revoked.is_none() && self.good_keys().any(|good| good == *key)
     }
@@ -229,7 +229,7 @@ impl Agent {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Agents {
     by_id: BTreeMap<AgentId, Agent>,
-    /// Derived: whose key a digest is, previous keys included.
+    /// Derived: the owner of each key digest, previous keys included.
     by_key: BTreeMap<Digest, AgentId>,
     /// Derived.
     online: usize,
@@ -238,7 +238,7 @@ pub struct Agents {
 }
 
 impl Agents {
-    /// By id.
+    /// Looks up an agent by id.
     pub fn get(&self, id: &AgentId) -> Option<&Agent> {
         self.by_id.get(id)
     }
@@ -248,12 +248,12 @@ impl Agents {
         self.by_id.get_mut(id)
     }
 
-    /// In the order of their ids.
+    /// All agents, ordered by id.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Agent> {
         self.by_id.values()
     }
 
-    /// Behind this id.
+    /// The agents whose ids sort after this one.
     pub fn after(&self, id: &AgentId) -> impl Iterator<Item = &Agent> {
         use std::ops::Bound::{Excluded, Unbounded};
         self.by_id
@@ -261,17 +261,17 @@ impl Agents {
             .map(|(_, agent)| agent)
     }
 
-    /// Whose key this is.
+    /// The agent that owns this key.
     pub fn by_key(&self, key: &Digest) -> Option<&Agent> {
         self.by_key.get(key).and_then(|id| self.by_id.get(id))
     }
 
-    /// How many.
+    /// The number of agents, including revoked ones.
     pub fn len(&self) -> usize {
         self.by_id.len()
     }
 
-    /// None enrolled.
+    /// Whether no agent is enrolled.
     pub fn is_empty(&self) -> bool {
         self.by_id.is_empty()
     }
@@ -294,7 +294,7 @@ impl Agents {
         }
     }
 
-    /// Adds an agent, its key unused.
+    /// Adds an agent. Its key must not be in use.
     pub(crate) fn insert(&mut self, agent: Agent) {
         for key in agent.good_keys().chain(agent.denied_keys.iter().copied()) {
             self.by_key.insert(key, agent.id.clone());
@@ -304,7 +304,7 @@ impl Agents {
         self.by_id.insert(agent.id.clone(), agent);
     }
 
-    /// Gives an agent a session or takes it away; returns the one before.
+    /// Sets or clears an agent's session. Returns the previous one.
     pub(crate) fn set_session(
         &mut self,
         id: &AgentId,
@@ -326,11 +326,11 @@ impl Agents {
         before
     }
 
-    /// The agent's next key. The key that its session shows stays good until `confirm_key`.
+    /// Sets the agent's next key. The key of its current session stays valid until `confirm_key`.
     pub(crate) fn renew_key(&mut self, id: &AgentId, current: Digest, next: Digest) {
         self.change_keys(id, |agent| {
             agent.machines.note_next_key(&current, next);
-            // The other machine of a copied one renews its own.
+            // Each copy of a machine renews its own key, so keep the keys of the other copies.
             let kept = match agent.machines.is_copied() {
                 true => agent
                     .good_keys()
@@ -345,7 +345,7 @@ impl Agents {
         });
     }
 
-    /// The new key was seen: the one before is no longer good.
+    /// Invalidates the older keys, once a session has presented the new one.
     pub(crate) fn confirm_key(&mut self, id: &AgentId) {
         let is_settled = |agent: &Agent| agent.previous_key.is_none() && agent.other_keys.is_empty();
         if self
@@ -361,7 +361,7 @@ impl Agents {
         });
     }
 
-    /// Another machine takes the agent's place, with this key: those before are denied. Returns them.
+    /// Installs the key of a replacement machine. Denies the previous keys and returns them.
     pub(crate) fn replace_key(&mut self, id: &AgentId, key: Digest) -> Vec<Digest> {
         let mut denied = Vec::new();
         self.change_keys(id, |agent| {
@@ -383,11 +383,11 @@ impl Agents {
         self.drop_former_keys(id);
     }
 
-    /// Of an agent with several machines: a key that none of them has any more is no longer good.
+    /// For an agent with several machines, invalidates the keys that none of them still holds.
     pub(crate) fn drop_former_keys(&mut self, id: &AgentId) {
         self.change_keys(id, |agent| {
             let held: Vec<_> = agent.good_keys().filter(|key| agent.machines.hold(key)).collect();
-            // The newest stays the first.
+            // The newest key stays the primary one.
             if let [key, others @ ..] = held.as_slice() {
                 agent.key = *key;
                 agent.previous_key = others.first().copied();
@@ -396,13 +396,13 @@ impl Agents {
         });
     }
 
-    /// A machine was given this identity, and may not have taken it yet.
+    /// Whether this id is reserved for a machine, which may not have adopted it yet.
     pub(crate) fn is_promised(&self, id: &AgentId) -> bool {
         let mut promised = self.by_id.values().flat_map(|agent| agent.machines.promised());
         promised.any(|promised| promised == id)
     }
 
-    /// Keeps `by_key` true while an agent's keys change.
+    /// Changes an agent's keys and keeps `by_key` consistent.
     fn change_keys(&mut self, id: &AgentId, change: impl FnOnce(&mut Agent)) {
         let Some(agent) = self.by_id.get_mut(id) else {
             return;

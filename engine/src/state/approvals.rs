@@ -1,9 +1,8 @@
-//! Approval requests: what waits for people, whom it asks, and what they said.
+//! Approval requests, their approvers and their answers.
 //!
-//! There is one request for the tasks of a step that its gate holds back, and one for a question (`ask`). It is
-//! bound to what would be done: [`Approval::binding`] is a hash over the plan hash of the run, the step, the tasks
-//! and their parameters, and an answer names the one that its giver saw. What is changed is asked
-//! again: earlier answers do not count for it.
+//! A request covers either the gated tasks of a step or a question (`ask`). It is bound to the exact work:
+//! [`Approval::binding`] is a hash over the run's plan hash, the step, the tasks and their parameters. Each answer
+//! names the binding that the approver saw. Changed work needs a new approval; earlier answers do not count.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,26 +15,26 @@ use crate::limits::{APPROVAL_MS_MAX, APPROVALS_OVER_MAX};
 use crate::state::access::ChangeRequest;
 use crate::time::Timestamp;
 
-/// Where an approval request is in its life.
+/// The status of an approval request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ApprovalStatus {
     /// Not enough people have answered.
     Waiting,
-    /// End: enough people approved, and the tasks go on.
+    /// Final: enough people approved, and the tasks proceed.
     Approved,
-    /// End: the question was answered.
+    /// Final: the question was answered.
     Answered,
-    /// End: somebody said no.
+    /// Final: somebody denied the request.
     Denied,
-    /// End: not enough people answered in time.
+    /// Final: not enough people answered in time.
     Expired,
-    /// End: nothing is left that waits for it.
+    /// Final: nothing waits for the request any more.
     Cancelled,
 }
 
 impl ApprovalStatus {
-    /// Nobody is asked any more.
+    /// Whether the status is final.
     pub fn is_end(self) -> bool {
         self != ApprovalStatus::Waiting
     }
@@ -56,52 +55,52 @@ impl ApprovalStatus {
 /// A request for people's approval, or for their answer.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Approval {
-    /// Its name.
+    /// The request's id.
     pub id: ApprovalId,
     /// The run that waits.
     pub run: RunId,
     /// The number of the step that waits.
     pub step: u16,
-    /// The tasks that wait (or did, when it ended), as inclusive ranges in order. None for a question.
+    /// The tasks that wait (or waited when the request ended), as sorted inclusive ranges. Empty for a question.
     pub items: Vec<(u32, u32)>,
     /// A hash over everything that was asked.
     pub binding: Digest,
-    /// Who may answer: whoever holds one of these roles.
+    /// Holders of any of these roles may answer.
     pub roles: Vec<String>,
-    /// How many different people must.
+    /// How many different people must answer.
     pub quorum: u32,
     /// The requester, if that person may not answer.
     pub barred: Option<String>,
-    /// Who had the tasks tried again, and may not answer either. Only set where the policy asks.
+    /// The person who retried the tasks, and may not answer either. Only set if the policy requires the approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retried_by: Option<String>,
-    /// When it was put.
+    /// When the request was opened.
     pub created_at: Timestamp,
-    /// Until when it is waited for (the first time, or after its escalation).
+    /// The deadline for answers. Escalation sets a new one.
     pub expires_at: Timestamp,
     /// Time ran out once, and more roles were asked.
     pub escalated: bool,
-    /// Where it is in its life.
+    /// The current status.
     pub status: ApprovalStatus,
     /// When it ended.
     pub ended_at: Option<Timestamp>,
-    /// What people should know besides: why so many must answer, or why tasks wait for which the condition
-    /// could not be evaluated. May be empty.
+    /// A note for approvers, such as the reason for the quorum or a gate condition that could not be evaluated. May be
+    /// empty.
     pub note: String,
-    /// What is asked, where it is a question.
+    /// The question, if the request is for an `ask` step.
     pub question: Option<Question>,
-    /// In the order in which they came; of different people.
+    /// The answers in order of arrival, at most one per person.
     pub answers: Vec<Answer>,
-    /// Where the cluster's policy asks: whom. `roles` and `quorum` then sum these up.
+    /// The separate quorums, if the cluster's policy requires the approval. `roles` and `quorum` then summarise them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub needs: Option<Box<Needs>>,
-    /// The change that waits, where the request is about no run.
+    /// The pending change, if the request belongs to no run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<Box<ChangeRequest>>,
 }
 
-/// Whom the policy and the step's own gate ask. Both must be satisfied, so a playbook cannot choose its own approvers.
-/// A person counts for both if the roles fit.
+/// The quorums of the policy and of the step's own gate. Both must be met, so a playbook cannot choose its own
+/// approvers. A person with the right roles counts for both.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Needs {
     /// The policy's approvers.
@@ -110,10 +109,10 @@ pub struct Needs {
     pub gate: Option<Quorum>,
 }
 
-/// So many people, each with one of these roles.
+/// A required number of approvers, each holding one of the given roles.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quorum {
-    /// Any of them counts.
+    /// The roles that may approve.
     pub roles: Vec<String>,
     /// How many different people.
     pub people: u32,
@@ -129,30 +128,30 @@ impl Quorum {
     }
 }
 
-/// What people are asked to fill in. Its fields are in the manifest.
+/// A form for people to fill in. Its fields are in the manifest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Question {
-    /// What they are told; may be empty.
+    /// The prompt; may be empty.
     pub text: String,
-    /// What fields hold unless people say otherwise: the JSON text of an object.
+    /// The fields' default values, as the JSON text of an object.
     pub defaults: Arc<str>,
 }
 
-/// What one person said.
+/// One person's answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Answer {
-    /// Who.
+    /// The person who answered.
     pub operator: String,
     /// The role that let the person answer.
     pub role: String,
     /// The person's further roles among those that were asked. Only kept in a request with [`Needs`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_roles: Vec<String>,
-    /// What: false is a no.
+    /// False for a denial.
     pub yes: bool,
-    /// Why; never empty.
+    /// The reason given; never empty.
     pub reason: String,
-    /// When.
+    /// When the answer was given.
     pub at: Timestamp,
 }
 
@@ -164,7 +163,7 @@ impl Answer {
 }
 
 impl Approval {
-    /// An open request that asks nobody yet.
+    /// Creates an open request with no approver roles yet.
     pub(crate) fn new(
         id: ApprovalId,
         (run, step): (RunId, u16),
@@ -195,7 +194,7 @@ impl Approval {
         }
     }
 
-    /// Asks the policy's approvers, besides the people of the gate and in the place of an earlier policy's.
+    /// Requires the policy's quorum in addition to the gate's. Replaces the quorum of an earlier policy.
     pub(crate) fn require_policy(&mut self, policy: &Policy, requester: &str) {
         let gate = match self.needs.take() {
             Some(needs) => needs.gate,
@@ -215,7 +214,7 @@ impl Approval {
         self.needs = Some(Box::new(Needs { policy, gate }));
     }
 
-    /// Whether a step's own gate asks, and so decides what happens when time is over.
+    /// Whether the step's own gate requires this approval, and so decides what happens on expiry.
     pub fn is_of_gate(&self) -> bool {
         self.question.is_none() && self.needs.as_ref().is_none_or(|needs| needs.gate.is_some())
     }
@@ -229,7 +228,7 @@ impl Approval {
         }
     }
 
-    /// Adds a sentence to what people should know.
+    /// Appends a sentence to the note for approvers.
     pub(crate) fn add_note(&mut self, note: &str) {
         if !self.note.is_empty() {
             self.note.push_str("; ");
@@ -251,7 +250,7 @@ impl Approval {
         }
     }
 
-    /// What the audit records of an answer.
+    /// The detail of an answer's audit record.
     pub(crate) fn audit_detail(&self, answer: &Answer) -> serde_json::Value {
         serde_json::json!({"approval": self.id, "role": answer.role, "reason": answer.reason, "binding": self.binding})
     }
@@ -261,19 +260,19 @@ impl Approval {
         self.items.iter().map(|(first, last)| last - first + 1).sum()
     }
 
-    /// Their items, in order.
+    /// The item numbers of the request's tasks, in order.
     pub fn each_item(&self) -> impl Iterator<Item = u32> {
         self.items.iter().flat_map(|&(first, last)| first..=last)
     }
 
-    /// It asks, or asked, about this task.
+    /// Whether the request covers this task.
     pub(crate) fn is_about(&self, item: u32) -> bool {
         let after = self.items.partition_point(|&(first, _)| first <= item);
         after > 0 && self.items[after - 1].1 >= item
     }
 
-    /// By the clock on the wall, pauses included, it has waited for as long as any may: once, and again when it was
-    /// escalated.
+    /// Whether the request has reached its maximum age in wall-clock time, pauses included. Escalation doubles the
+    /// limit.
     pub(crate) fn is_too_old(&self, now: Timestamp) -> bool {
         let times = 1 + u64::from(self.escalated);
         self.created_at.plus_ms(times * APPROVAL_MS_MAX) <= now
@@ -301,47 +300,47 @@ fn add_roles(roles: &mut Vec<String>, more: &[String]) {
     }
 }
 
-/// All approval requests that wait, and the newest of those that are over.
+/// All open approval requests, and the newest closed ones.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Approvals {
     by_id: BTreeMap<ApprovalId, Approval>,
-    /// Of the newest one ever put.
+    /// The highest id issued so far.
     last: ApprovalId,
-    /// Derived: those that wait, by what waits for them.
+    /// Derived: the open requests, by run and step.
     waiting: BTreeSet<(RunId, u16, ApprovalId)>,
 }
 
 impl Approvals {
-    /// By id.
+    /// Looks up a request by id.
     pub fn get(&self, id: ApprovalId) -> Option<&Approval> {
         self.by_id.get(&id)
     }
 
-    /// In the order in which they were put.
+    /// All requests, oldest first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Approval> {
         self.by_id.values()
     }
 
-    /// Before this id, the newest first.
+    /// The requests before this id, newest first.
     pub fn before(&self, id: ApprovalId) -> impl Iterator<Item = &Approval> {
         self.by_id.range(..id).rev().map(|(_, approval)| approval)
     }
 
-    /// Those that a run waits for.
+    /// The open requests of a run.
     pub fn waiting_of(&self, run: RunId) -> impl Iterator<Item = &Approval> {
         self.waiting
             .range((run, 0, ApprovalId(0))..=(run, u16::MAX, ApprovalId(u64::MAX)))
             .filter_map(|(_, _, id)| self.by_id.get(id))
     }
 
-    /// Those that were ever put about a step, the newest first.
+    /// A step's requests, open or closed, newest first.
     pub(crate) fn newest_of(&self, run: RunId, step: u16) -> Vec<&Approval> {
         let all = self.by_id.values().rev();
         all.filter(|approval| approval.run == run && approval.step == step)
             .collect()
     }
 
-    /// None of those that were put since then was dropped to make room.
+    /// Whether no request opened since this time has been evicted.
     pub(crate) fn has_all_since(&self, since: Option<Timestamp>) -> bool {
         let mut over = self.by_id.values().filter(|approval| approval.status.is_end());
         self.by_id.len() as u64 == self.last.0
@@ -350,17 +349,17 @@ impl Approvals {
                 .is_some_and(|oldest| since.is_some_and(|since| oldest.created_at < since))
     }
 
-    /// How many wait.
+    /// The number of open requests.
     pub fn waiting(&self) -> usize {
         self.waiting.len()
     }
 
-    /// The id of the newest one ever put.
+    /// The highest id issued so far.
     pub(crate) fn last(&self) -> ApprovalId {
         self.last
     }
 
-    /// What those that wait are, by what waits for them.
+    /// The ids of a step's open requests.
     pub(crate) fn waiting_ids(&self, run: RunId, step: u16) -> Vec<ApprovalId> {
         self.waiting
             .range((run, step, ApprovalId(0))..=(run, step, ApprovalId(u64::MAX)))
@@ -368,18 +367,18 @@ impl Approvals {
             .collect()
     }
 
-    /// For changes of one that waits, but not of its status: `close` does that.
+    /// For changing an open request. Use `close` to change its status.
     pub(crate) fn get_mut(&mut self, id: ApprovalId) -> Option<&mut Approval> {
         self.by_id.get_mut(&id)
     }
 
-    /// The id of the next.
+    /// Allocates the next id.
     pub(crate) fn next_id(&mut self) -> ApprovalId {
         self.last = ApprovalId(self.last.0 + 1);
         self.last
     }
 
-    /// Adds one; when read from a snapshot it may be over.
+    /// Adds a request. One read from a snapshot may already be closed.
     pub(crate) fn insert(&mut self, approval: Approval) {
         if !approval.status.is_end() {
             self.waiting.insert((approval.run, approval.step, approval.id));
@@ -388,12 +387,12 @@ impl Approvals {
         self.by_id.insert(approval.id, approval);
     }
 
-    /// As a snapshot has it: the id of the newest one, which may be gone.
+    /// Restores the highest issued id from a snapshot, since that request may have been evicted.
     pub(crate) fn set_last(&mut self, last: ApprovalId) {
         self.last = self.last.max(last);
     }
 
-    /// Ends one, and drops the oldest that is over while there are too many.
+    /// Closes a request, and evicts the oldest closed ones beyond the limit.
     pub(crate) fn close(&mut self, id: ApprovalId, status: ApprovalStatus, now: Timestamp) {
         if let Some(approval) = self.by_id.get_mut(&id) {
             approval.status = status;

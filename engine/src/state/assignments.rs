@@ -1,5 +1,5 @@
-//! What an agent has been told to do and has not ended: served from any node's own state. And what the leader has
-//! to do itself.
+//! Unfinished assignments of agents, and the calls that the leader makes itself. Any node serves assignments from its
+//! own state.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::state::runs::Run;
 use crate::state::tasks::{Stop, Task, TaskStatus};
 use crate::time::Timestamp;
 
-/// The error of a call that was not made in time, for others were under way to the same system.
+/// The error code of a call that was not made in time because other calls to the same system were in flight.
 pub(crate) const NO_TURN: &str = "no_turn";
 
 /// One attempt that an agent has to carry out, or to stop.
@@ -23,36 +23,36 @@ pub struct Assignment {
     pub step: String,
     /// The action's name.
     pub action: String,
-    /// Rendered and checked: the JSON text of an object, shared by the tasks that have the same.
+    /// The rendered and validated parameters, as the JSON text of an object. Tasks with equal parameters share it.
     pub parameters: Arc<str>,
-    /// It only looks whether an earlier attempt was carried out.
+    /// The attempt only checks whether an earlier attempt took effect.
     pub is_probe: bool,
-    /// It undoes what another step of the run did.
+    /// The attempt undoes another step of the run.
     pub is_undo: bool,
-    /// So many attempts of the task were probes, this one included.
+    /// How many of the task's attempts were probes, including this one.
     pub probes: u32,
-    /// The number of the task's first attempt. It is above 1 in a step that runs again, such as `finally` after a retry.
+    /// The number of the task's first attempt. Above 1 in a step that runs again, such as `finally` after a retry.
     pub first_attempt: u32,
-    /// From the catalogue.
+    /// The action's impact, from the catalogue.
     pub impact: catalogue::Impact,
-    /// Goes before collection and scans.
+    /// Takes priority over collection and scans.
     pub urgent: bool,
     /// The run is being cancelled or the task has run out of time: tell the agent to stop.
     pub cancel: Option<String>,
-    /// The agent said that it has begun.
+    /// The agent reported that the attempt started.
     pub started: bool,
-    /// From the moment that the agent starts it.
+    /// The time limit, counted from when the agent starts the attempt.
     pub attempt_timeout_ms: u64,
-    /// It must not be begun later than this.
+    /// The deadline for starting the attempt.
     pub start_by: Option<Timestamp>,
-    /// 0: none.
+    /// The heartbeat timeout; 0 disables it.
     pub heartbeat_timeout_ms: u64,
-    /// It has begun, and an answer is waited for until then.
+    /// The deadline for the outcome, once the attempt has started.
     pub answer_by: Option<Timestamp>,
 }
 
 impl Assignment {
-    /// What people call it: the step, or `probe-STEP`.
+    /// The display name: the step's name, or `probe-STEP`.
     pub fn name(&self) -> String {
         match self.is_probe {
             true => format!("probe-{}", self.step),
@@ -60,7 +60,7 @@ impl Assignment {
         }
     }
 
-    /// Which of its kind it is, from 1: of the task's own attempts, or of its probes.
+    /// The attempt's number, from 1. Probes and ordinary attempts are counted separately.
     pub fn attempt(&self) -> u32 {
         match self.is_probe {
             true => self.probes,
@@ -68,7 +68,7 @@ impl Assignment {
         }
     }
 
-    /// How a call ends that gave no answer within its time.
+    /// The outcome of a call that timed out.
     pub fn unanswered(&self) -> Outcome {
         let message = format!("no answer within {} ms", self.attempt_timeout_ms);
         self.without_answer(OutcomeStatus::Failed, "timeout", message)
@@ -79,7 +79,7 @@ impl Assignment {
         self.without_answer(OutcomeStatus::Cancelled, "cancelled", "it was broken off".into())
     }
 
-    /// How a call ends whose turn did not come before it was to stop.
+    /// The outcome of a call that was cancelled or timed out while still queued.
     pub fn not_made(&self) -> Outcome {
         Outcome {
             status: match self.cancel {
@@ -94,7 +94,7 @@ impl Assignment {
         }
     }
 
-    /// Contain and above: it may have been done.
+    /// For impact `contain` and above the status is unknown, because the call may have taken effect.
     fn without_answer(&self, harmless: OutcomeStatus, code: &str, message: String) -> Outcome {
         let may_be_done = self.impact >= catalogue::Impact::Contain;
         Outcome {
@@ -113,9 +113,9 @@ impl Assignment {
 }
 
 impl State {
-    /// What this agent has to do, the urgent lane (contain, kill, cancel, release) first. Costs what
-    /// the agent's own open tasks are many. An attempt that an agent runs and that is not in this list has
-    /// ended for the cluster: tell the agent to stop it.
+    /// The agent's assignments, urgent ones (contain, kill, cancel, release) first. The cost depends only on the number
+    /// of its open tasks. The cluster considers an attempt missing from this list ended, so the caller must tell the
+    /// agent to stop it.
     pub fn assignments(&self, agent: &AgentId) -> Vec<Assignment> {
         let Some(agent) = self.agents.get(agent) else {
             return Vec::new();
@@ -133,7 +133,7 @@ impl State {
         all
     }
 
-    /// One assignment of this agent, if it is still one.
+    /// The agent's assignment for this attempt, if it is still current.
     pub fn assignment(&self, agent: &AgentId, key: &AttemptKey) -> Option<Assignment> {
         let agent = self.agents.get(agent)?;
         agent.open.get(&key.task)?;
@@ -144,7 +144,7 @@ impl State {
         assignment_of(run, key.task, task).filter(|a| a.key == *key)
     }
 
-    /// The calls of a run that the leader has to carry out, or to stop. Costs what they are many.
+    /// The calls of a run that the leader must make or stop. The cost is linear in their number.
     pub fn calls(&self, run: &RunId) -> Vec<Assignment> {
         let Some(run) = self.runs.get(run) else {
             return Vec::new();

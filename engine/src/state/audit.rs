@@ -49,16 +49,16 @@ pub struct AuditRecord {
     pub actor: String,
     /// `noun.verb`.
     pub verb: String,
-    /// What it was done to: a run, an agent, a token.
+    /// The object acted on, such as a run, an agent or a token.
     pub subject: String,
-    /// More, a JSON object with sorted keys.
+    /// Details, as a JSON object with sorted keys.
     pub detail: String,
-    /// Over the one before and this one.
+    /// The hash over the previous record's hash and this record.
     pub hash: Digest,
 }
 
 impl AuditRecord {
-    /// The hash that this record must have behind one with the hash `previous`.
+    /// Computes this record's hash from the hash of the previous record.
     pub fn chain_hash(&self, previous: &Digest) -> Digest {
         let mut hash = sha2::Sha256::new();
         hash.update(previous.0);
@@ -82,7 +82,7 @@ pub struct Audit {
 }
 
 impl Audit {
-    /// Up to `limit` records behind this sequence number, and of this run if one is named.
+    /// Up to `limit` records after this sequence number, optionally filtered by run.
     pub fn after(
         &self,
         sequence: u64,
@@ -101,7 +101,7 @@ impl Audit {
             .take(limit)
     }
 
-    /// The records before this sequence number, the newest first, and of this run if one is named.
+    /// The records before this sequence number, newest first, optionally filtered by run.
     pub fn before(&self, sequence: u64, run: Option<RunId>) -> impl Iterator<Item = &AuditRecord> {
         let subject = run.map(|run| run.to_string());
         let end = self.records.partition_point(|record| record.sequence < sequence);
@@ -130,12 +130,12 @@ impl Audit {
         self.sequence
     }
 
-    /// How many records are still here.
+    /// The number of retained records.
     pub fn len(&self) -> usize {
         self.records.len()
     }
 
-    /// None.
+    /// Whether there are no records.
     pub fn is_empty(&self) -> bool {
         self.records.is_empty()
     }
@@ -169,11 +169,11 @@ impl Audit {
     }
 }
 
-/// What happened to tasks in one apply, gathered so that equal things share a record.
+/// The task events of one apply, grouped so that equal events share a record.
 #[derive(Debug, Default)]
 pub(crate) struct TaskEvents {
     by_kind: BTreeMap<(RunId, u16, TaskEvent), Vec<u32>>,
-    /// What else happened to runs: (verb, run, detail).
+    /// Other events of runs: (verb, run, detail).
     notes: Vec<(&'static str, RunId, serde_json::Value)>,
 }
 
@@ -182,7 +182,7 @@ pub(crate) struct TaskEvents {
 pub(crate) enum TaskEvent {
     /// Held back until people approve.
     Gate,
-    /// People let it go.
+    /// Released by an approval.
     Release,
     /// Handed out: the fencing token is the record's index.
     Assign { attempt: u32 },
@@ -192,15 +192,15 @@ pub(crate) enum TaskEvent {
     Start { attempt: u32 },
     /// Failed, to be tried again.
     Retry { attempt: u32, code: String },
-    /// Nobody knows what it did: a probe is to find out.
+    /// The outcome is unknown, and a probe will check it.
     Probe { attempt: u32, code: String },
-    /// An end.
+    /// The task ended.
     End {
         attempt: u32,
         status: TaskStatus,
         code: String,
     },
-    /// A report of an attempt that had ended otherwise.
+    /// A report arrived after the attempt had already ended.
     Late { attempt: u32, said: &'static str },
 }
 
@@ -209,7 +209,7 @@ impl TaskEvents {
         self.by_kind.entry((run, step, event)).or_default().push(item);
     }
 
-    /// A record of its own, before those of the tasks.
+    /// Queues a separate record, which is written before the task records.
     pub(crate) fn note(&mut self, verb: &'static str, run: RunId, detail: serde_json::Value) {
         self.notes.push((verb, run, detail));
     }

@@ -1,18 +1,16 @@
-//! Runs that runs begin: each attempt of a `playbook` step is a run of its own, the child of the run that began it.
+//! Child runs. Each attempt of a `playbook` step starts a run of its own, a child of the step's run.
 //!
-//! - The tasks of such a step are calls: assigned, they have begun. What each of them wants started is derived from the
-//!   state ([`State::children_wanted`]); the leader draws it and proposes it, and `apply` takes one run for each attempt,
-//!   as long as that attempt goes on. So a leader that is lost in between leaves nothing behind that another does not find,
-//!   and two leaders that both propose it start it once.
-//! - A task that waits ends in the apply in which its child does. One that does not has succeeded when the child began.
-//! - Cancelling, pausing and resuming a run does the same to the children that go on, waited for or not, in the same
-//!   apply; stopping a task cancels its child. From then on the child's own deadlines end the task, so its `finally` is
-//!   waited for.
-//! - A step that began runs is undone by a step that has them rolled back, each by its own steps, and waits for that.
+//! - The tasks of such a step are calls, so they count as started once assigned. The runs to start are derived from the
+//!   state ([`State::children_wanted`]). The leader drafts and proposes them, and `apply` accepts one run per active
+//!   attempt. A change of leader therefore neither loses a child nor starts it twice.
+//! - A task that waits for its child ends in the same apply as the child. Any other succeeds when the child starts.
+//! - Cancel, pause and resume propagate to all active children in the same apply, whether awaited or not. Stopping a
+//!   task cancels its child. The child's own deadlines then bound the task, so the task waits for the child's
+//!   `finally`.
+//! - To undo a step that started runs, an undo step rolls back each child by the child's own steps, and waits for that.
 //!
-//! The tree only grows downwards and each level may have fewer below it than the one above, so that it ends
-//! (docs/adr/0029-child-runs.md). How many of its runs go on at once is bounded too, so that no
-//! playbook keeps others from being run.
+//! The tree only grows downwards, and the remaining depth shrinks at each level, so the tree is finite
+//! (docs/adr/0029-child-runs.md). Its number of active runs is limited too, so that no playbook starves the others.
 
 use std::collections::BTreeSet;
 
@@ -40,44 +38,44 @@ pub const RUN_IN_DOUBT: &str = "run_in_doubt";
 pub const RUN_FAILED: &str = "run_failed";
 /// The error of a task whose run was cancelled though the task was not.
 pub const RUN_CANCELLED: &str = "run_cancelled";
-/// The error of a task whose run has no place, for too many go on.
+/// The error of a task whose run cannot start because too many runs are active.
 pub const TOO_MANY: &str = "too_many";
-/// The error of what undoes a task whose run was not rolled back, or not all of it.
+/// The error of an undo task whose child run was not fully rolled back.
 pub const NOT_ROLLED_BACK: &str = "not_rolled_back";
 
-/// Where a run comes from that a step of another one began.
+/// The link from a child run to its parent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Parent {
-    /// The attempt of the task that it is of.
+    /// The parent's attempt that started this run.
     pub attempt: AttemptKey,
     /// How many runs are above it, at least 1.
     pub depth: u32,
     /// How many levels of runs may be below it.
     pub below: u32,
-    /// How many runs the steps above it begin in the same way, at most: where the share of the fleet says how many people
-    /// must agree, its hosts count so often.
+    /// An upper bound on how many such runs the ancestor steps start. The run's hosts are multiplied by it when the
+    /// share of the fleet decides how many people must approve.
     pub alike: u32,
-    /// What hosts answered may have decided its inputs.
+    /// The run's inputs may depend on results from hosts.
     pub from_results: bool,
 }
 
 /// A change to propagate to child runs.
 #[derive(Debug)]
 pub(crate) enum Cascade {
-    /// It was cancelled, or what it did is to be undone after all.
+    /// The run was cancelled, or a rollback was added to its cancellation.
     Cancel(RunId),
-    /// It was paused.
+    /// The run was paused.
     Pause(RunId),
-    /// It goes on that was paused since then.
+    /// The run was resumed. It had been paused since the given time.
     Resume(RunId, Timestamp),
-    /// The attempt is to stop.
+    /// The attempt must stop.
     Stop(AttemptKey, Stop),
-    /// The attempt has begun, which undoes a task that began runs.
+    /// An attempt has started to undo a task that has child runs.
     Undo(AttemptKey),
 }
 
 impl State {
-    /// What the leader has to begin runs for: the attempts that have begun none yet. Nothing, while the run is paused.
+    /// The attempts for which the leader must start a child run. Empty while the run is paused.
     pub fn children_wanted(&self, run: &RunId) -> Vec<Assignment> {
         match self.runs.get(run).is_some_and(|run| run.paused_at.is_some()) {
             true => Vec::new(),
@@ -85,7 +83,7 @@ impl State {
         }
     }
 
-    /// The attempts that go on and have begun no run, paused or not. Costs what the run's calls are many.
+    /// The active attempts without a child run, even if the run is paused. The cost is linear in the run's calls.
     pub fn children_open(&self, run: &RunId) -> Vec<Assignment> {
         let Some(run) = self.runs.get(run) else {
             return Vec::new();
@@ -103,7 +101,7 @@ impl State {
         self.runs.children.get(attempt).and_then(|id| self.runs.get(id))
     }
 
-    /// The runs that the attempts of a task began, the first attempt's first.
+    /// The child runs of a task, in order of attempt.
     pub fn children_of_task(&self, task: TaskKey) -> impl Iterator<Item = &Run> {
         let at = |attempt, token| AttemptKey { task, attempt, token };
         self.children_within(at(0, 0)..=at(u32::MAX, u64::MAX))
@@ -123,7 +121,7 @@ impl State {
         ids.filter_map(|id| self.runs.get(id))
     }
 
-    /// A run with those above it: what they claim is in the way of none of them.
+    /// A run and its ancestors. Their claims do not conflict with each other.
     pub fn line_of(&self, run: RunId) -> BTreeSet<RunId> {
         let above = |run: &Run| Some(self.runs.get(&run.parent?.attempt.task.run)?.id);
         let next = |id: &RunId| above(self.runs.get(id)?);
@@ -132,7 +130,7 @@ impl State {
             .collect()
     }
 
-    /// An attempt that goes on and has begun no run, with its own run; or why it is no such thing.
+    /// Checks that an attempt is active and has no child yet. Returns the attempt's own run.
     pub(crate) fn wants_child(&self, key: &AttemptKey) -> Result<&Run, String> {
         let run = self.runs.get(&key.task.run).ok_or("there is no such run")?;
         let step = run.steps.get(usize::from(key.task.step));
@@ -158,7 +156,7 @@ impl State {
         }
     }
 
-    /// Starts the run that an attempt asks for; or ends the attempt, if there is no place for one.
+    /// Starts an attempt's child run, or fails the attempt if too many runs are active.
     pub(super) fn start_child(
         &mut self,
         child: &StartChild,
@@ -213,7 +211,7 @@ impl State {
         Ok(reply)
     }
 
-    /// A run has ended: so has the task that waits for it.
+    /// Ends the task that waits for a finished child run.
     pub(super) fn child_ended(&mut self, id: RunId, ctx: &mut ApplyContext<'_>) {
         let Some((child, parent)) = self.runs.get(&id).and_then(|run| Some((run, run.parent?))) else {
             return;
@@ -228,7 +226,7 @@ impl State {
         };
         let outcome = match child.status {
             RunStatus::Succeeded => ended(OutcomeStatus::Succeeded, output, None),
-            // To begin it anew could do again what it may have done.
+            // Starting the child again could repeat an action that may have taken effect.
             _ if child.leaves_doubt() => ended(OutcomeStatus::Unknown, output, why(RUN_IN_DOUBT)),
             RunStatus::Cancelled => ended(OutcomeStatus::Cancelled, output, why(RUN_CANCELLED)),
             _ => ended(OutcomeStatus::Failed, output, why(RUN_FAILED)),
@@ -240,7 +238,7 @@ impl State {
         }
     }
 
-    /// The task that this attempt undoes began runs: those that go on are cancelled, and all are rolled back.
+    /// Rolls back the child runs of the task that this attempt undoes. Active ones are cancelled first.
     fn undo_children(&mut self, key: &AttemptKey, ctx: &mut ApplyContext<'_>) {
         let Some(run) = self.runs.get(&key.task.run) else {
             return;
@@ -270,7 +268,7 @@ impl State {
         self.end_undoing(key, ctx);
     }
 
-    /// Ends such an attempt once all of those runs are over.
+    /// Ends an undo attempt once all child runs that it rolls back have ended.
     fn end_undoing(&mut self, key: &AttemptKey, ctx: &mut ApplyContext<'_>) {
         let undone = self.runs.get(&key.task.run);
         let Some(task) = undone.and_then(|run| run.undone_task(key.task.step, key.task.item)) else {
@@ -305,7 +303,7 @@ impl State {
         self.end_attempt(key, &outcome, ctx);
     }
 
-    /// Ends an attempt that goes on; nothing, if it does not any more.
+    /// Ends an attempt, if it is still active.
     fn end_attempt(&mut self, key: &AttemptKey, outcome: &Outcome, ctx: &mut ApplyContext<'_>) {
         let (step, item) = (key.task.step, key.task.item);
         self.with_run(key.task.run, ctx, |run, ctx| {
@@ -321,7 +319,7 @@ impl State {
         });
     }
 
-    /// Tells children what became of those above them, level by level, until nobody is left to tell.
+    /// Propagates the queued changes to child runs, level by level, until none are left.
     pub(super) fn cascade(&mut self, ctx: &mut ApplyContext<'_>) {
         while let Some(next) = ctx.out.cascade.pop() {
             match next {
@@ -334,7 +332,7 @@ impl State {
         }
     }
 
-    /// The children that go on, but for those of steps that run though the run is cancelled.
+    /// The active children of a run. Those of `finally` steps are included only if `finally` is true.
     fn active_children(&self, id: RunId, finally: bool) -> Vec<RunId> {
         let Some(run) = self.runs.get(&id) else {
             return Vec::new();
@@ -396,7 +394,7 @@ impl State {
         }
     }
 
-    /// Those that were paused with the run go on with it; one that people had paused before stays so.
+    /// Resumes the children that were paused with the run. A child that was paused earlier stays paused.
     fn resume_children(&mut self, id: RunId, since: Timestamp, ctx: &mut ApplyContext<'_>) {
         for child in self.active_children(id, true) {
             if self
@@ -440,7 +438,7 @@ impl State {
 }
 
 impl Run {
-    /// Of a task that does more than to look it is not known whether it was done.
+    /// Whether a task with impact above `collect` has an unknown effect and was not undone.
     fn leaves_doubt(&self) -> bool {
         (0..self.manifest.steps.len() as u16).any(|step| {
             let state = &self.steps[usize::from(step)];
@@ -452,13 +450,13 @@ impl Run {
         })
     }
 
-    /// The step's tasks begin runs.
+    /// Whether the step's tasks start child runs.
     pub fn begins_run(&self, step: u16) -> bool {
         matches!(self.declared(step).kind, Kind::Playbook { .. }) && self.about(step).is_none()
     }
 
-    /// The version of the playbook that a step's tasks begin: the one that the step names, or else the run's plan. None: the
-    /// newest, for there was none then.
+    /// The playbook version that a step starts: the one named by the step, or else by the run's plan. None means the
+    /// newest, because no version existed at planning time.
     pub(crate) fn version_begun(&self, step: u16) -> Option<u32> {
         match self.declared(step).kind {
             Kind::Playbook { version, .. } => version.or_else(|| self.begins.get(&step).copied()),
@@ -466,19 +464,19 @@ impl Run {
         }
     }
 
-    /// The step's tasks have runs rolled back that another one's began.
+    /// Whether the step rolls back the child runs of another step.
     pub fn undoes_runs(&self, step: u16) -> bool {
         matches!(self.declared(step).kind, Kind::Playbook { .. }) && self.about(step).is_some()
     }
 
-    /// The task that one of these undoes.
+    /// The task that this undo task reverses.
     pub(crate) fn undone_task(&self, step: u16, item: u32) -> Option<TaskKey> {
         let undo = self.undo_step(step)?;
         let undone = undo.each_item().nth(item as usize)?;
         Some(self.key(undo.of, undone))
     }
 
-    /// The attempts that have the runs of this task rolled back, and go on.
+    /// The active attempts that roll back this task's child runs.
     fn undoing(&self, task: TaskKey) -> Vec<AttemptKey> {
         let first = self.manifest().step_count();
         let steps = (first..self.steps.len() as u16).filter(|&step| self.undoes_runs(step));
@@ -501,7 +499,7 @@ impl Run {
         }
     }
 
-    /// What is known of the run that an attempt may begin; None: it would be nested too deep.
+    /// The parent link for an attempt's child run. None if the child would be nested too deep.
     pub(crate) fn parent_of_child(&self, attempt: &AttemptKey, depth_max: u32) -> Option<Parent> {
         let step = attempt.task.step;
         let (depth, below, alike) = match &self.parent {
@@ -521,7 +519,7 @@ impl Run {
         })
     }
 
-    /// What a step gives to the runs that it begins may be what hosts answered, or say of themselves.
+    /// Whether the inputs that a step passes to its children may depend on results or facts from hosts.
     fn gives_results(&self, step: u16) -> bool {
         let declared = self.declared(step);
         let mut sources = Sources::default();
@@ -545,7 +543,8 @@ fn ended(status: OutcomeStatus, output: Value, error: Option<TaskError>) -> Outc
     }
 }
 
-/// Why no step can begin a run for now, if that is so: `below` go on below the first run, and `active` in the cluster.
+/// The reason why no child run can start now, if any. `below` counts the root's active descendants, and `active` all
+/// active runs in the cluster.
 fn no_place(root: RunId, below: usize, active: usize) -> Option<String> {
     if below >= RUNS_BELOW_MAX {
         Some(format!(
@@ -562,7 +561,7 @@ fn no_place(root: RunId, below: usize, active: usize) -> Option<String> {
     }
 }
 
-/// A reason that tells of another one, cut where that is needed.
+/// Truncates a reason to the size limit, which quoting another reason can exceed.
 fn bounded(mut text: String) -> String {
     if text.len() > MESSAGE_BYTES_MAX {
         let end = (0..=MESSAGE_BYTES_MAX)

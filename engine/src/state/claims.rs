@@ -1,9 +1,9 @@
-//! What a run claims while it is active: one of the places that its playbook has (`limits.concurrency`), and values
-//! that no other active run may hold (`limits.lock`).
+//! The claims of an active run: one of its playbook's concurrency slots (`limits.concurrency`), and values that no
+//! other active run may hold (`limits.lock`).
 //!
-//! Who proposes a run evaluates them ([`crate::plan`]); `apply` only compares, against the runs that are active at that
-//! index. Nothing is kept besides the runs themselves, so that what is claimed ends with the run, however it ends. What a
-//! run did is undone whoever has its claims by then: an undo waits for nobody.
+//! The proposer of a run evaluates its claims ([`crate::plan`]). `apply` only compares them with those of the runs
+//! active at that index. Claims are stored in the run, so they are released however it ends. A rollback ignores claims:
+//! it never waits for the run that holds them now.
 
 use std::collections::BTreeSet;
 
@@ -17,19 +17,19 @@ use crate::state::State;
 use crate::state::enrolment::within;
 use crate::state::runs::Run;
 
-/// What one run claims. Each value as canonical JSON, as people see it in the playbook's list.
+/// The claims of one run. Each value is canonical JSON, as people see it in the playbook's list.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Claims {
     /// Runs of the same playbook with the same key count together; None: all of them do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// No two active runs hold the same one.
+    /// The locked values. No two active runs hold the same value.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub locked: BTreeSet<String>,
 }
 
 impl Claims {
-    /// It claims nothing by name.
+    /// Whether there is neither a key nor a locked value.
     pub(crate) fn is_nothing(&self) -> bool {
         *self == Claims::default()
     }
@@ -41,7 +41,7 @@ impl State {
         self.runs.holders(value).next()
     }
 
-    /// The active runs that take a place from a run of this playbook with this key, the oldest first.
+    /// The active runs that count against the concurrency limit of this playbook and key, oldest first.
     pub(crate) fn rivals<'a>(
         &'a self,
         playbook: &'a str,
@@ -52,10 +52,10 @@ impl State {
             .filter(move |run| run.claims.key == claims.key)
     }
 
-    /// That a run may become active with these claims. `line`: the runs that are not in its way, as those above it.
+    /// Checks that a run may become active with these claims. Ignores the runs in `line`, such as its ancestors.
     ///
     /// # Errors
-    /// Names the run that is in its way.
+    /// The refusal names the conflicting run.
     pub(super) fn check_claims(
         &self,
         manifest: &Manifest,
@@ -97,11 +97,11 @@ impl State {
         Ok(())
     }
 
-    /// That a run that is over may go on.
+    /// Checks that a finished run can take its claims again.
     pub(super) fn check_claims_again(&self, id: RunId) -> Result<(), Refusal> {
         match self.runs.get(&id) {
             Some(run) => {
-                // Those below it may go on, or have been begun again, without it.
+                // Its descendants may still be active, or may have been retried separately.
                 let below = |other: &&Run| self.line_of(other.id).contains(&id);
                 let mut line = self.line_of(id);
                 line.extend(self.active_runs().filter(below).map(|other| other.id));

@@ -12,17 +12,17 @@ use crate::sources::parsed;
 use crate::state::enrolment::{not_found, within};
 use crate::state::{ApplyContext, State};
 
-/// By name, each as canonical JSON.
+/// The constants by name, each as canonical JSON.
 pub type Constants = BTreeMap<String, Arc<str>>;
 
 impl State {
-    /// All of them, as `config` is in expressions: a map by name.
+    /// The value of `config` in expressions: a map of all constants by name.
     pub fn config(&self) -> Value {
         let value = |(name, text): (&String, &Arc<str>)| (name.clone(), parsed(text));
         Value::Object(self.constants.iter().map(value).collect::<Map<_, _>>())
     }
 
-    /// Sets one; without a value it is removed. Runs that go on keep what they were planned with.
+    /// Sets a constant, or removes it if `value` is None. Active runs keep the values that they were planned with.
     pub(super) fn set_constant(
         &mut self,
         name: &str,
@@ -56,7 +56,7 @@ impl State {
     }
 }
 
-/// What can stand behind `config.` in an expression.
+/// Checks that a name can follow `config.` in an expression.
 fn is_field(name: &str) -> Result<(), Refusal> {
     let valid = (1..=63).contains(&name.len())
         && name

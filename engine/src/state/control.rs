@@ -1,18 +1,17 @@
-//! What people do to a run that is on its way, or over: pause, resume, retry, and settle what nobody knows.
+//! Operator commands for active and finished runs: pause, resume, retry and settle.
 //!
-//! - **Pause** stops the run's clock. Nothing is opened, assigned or ended; what agents hold goes on, with its
-//!   deadlines. All other time stands still: the queue time and retry pauses of tasks that wait, delays and
-//!   soaks, approvals, the run's timeout. **Resume** adds what was lost to each of them, and asks people anew whose
-//!   approval, or time to give it, is older than an hour.
-//! - **Retry** gives tasks that ended and did not succeed another attempt, with a number that was never used (and
-//!   what the playbook's own `retry` has left). One that people did not let go, or too long ago, waits for them again. What was
-//!   decided because of their end is undecided again: what was skipped, what only thought about it, and `finally`.
-//!   What was done stays done.
-//! - **Settle** replaces `unknown` by what a person says, or the task's agent when it is heard again. It only changes what is
-//!   known; retry acts on it.
+//! - **Pause** stops the run's clock. Nothing is opened, assigned or ended. Tasks already on agents continue, with
+//!   their deadlines. All other timers are frozen: queue time, retry backoff, delays, soaks, approvals and the run's
+//!   timeout. **Resume** extends each by the time paused, and asks again where an approval or an open request is over
+//!   an hour old.
+//! - **Retry** gives unsuccessful tasks another attempt with an unused number, plus the attempts left in the playbook's
+//!   own `retry`. A task whose approval is missing or too old needs approval again. Steps decided by the old outcome
+//!   are reset: skipped steps, steps that only compute values, and `finally`. Completed work is kept.
+//! - **Settle** replaces `unknown` with an outcome given by a person, or reported late by the task's agent. It only
+//!   records the outcome; a retry acts on it.
 //!
-//! Decisions that were drawn before a retry or a settlement may rest on an end that is none any more: the
-//! run's `reopened_at` fences them off.
+//! A decision made before a retry or a settlement may depend on an outcome that has since changed. The run's
+//! `reopened_at` fences off such decisions.
 
 use catalogue::Impact;
 use serde_json::json;
@@ -102,7 +101,7 @@ impl State {
                 "run {above} goes on with the step that began run {id}, and may begin it anew by itself: wait for its end, or cancel it, so that nothing is done twice"
             )));
         }
-        // Once something is undone, what undoes it is all that is tried again.
+        // Once a run has undo steps, only those can be retried.
         let undoing = run.undoes_something();
         let by_people = run.status == RunStatus::Cancelled && run.reason != OUT_OF_LIMIT;
         if run.status == RunStatus::Cancelling || (by_people && !undoing) {
@@ -242,7 +241,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// The run above one that is over, however far, which has not done with the task that began it.
+    /// The nearest ancestor of a finished run whose task for this branch is still open, and so may retry it.
     fn tries_again(&self, run: &Run) -> Option<RunId> {
         let mut run = run;
         while let Some(parent) = run.parent.filter(|_| run.status.is_end()) {
@@ -274,7 +273,7 @@ fn run_step_name(runs: &super::runs::Runs, id: RunId, step: u16) -> String {
 }
 
 impl Run {
-    /// Its status, as people read it.
+    /// The run's status, for display.
     pub fn word(&self) -> &'static str {
         match self.status {
             RunStatus::Running | RunStatus::RollingBack if self.paused_at.is_some() => "paused",
@@ -282,15 +281,15 @@ impl Run {
         }
     }
 
-    /// People had something of it tried again, or have said how it ended.
+    /// Whether any part of the run was retried or settled.
     pub(crate) fn was_tried_again(&self) -> bool {
         self.reopened_at > 0
     }
 
-    /// The task's clock stands still: it is in no agent's hands, and the run is paused.
+    /// Whether the task's timer is frozen: the run is paused, and no agent holds the task.
     pub(crate) fn stands_still(&self, step: u16, item: u32) -> bool {
         let status = self.task(step, item).status;
-        // The run that it began, or has rolled back, is paused too.
+        // A child run that the task started or rolls back is paused too.
         let runs = self.begins_run(step) || self.undoes_runs(step);
         let in_a_run = status == TaskStatus::Started && runs;
         self.paused_at.is_some() && (in_a_run || matches!(status, TaskStatus::Waiting | TaskStatus::Backoff))
@@ -309,7 +308,7 @@ impl Run {
         self.touch(ctx);
     }
 
-    /// The run goes on; nothing, if it does.
+    /// Resumes the run, if it is paused.
     pub(super) fn resume(&mut self, ctx: &mut RunContext<'_>) {
         if self.paused_at.is_some() {
             self.let_clock_go_on(ctx);
@@ -317,7 +316,7 @@ impl Run {
         }
     }
 
-    /// The run's clock goes on; nothing, if it does.
+    /// Restarts the run's clock, if it is paused, and extends the frozen deadlines.
     pub(super) fn let_clock_go_on(&mut self, ctx: &mut RunContext<'_>) {
         let Some(since) = self.paused_at else { return };
         ctx.out.cascade.push(Cascade::Resume(self.id, since));
@@ -332,7 +331,7 @@ impl Run {
                     continue;
                 }
                 let task = self.task_mut(step, item);
-                // One that came to wait during the pause lost only the rest of it.
+                // A task queued during the pause lost only the time since then.
                 let lost_ms = ctx.now.0 - since.max(task.queued_at).0;
                 task.queued_at = task.queued_at.plus_ms(lost_ms);
                 task.opened_at = task.opened_at.plus_ms(lost_ms);
@@ -358,7 +357,7 @@ impl Run {
         self.touch(ctx);
     }
 
-    /// The deadlines that stand still while the run is paused.
+    /// The deadlines that are frozen while the run is paused.
     fn still(&self) -> Vec<(Timer, crate::time::Timestamp)> {
         let mut all: Vec<_> = self
             .deadline
@@ -379,7 +378,7 @@ impl Run {
         all
     }
 
-    /// The steps whose tasks a person may have tried again.
+    /// The steps whose tasks a person may retry.
     fn tried_again(&self) -> std::ops::Range<u16> {
         match self.undoes_something() {
             false => 0..self.manifest().steps.len() as u16,
@@ -387,8 +386,8 @@ impl Run {
         }
     }
 
-    /// The steps that a retry opens again, each with the tasks that get another attempt. A step without any is
-    /// one whose recorded end its tasks do not bear out (any more), or that failed before it had tasks.
+    /// The steps that a retry reopens, each with the tasks that get another attempt. A step is listed without tasks if
+    /// its recorded status no longer matches its tasks, or if it failed before it had any.
     fn to_retry(&self, only: Option<u16>, unknown: bool, agents: &Agents) -> Vec<(u16, Vec<u32>)> {
         let mut all = Vec::new();
         for step in self.tried_again() {
@@ -409,7 +408,7 @@ impl Run {
                 .collect();
             let counts = &state.counts;
             let clean = counts.failed + counts.expired + counts.cancelled + counts.unknown == 0;
-            // It waited when the run's time was over.
+            // The step was still waiting when the run timed out.
             let cut_short = state.status == StepStatus::Cancelled
                 && state.tasks.is_empty()
                 && self.reason == OUT_OF_LIMIT;
@@ -419,7 +418,7 @@ impl Run {
                 all.push((step, items));
             }
         }
-        // Where the run has failed all the same, only tasks go on: no step begins.
+        // If the run stays failed anyway, only tasks are retried: no step starts.
         if !self.undoes_something() && self.fails_without(&all) {
             all.retain(|(_, items)| !items.is_empty());
         }
@@ -435,14 +434,14 @@ impl Run {
         tasks.filter(doubtful).count()
     }
 
-    /// It was done, or may have been, and does more than to look: who has it done again says so.
+    /// Whether a task with impact above `collect` took effect, or may have. Retrying it requires `--unknown`.
     fn is_done(&self, step: u16, item: u32) -> bool {
         let shared = self.steps[usize::from(step)].shared.as_ref();
         shared.is_some_and(|shared| shared.impact > Impact::Collect)
             && self.has_done(step, item) != Did::Nothing
     }
 
-    /// A step has ended badly that these do not have, and the run with it.
+    /// Whether a step outside `again` has ended in a way that fails the run.
     fn fails_without(&self, again: &[(u16, Vec<u32>)]) -> bool {
         (0..self.manifest.steps.len() as u16).any(|step| {
             let status = self.steps[usize::from(step)].status;
@@ -452,7 +451,7 @@ impl Run {
         })
     }
 
-    /// Opens these steps again, and undecides what was decided because of how they ended.
+    /// Reopens these steps, and resets the steps that were decided by their outcomes.
     fn retry(&mut self, again: &[(u16, Vec<u32>)], ctx: &mut RunContext<'_>) {
         self.reopened_at = ctx.index;
         let steps = self.manifest.steps.len();
@@ -467,7 +466,7 @@ impl Run {
             state.go_on();
             state.retried_at = Some(ctx.now);
             if matches!(self.declared(*step).over, Over::ForEach { .. }) {
-                // What it goes over may have changed since it stopped.
+                // The step's list may have changed since the step stopped.
                 self.steps[usize::from(*step)].may_grow();
             }
             let asked = self.to_agree(*step, items, ctx);
@@ -487,7 +486,7 @@ impl Run {
         }
         let finally = steps..usize::from(self.manifest.step_count());
         for (number, state) in self.steps.iter_mut().enumerate() {
-            // The run had failed: one that people cancelled is not tried again.
+            // The run's failure cancelled this step: a run cancelled by a person is never retried.
             let cut_short = state.status == StepStatus::Cancelled;
             if state.status == StepStatus::Skipped
                 || (state.status.is_end() && finally.contains(&number))
@@ -504,7 +503,7 @@ impl Run {
             self.steps[usize::from(step)].begin_again();
         }
         self.follow_again();
-        // Others may be tried again first: what people have said is remembered until every step went by it.
+        // Other steps may be retried first, so keep the flag until every step reflects the settlement.
         self.settled = (0..steps as u16).any(|step| self.has_missed_hosts(step));
         let ended_badly =
             |state: &StepState| matches!(state.status, StepStatus::Failed | StepStatus::Unknown);
@@ -528,7 +527,8 @@ impl Run {
         self.touch(ctx);
     }
 
-    /// The step has ended and has done nothing (it only thought, or had no items), and something before it goes on again.
+    /// Whether the step ended without tasks (it only computed values, or had no items) and an earlier step was
+    /// reopened.
     fn rests_on_an_end(&self, step: u16) -> bool {
         let state = &self.steps[usize::from(step)];
         state.status.is_end()
@@ -538,11 +538,11 @@ impl Run {
             && !self.has_all_before(step)
     }
 
-    /// A task that has ended waits again; its attempts are counted on.
+    /// Queues a finished task again. Its attempt numbers continue.
     fn try_again(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
         let key = self.key(step, item);
         self.keep_done(step, item, self.has_done(step, item));
-        // Two people agreed to doing it once.
+        // A two-person approval does not carry over to a manual retry.
         self.steps[usize::from(step)].oversight.forget(item);
         let task = self.task_mut(step, item);
         (task.opened_at, task.queued_at) = (ctx.now, ctx.now);
@@ -572,7 +572,7 @@ impl Run {
         }
     }
 
-    /// It is known how a task ended that was `unknown`.
+    /// Records the actual outcome of a task that was `unknown`.
     pub(super) fn settle_as(
         &mut self,
         step: u16,
@@ -588,7 +588,8 @@ impl Run {
             probes.done_before = false;
         }
         self.task_mut(step, item).error = why.map(Box::new);
-        // A retry acts on what is known now of other steps; of one that undid all that it was to, nothing is left to do.
+        // Other steps are updated by a retry. An undo step whose tasks all succeeded has nothing to retry, so update it
+        // here.
         let undoes = self.undoes(step).is_some();
         let state = &mut self.steps[usize::from(step)];
         if undoes && state.status == StepStatus::Unknown && state.counts.succeeded == state.counts.total() {
@@ -601,13 +602,12 @@ impl Run {
     }
 }
 
-/// A person may give an ended task another attempt. One that was never made whole (its parameters could not be
-/// rendered) has nothing to try.
+/// Whether a person may retry a finished task. One whose parameters could not be rendered cannot be retried.
 pub(super) fn may_be_tried_again(task: &Task, unknown: bool) -> bool {
     let code = task.error.as_ref().map_or("", |error| error.code.as_str());
     match task.status {
         TaskStatus::Failed => task.token > 0 || matches!(code, "denied" | "approval_expired"),
-        // One that was stopped with its run is not asked about.
+        // Callers have already excluded runs that a person cancelled.
         TaskStatus::Cancelled => task.token > 0 || matches!(code, "step_failed" | "cancelled"),
         TaskStatus::Expired => true,
         TaskStatus::Unknown => unknown,

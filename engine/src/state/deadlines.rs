@@ -1,7 +1,7 @@
-//! The deadlines of a task: when they are, and what they end. Whatever waits has one, so nothing waits for ever.
+//! Task deadlines and their expiry. Every wait has a deadline, so nothing waits for ever.
 //!
-//! For an action of contain or above, an attempt that may have begun and whose outcome never came ends
-//! `unknown`; below, it ends as what is known of it, for doing it again harms nothing.
+//! For impact `contain` or above, an attempt that may have started and never reported an outcome ends `unknown`. For
+//! lower impact it ends according to its last known state, because repeating it is harmless.
 
 use catalogue::Impact;
 
@@ -32,7 +32,7 @@ impl Run {
         let timeout = |what: &str| error("timeout", what);
         match (status, stop) {
             (TaskStatus::Waiting, _) if self.timer_of_attempt(step, item, None).is_none_or(|at| at > now) => {
-                // Its host came, or something moved the deadline after it was set.
+                // The host connected, or the deadline moved after the timer was set.
                 self.set_wake(step, item, ctx);
             }
             (TaskStatus::Waiting, _) if attempt == 0 => {
@@ -44,7 +44,7 @@ impl Run {
                 };
                 self.end(step, item, TaskStatus::Expired, Some(why), ctx);
             }
-            // It failed before, and could not be tried again in time: failed it stays.
+            // An earlier attempt failed and the retry did not start in time, so the task fails.
             (TaskStatus::Waiting, _) => {
                 self.end(step, item, TaskStatus::Failed, last_error, ctx);
             }
@@ -111,7 +111,7 @@ impl Run {
         }
     }
 
-    /// The pause before a retry is over.
+    /// Queues a task for its next attempt.
     pub(super) fn wait_again(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
         self.steps[usize::from(step)].set_status(item, TaskStatus::Waiting);
         self.task_mut(step, item).queued_at = ctx.now;
@@ -122,7 +122,7 @@ impl Run {
         self.set_wake(step, item, ctx);
     }
 
-    /// Contain and above: what may have been done is not done again, nor called undone.
+    /// Whether the impact is `contain` or above. An attempt in doubt is then neither repeated nor reported as not done.
     pub(super) fn is_careful(&self, step: u16) -> bool {
         self.steps[usize::from(step)]
             .shared
@@ -145,13 +145,13 @@ impl Run {
         Some(self.task(step, item).opened_at.plus_ms(total_ms))
     }
 
-    /// Its host is there, or it needs none: what it waits for is one of the step's `max_parallel` places. Those who hold
-    /// them have deadlines, so it needs none for that: `timeout.queue` is about hosts.
+    /// Whether the task waits only for one of the step's `max_parallel` slots. That wait needs no deadline, because the
+    /// tasks in the slots have their own. `timeout.queue` limits only the wait for a host.
     fn waits_for_its_turn(&self, step: u16, item: u32) -> bool {
         self.steps[usize::from(step)].ready.contains(&item)
     }
 
-    /// The deadline of the attempt as it stands; None where none is counted here.
+    /// The attempt's current deadline, or None if none applies in its status.
     pub(super) fn timer_of_attempt(&self, step: u16, item: u32, agent: Option<&Agent>) -> Option<Timestamp> {
         let task = self.task(step, item);
         let timeout = &self.declared(step).timeout;

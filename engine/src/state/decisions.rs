@@ -1,6 +1,5 @@
-//! The planner's decisions, checked against the run as it is now. What they were drawn from either cannot
-//! change any more (the outcome of ended steps, unless people open one again: then all that was drawn before is
-//! stale) or is checked here; a stale one changes nothing.
+//! Validates and applies the planner's decisions. A decision's inputs are either final (the outcomes of finished steps)
+//! or checked here. Reopening a step makes all earlier decisions stale. A stale decision changes nothing.
 
 use std::sync::Arc;
 
@@ -74,7 +73,7 @@ impl State {
 }
 
 impl Run {
-    /// Carries a decision out; false: it is stale, and nothing changed.
+    /// Applies a decision. Returns false, and changes nothing, if it is stale.
     fn decide(&mut self, decision: &Decision, ctx: &mut RunContext<'_>) -> bool {
         if let Some(step) = decision.step()
             && usize::from(step) >= self.steps.len()
@@ -160,13 +159,13 @@ impl Run {
         true
     }
 
-    /// The step's tasks are whole groups that have ended, and more are to come.
+    /// Whether all groups opened so far are complete and finished, and more will follow.
     fn is_between_groups(&self, step: u16) -> bool {
         let state = &self.steps[usize::from(step)];
         state.status == StepStatus::Running && state.counts.open() == 0 && self.groups_of(step).is_between()
     }
 
-    /// Every task is there of the group that is let go next.
+    /// Whether all tasks of the next group to be released have been opened.
     pub(crate) fn is_group_whole(&self, step: u16) -> bool {
         self.steps[usize::from(step)].is_complete() || self.groups_of(step).is_whole()
     }
@@ -185,13 +184,13 @@ impl Run {
         let follows = self.declared(step).follows();
         let by_itself = follows && !self.declared(step).strategy.barrier;
         let begins = self.steps[usize::from(step)].status == StepStatus::Waiting;
-        // A failed run lets what was begun go on, but no further host; a cancelled one does not.
+        // A failed run lets started steps continue, but no further host advances to them. A cancelled run stops them.
         let refused = over && !self.is_finally(step) && (begins || by_itself || !self.failed);
         let too_early = self.groups_of(step).is_between() && !self.is_between_groups(step);
         let state = &mut self.steps[usize::from(step)];
         match (state.status, shared) {
             _ if refused || state.stopped || state.is_timed() => return false,
-            // Whoever follows comes when it may, in no order.
+            // In a step that follows host by host, hosts arrive in any order.
             _ if follows && matches!(tasks, NewTasks::Hosts { .. }) => return false,
             (StepStatus::Waiting, Some(shared)) if from == 0 => {
                 let has_set = shared.is_call() || self.targets.contains_key(&shared.set);
@@ -203,7 +202,7 @@ impl Run {
                 state.started_at = Some(ctx.now);
             }
             (StepStatus::Running, shared) if from as usize == state.tasks.len() && !too_early => {
-                // The list that it goes over may have changed with what people had tried again.
+                // A retry may have changed the step's list.
                 if let (Some(own), Some(shared)) = (&mut state.shared, shared) {
                     if shared.total < from || shared.total as usize > STEP_TASKS_MAX {
                         return false;
@@ -268,8 +267,8 @@ impl Run {
         true
     }
 
-    /// Hands out the next tasks, unless the policy holds them back. No task reaches a host in another way. False: nothing
-    /// has changed.
+    /// Hands out the next tasks, unless the policy holds them back. This is the only way for a task to reach a host.
+    /// Returns whether anything changed.
     fn assign_ready(&mut self, step: u16, ctx: &mut RunContext<'_>) -> bool {
         let mut next = self.next_to_assign(step);
         let is_changed = !next.is_empty();
@@ -293,7 +292,7 @@ impl Run {
         match state.retried_at {
             None => ready.take(room).collect(),
             Some(_) => {
-                // Those that were held up by the failure of others are not held up by it again.
+                // Fewest attempts first, so that tasks blocked by the failure of others are not blocked again.
                 let mut ready: Vec<u32> = ready.collect();
                 ready.sort_by_key(|&item| state.tasks[item as usize].attempt);
                 ready.truncate(room);
@@ -324,7 +323,7 @@ impl Run {
             }
             Verdict::Succeeded => {
                 if self.end_probe(step, item).is_some() {
-                    // What the probe saw is not what the task gives.
+                    // The probe's output is not the task's output.
                     self.task_mut(step, item).output = None;
                 }
                 self.end(step, item, TaskStatus::Succeeded, None, ctx);
@@ -343,7 +342,7 @@ impl Run {
         true
     }
 
-    /// The end of a step, whose tasks all have; false: it cannot (any more).
+    /// Ends a step whose tasks have all ended. Returns false if it cannot end yet, or has already ended.
     pub(super) fn close(
         &mut self,
         step: u16,

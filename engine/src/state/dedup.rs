@@ -1,4 +1,4 @@
-//! Requests that were answered: the same id again gets the same answer.
+//! Request deduplication: a repeated request id gets the same reply.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -20,17 +20,17 @@ pub struct Dedup {
 }
 
 impl Dedup {
-    /// What was asked and answered under this id.
+    /// The request's fingerprint and the reply stored under this id.
     pub fn get(&self, id: &RequestId) -> Option<&(Digest, Reply)> {
         self.answers.get(id)
     }
 
-    /// How many are remembered.
+    /// The number of stored replies.
     pub fn len(&self) -> usize {
         self.order.len()
     }
 
-    /// None.
+    /// Whether no reply is stored.
     pub fn is_empty(&self) -> bool {
         self.order.is_empty()
     }
@@ -47,8 +47,9 @@ impl Dedup {
     }
 }
 
-/// What makes two requests the same. Of a `StartRun` it is what the client asked for: the run's id, the
-/// resolved targets and what others have locked are drawn by the node that takes the request, and differ when it is repeated elsewhere.
+/// The hash that identifies equal requests. For a `StartRun` it covers only the client's input. The run's id, the
+/// resolved targets and the values locked by others come from the receiving node, and differ on a retry at another
+/// node.
 pub(crate) fn fingerprint(envelope: &Envelope) -> Digest {
     let bytes = match &envelope.command {
         Command::StartRun(start) => {

@@ -1,4 +1,4 @@
-//! Members, join tokens, and who the agents are: everything about identity.
+//! Identity: cluster members, join tokens and the enrolment of agents.
 
 use std::collections::BTreeMap;
 
@@ -94,8 +94,8 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Whether what a member holds is held by another one that stays is decided here, in the order of the log: two
-    /// members that leave at once cannot each count on the other.
+    /// Marks a member as leaving. The check that a remaining member holds its evidence runs here, in log order, so that
+    /// two members leaving at once cannot each rely on the other.
     pub(super) fn node_leaves(
         &mut self,
         node: NodeId,
@@ -255,7 +255,7 @@ impl State {
             .tokens
             .by_hash(&hash)
             .ok_or_else(|| Refusal::Token("it is not known here".into()))?;
-        // The answer may have been lost: who proves the same key again gets it again.
+        // The reply may have been lost, so a retry with the same key gets the same reply.
         if let Some(agent) = token.used_by.get(&key).and_then(|id| self.agents.get(id)) {
             return match &agent.revoked {
                 None if !token.revoked && agent.accepts_key(&key) => Ok(Reply::Enrolled {
@@ -312,7 +312,7 @@ impl State {
         Ok(Reply::Enrolled { agent: id, labels })
     }
 
-    /// The wish, or the wish and as much of the key's hash as makes it unused.
+    /// An unused id based on the host name, with a prefix of the key's hash appended if needed.
     fn unused_id(&self, hostname: &str, key: &Digest) -> AgentId {
         let wish = wished_id(hostname);
         let digits = key.to_string();
@@ -339,13 +339,13 @@ impl State {
         if agent.revoked.is_some() {
             return Err(Refusal::State(format!("agent {id} is denied")));
         }
-        // The answer may have been lost: the same wish again, from the session that made it, stands.
+        // The reply may have been lost, so repeating the same renewal succeeds.
         if (agent.key == next && agent.previous_key == Some(current))
             || (agent.accepts_key(&next) && agent.machines.await_key(&current, &next))
         {
             return Ok(Reply::Done);
         }
-        // While the new key was not seen, the session still shows the one before, and may change its mind.
+        // Until the new key is presented, the session still uses the previous one and may renew to a different key.
         if !agent.accepts_key(&current) {
             return Err(Refusal::Invalid(format!(
                 "the key of the session is not agent {id}'s"
@@ -375,7 +375,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Replaces a host's labels, and judges again what depends on them.
+    /// Replaces a host's labels, and re-evaluates the approvals that depend on them.
     pub(super) fn relabel(
         &mut self,
         id: &AgentId,
@@ -399,7 +399,7 @@ impl State {
         }
     }
 
-    /// An admin says that an agent's id is its host's.
+    /// Records an admin's confirmation that an agent's id matches its host.
     pub(super) fn confirm_agent(
         &mut self,
         id: &AgentId,

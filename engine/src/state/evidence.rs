@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::command::{Custody, HandedIn};
 use crate::id::{AgentId, Digest, NodeId, RunId};
 
-/// All records, in the order in which they came, with indexes that are derived.
+/// All custody records in order of arrival, with derived indexes.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Evidence {
     records: Vec<Custody>,
@@ -13,17 +13,17 @@ pub struct Evidence {
     by_run: BTreeMap<RunId, Vec<u32>>,
     by_agent: BTreeMap<AgentId, Vec<u32>>,
     handed_in: Vec<HandedIn>,
-    /// What is the same: content, submission and who.
+    /// Index into `handed_in` by content, submission and operator, to detect duplicates.
     same_handed_in: BTreeMap<(Digest, String, String), u32>,
 }
 
 impl Evidence {
-    /// All.
+    /// All records of collected files.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Custody> {
         self.records.iter()
     }
 
-    /// What people handed in.
+    /// The records of files that people submitted.
     pub fn handed_in(&self) -> impl DoubleEndedIterator<Item = &HandedIn> {
         self.handed_in.iter()
     }
@@ -33,22 +33,22 @@ impl Evidence {
         self.records.len() + self.handed_in.len()
     }
 
-    /// None.
+    /// Whether there are no records.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Of this content.
+    /// The records of this content.
     pub fn of_digest(&self, digest: &Digest) -> impl Iterator<Item = &Custody> {
         self.pick(self.by_digest.get(digest))
     }
 
-    /// Collected by this run.
+    /// The records of files collected by this run.
     pub fn of_run(&self, run: &RunId) -> impl Iterator<Item = &Custody> {
         self.pick(self.by_run.get(run))
     }
 
-    /// Read on this host.
+    /// The records of files read on this host.
     pub fn of_agent(&self, agent: &AgentId) -> impl Iterator<Item = &Custody> {
         self.pick(self.by_agent.get(agent))
     }
@@ -57,8 +57,8 @@ impl Evidence {
         at.into_iter().flatten().map(|&i| &self.records[i as usize])
     }
 
-    /// Takes a record. The same content, task and path again only adds the nodes that hold it.
-    /// Returns whether anything is new.
+    /// Adds a record. A duplicate (same content, task and path) only adds the nodes that hold it. Returns whether
+    /// anything changed.
     pub(crate) fn take(&mut self, custody: &Custody) -> bool {
         let same = self.by_digest.get(&custody.sha256).and_then(|at| {
             at.iter().copied().find(|&i| {
@@ -80,8 +80,8 @@ impl Evidence {
         }
     }
 
-    /// Takes what a person handed in. The same content, of the same person under the same name, only adds the nodes that
-    /// hold it. Returns whether anything is new.
+    /// Adds the record of a submitted file. A duplicate (same content, person and submission) only adds the nodes that
+    /// hold it. Returns whether anything changed.
     pub(crate) fn take_handed_in(&mut self, handed_in: &HandedIn) -> bool {
         match self.same_handed_in.get(&key_of(handed_in)) {
             Some(&i) => gains(&mut self.handed_in[i as usize].nodes, &handed_in.nodes),
@@ -122,7 +122,7 @@ fn key_of(handed_in: &HandedIn) -> (Digest, String, String) {
     (*sha256, submission.clone(), operator.clone())
 }
 
-/// Adds holders to those of a record, in order and each once; whether there is a new one.
+/// Merges `more` into `nodes`, sorted and without duplicates. Returns whether `nodes` changed.
 fn gains(nodes: &mut Vec<NodeId>, more: &[NodeId]) -> bool {
     let all: BTreeSet<_> = nodes.iter().chain(more).copied().collect();
     let all: Vec<_> = all.into_iter().collect();

@@ -1,12 +1,12 @@
-//! Steps that follow others host by host ([`playbook::manifest::Need::by_host`]): a host goes on as soon as it is through
-//! with what the step needs, whatever the other hosts are at.
+//! Steps that follow others host by host ([`playbook::manifest::Need::by_host`]). A host advances as soon as it meets
+//! the step's needs, regardless of the other hosts.
 //!
-//! Such a step's tasks are made in the order in which their hosts come, so a task's item says nothing of its host. Which
-//! hosts may go on and have not is derived, and kept by whatever ends a task or a step.
+//! Such a step's tasks are created in the order in which hosts arrive, so an item number does not identify a host. The
+//! set of hosts ready to advance is derived, and updated whenever a task or a step ends.
 //!
-//! What comes before a step has ended when it begins. Once people have something tried again, that goes for no step behind it
-//! any more: those that go on then wait for all that is before them ([`Run::before`]), and what they had skipped because of
-//! it is made anew.
+//! Normally a step's predecessors have ended when it starts. A manual retry breaks this for every step downstream.
+//! Those steps then wait for all their predecessors ([`Run::before`]), and recreate the tasks that they skipped because
+//! of the old outcome.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -19,19 +19,19 @@ use crate::state::tasks::{Task, TaskStatus};
 use crate::time::Timestamp;
 
 impl Run {
-    /// The needs of a step that are asked host by host.
+    /// The needs of a step that are evaluated host by host.
     pub(crate) fn followed(&self, step: u16) -> impl Iterator<Item = &Need> {
         self.declared(step).needs.iter().filter(|need| need.by_host)
     }
 
-    /// All that the step follows has ended: whichever hosts will come have, and went on with it or may.
+    /// Whether all followed steps have ended, so that no further host can arrive.
     pub(crate) fn has_all_hosts(&self, step: u16) -> bool {
         self.followed(step)
             .all(|need| self.steps[usize::from(need.step)].status.is_end())
             && self.has_all_before(step)
     }
 
-    /// Nothing before the step goes on again.
+    /// Whether all of the step's predecessors have ended. Always true unless the run was reopened.
     pub(crate) fn has_all_before(&self, step: u16) -> bool {
         let (mut seen, mut next) = (
             BTreeSet::new(),
@@ -49,8 +49,8 @@ impl Run {
         true
     }
 
-    /// The steps before this one, however far, each with whether it follows them host by host; none where nothing was tried
-    /// again: they have ended.
+    /// The step's transitive predecessors, each with whether it is followed host by host. Empty unless the run was
+    /// reopened, because the direct needs suffice until then.
     pub(crate) fn before(&self, step: u16) -> BTreeSet<(u16, bool)> {
         let mut all = BTreeSet::new();
         let mut next = Vec::from_iter((self.reopened_at > 0).then_some((step, true)));
@@ -62,7 +62,7 @@ impl Run {
         all
     }
 
-    /// A step that is before another one has ended, on this host where that follows it so.
+    /// Whether a predecessor has ended: on this host if it is followed host by host, otherwise as a whole.
     fn is_through(&self, (step, by_host): (u16, bool), host: u32) -> bool {
         let item = self.item_on(step, host).filter(|_| by_host);
         item.map_or(self.steps[usize::from(step)].status.is_end(), |item| {
@@ -70,8 +70,8 @@ impl Run {
         })
     }
 
-    /// The tasks of a step that can be assigned. A task is left out while an earlier step is retried, or while its host has an
-    /// open task in an earlier undo step.
+    /// The tasks of a step that can be assigned. A task is left out while an earlier step is retried, or while its host
+    /// has an open task in an earlier undo step.
     pub(crate) fn ready(&self, step: u16) -> impl Iterator<Item = u32> + '_ {
         let state = &self.steps[usize::from(step)];
         let before = match state.ready.is_empty() {
@@ -86,7 +86,7 @@ impl Run {
         state.ready.iter().copied().filter(may_begin)
     }
 
-    /// The clocks of a task that waits stand still while something before it goes on again.
+    /// Counts a waiting task's timeouts only from the end of its retried predecessors.
     pub(super) fn count_from_when_free(&mut self, step: u16, item: u32, now: Timestamp) {
         if self.reopened_at == 0 {
             return;
@@ -117,8 +117,8 @@ impl Run {
             .or_else(|| self.earlier_undo(step, item))
     }
 
-    /// No further host will come: all that the step follows has ended, or the run has failed. (One that waited for all hosts
-    /// goes on with those that it began with, like any other step.)
+    /// Whether no further host will arrive: all followed steps have ended, or the run has failed. A step with a barrier
+    /// keeps the hosts that it started with, like any other step.
     pub(crate) fn has_followed(&self, step: u16) -> bool {
         let declared = self.declared(step);
         let state = &self.steps[usize::from(step)];
@@ -127,13 +127,13 @@ impl Run {
                 || (state.free.is_empty() && self.has_all_hosts(step)))
     }
 
-    /// The item of the task that a step over hosts has on this one, unless it is made anew.
+    /// The item of the step's task on this host, unless that task is to be recreated.
     pub(crate) fn item_on(&self, step: u16, host: u32) -> Option<u32> {
         let anew = &self.steps[usize::from(step)].anew;
         self.item_before(step, host).filter(|item| !anew.contains(item))
     }
 
-    /// The same of one that is made anew, too.
+    /// Like `item_on`, but includes a task that is to be recreated.
     pub(super) fn item_before(&self, step: u16, host: u32) -> Option<u32> {
         let state = &self.steps[usize::from(step)];
         let in_order = state.tasks.get(host as usize);
@@ -143,21 +143,21 @@ impl Run {
         }
     }
 
-    /// A task of this step was made or has ended, or is open again: its host may go on, or not.
+    /// Re-evaluates a host for the following steps, after its task in this step was created, ended or reopened.
     pub(crate) fn host_has_moved(&mut self, step: u16, host: u32) {
         for follower in self.followers(step) {
             self.weigh_host(follower, host, &OnceCell::new());
         }
     }
 
-    /// A step has ended, or goes on again: all of its hosts may go on, or not.
+    /// Re-evaluates all hosts for the following steps, after this step ended or was reopened.
     pub(crate) fn step_has_moved(&mut self, step: u16) {
         for follower in self.followers(step) {
             self.weigh_hosts(follower);
         }
     }
 
-    /// Finds again which hosts may go on with a step that follows others.
+    /// Recomputes which hosts may advance to a step that follows others.
     pub(crate) fn weigh_hosts(&mut self, step: u16) {
         if !self.declared(step).follows() {
             return;
@@ -173,7 +173,7 @@ impl Run {
         }
     }
 
-    /// `before`: what comes before the step, found out when the first host has come that far.
+    /// Recomputes whether one host may advance. `before` caches the step's predecessors on first use.
     fn weigh_host(&mut self, step: u16, host: u32, before: &OnceCell<BTreeSet<(u16, bool)>>) {
         let is_through = || {
             let before = before.get_or_init(|| self.before(step));
@@ -188,13 +188,12 @@ impl Run {
         };
     }
 
-    /// The step has no task on this host, and what it follows lets it have one.
+    /// Whether the step has no task on this host yet, and the host meets its per-host needs.
     fn may_come(&self, step: u16, host: u32) -> bool {
         self.item_on(step, host).is_none() && self.followed(step).all(|need| self.lets_go(need, host))
     }
 
-    /// People have said how a task of this step ended: what was skipped behind it on its host is made anew when the run is tried
-    /// again.
+    /// After a task is settled, marks the tasks skipped downstream on its host to be recreated by the next retry.
     pub(super) fn undecide_behind(&mut self, step: u16, host: u32) {
         self.settled = true;
         for other in 0..self.manifest.steps.len() as u16 {
@@ -222,22 +221,21 @@ impl Run {
         self.before(step).iter().any(|&(before, _)| before == other)
     }
 
-    /// The step has ended, and there are hosts now that may go on with it, or it may go over more: people have said since how what
-    /// comes before it ended.
+    /// Whether a finished step may have more hosts or items now, because an earlier task was settled.
     pub(super) fn has_missed_hosts(&self, step: u16) -> bool {
         if !self.settled {
             return false;
         }
         let state = &self.steps[usize::from(step)];
         if state.status == StepStatus::Skipped && state.tasks.is_empty() {
-            // Its condition may have asked for that.
+            // The step's condition may have depended on the settled task.
             return !self.before(step).is_empty();
         }
         let set = match &self.declared(step).over {
             Over::Targets(set) => set,
             Over::ForEach { .. } => {
                 return match state.tasks.is_empty() {
-                    // There was nothing to go over.
+                    // The list was empty.
                     true => state.status == StepStatus::Succeeded && !self.before(step).is_empty(),
                     false => ended_well(state) && !state.is_complete(),
                 };
@@ -250,7 +248,7 @@ impl Run {
             && (0..hosts).any(|host| self.may_come(step, host))
     }
 
-    /// What a step needs holds for this host. Where the other step never came to it, its own end says whether.
+    /// Whether a need is met on this host. If the needed step has no task there, that step's own status decides.
     fn lets_go(&self, need: &Need, host: u32) -> bool {
         let other = &self.steps[usize::from(need.step)];
         let Some(item) = self.item_on(need.step, host) else {
@@ -269,8 +267,8 @@ impl Run {
         }
     }
 
-    /// The steps that follow this one host by host; once people had something tried again, all that follow any: they may be
-    /// behind it all the same.
+    /// The steps that follow this one host by host. In a reopened run, all steps that follow any step, because they may
+    /// depend on this one indirectly.
     pub(crate) fn followers(&self, step: u16) -> Vec<u16> {
         (0u16..)
             .zip(&self.manifest.steps)
@@ -282,11 +280,11 @@ impl Run {
             .collect()
     }
 
-    /// After a retry: what was skipped because of what is tried again is made anew, and steps that had ended without some of
-    /// their hosts go on, for these may come now.
+    /// Updates the steps downstream of a retry. Marks their skipped tasks to be recreated, and reopens steps that ended
+    /// without some of their hosts, because those hosts may now arrive.
     pub(crate) fn follow_again(&mut self) {
         let steps = 0..self.manifest.steps.len() as u16;
-        // Those behind a step that goes on again may have to as well.
+        // Reopening a step may require reopening its successors, so repeat until nothing changes.
         let mut more = true;
         while more {
             more = false;
@@ -310,7 +308,7 @@ impl Run {
         steps.for_each(|step| self.weigh_hosts(step));
     }
 
-    /// What the step goes over is what others gave, and one of them goes on again.
+    /// Whether the list of a `foreach` step may grow, because a predecessor was reopened.
     fn may_have_more_items(&self, step: u16) -> bool {
         let state = &self.steps[usize::from(step)];
         matches!(self.declared(step).over, Over::ForEach { .. })
@@ -319,7 +317,7 @@ impl Run {
             && !self.has_all_before(step)
     }
 
-    /// A task takes the place of the one that was skipped.
+    /// Replaces a skipped task with a new one.
     pub(super) fn make_anew(&mut self, step: u16, item: u32, task: Task) {
         let state = &mut self.steps[usize::from(step)];
         state.anew.remove(&item);
@@ -327,7 +325,7 @@ impl Run {
         state.tasks[item as usize] = task;
     }
 
-    /// The items of a step that were skipped before something ended that goes on again.
+    /// The step's skipped items for which a predecessor has been reopened.
     fn skipped_before(&self, step: u16) -> Vec<u32> {
         if matches!(self.declared(step).over, Over::Once) || self.has_all_before(step) {
             return Vec::new();
@@ -341,7 +339,7 @@ impl Run {
             .collect()
     }
 
-    /// The step has no task on hosts for which what it follows goes on again.
+    /// Whether the step lacks tasks on some hosts, and a step that it follows has been reopened.
     fn is_left_behind(&self, step: u16) -> bool {
         let state = &self.steps[usize::from(step)];
         let Over::Targets(set) = &self.declared(step).over else {
@@ -355,7 +353,7 @@ impl Run {
     }
 }
 
-/// The step ended, and nothing speaks against further hosts.
+/// Whether the step ended in a way that allows reopening it for further hosts.
 fn ended_well(state: &StepState) -> bool {
     let well = matches!(
         state.status,

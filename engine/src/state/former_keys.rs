@@ -1,7 +1,7 @@
-//! Keys that an agent no longer uses, and where they are shown.
+//! Sightings of keys that an agent no longer uses.
 //!
-//! Such a key opens no session, so no task can reach whoever has it. It gets nothing, and holds nothing back: the agent
-//! works on as if nobody had come. People hear where it was shown, for somebody there has a copy of the agent's files.
+//! Such a key opens no session, so no task can reach its holder, and the real agent is unaffected. An alarm reports
+//! where the key was presented, because somebody there has a copy of the agent's files.
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -14,14 +14,14 @@ use crate::state::agents::Agent;
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
 
-/// A former key was shown.
+/// A sighting of a former key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FormerKey {
-    /// From here, as the coordinator saw it.
+    /// The source address, as the coordinator saw it.
     address: String,
-    /// By a host that calls itself so.
+    /// The host name that the sender claimed.
     hostname: String,
-    /// For the last time.
+    /// When the key was last presented.
     shown_at: Timestamp,
 }
 
@@ -40,7 +40,7 @@ impl FormerKey {
 }
 
 impl Agent {
-    /// Whether the log should hear of a refused key: it was the agent's, and was not shown from there for some time.
+    /// Whether a refused key should be logged: it is a former key, with no recent sighting from this address.
     pub fn should_record_refusal(&self, key: &Digest, shown: &ShownMachine, now: Timestamp) -> bool {
         let is_known = |former: &FormerKey| {
             former.address == shown.address && former.shown_at.plus_ms(FORMER_KEY_GONE_MS / 4) > now
@@ -53,7 +53,7 @@ impl Agent {
 }
 
 impl State {
-    /// Notes where a former key of the agent was shown. The first time from an address is an alarm.
+    /// Records a sighting of a former key. The first one from an address raises an alarm.
     pub(super) fn meet_former_key(&mut self, id: &AgentId, shown: &ShownMachine, ctx: &mut ApplyContext<'_>) {
         self.forget_former_keys(id, ctx);
         let now = self.now;
@@ -86,7 +86,7 @@ impl State {
         self.record(ctx, "agent.alarm", id.to_string(), &detail);
     }
 
-    /// Ends the alarm about former keys that were not shown for long.
+    /// Drops expired sightings, and ends the alarm when none are left.
     pub(super) fn forget_former_keys(&mut self, id: &AgentId, ctx: &mut ApplyContext<'_>) {
         let now = self.now;
         let Some(agent) = self.agents.get_mut(id) else {

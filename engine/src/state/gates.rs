@@ -1,8 +1,8 @@
-//! Approval requests are put, answered, escalated, and end. Whatever ends one ends or lets go what waits for it in
-//! the same apply, so no task waits for people whom nobody asks.
+//! The lifecycle of approval requests: opening, answers, escalation and closing. The apply that closes a request also
+//! releases or ends its tasks, so no task is left waiting without a request.
 //!
-//! A task that is denied fails with the code `denied`, one for which nobody answered in time with
-//! `approval_expired`: both as any failure, so `fail_when` and `on_failure` say what follows. They are not retried.
+//! A denied task fails with the code `denied`, and one whose request expires with `approval_expired`. `fail_when` and
+//! `on_failure` treat both like any failure. Neither is retried automatically.
 
 mod answering;
 mod asking;
@@ -29,11 +29,11 @@ use crate::state::tasks::{Task, TaskStatus};
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, State};
 
-/// Of a person's reason, in the error of each task that was denied: characters.
+/// The maximum number of characters of a denial's reason that are copied into each task's error.
 const REASON_SHOWN: usize = 200;
 
 impl State {
-    /// An approval request ran out of time: more people are asked, or it ends.
+    /// Escalates or expires an approval request whose deadline has passed.
     pub(super) fn approval_is_due(&mut self, id: ApprovalId, ctx: &mut ApplyContext<'_>) {
         let Some(approval) = self.approvals.get(id) else {
             return;
@@ -49,15 +49,15 @@ impl State {
 }
 
 impl Run {
-    /// Which of these tasks people must agree to before they are begun (again): those that nobody let go, or whose
-    /// approval is older than an approval may be. What the gate's condition let pass goes on.
+    /// Selects the tasks that need approval before their next attempt: those never approved, and those whose approval
+    /// is too old. Tasks exempted by the gate's condition need none.
     pub(super) fn to_agree(&self, step: u16, items: &[u32], ctx: &RunContext<'_>) -> Vec<u32> {
         let state = &self.steps[usize::from(step)];
         let Some(gate) = &self.declared(step).gate else {
             return Vec::new();
         };
         let requests = ctx.approvals.newest_of(self.id, step);
-        // Where requests were dropped to make room, nobody can tell any more who was asked about.
+        // If requests were evicted, it is unknown which tasks were gated, so assume that all were.
         let untold = gate.when.is_none() || !ctx.approvals.has_all_since(state.started_at);
         let must = |item: u32| match requests.iter().find(|request| request.is_about(item)) {
             Some(request) if request.status == ApprovalStatus::Approved => request
@@ -70,7 +70,7 @@ impl Run {
         items.iter().copied().filter(|&item| must(item)).collect()
     }
 
-    /// These tasks wait for people, who are asked about them together with those that do already.
+    /// Gates these tasks. Cancels the step's open requests, so that the next one covers all its gated tasks.
     pub(super) fn hold_back(&mut self, step: u16, items: &[u32], ctx: &mut RunContext<'_>) {
         if items.is_empty() {
             return;
@@ -85,8 +85,8 @@ impl Run {
         }
     }
 
-    /// A pause is over. Nobody is held to what he was asked, or has said, longer ago than an approval may live. (A
-    /// question may live longer, and has one answer.)
+    /// After a pause, asks again where a request or an approval has exceeded its maximum age. Questions are exempt:
+    /// they may live longer, and take only one answer.
     pub(super) fn ask_after_pause(&mut self, ctx: &mut RunContext<'_>) {
         for step in 0..self.steps.len() as u16 {
             let state = &self.steps[usize::from(step)];
@@ -193,7 +193,7 @@ impl Run {
         }
     }
 
-    /// What waited for it fails.
+    /// Closes a denied or expired request, and fails its tasks or its question.
     fn end_unapproved(
         &mut self,
         id: ApprovalId,
@@ -219,7 +219,7 @@ impl Run {
         }
     }
 
-    /// Nobody is asked any more; the items that waited.
+    /// Closes a request. Returns the items that waited for it.
     pub(super) fn end_approval(
         &mut self,
         id: ApprovalId,
@@ -241,7 +241,7 @@ impl Run {
         items
     }
 
-    /// A task that waited for people waits for its host: from here its time counts.
+    /// Queues an approved task. Its timeouts count from now.
     fn release(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
         self.steps[usize::from(step)].set_status(item, TaskStatus::Waiting);
         let now = ctx.now;
@@ -256,7 +256,7 @@ impl Run {
         ctx.events.push(self.id, step, item, TaskEvent::Release);
     }
 
-    /// A task ended while it waited for people. Others that wait with it are asked about again.
+    /// Removes a gated task that has ended from its request. The remaining tasks need fresh answers.
     pub(super) fn left_gate(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
         for id in ctx.approvals.waiting_ids(self.id, step) {
             let Some(approval) = ctx
@@ -283,7 +283,7 @@ impl Run {
         }
     }
 
-    /// The step wants no more: nobody is asked any more. A question ends with it.
+    /// Cancels a step's open requests. An `ask` step is cancelled with them.
     pub(super) fn drop_approvals(&mut self, step: u16, reason: &str, ctx: &mut RunContext<'_>) {
         for id in ctx.approvals.waiting_ids(self.id, step) {
             self.end_approval(id, ApprovalStatus::Cancelled, ctx);
@@ -294,7 +294,7 @@ impl Run {
     }
 }
 
-/// How long a playbook lets an approval wait, if that is too long.
+/// Checks that no gate's `expires` exceeds the limit.
 pub(super) fn check_expiry(manifest: &playbook::manifest::Manifest) -> Result<(), Refusal> {
     for step in manifest.steps.iter().chain(&manifest.finally) {
         if let Some(gate) = &step.gate {

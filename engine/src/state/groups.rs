@@ -1,8 +1,7 @@
-//! The groups in which a step's tasks are let go: `canary`, then `waves`, then what is left.
+//! The groups in which a step's tasks are released: `canary`, then `waves`, then the rest.
 //!
-//! A group is opened when the one before has ended and nothing speaks against going on; so tasks of later
-//! groups do not exist yet, and none of their deadlines run. A task that is skipped tries nothing out, and fills no place
-//! in a group.
+//! A group is opened when the previous one has ended and the step may continue. Tasks of later groups do not exist yet,
+//! so their deadlines do not run. A skipped task tests nothing, so it takes no slot in a group.
 
 use std::borrow::Borrow;
 
@@ -11,21 +10,21 @@ use playbook::manifest::{Strategy, Wave};
 use crate::command::{Born, NewTask};
 use crate::state::Run;
 
-/// How far a step's tasks are in its groups.
+/// A step's progress through its groups.
 pub(crate) struct Groups<'a> {
     strategy: &'a Strategy,
-    /// So many tasks there will be, as things are.
+    /// The currently expected number of tasks.
     pub total: u32,
-    /// So many there are.
+    /// The number of tasks opened so far.
     opened: u32,
-    /// So many of them fill no place.
+    /// The number of opened tasks that take no slot.
     skipped: u32,
-    /// Those that are skipped fill no place. (In runs of older manifests they do.)
+    /// Whether skipped tasks take no slot. False in runs of older manifests.
     counts_what_ran: bool,
 }
 
 impl Run {
-    /// Of a step; `planned` is how many tasks it was opened with, or is.
+    /// The groups of a step that is opened with `planned` tasks.
     pub(crate) fn groups(&self, step: u16, planned: u32) -> Groups<'_> {
         let state = &self.steps[usize::from(step)];
         let declared = self.declared(step);
@@ -47,7 +46,7 @@ impl Run {
         }
     }
 
-    /// The same of a step that has been opened.
+    /// The groups of a step that is already open.
     pub(crate) fn groups_of(&self, step: u16) -> Groups<'_> {
         let shared = self.steps[usize::from(step)].shared.as_ref();
         self.groups(step, shared.map_or(0, |shared| shared.total))
@@ -55,8 +54,7 @@ impl Run {
 }
 
 impl Groups<'_> {
-    /// So many more tasks, those that are skipped left out, has the group that goes on or comes next: all that are left, where
-    /// there are no groups.
+    /// The free slots in the current or next group. Without groups, the number of all remaining tasks.
     pub fn room(&self) -> u32 {
         let filled = self.opened - self.skipped;
         let left = self.total.saturating_sub(self.opened);
@@ -64,24 +62,24 @@ impl Groups<'_> {
         end.map_or(left, |end| left.min(end - filled))
     }
 
-    /// There are whole groups, with more to come.
+    /// Whether the opened tasks end at a group boundary, with more to come.
     pub fn is_between(&self) -> bool {
         let filled = self.opened - self.skipped;
         filled > 0 && self.opened < self.total && self.ends().any(|end| end == filled)
     }
 
-    /// Every task is there of the group that was let go last.
+    /// Whether all tasks of the latest group have been opened.
     pub fn is_whole(&self) -> bool {
         self.opened >= self.total || self.is_between()
     }
 
-    /// What there is, is the canary or a part of it.
+    /// Whether all tasks opened so far belong to the canary.
     pub fn in_canary(&self) -> bool {
         let filled = self.opened - self.skipped;
         self.strategy.canary.is_some_and(|canary| filled <= canary)
     }
 
-    /// Those of the tasks that come next for which the group has room.
+    /// Takes as many of the next tasks as fit in the group.
     pub fn fill<T: Borrow<NewTask>>(&self, tasks: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
         let counts_what_ran = self.counts_what_ran;
         let left = self.total.saturating_sub(self.opened);
@@ -92,7 +90,7 @@ impl Groups<'_> {
         })
     }
 
-    /// The ends of the groups, in order; what is behind the last one is a group too.
+    /// The cumulative end positions of the groups. Tasks after the last one form a final group.
     fn ends(&self) -> impl Iterator<Item = u32> + '_ {
         let total = self.total;
         let waves = self.strategy.waves.iter().map(move |wave| match *wave {
@@ -111,7 +109,7 @@ impl Groups<'_> {
 mod tests {
     use super::*;
 
-    /// The sizes of the groups of so many tasks.
+    /// The group sizes for `total` tasks.
     fn sizes(canary: Option<u32>, waves: &[Wave], total: u32) -> Vec<u32> {
         let strategy = Strategy {
             canary,

@@ -1,5 +1,5 @@
-//! Identities over time: a host that comes back with an expired certificate, one that was installed anew, and one
-//! that was copied. A denied agent stays denied on each of these ways.
+//! Changes of identity: a host that returns with an expired certificate, a reinstalled host, and a copied host. A
+//! revoked agent stays revoked in each case.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
 
 impl State {
-    /// A join token for a machine that takes the place of an agent's.
+    /// Creates a join token for a machine that replaces an agent's current one.
     pub(super) fn create_replacement(
         &mut self,
         id: &str,
@@ -63,7 +63,7 @@ impl State {
         }
     }
 
-    /// A machine that was installed anew takes its agent's id, labels and waiting tasks. The key before is denied.
+    /// Gives a reinstalled machine its agent's id, labels and waiting tasks. The previous keys are denied.
     pub(super) fn replace_machine(
         &mut self,
         id: &AgentId,
@@ -120,7 +120,7 @@ impl State {
         })
     }
 
-    /// A new key, proved by the one before without a session.
+    /// Renews a key outside a session, authenticated by the previous key.
     pub(super) fn renew_identity(
         &mut self,
         renewal: &RenewIdentity,
@@ -150,7 +150,7 @@ impl State {
             false => format!("{id} has another key by now"),
         };
         self.meet_former_key(id, machine, ctx);
-        // Not a word of where the agent is: this may be a thief.
+        // Do not reveal where the agent is: the caller may have stolen the key.
         Ok(Reply::NotRenewed(format!(
             "{why}: remove `identity` from the state folder of this machine's agent, and enrol it with a token of its own"
         )))
@@ -197,7 +197,7 @@ impl State {
             id.to_string(),
             &json!({"machine": words, "becomes": becomes}),
         );
-        // Whichever machine is attached comes back, and is told apart then.
+        // The attached machine will reconnect, and is identified then.
         self.close_session(id, "an administrator told two machines apart: attach again", ctx);
         self.judge_copies(id, ctx);
         Ok(Reply::Enrolled {
@@ -230,7 +230,7 @@ impl State {
         self.judge_copies(id, ctx);
     }
 
-    /// Lets copies go that were not seen for long.
+    /// Forgets copies that have not been seen for a long time.
     pub(super) fn forget_copies(&mut self, id: &AgentId, ctx: &mut ApplyContext<'_>) {
         let now = self.now;
         let forgot = self
@@ -243,7 +243,7 @@ impl State {
         }
     }
 
-    /// The alarm says what is the case now. What waits for the agent learns whether it is copied.
+    /// Raises or clears the alarm about copies, and updates the readiness of the agent's tasks.
     fn judge_copies(&mut self, id: &AgentId, ctx: &mut ApplyContext<'_>) {
         let Some(agent) = self.agents.get_mut(id) else {
             return;
@@ -267,8 +267,8 @@ impl State {
         self.presence_changed(id, online, ctx);
     }
 
-    /// The split machine comes with its key of the old identity, and becomes an agent of its own. It has no labels:
-    /// playbooks choose and spare hosts by them, and nobody has said yet what this machine is.
+    /// Enrols a split machine as its own agent, when it presents its key for the old identity. It inherits at most the
+    /// critical label: playbooks select and exclude hosts by labels, and nobody has classified this machine yet.
     fn take_own_identity(
         &mut self,
         id: &AgentId,
@@ -288,7 +288,7 @@ impl State {
                     "this machine is agent {becomes}, which is denied"
                 )));
             }
-            // The machine has taken its identity, and the key before is good for nothing.
+            // The machine already uses its new identity, so the previous key is no longer valid.
             if attached && key != next {
                 self.meet_former_key(&becomes, &renewal.machine, ctx);
                 return Ok(Reply::NotRenewed(format!(
@@ -332,12 +332,12 @@ impl State {
         }
     }
 
-    /// An agent has the id, or a machine is to get it.
+    /// Whether the id belongs to an agent or is reserved for a split machine.
     fn is_taken(&self, id: &AgentId) -> bool {
         self.agents.get(id).is_some() || self.agents.is_promised(id)
     }
 
-    /// `web-3-2` beside `web-3`.
+    /// An unused id with a numeric suffix, such as `web-3-2` for `web-3`.
     fn free_id_beside(&self, id: &AgentId) -> AgentId {
         // Room for the number: an id has 63 characters at most.
         let stem: String = id.as_str().chars().take(50).collect();

@@ -1,5 +1,4 @@
-//! What is always true of the state. `check` walks everything: for tests and the simulation, not for
-//! every apply.
+//! The invariants of the state. `check` walks everything, so it is for tests and the simulation, not for every apply.
 
 use std::collections::BTreeSet;
 
@@ -85,7 +84,7 @@ impl State {
                     );
                     let begins_run = run.begins_run(number as u16) && task.status == TaskStatus::Started;
                     let ends_with_run = begins_run && task.stop.is_some();
-                    // Those in flight have deadlines, and the leader hands it out when there is a place.
+                    // A ready task needs no deadline: it gets the next free slot, and tasks in flight have deadlines.
                     let is_next = task.status == TaskStatus::Waiting && step.ready.contains(&(item as u32));
                     assert!(
                         is_next
@@ -147,7 +146,7 @@ impl State {
         }
     }
 
-    /// The tree of runs is one: each has a parent that is there, one level above it.
+    /// Checks that runs form trees: each child's parent exists, one level above it.
     fn check_children(&self) {
         for run in self.runs.iter() {
             let Some(parent) = &run.parent else { continue };
@@ -177,7 +176,7 @@ impl State {
         }
     }
 
-    /// Whatever waits for people is asked about once, and whom it asks can still end it.
+    /// Checks that each gated task or question has exactly one open request, and that requests are consistent.
     fn check_approvals(&self) {
         for approval in self.approvals.iter() {
             let at = format!("approval {}", approval.id);
@@ -271,7 +270,7 @@ impl State {
         }
     }
 
-    /// Every index is what it would be if it were built anew.
+    /// Checks that every derived index equals one rebuilt from a snapshot.
     fn check_derived(&self) {
         let again = State::decode(&self.encode()).map_err(|e: SnapshotError| e.to_string());
         match again {

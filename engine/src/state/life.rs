@@ -1,5 +1,4 @@
-//! The life of a task: every way from one status to another, each in its own function. (Its deadlines are in
-//! `deadlines`.)
+//! The lifecycle of a task, with one function per status transition. Deadlines are in `deadlines`.
 
 use std::sync::Arc;
 
@@ -45,13 +44,14 @@ impl Run {
         &self.steps[usize::from(step)].tasks[item as usize]
     }
 
-    /// The run changed.
+    /// Marks the run as changed.
     pub(crate) fn touch(&mut self, ctx: &mut RunContext<'_>) {
         self.revision = ctx.index;
         ctx.out.runs.insert(self.id);
     }
 
-    /// Adds a task to a step, in the place of the one that it had on the host if that is made anew: waiting, or born in an end.
+    /// Adds a task to a step, or replaces a skipped one that is to be recreated. The task may already have a final
+    /// status.
     pub(crate) fn open_task(&mut self, step: u16, task: Task, ctx: &mut RunContext<'_>) {
         let born = task.status;
         let code = task.error.as_ref().map_or(String::new(), |e| e.code.clone());
@@ -59,11 +59,11 @@ impl Run {
         let over_hosts = matches!(self.declared(step).over, Over::Targets(_));
         let before = match over_hosts {
             true => self.item_before(step, host),
-            // Those that were skipped are all alike: nothing is known of them but that.
+            // Skipped items are interchangeable, so reuse the first.
             false => self.steps[usize::from(step)].anew.first().copied(),
         };
         if over_hosts && before.is_some() && self.item_on(step, host).is_some() {
-            // The plan is older than the task.
+            // The decision is stale: the host already has a task.
             return;
         }
         let item = before.unwrap_or(self.steps[usize::from(step)].tasks.len() as u32);
@@ -77,7 +77,7 @@ impl Run {
             state.items.insert(host, item);
         }
         if !born.is_end() {
-            // Its key may have had attempts before: their numbers are never used again.
+            // The task's key may have had earlier attempts, and attempt numbers are never reused.
             state.tasks[item as usize].attempt = state.attempts_before;
         } else {
             self.task_mut(step, item).ended_at = Some(ctx.now);
@@ -141,7 +141,7 @@ impl Run {
             probes.made += u32::from(probes.about.is_some());
         }
         if self.steps[usize::from(step)].is_call() {
-            // The leader has it with this entry.
+            // The leader makes the call itself, so it starts with this log entry.
             self.start(step, item, ctx);
             return;
         }
@@ -151,7 +151,7 @@ impl Run {
             .push(self.id, step, item, TaskEvent::Assign { attempt });
     }
 
-    /// Its agent, or the leader, began.
+    /// Records that the agent, or the leader, started the attempt.
     pub(crate) fn start(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
         self.steps[usize::from(step)].set_status(item, TaskStatus::Started);
         let task = self.task_mut(step, item);
@@ -164,7 +164,7 @@ impl Run {
         ctx.events.push(self.id, step, item, TaskEvent::Start { attempt });
     }
 
-    /// Its agent said how the current attempt ended.
+    /// Applies the reported outcome of the current attempt.
     pub(crate) fn conclude(&mut self, step: u16, item: u32, outcome: &Outcome, ctx: &mut RunContext<'_>) {
         let judged = self.declared(step).expect.is_some() || self.probing(step, item).is_some();
         let now = ctx.now;
@@ -203,7 +203,7 @@ impl Run {
         }
     }
 
-    /// An attempt failed. `again`: what the planner decided of `retry.when`, where that was asked.
+    /// Retries or ends a task whose attempt failed. `again` is the planner's result for `retry.when`, if evaluated.
     pub(crate) fn fail(
         &mut self,
         step: u16,
@@ -243,12 +243,12 @@ impl Run {
             .push(self.id, step, item, TaskEvent::Retry { attempt, code });
     }
 
-    /// Whether a failed attempt can be followed by another one. One that only looked is not made again.
+    /// Whether a failed attempt may be retried. A probe is never retried.
     pub(crate) fn may_retry(&self, step: u16, item: u32, agents: &Agents) -> bool {
         self.probing(step, item).is_none() && self.has_retries(step, item, agents)
     }
 
-    /// The same of the attempt that a probe is about.
+    /// Like `may_retry`, but during a probe it answers for the probed attempt.
     pub(crate) fn has_retries(&self, step: u16, item: u32, agents: &Agents) -> bool {
         let task = self.task(step, item);
         let state = &self.steps[usize::from(step)];
@@ -269,7 +269,7 @@ impl Run {
         self.wake_at(step, item, None, ctx);
     }
 
-    /// The end of a task.
+    /// Ends a task, or starts a probe if its outcome is unknown and it may be probed.
     pub(crate) fn end(
         &mut self,
         step: u16,
@@ -327,7 +327,8 @@ impl Run {
         );
     }
 
-    /// People had a task tried again that may have been done, and the attempt never began: it may have been done still.
+    /// Whether a manually retried task stays in doubt: an earlier attempt may have taken effect, and the new one never
+    /// started.
     fn is_as_it_was(&self, step: u16, item: u32, to: TaskStatus, why: Option<&TaskError>) -> bool {
         let task = self.task(step, item);
         let never_began =
@@ -346,7 +347,7 @@ impl Run {
     pub(crate) fn ask_to_stop(&mut self, step: u16, item: u32, stop: Stop, ctx: &mut RunContext<'_>) {
         let task = self.task_mut(step, item);
         if task.stop.is_some() {
-            // Asked already: the first deadline stands. But cancelled it is not tried again.
+            // A stop is already pending, so keep its deadline. Still record a cancellation, which prevents retries.
             if stop == Stop::Cancelled {
                 task.stop = Some(stop);
             }
@@ -355,7 +356,7 @@ impl Run {
         task.stop = Some(stop);
         let attempt = task.attempt;
         let by = match self.begins_run(step) {
-            // Its run ends it, which has deadlines of its own.
+            // The task ends with its child run, which has its own deadlines.
             true => {
                 let attempt = self.attempt(step, item);
                 ctx.out.cascade.push(Cascade::Stop(attempt, stop));
@@ -376,12 +377,12 @@ impl Run {
         );
     }
 
-    /// The run (or the step) wants no more of this task.
+    /// Cancels a task because its run or its step is stopping.
     pub(crate) fn cancel_task(&mut self, step: u16, item: u32, code: &str, ctx: &mut RunContext<'_>) {
         let task = self.task(step, item);
         let failed_before = task.started_at.is_some() && self.manifest().counts_what_ran();
         match task.status {
-            // It failed, and is not tried again: failed it stays.
+            // The last attempt failed and will not be retried, so the task ends as failed.
             TaskStatus::Waiting | TaskStatus::Backoff if failed_before => {
                 let why = task.error.as_deref().cloned();
                 self.end(step, item, TaskStatus::Failed, why, ctx);
@@ -397,7 +398,7 @@ impl Run {
         }
     }
 
-    /// Its agent is denied for good: nothing will be heard of it.
+    /// Ends a task whose agent was revoked and will never report.
     pub(crate) fn agent_is_gone(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
         let careful = self.is_careful(step);
         let why = error("revoked", "the agent is denied");
@@ -406,14 +407,14 @@ impl Run {
             TaskStatus::Assigned | TaskStatus::Started if careful => TaskStatus::Unknown,
             TaskStatus::Assigned => TaskStatus::Cancelled,
             TaskStatus::Started => TaskStatus::Failed,
-            // Its outcome is in: the planner's word ends it.
+            // The outcome has arrived, and the planner's verdict will end the task.
             _ => return,
         };
         self.end(step, item, status, Some(why), ctx);
     }
 
-    /// Another machine has taken the place of its agent's. What waits is done there; what may have been done on the one
-    /// before is not repeated.
+    /// Handles the replacement of the task's machine. A waiting task runs on the new one. A task of impact `contain` or
+    /// above that may have run on the old one is not repeated.
     pub(crate) fn machine_is_gone(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
         let why = error(
             "replaced",
@@ -428,7 +429,7 @@ impl Run {
         }
     }
 
-    /// What the task does to its host, at worst.
+    /// The task's impact, or its probe's during a probe. Defaults to the highest impact.
     pub(crate) fn impact_of(&self, step: u16, item: u32) -> Impact {
         let look = self.probing(step, item).and_then(|probes| probes.look.as_ref());
         let shared = self.steps[usize::from(step)].shared.as_ref();
@@ -437,7 +438,7 @@ impl Run {
             .unwrap_or(Impact::Configure)
     }
 
-    /// Its agent came or went.
+    /// Updates a task after its agent became available or unavailable.
     pub(crate) fn presence_changed(&mut self, step: u16, item: u32, online: bool, ctx: &mut RunContext<'_>) {
         let task = self.task(step, item);
         match task.status {
@@ -447,7 +448,7 @@ impl Run {
                     ready.insert(item);
                     ctx.out.runs.insert(self.id);
                 } else if ready.remove(&item) {
-                    // From here on it is its host that it waits for.
+                    // The task now waits for its host, so its queue time starts here.
                     self.task_mut(step, item).queued_at = ctx.now;
                 }
                 self.set_wake(step, item, ctx);
@@ -471,11 +472,11 @@ impl Agents {
     }
 }
 
-/// The pause behind a failed attempt: exponential, at most the declared limit; jitter spreads it over its
-/// upper half. The jitter is drawn from the task's name, so that every node draws the same.
+/// The backoff after a failed attempt: exponential, up to the declared limit. Jitter spreads it over its upper half,
+/// and is derived from the task's key so that every node computes the same value.
 fn pause_ms(key: TaskKey, attempt: u32, retry: &playbook::manifest::Retry) -> u64 {
     let mut pause = retry.initial_ms as f64;
-    // Multiplication is exact in the same way everywhere; powers are not.
+    // Floating-point multiplication gives the same result on every platform; powers do not.
     for _ in 1..attempt.min(64) {
         pause = (pause * retry.factor.max(1.0)).min(retry.delay_ms_max as f64);
     }
@@ -504,12 +505,12 @@ pub(super) fn kept(outcome: &Outcome) -> (Option<Arc<str>>, Option<TaskError>) {
     if text.len() <= OUTPUT_BYTES_MAX {
         return (Some(Arc::from(text)), said);
     }
-    // What was done was done: only what it says of it is lost.
+    // The status stands; only the oversized output is dropped.
     let why = format!("{} bytes, of at most {OUTPUT_BYTES_MAX}", text.len());
     (None, said.or_else(|| Some(error("output_too_large", why))))
 }
 
-/// An agent's words, bounded.
+/// Truncates the code and message of an error to their limits.
 pub(super) fn cut(error: TaskError) -> TaskError {
     let bound = |mut text: String, max: usize| {
         if text.len() > max {

@@ -1,16 +1,16 @@
-//! The machines that show one agent's identity: one, unless the machine was copied with its agent.
+//! The machines that present one agent's identity. There is one, unless it was copied with its agent.
 //!
-//! What tells two machines apart:
-//! - Each start of an agent draws a *life*. A life that another one replaced never comes back on one machine.
-//! - Each session is given a *mark* once it is recorded, and the next one shows it. The marks of a machine and its copy
-//!   part at the first session after the copying. A mark may be lost on its way, so the one before is good as well.
-//! - The firmware's id of the machine breaks the tie where a lost mark would explain as much as a copy.
+//! Three things distinguish machines:
+//! - Each start of an agent generates a *life* id. On a single machine, a replaced life never reappears.
+//! - Each recorded session gets a *mark*, which the next session presents. The marks of a machine and its copy diverge
+//!   at the first session after copying. A mark may be lost in transit, so the previous one is accepted too.
+//! - The firmware's machine id decides when both a lost mark and a copy would explain a session.
 //!
-//! A reboot, a power loss, an agent that restarts, a virtual machine that moves and a coordinator that goes away change
-//! none of this. Agents that tell no life are known by their boot id, which is one.
+//! Reboots, power losses, agent restarts, migrations of virtual machines and coordinator failures affect none of this.
+//! For an agent that reports no life, its boot id serves as one.
 //!
-//! While an agent has several machines, nothing above `observe` is assigned to it. So only a machine whose key opens a
-//! session is one of them; `former_keys` tells of the others.
+//! While an agent has several machines, nothing above `observe` is assigned to it. Therefore only a machine with a
+//! valid key counts as one of them; `former_keys` tracks the others.
 
 use catalogue::Impact;
 use serde::{Deserialize, Serialize};
@@ -21,33 +21,33 @@ use crate::limits::{COPY_GONE_MS, MACHINES_MAX, MESSAGE_LATE_MS, SUPERSEDED_MAX}
 use crate::state::agents::Agent;
 use crate::time::Timestamp;
 
-/// What a life begins with that is the kernel's boot id, of agents that draw none.
+/// The prefix of a life that is the kernel's boot id, used for agents that report no life.
 pub const BOOT: &str = "boot:";
 
-/// Lives before the present one that are remembered.
+/// The maximum number of earlier lives kept per machine.
 const LIVES_MAX: usize = 4;
-/// Marks that were given since one was shown, and any of which may be shown next.
+/// The maximum number of marks kept that were issued since one was last presented. Any of them may come next.
 const MARKS_MAX: usize = 8;
-/// Longest text that a machine says of itself, in characters.
+/// The maximum length of a text that a machine reports about itself, in characters.
 const TEXT_CHARS_MAX: usize = 128;
 
-/// One machine, as its agent and its coordinator tell of it.
+/// One machine, as described by its agent and its coordinator.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Machine {
-    /// From 1, in the order in which they were told apart. People name it by this.
+    /// The number by which people refer to the machine: from 1, in order of detection.
     pub number: u32,
-    /// As the machine says.
+    /// The host name that it reported.
     pub hostname: String,
-    /// From where it was last attached.
+    /// The address that it last connected from.
     pub address: String,
-    /// When.
+    /// When it last connected.
     pub seen_at: Timestamp,
-    /// The key that it showed then.
+    /// The key that it last presented.
     pub key: Digest,
-    /// The key that it asked for since, and has not shown yet.
+    /// A new key that it has requested but not yet presented.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     next_key: Option<Digest>,
-    /// An administrator gave it this identity, which it takes when it comes next.
+    /// The identity that an admin assigned to it. The machine adopts it at its next connection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub becomes: Option<AgentId>,
     life: String,
@@ -66,28 +66,28 @@ pub struct Machine {
 #[serde(transparent)]
 pub struct Machines(Vec<Machine>);
 
-/// Which machine a session is of.
+/// The result of matching a session to a machine.
 enum Known {
-    /// This one.
+    /// The machine at this index.
     As(usize),
     /// One that was not seen before.
     New,
-    /// This one has come back after its record had been taken over by a copy of it.
+    /// The original machine has returned, after a copy took over its record at this index.
     Returned(usize),
 }
 
 impl Machines {
-    /// Nothing is known, as of agents of earlier versions.
+    /// Whether no machine is recorded, as for agents of earlier versions.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Those that show the agent's identity, the one with the newest session first.
+    /// The machines that have not been split off, the one with the newest session first.
     pub fn iter(&self) -> impl Iterator<Item = &Machine> {
         self.0.iter().filter(|machine| machine.becomes.is_none())
     }
 
-    /// Several machines show the identity.
+    /// Whether several machines present the identity.
     pub fn is_copied(&self) -> bool {
         self.iter().nth(1).is_some()
     }
@@ -97,8 +97,8 @@ impl Machines {
         self.0.iter().find(|machine| machine.becomes.as_ref() == Some(id))
     }
 
-    /// The machine that was given an identity of its own, if this is it. It must show a key of its own: what else tells
-    /// machines apart is only their word.
+    /// The matching machine, if it was split off. It must present its own key, because everything else that
+    /// distinguishes machines is self-reported.
     pub(crate) fn leaving(&self, shown: &ShownMachine, key: &Digest) -> Option<&Machine> {
         let (Known::As(at) | Known::Returned(at)) = self.find(shown, 0) else {
             return None;
@@ -107,12 +107,12 @@ impl Machines {
         (machine.becomes.is_some() && machine.holds(key)).then_some(machine)
     }
 
-    /// One of the machines that show the agent's identity has this key.
+    /// Whether a machine that has not been split off holds this key.
     pub(crate) fn hold(&self, key: &Digest) -> bool {
         self.iter().any(|machine| machine.holds(key))
     }
 
-    /// This machine was just at work with a newer key: what it sent before may arrive late.
+    /// Whether this machine was active so recently that a message with its old key may just be delayed.
     pub(crate) fn may_be_late(&self, shown: &ShownMachine, now: Timestamp) -> bool {
         self.0.iter().any(|machine| {
             let is_same = machine.life == shown.life || machine.lives_before.contains(&shown.life);
@@ -120,7 +120,7 @@ impl Machines {
         })
     }
 
-    /// The machine that showed `current` last renews it.
+    /// Records a renewal for the machine that last presented `current`.
     pub(crate) fn note_next_key(&mut self, current: &Digest, next: Digest) {
         let shows = |machine: &Machine| machine.becomes.is_none() && machine.key == *current;
         let at = self.0.iter().position(shows).unwrap_or(0);
@@ -129,7 +129,7 @@ impl Machines {
         }
     }
 
-    /// The same wish was recorded before.
+    /// Whether this renewal is already recorded.
     pub(crate) fn await_key(&self, current: &Digest, next: &Digest) -> bool {
         self.iter()
             .any(|machine| machine.key == *current && machine.next_key == Some(*next))
@@ -148,7 +148,7 @@ impl Machines {
             Known::As(at) => at,
             Known::New => self.add(shown, None),
             Known::Returned(at) => {
-                // The record is the copy's by now: it becomes the newcomer's, and the first machine keeps its number.
+                // The record now describes the copy. Renumber it, so that the original machine keeps its number.
                 let mut first = Machine::new(self.0[at].number, shown);
                 first.lives_before = std::mem::take(&mut self.0[at].lives_before);
                 first.lives_before.retain(|life| *life != shown.life);
@@ -185,7 +185,7 @@ impl Machines {
         }
     }
 
-    /// Who says that it is this machine is another one: it has not this machine's key, but that of another.
+    /// Whether the sender cannot be the machine at `at`: that machine was split off, or the key is another machine's.
     fn is_another(&self, at: usize, key: &Digest) -> bool {
         let machine = &self.0[at];
         machine.becomes.is_some() || (!machine.holds(key) && self.iter().any(|other| other.key == *key))
@@ -197,8 +197,8 @@ impl Machines {
         if let Some(at) = self.0.iter().position(|machine| lives(machine) && fits(machine)) {
             return Known::As(at);
         }
-        // An opening may come late, when its agent has long shown a newer mark elsewhere. Of a machine that was copied while
-        // it ran, both halves have one life, and replace each other without end.
+        // Same life, unknown mark: the opening may be delayed, after the agent presented a newer mark elsewhere. Or the
+        // machine was copied while running: both copies then share one life, and keep superseding each other.
         if let Some(at) = self.0.iter().position(lives) {
             return match superseded >= SUPERSEDED_MAX {
                 true => Known::New,
@@ -230,7 +230,7 @@ impl Machines {
         }
     }
 
-    /// The machine that a life without a mark is most likely of: nothing speaks against a reboot.
+    /// The most likely machine for a new life without a usable mark. Assumes a reboot rather than a copy.
     fn rebooted(&self, shown: &ShownMachine) -> Known {
         let same =
             |machine: &&Machine| machine.hardware == shown.hardware && machine.hostname == shown.hostname;
@@ -243,7 +243,7 @@ impl Machines {
         self.0.iter().map(|machine| machine.number).max().unwrap_or(0) + 1
     }
 
-    /// Adds a machine, in the place of the one that has been away for longest where there are too many.
+    /// Adds a machine and returns its index. At the limit, evicts the least recently seen one.
     fn add(&mut self, shown: &ShownMachine, machine: Option<Machine>) -> usize {
         if self.0.len() >= MACHINES_MAX {
             self.0.pop();
@@ -312,7 +312,7 @@ impl Machine {
         self.mark == Some(*mark) || self.given.contains(mark)
     }
 
-    /// The mark was shown before, and now another life on other hardware shows it again.
+    /// Whether a mark that was already presented now comes from different hardware, which indicates a copy.
     fn is_older_than_its_record(&self, shown: &ShownMachine, mark: &Digest) -> bool {
         self.mark == Some(*mark)
             && !self.hardware.is_empty()
@@ -320,7 +320,7 @@ impl Machine {
             && self.hardware != cut(&shown.hardware)
     }
 
-    /// For people: what it is called, and where it is.
+    /// The machine's number, host name and address, for display.
     pub fn in_words(&self) -> String {
         let hostname = match self.hostname.as_str() {
             "" => "a host",
@@ -334,18 +334,18 @@ impl Machine {
 }
 
 impl Agent {
-    /// A machine that shows this key is this agent: it was not given an identity of its own.
+    /// Whether a machine may act as this agent: its key is valid, and it has not been split off.
     pub fn accepts_machine(&self, key: &Digest, shown: &ShownMachine) -> bool {
         self.accepts_key(key) && self.machines.leaving(shown, key).is_none()
     }
 
-    /// It has a session, and may be given something of this impact. Of a machine that was copied nobody knows which of the
-    /// two would do it.
+    /// Whether the agent is online and may be assigned a task of this impact. A copied agent gets only `observe`,
+    /// because it is unknown which machine would run the task.
     pub fn takes(&self, impact: Impact) -> bool {
         self.is_online() && (impact == Impact::Observe || !self.machines.is_copied())
     }
 
-    /// Why nothing above `observe` is handed to it, for people; None: one machine has its identity.
+    /// A message that explains why nothing above `observe` is assigned. None unless the agent was copied.
     pub fn copied(&self) -> Option<String> {
         if !self.machines.is_copied() {
             return None;
@@ -360,7 +360,7 @@ impl Agent {
     }
 }
 
-/// The life of an agent that draws none.
+/// Whether this life is a boot id.
 fn is_boot(life: &str) -> bool {
     life.starts_with(BOOT)
 }

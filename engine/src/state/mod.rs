@@ -91,7 +91,7 @@ pub struct State {
     pub(crate) timers: timers::Timers,
 }
 
-/// One apply: what it was called with and what it gathers.
+/// The actor of one apply, and the effects and events that it collects.
 struct ApplyContext<'a> {
     actor: &'a Actor,
     out: Outbox,
@@ -102,8 +102,8 @@ impl State {
     /// Applies a committed command. Deterministic: the same index, time and command on the same state
     /// give the same state, reply and effects on every node.
     ///
-    /// A refusal is data. Deadlines fire on [`Command::Tick`] only, so that a new leader can first hear from
-    /// the agents that its predecessor's end cut off.
+    /// A refusal is an ordinary reply. Deadlines fire only on [`Command::Tick`], so that a new leader can first receive
+    /// reports from agents that the old leader's failure disconnected.
     ///
     /// # Panics
     /// If an invariant of the state is broken: the node must stop.
@@ -137,7 +137,7 @@ impl State {
             });
         self.cascade(&mut ctx);
         self.pause_for_stop(&mut ctx);
-        // Nothing was taken of what is weighed again or has to wait, and it comes again under the same id.
+        // `Stale` and `Full` accept nothing, and the caller retries under the same id, so do not store these replies.
         let comes_again = matches!(reply, Reply::Refused(Refusal::Stale | Refusal::Full(_)));
         if let Some((id, fingerprint)) = asked.filter(|_| !comes_again) {
             self.dedup.remember(id, fingerprint, reply.clone());
@@ -267,10 +267,10 @@ impl State {
         }
     }
 
-    /// Everything that is due happens.
+    /// Fires all timers that are due.
     fn fire(&mut self, ctx: &mut ApplyContext<'_>) {
-        // What fires may set new deadlines, but always later ones than now: the loop ends. (A retry
-        // without a pause is due at once, and waits then for the planner.)
+        // A timer may set new deadlines, but only later than now, so the loop ends. (A retry without backoff is due at
+        // once, but then waits for the planner.)
         while let Some(timer) = self.timers.pop_due(self.now) {
             match timer {
                 Timer::Task(key) => {
@@ -300,7 +300,7 @@ impl State {
         }
     }
 
-    /// Changes a run with everything around it at hand; None if there is no such run.
+    /// Calls `change` with a run and its context. Returns None if there is no such run.
     fn with_run<R>(
         &mut self,
         id: RunId,
@@ -333,11 +333,11 @@ impl State {
         self.audit.push(stamp, ctx.actor, verb, subject, detail);
     }
 
-    /// What a person was refused is recorded, and a join token's misuse. Other refusals are not: whoever can
-    /// cause them could fill the audit.
+    /// Audits refused commands of operators, and misuse of a join token. Other refusals are not audited, because their
+    /// senders could flood the audit.
     fn audit_refusal(&mut self, command: &Command, refusal: &Refusal, ctx: &ApplyContext<'_>) {
         let (verb, subject) = match command {
-            // By its run, for that is where people look.
+            // Use the run as the subject, because people search by it.
             Command::Answer(answer) => match self.approvals.get(answer.approval) {
                 Some(approval) => ("approval.answer", approval.subject()),
                 None => ("approval.answer", answer.approval.to_string()),
@@ -346,7 +346,7 @@ impl State {
                 Some(token) => ("agent.enroll", token.id.clone()),
                 None => return,
             },
-            // Who sends them is told, and could fill the audit.
+            // The sender gets the refusal as a reply, and could otherwise flood the audit.
             Command::Events(_) => return,
             command if matches!(ctx.actor, Actor::Operator(_)) => command.name_and_subject(),
             _ => return,
@@ -361,7 +361,7 @@ impl State {
 }
 
 impl Command {
-    /// The audit's verb of a command, and what it is about.
+    /// The command's audit verb and subject.
     fn name_and_subject(&self) -> (&'static str, String) {
         match self {
             Command::Bootstrap { cluster, .. } => ("cluster.bootstrap", cluster.to_string()),

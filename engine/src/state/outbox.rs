@@ -1,4 +1,4 @@
-//! What one apply gathers while it changes the state: effects and audit events, each said once.
+//! The effects and audit events that one apply collects, without duplicates.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +22,7 @@ pub(crate) struct Outbox {
     pub triggers: bool,
     pub presence: bool,
     pub others: Vec<Effect>,
-    /// What is still to be told to the runs that others began; nothing of it is left when the apply is over.
+    /// Changes still to be propagated to child runs. Empty by the end of the apply.
     pub cascade: Vec<Cascade>,
 }
 
@@ -43,11 +43,11 @@ impl Outbox {
     }
 }
 
-/// Everything but the runs, while a run is changed.
+/// The rest of the state that is needed while one run is changed.
 pub(crate) struct RunContext<'a> {
     pub index: u64,
     pub now: Timestamp,
-    /// The first run of the tree that the changed run belongs to.
+    /// The root of the changed run's tree.
     pub root: RunId,
     pub access: &'a mut Access,
     pub agents: &'a mut Agents,

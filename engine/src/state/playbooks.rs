@@ -1,4 +1,4 @@
-//! Published playbooks: texts under a name and a version, which never change once they are there.
+//! Published playbooks: immutable texts, by name and version.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,19 +18,19 @@ use crate::time::Timestamp;
 /// One version of a playbook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Published {
-    /// Of the playbook.
+    /// The playbook's name.
     pub name: String,
-    /// The author's number; each is greater than those before.
+    /// The version, chosen by the author. Each is greater than the previous one.
     pub version: u32,
-    /// As it was handed in.
+    /// The source text, as submitted.
     pub text: Arc<str>,
     /// SHA-256 of the manifest that it compiled to.
     pub manifest_hash: Digest,
-    /// What the author said of the change; may be empty.
+    /// The author's note on the change; may be empty.
     pub note: String,
-    /// The operator.
+    /// The operator who published it.
     pub published_by: String,
-    /// When.
+    /// When it was published.
     pub published_at: Timestamp,
 }
 
@@ -95,7 +95,7 @@ impl State {
                     "{name} version {version} is published already, with another text: give the new one a greater number"
                 )));
             }
-            // The answer may have been lost. Or it was published before there were triggers, and is armed now.
+            // Either a retry after a lost reply, or a playbook published before triggers existed, which is armed now.
             let is_newest = self
                 .playbooks
                 .get(name, None)

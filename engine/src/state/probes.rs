@@ -1,12 +1,13 @@
-//! Probes: of what may have been done, an action that only looks finds out whether it was, where the playbook declares one.
+//! Probes: read-only actions, declared by the playbook, that check whether an attempt in doubt took effect.
 //!
-//! A task that would end `unknown` does not end yet: its next attempt is the probe. The leader renders what the probe is
-//! given ([`crate::command::Verdict::Probe`]) and judges what it saw: the task was done, and has succeeded; or it was not,
-//! and has failed as `not_done`, so that `retry` may do it. Whatever else becomes of the probe, and of the wait for its host,
-//! the task is `unknown` then, and people settle it. What was done is never repeated because nobody knew of it.
+//! A task that would end `unknown` runs its probe as its next attempt instead. The leader renders the probe's
+//! parameters ([`crate::command::Verdict::Probe`]) and evaluates its result. If the action took effect, the task
+//! succeeds. If not, it fails as `not_done`, and `retry` may repeat it. In every other case, including a host that
+//! stays offline, the task ends `unknown` and a person settles it. An action is never repeated merely because its
+//! outcome was lost.
 //!
-//! That an earlier attempt may have been done is kept here too, with a probe or without: it is undone also where the last one
-//! has failed.
+//! This module also records, with or without a probe, that an earlier attempt may have taken effect. A rollback then
+//! undoes the task even if its last attempt failed.
 
 use std::sync::Arc;
 
@@ -22,33 +23,33 @@ use crate::state::runs::{Run, RunStatus};
 use crate::state::tasks::{Stop, TaskStatus};
 use crate::time::Timestamp;
 
-/// The probes of a task, and what its earlier attempts left behind them.
+/// A task's probes, and the possible effect of its earlier attempts.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Probes {
-    /// So many of the task's attempts were probes: they use up none of its retries.
+    /// How many of the task's attempts were probes. They do not count against its retries.
     pub made: u32,
-    /// Why nobody knows what the last attempt did that was none; None: no probe goes on.
+    /// The error of the attempt being probed. None if no probe is in progress.
     pub about: Option<TaskError>,
-    /// How the probe is made, once that is rendered.
+    /// The probe's settings, once the leader has rendered them.
     pub look: Option<Look>,
-    /// An earlier attempt did what it was to do, or may have, and nobody has found out that it did not.
+    /// An earlier attempt took effect, or may have, and nothing has disproved it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub done_before: bool,
 }
 
-/// How a probe is made, fixed by the leader, as [`crate::state::steps::Shared`] is.
+/// A probe's settings. The leader fixes them, as it does [`crate::state::steps::Shared`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Look {
-    /// Rendered and checked, JSON.
+    /// The rendered and validated parameters, as JSON.
     pub parameters: Arc<str>,
-    /// Of the action.
+    /// The impact of the probe's action.
     pub impact: catalogue::Impact,
     /// How long it may run.
     pub attempt_ms: u64,
 }
 
 impl Run {
-    /// The probe of a task that goes on.
+    /// The task's probe state, if a probe is in progress.
     pub(crate) fn probing(&self, step: u16, item: u32) -> Option<&Probes> {
         let probes = self.steps[usize::from(step)].probes.get(&item);
         probes.filter(|probes| probes.about.is_some())
@@ -60,7 +61,7 @@ impl Run {
         probes.map_or(0, |probes| probes.made)
     }
 
-    /// Whether it may be looked what became of a task: not, where nothing more is begun, or nobody is there to look.
+    /// Whether the task may be probed. False if it is being stopped, is out of time, or its agent is revoked.
     pub(crate) fn may_probe(&self, step: u16, item: u32, now: Timestamp, agents: &Agents) -> bool {
         let (task, state) = (self.task(step, item), &self.steps[usize::from(step)]);
         let denied = !state.is_call()
@@ -78,7 +79,7 @@ impl Run {
             && !total_over
     }
 
-    /// An attempt is over of which nobody knows what it did. True: a probe finds out, and the task goes on.
+    /// Starts a probe of an attempt with an unknown outcome. Returns true if it did; the task then stays open.
     pub(super) fn begin_probe(
         &mut self,
         step: u16,
@@ -107,7 +108,7 @@ impl Run {
         true
     }
 
-    /// The leader has rendered how the probe is made; false: none is asked for.
+    /// Queues the probe that the leader has rendered. Returns false if no probe is waiting to be rendered.
     pub(super) fn probe(&mut self, step: u16, item: u32, look: &Look, ctx: &mut RunContext<'_>) -> bool {
         if !self.may_probe(step, item, ctx.now, ctx.agents) {
             let why = error("probe", "it was not begun");
@@ -124,7 +125,7 @@ impl Run {
         true
     }
 
-    /// The probe has been judged, and the task is what that says, whatever its earlier attempts may have done.
+    /// Ends the probe, whose verdict overrides the doubt about earlier attempts. Returns the probed attempt's error.
     pub(super) fn end_probe(&mut self, step: u16, item: u32) -> Option<TaskError> {
         let probes = self.steps[usize::from(step)].probes.get_mut(&item)?;
         probes.look = None;
@@ -133,7 +134,7 @@ impl Run {
         Some(about)
     }
 
-    /// How a task ends whose probe did not find out: as what it was before.
+    /// Ends an inconclusive probe, if one is in progress. Returns the original error with the probe's appended.
     pub(super) fn unprobed(&mut self, step: u16, item: u32, why: Option<&TaskError>) -> Option<TaskError> {
         let about = self.end_probe(step, item)?;
         let seen = why.map_or(String::new(), |why| format!(": {}: {}", why.code, why.message));

@@ -1,5 +1,5 @@
-//! Questions: steps that ask people to fill in a form. Each waits as an approval request does, and ends with its answer,
-//! a no, or its time.
+//! Questions: steps that ask people to fill in a form. Each waits as an approval request, and ends when it is answered,
+//! is denied or expires.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::state::runs::{Run, RunStatus};
 use crate::state::steps::StepStatus;
 
 impl Run {
-    /// A step asks people to fill in a form; false: it cannot (any more).
+    /// Opens the request of an `ask` step. Returns false if the decision is stale.
     pub(super) fn ask_question(
         &mut self,
         step: u16,
@@ -56,7 +56,7 @@ impl Run {
         true
     }
 
-    /// The end of a question's step.
+    /// Ends an `ask` step and audits that.
     pub(super) fn end_question(
         &mut self,
         step: u16,
@@ -72,7 +72,7 @@ impl Run {
         }
     }
 
-    /// The run has failed: nothing will follow from what is still asked.
+    /// Cancels the open questions and event waits of a failed run, since no step would use their results.
     pub(super) fn drop_questions(&mut self, ctx: &mut RunContext<'_>) {
         for step in 0..self.manifest.steps.len() as u16 {
             if self.is_question(step) {
@@ -87,7 +87,7 @@ impl Run {
         matches!(self.declared(step).kind, Kind::Ask { .. })
     }
 
-    /// The shape of what a form holds: the node that took it has checked the types.
+    /// Checks an answer's field names and size. The receiving node has already checked the types.
     pub(super) fn check_form(&self, step: u16, output: &Value) -> Result<(), Refusal> {
         let Kind::Ask { form, .. } = &self.declared(step).kind else {
             return Err(Refusal::Invalid("the step asks nothing".into()));

@@ -1,4 +1,4 @@
-//! What others read of the state. All of it is cheap: no walk over the fleet but in an iterator.
+//! Read access to the state. Every method is cheap: only the returned iterators walk the fleet.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,13 +22,13 @@ use crate::state::triggers::Triggers;
 use crate::time::Timestamp;
 
 impl State {
-    /// Something else than a person set off this run, or the one above all others of its tree: nobody saw a plan.
+    /// Whether a trigger or an event started the root of this run's tree, so that no person saw a plan.
     pub(crate) fn is_unattended(&self, run: &Run) -> bool {
         let root = self.runs.get(&self.runs.root_of(run.id));
         root.is_some_and(|root| root.trigger.is_some() || !root.event.is_null())
     }
 
-    /// What the request was answered, and would be again; None: it was not, or that is forgotten.
+    /// The stored reply to a request. None if it was never applied, or its reply was evicted.
     pub fn answer_to(&self, request: &RequestId) -> Option<&Reply> {
         self.dedup.get(request).map(|(_, reply)| reply)
     }
@@ -53,7 +53,7 @@ impl State {
         self.timers.next()
     }
 
-    /// Who this cluster is; None before it was bootstrapped.
+    /// The cluster's identity; None before bootstrap.
     pub fn cluster(&self) -> Option<&Cluster> {
         self.cluster.as_ref()
     }
@@ -63,12 +63,12 @@ impl State {
         self.nodes.by_id.values()
     }
 
-    /// It is a member, and is not about to be removed.
+    /// Whether the node is a member and is not about to be removed.
     pub fn stays(&self, node: NodeId) -> bool {
         self.nodes.by_id.contains_key(&node) && !self.nodes.leaving.contains(&node)
     }
 
-    /// Whether it was a member, and is none any more: its id is never used again.
+    /// Whether the node is a former member. Its id is never reused.
     pub fn was_removed(&self, node: NodeId) -> bool {
         self.nodes.removed.contains(&node)
     }
@@ -88,7 +88,7 @@ impl State {
         self.agents.iter()
     }
 
-    /// The agents behind this id.
+    /// The agents whose ids sort after this one.
     pub fn agents_after(&self, id: &AgentId) -> impl Iterator<Item = &Agent> {
         self.agents.after(id)
     }
@@ -103,7 +103,7 @@ impl State {
         self.agents.online()
     }
 
-    /// The sessions that this node is said to hold: a node that starts closes them all, for it holds none.
+    /// The sessions recorded for this node. A starting node closes them all, because they did not survive its restart.
     pub fn sessions_of(&self, node: NodeId) -> impl Iterator<Item = (&AgentId, u64)> {
         self.agents.iter().filter_map(move |agent| {
             let session = agent.session.as_ref().filter(|session| session.node == node)?;
@@ -136,8 +136,8 @@ impl State {
         self.runs.before(id)
     }
 
-    /// The runs that are not over: what a new leader has to go on with. Their deadlines are in
-    /// [`State::next_deadline`], their agents' work in [`State::assignments`].
+    /// The active runs, which a new leader must continue. Their deadlines are in [`State::next_deadline`], and their
+    /// agents' work in [`State::assignments`].
     pub fn active_runs(&self) -> impl Iterator<Item = &Run> {
         self.runs.active().iter().filter_map(|id| self.runs.get(id))
     }
@@ -170,7 +170,7 @@ impl State {
         self.approvals.before(id)
     }
 
-    /// What people are asked about a run.
+    /// The open approval requests of a run.
     pub fn approvals_waiting(&self, run: RunId) -> impl Iterator<Item = &Approval> {
         self.approvals.waiting_of(run)
     }
@@ -180,7 +180,7 @@ impl State {
         &self.constants
     }
 
-    /// The same, and about the runs that its steps began, and theirs.
+    /// The open approval requests of a run and its active descendants.
     pub fn approvals_waiting_below(&self, run: RunId) -> Vec<&Approval> {
         let mut all: Vec<_> = self.approvals_waiting(run).collect();
         for child in self.children(run).filter(|child| !child.status.is_end()) {
@@ -189,7 +189,7 @@ impl State {
         all
     }
 
-    /// It is this run, or a step of this run began it, or one of a run that it began.
+    /// Whether `id` is `run` or one of its descendants.
     pub fn is_of_run(&self, mut id: RunId, run: RunId) -> bool {
         while id != run {
             match self.run(&id).and_then(|run| run.parent) {
@@ -220,7 +220,7 @@ impl State {
         &self.playbooks
     }
 
-    /// What starts playbooks by itself.
+    /// The triggers, which start playbooks automatically.
     pub fn triggers(&self) -> &Triggers {
         &self.triggers
     }
@@ -230,12 +230,12 @@ impl State {
         self.evidence.iter()
     }
 
-    /// What people handed in, in the order in which it came.
+    /// The files that people submitted, in order of arrival.
     pub fn handed_in(&self) -> impl DoubleEndedIterator<Item = &HandedIn> {
         self.evidence.handed_in()
     }
 
-    /// Everything that is held: its content's name and size, and who has it by that record.
+    /// The digest, size and holding nodes of every evidence record, collected or submitted.
     pub fn held(&self) -> impl Iterator<Item = (&Digest, u64, &[NodeId])> {
         let collected = self.evidence.iter();
         let collected = collected.map(|record| (&record.sha256, record.size_bytes, record.nodes.as_slice()));
@@ -258,12 +258,12 @@ impl State {
         self.evidence.of_digest(sha256)
     }
 
-    /// Up to `limit` audit records behind a sequence number.
+    /// Up to `limit` audit records after a sequence number.
     pub fn audit_after(&self, sequence: u64, limit: usize) -> impl Iterator<Item = &AuditRecord> {
         self.audit.after(sequence, limit, None)
     }
 
-    /// Up to `limit` audit records of a run behind a sequence number.
+    /// Up to `limit` audit records of a run after a sequence number.
     pub fn audit_of_run(
         &self,
         run: RunId,
@@ -283,7 +283,7 @@ impl State {
         self.audit.newest(run, verb)
     }
 
-    /// The hash of the newest audit record: what a reader remembers to notice a changed past.
+    /// The hash of the newest audit record. A reader keeps it to detect tampering with earlier records.
     pub fn audit_head(&self) -> Digest {
         self.audit.head()
     }

@@ -1,6 +1,6 @@
-//! What agents say of their attempts. Taken only from the task's agent, for its current attempt, with the
-//! fencing token of the entry that assigned it; the first final word wins. A task that was given up as `unknown` takes the
-//! outcome when its agent is heard again.
+//! Agents' reports on their attempts. A report is accepted only from the task's agent, for the current attempt and its
+//! fencing token. The first final report wins. A task that was given up as `unknown` accepts a late outcome from its
+//! agent.
 
 use crate::command::{Actor, CallEnded, Outcome, OutcomeStatus, Report, ReportBody};
 use crate::effect::Reply;
@@ -72,7 +72,7 @@ impl State {
 }
 
 impl Run {
-    /// Takes a report, or says why it never will be.
+    /// Applies a report, or returns why it is permanently rejected.
     fn take(&mut self, report: &Report, ctx: &mut RunContext<'_>) -> Result<(), String> {
         let (step, item) = (report.key.task.step, report.key.task.item);
         if self.trimmed {
@@ -125,7 +125,7 @@ impl Run {
                 self.learn(step, item, outcome, ctx);
                 Ok(())
             }
-            // It was taken before, and the acknowledgement was lost.
+            // A duplicate: the report was applied, but its acknowledgement was lost.
             (ReportBody::Started, TaskStatus::Started) => Ok(()),
             _ if task.reported => Ok(()),
             (body, _) => {

@@ -20,7 +20,7 @@ pub struct Roles {
 }
 
 impl Roles {
-    /// An operator's, in order.
+    /// An operator's roles, sorted.
     pub fn of(&self, operator: &str) -> impl Iterator<Item = &str> {
         self.by_operator
             .get(operator)
@@ -34,7 +34,7 @@ impl Roles {
         self.of(operator).any(|held| held == role)
     }
 
-    /// An operator's roles, for a sentence.
+    /// An operator's roles, as a phrase for messages.
     pub fn in_words(&self, operator: &str) -> String {
         match self.of(operator).collect::<Vec<_>>().as_slice() {
             [] => "no role".to_owned(),
@@ -49,7 +49,7 @@ impl Roles {
         roles.iter().find(|role| held.contains(*role)).map(String::as_str)
     }
 
-    /// Who holds one of these roles, in order, but for one.
+    /// The holders of any of these roles, sorted, without `except`.
     pub fn holders(&self, roles: &[String], except: Option<&str>) -> Vec<String> {
         self.by_operator
             .keys()
@@ -68,7 +68,7 @@ impl Roles {
 }
 
 impl State {
-    /// Nobody gives a role to himself: two people are needed to make an approver.
+    /// Grants a role. Operators cannot grant one to themselves, so making an approver takes two people.
     pub(super) fn grant_role(
         &mut self,
         operator: &str,
@@ -124,7 +124,7 @@ impl State {
     }
 }
 
-/// Operators' ids and roles have the grammar of every name.
+/// Checks an operator's id or a role against the common grammar of names.
 pub(super) fn is_name(what: &str, text: &str) -> Result<(), Refusal> {
     let valid = (1..=63).contains(&text.len())
         && text

@@ -1,4 +1,4 @@
-//! Runs begin, are cancelled, and leave evidence.
+//! Starting and cancelling runs, and recording their evidence.
 
 use playbook::canonical::sorted;
 use playbook::manifest::{Kind, Step};
@@ -25,9 +25,9 @@ use crate::state::{ApplyContext, State};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Why a step failed that went on when the run's limit had passed.
+/// The failure reason of a step that was running when its run timed out.
 pub(crate) const OUT_OF_TIME: &str = "timeout: the run took longer than its limit";
-/// Why a run is cancelled that nobody cancelled.
+/// The cancellation reason of a run that timed out.
 pub(super) const OUT_OF_LIMIT: &str = "it took longer than its limit";
 
 impl State {
@@ -43,7 +43,7 @@ impl State {
         self.begin_run(start, requester, None, ctx)
     }
 
-    /// Starts a run on somebody's behalf; `parent`: what began it, if that is a step of another one.
+    /// Starts a run on behalf of `requester`. `parent` is set for a child run.
     pub(super) fn begin_run(
         &mut self,
         start: &StartRun,
@@ -193,10 +193,10 @@ impl State {
         Ok(Reply::RunStarted { run: start.run })
     }
 
-    /// The hash of what would run, over what the command carries and what the state says of its targets.
+    /// Recomputes the plan hash from the command and the current state of its targets.
     ///
     /// # Errors
-    /// When it is not the one that was expected.
+    /// The hash differs from the expected one.
     fn plan_hash(&self, start: &StartRun) -> Result<Option<Digest>, Refusal> {
         let Some(foretold) = &start.foretold else {
             return Ok(None);
@@ -241,7 +241,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// A run that people may cancel, or have.
+    /// Returns the run if it can be cancelled, or is already being cancelled.
     pub(super) fn cancellable(&self, id: RunId, reason: &str) -> Result<&Run, Refusal> {
         within("bytes of the reason", reason.len(), MESSAGE_BYTES_MAX)?;
         let run = self.known_run(id)?;
@@ -328,7 +328,7 @@ impl State {
     }
 }
 
-/// The versions that its plan named of the playbooks that its steps begin, of those that name none themselves.
+/// The planned playbook versions of the `playbook` steps that name no version, by step.
 fn begins(start: &StartRun) -> BTreeMap<u16, u32> {
     let steps = start.manifest.steps.iter().chain(&start.manifest.finally);
     let foreseen = start.foretold.iter().flat_map(|foretold| &foretold.steps);
@@ -341,7 +341,7 @@ fn begins(start: &StartRun) -> BTreeMap<u16, u32> {
 }
 
 impl Run {
-    /// Nothing more is begun; what was begun is stopped; `finally` still runs.
+    /// Cancels the run: nothing new starts, and tasks in flight are stopped. `finally` still runs.
     pub(super) fn cancel(&mut self, reason: &str, ctx: &mut RunContext<'_>) {
         if self.status != RunStatus::Running {
             return;
@@ -364,8 +364,9 @@ impl Run {
         self.touch(ctx);
     }
 
-    /// `limits.timeout` has passed: what was begun is stopped and has failed, and a run that has failed has failed. False: only
-    /// `finally` is left, whose tasks have deadlines of their own, or the run is ending already.
+    /// Handles the expiry of `limits.timeout`. Running steps are stopped and fail. The run is cancelled, unless it has
+    /// already failed. Returns false if the run is already ending, or only `finally` is left, whose tasks have their
+    /// own deadlines.
     pub(super) fn is_out_of_time(&mut self, ctx: &mut RunContext<'_>) -> bool {
         self.deadline = None;
         if self.status != RunStatus::Running {
@@ -401,7 +402,7 @@ impl Run {
         true
     }
 
-    /// The run is out of time for people's answer, or an event.
+    /// Fails a step that waits for an answer or an event, because the run timed out.
     fn wait_no_longer(&mut self, step: u16, ctx: &mut RunContext<'_>) {
         for id in ctx.approvals.waiting_ids(self.id, step) {
             self.end_approval(id, ApprovalStatus::Cancelled, ctx);
@@ -412,7 +413,7 @@ impl Run {
         ctx.events.note("step.end", self.id, detail);
     }
 
-    /// No further task of the step is made or begun.
+    /// Stops a step, so that no further task is created or started.
     pub(super) fn stop_step(&mut self, step: u16, code: &str, ctx: &mut RunContext<'_>) {
         let cancelling = code == "cancelled";
         self.drop_approvals(step, "the run was cancelled", ctx);
@@ -420,7 +421,7 @@ impl Run {
         let state = &mut self.steps[usize::from(step)];
         state.stopped = true;
         for item in 0..state.tasks.len() as u32 {
-            // A step that failed lets what was begun go on to its end; a cancelled run stops it.
+            // A failed step lets tasks in flight finish; a cancelled run stops them.
             let begun = self.task(step, item).status.in_flight();
             if cancelling || !begun {
                 self.cancel_task(step, item, code, ctx);
@@ -428,7 +429,7 @@ impl Run {
         }
     }
 
-    /// The end of a step.
+    /// Ends a step and updates the steps that follow it.
     pub(super) fn end_step(&mut self, step: u16, status: StepStatus, reason: &str, ctx: &mut RunContext<'_>) {
         self.stop_timer(step, ctx);
         let state = &mut self.steps[usize::from(step)];
@@ -437,11 +438,11 @@ impl Run {
         state.ended_at = Some(ctx.now);
         state.free.clear();
         if matches!(status, StepStatus::Succeeded | StepStatus::Skipped) {
-            // One that went wrong may be tried again, and they with it.
+            // An unsuccessful step keeps these items, because a retry may still recreate them.
             state.anew.clear();
         }
         self.step_has_moved(step);
-        // No further host will come to those who followed it: people can be asked about those that are there.
+        // No further host will reach the followers, so approval can be requested for the hosts that they have.
         if self.status == RunStatus::Running {
             for follower in self.followers(step) {
                 self.ask_approval(follower, ctx);
@@ -449,7 +450,7 @@ impl Run {
         }
     }
 
-    /// The step waits for no time any more.
+    /// Cancels the step's timer, if it has one.
     pub(super) fn stop_timer(&mut self, step: u16, ctx: &mut RunContext<'_>) {
         let state = &mut self.steps[usize::from(step)];
         if let Some(due_at) = state.due_at.filter(|_| state.is_timed()) {

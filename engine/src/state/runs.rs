@@ -21,26 +21,26 @@ use crate::state::tasks::Task;
 use crate::state::undo::Undo;
 use crate::time::Timestamp;
 
-/// Where a run is in its life.
+/// The status of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RunStatus {
-    /// Its steps go on, or its `finally`.
+    /// Its steps or its `finally` are running.
     Running,
-    /// It was cancelled, and what it began has not all ended.
+    /// It was cancelled, and some of its work has not ended yet.
     Cancelling,
-    /// It had ended, and what it did is being undone.
+    /// It had ended, and is now being rolled back.
     RollingBack,
-    /// End: every step did what it should (or may fail).
+    /// Final: no step failed, except those allowed to.
     Succeeded,
-    /// End: a step that must not fail did.
+    /// Final: a required step failed.
     Failed,
-    /// End: it was cancelled, or took longer than its limit.
+    /// Final: it was cancelled, or timed out.
     Cancelled,
 }
 
 impl RunStatus {
-    /// Nothing more happens to the run.
+    /// Whether the status is final.
     pub fn is_end(self) -> bool {
         self >= RunStatus::Succeeded
     }
@@ -61,37 +61,36 @@ impl RunStatus {
 /// A run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Run {
-    /// Its name.
+    /// The run's id.
     pub id: RunId,
-    /// What it follows. Encoded once per hash, not per run.
+    /// The compiled playbook. Encoded once per hash, not per run.
     #[serde(skip, default = "no_manifest")]
     pub(crate) manifest: Arc<Manifest>,
     /// SHA-256 of the manifest.
     pub manifest_hash: Digest,
-    /// Names everything that was fixed when it was started; approvals are bound to it. None: it was started before
-    /// there were plan hashes.
+    /// The hash of everything fixed at the start; approvals are bound to it. None for runs that predate plan hashes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan_hash: Option<Digest>,
     /// Who asked for it.
     pub requester: String,
-    /// Bound and checked: an object.
+    /// The bound and validated inputs, as an object.
     pub inputs: Arc<Value>,
-    /// Frozen, each sorted.
+    /// The target sets by name, each sorted and frozen at the start.
     pub targets: BTreeMap<String, Vec<AgentId>>,
-    /// The cluster's named constants, as they were.
+    /// The cluster's named constants at planning time.
     pub config: Arc<Value>,
     /// The event that triggered it; null: a person started it.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     pub event: Arc<Value>,
-    /// What a threshold counted; null: none triggered it.
+    /// The group of events that a threshold counted. Null unless a threshold triggered the run.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     pub group: Arc<Value>,
     /// The trigger that set it off; None: a person started it, or another run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trigger: Option<Box<SetOff>>,
-    /// Where it is in its life.
+    /// The current status.
     pub status: RunStatus,
-    /// A step that must not fail did: no further step starts.
+    /// A required step failed, so no further step starts.
     pub failed: bool,
     /// Why it failed or was cancelled; empty otherwise.
     pub reason: String,
@@ -105,9 +104,9 @@ pub struct Run {
     pub outputs: Option<Arc<Value>>,
     /// The log index of its last change: grows with every one.
     pub revision: u64,
-    /// By number: `finally` behind the others, and behind it what undoes them.
+    /// The steps by number: first the main steps, then `finally`, then the undo steps.
     pub steps: Vec<StepState>,
-    /// What is undone of it.
+    /// The state of its rollback and its undo steps.
     #[serde(default, skip_serializing_if = "Undo::is_nothing")]
     pub undo: Undo,
     /// The tasks were dropped to make room; counts and outputs stay.
@@ -115,40 +114,40 @@ pub struct Run {
     /// Since when it is paused; one that is being cancelled is only paused by an emergency stop.
     #[serde(default)]
     pub paused_at: Option<Timestamp>,
-    /// The log index at which people last changed an end: decisions drawn before are stale.
+    /// The log index of the last retry, settlement or rollback. Decisions made before it are stale.
     #[serde(default)]
     pub(crate) reopened_at: u64,
-    /// People have said since the last retry how a task ended.
+    /// A task was settled, and no retry has fully acted on that yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) settled: bool,
-    /// The step of another run that began it; None: people did, or an event.
+    /// The link to the parent run. None if a person or an event started this run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent: Option<Parent>,
-    /// The versions of the playbooks that its steps begin, by the step's number, as its plan named them: what is published
-    /// later changes nothing. None of a step: the playbook was not there, or the run is older than this.
+    /// The planned versions of the playbooks that its steps start, by step number. Later publications do not affect the
+    /// run. An entry is missing if the playbook did not exist yet, or the run predates this field.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) begins: BTreeMap<u16, u32>,
     /// What no other run may hold while this one is active.
     #[serde(default, skip_serializing_if = "Claims::is_nothing")]
     pub claims: Claims,
-    /// Which of its hosts are critical.
+    /// The rule that decides which of its hosts are critical.
     #[serde(default, skip_serializing_if = "LabelRule::is_exact")]
     pub(crate) label_rule: LabelRule,
-    /// The hosts of which nobody could tell whether they belong to its targets, for people: it says nothing of them.
+    /// For display: the hosts whose membership in its targets could not be determined. The run does not cover them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
 }
 
-/// What set a run off.
+/// The trigger firing that started a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetOff {
-    /// Which trigger.
+    /// The trigger that fired.
     pub by: TriggerId,
     /// When it fired.
     pub at: Timestamp,
-    /// SHA-256 of the event as it came in, or of what the group says.
+    /// SHA-256 of the event as received, or of the group's JSON.
     pub sha256: Digest,
-    /// The event as it came in, unless it was handed in as a file or is a group; None too once the run's tasks were dropped.
+    /// The event as received. None for a submitted file or a group, and once the run's tasks were dropped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<Arc<str>>,
 }
@@ -169,12 +168,12 @@ static NO_MANIFEST: LazyLock<Arc<Manifest>> = LazyLock::new(|| {
     })
 });
 
-/// Stands in while a snapshot is read.
+/// A placeholder manifest, used while a snapshot is read.
 fn no_manifest() -> Arc<Manifest> {
     NO_MANIFEST.clone()
 }
 
-/// A task, for people.
+/// A task with its context, for display.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TaskView<'a> {
     /// The step's number.
@@ -183,18 +182,18 @@ pub struct TaskView<'a> {
     pub step_name: &'a str,
     /// The action's name.
     pub action: &'a str,
-    /// Of the action.
+    /// The action's impact.
     pub impact: catalogue::Impact,
     /// Index within the fan-out.
     pub item: u32,
     /// Where it runs.
     pub agent: Option<&'a AgentId>,
-    /// Everything else.
+    /// The task itself.
     pub task: &'a Task,
 }
 
 impl TaskView<'_> {
-    /// `waiting`, `assigned`, `running` or an end.
+    /// The name of the task's status in the operators' API.
     pub fn status(&self) -> &'static str {
         self.task.status.as_str()
     }
@@ -204,7 +203,7 @@ impl TaskView<'_> {
         self.task.attempt
     }
 
-    /// JSON.
+    /// The task's output, as JSON.
     pub fn output(&self) -> Option<&str> {
         self.task.output.as_deref()
     }
@@ -220,11 +219,11 @@ impl TaskView<'_> {
     }
 }
 
-/// What a `notify` does with each of those that it tells.
+/// The action name of a `notify` step's tasks, one per recipient.
 pub const NOTIFY: &str = "notify";
 
 impl Run {
-    /// What it follows.
+    /// The run's compiled playbook.
     pub fn manifest(&self) -> &Arc<Manifest> {
         &self.manifest
     }
@@ -240,8 +239,8 @@ impl Run {
             .expect("a run has the steps of its manifest, and what undoes them")
     }
 
-    /// How many of a step's tasks may be in flight. The leader is one, and other systems are not ours: calls are
-    /// bounded also where the playbook says nothing.
+    /// How many of a step's tasks may be in flight. Calls have a default limit, to protect the single leader and the
+    /// external systems.
     pub(crate) fn parallel_max(&self, step: u16) -> u32 {
         let default = match self.steps[usize::from(step)].is_call() {
             true => CALLS_PARALLEL_DEFAULT,
@@ -250,12 +249,12 @@ impl Run {
         self.declared(step).strategy.max_parallel.unwrap_or(default)
     }
 
-    /// Whether a step comes when no other is left: one of `finally`, or what undoes another.
+    /// Whether a step runs after the main steps: a `finally` step or an undo step.
     pub fn is_finally(&self, step: u16) -> bool {
         usize::from(step) >= self.manifest.steps.len()
     }
 
-    /// The word of the language for what it does, and the action of a `do` or the name of a playbook.
+    /// The step's keyword in the playbook language, and the name of its action or playbook, if any.
     pub fn kind(&self, step: u16) -> (&'static str, Option<&str>) {
         let kind = &self.declared(step).kind;
         match kind {
@@ -298,12 +297,12 @@ impl Run {
             })
     }
 
-    /// The step must not fail, or the run does.
+    /// Whether a failure of this step fails the run.
     pub(crate) fn must_not_fail(&self, step: u16) -> bool {
         !self.is_finally(step) && self.declared(step).on_failure != OnFailure::Continue
     }
 
-    /// An estimate of what its tasks hold, bytes.
+    /// The estimated memory of its tasks, in bytes.
     fn task_bytes(&self) -> usize {
         let text = self.trigger.as_ref().and_then(|trigger| trigger.text.as_ref());
         let tasks = self.steps.iter().flat_map(|step| &step.tasks);
@@ -319,16 +318,16 @@ pub struct Runs {
     active: Active,
     /// Runs that ended and still have their tasks, in the order in which they ended.
     pub(crate) finished: VecDeque<RunId>,
-    /// Derived: what those hold, bytes.
+    /// Derived: the memory of the tasks of `finished`, in bytes.
     finished_bytes: usize,
-    /// Derived: the runs that attempts began.
+    /// Derived: the child run of each attempt.
     pub(crate) children: BTreeMap<AttemptKey, RunId>,
-    /// Derived: how many runs below a first one are not over, where there are any.
+    /// Derived: the number of active descendants of each root run that has any.
     active_below: BTreeMap<RunId, usize>,
 }
 
 impl Runs {
-    /// By id.
+    /// Looks up a run by id.
     pub fn get(&self, id: &RunId) -> Option<&Run> {
         self.by_id.get(id)
     }
@@ -337,51 +336,51 @@ impl Runs {
         self.by_id.get_mut(id)
     }
 
-    /// In the order of their ids: of version 7, so the oldest first.
+    /// All runs, ordered by id. Ids are UUIDv7, so the oldest comes first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Run> {
         self.by_id.values()
     }
 
-    /// Before this id, the newest first.
+    /// The runs before this id, newest first.
     pub fn before(&self, id: &RunId) -> impl Iterator<Item = &Run> {
         self.by_id.range(..*id).rev().map(|(_, run)| run)
     }
 
-    /// Those that are not over.
+    /// The ids of the active runs.
     pub fn active(&self) -> &BTreeSet<RunId> {
         self.active.all()
     }
 
-    /// Those of them that follow this playbook, the oldest first.
+    /// The active runs of this playbook, oldest first.
     pub(crate) fn active_of(&self, playbook: &str) -> impl Iterator<Item = &Run> {
         self.active
             .of_playbook(playbook)
             .filter_map(|id| self.by_id.get(id))
     }
 
-    /// Those of them that have locked this value (canonical JSON).
+    /// The active runs that have locked this value (canonical JSON).
     pub(crate) fn holders(&self, value: &str) -> impl Iterator<Item = &Run> {
         self.active.holders(value).filter_map(|id| self.by_id.get(id))
     }
 
-    /// The run above all others in the tree of this one.
+    /// The root of this run's tree.
     pub(crate) fn root_of(&self, run: RunId) -> RunId {
         let above = |id: &RunId| Some(self.by_id.get(id)?.parent?.attempt.task.run);
         let line = std::iter::successors(Some(run), above);
         line.take(DEPTH_MAX as usize + 1).last().unwrap_or(run)
     }
 
-    /// How many runs below a first one are not over, on all levels.
+    /// The number of active descendants of a root run.
     pub(crate) fn active_below(&self, root: RunId) -> usize {
         self.active_below.get(&root).copied().unwrap_or(0)
     }
 
-    /// How many.
+    /// The number of runs.
     pub fn len(&self) -> usize {
         self.by_id.len()
     }
 
-    /// None.
+    /// Whether there are no runs.
     pub fn is_empty(&self) -> bool {
         self.by_id.is_empty()
     }
@@ -399,14 +398,14 @@ impl Runs {
             .clone()
     }
 
-    /// Adds a run that begins.
+    /// Adds a newly started run.
     pub(crate) fn begin(&mut self, run: Run) {
         let id = run.id;
         self.insert(run);
         self.count_below(id);
     }
 
-    /// Adds a run from a snapshot, which may be over. [`Runs::recount`] follows the last.
+    /// Adds a run from a snapshot, active or finished. Call [`Runs::recount`] after the last one.
     pub(crate) fn insert(&mut self, run: Run) {
         if !run.status.is_end() {
             self.active.add(&run);
@@ -417,8 +416,7 @@ impl Runs {
         self.by_id.insert(run.id, run);
     }
 
-    /// Notes that a run has ended, and drops the tasks of the longest finished ones while there are
-    /// too many.
+    /// Marks a run as finished. Drops the tasks of the runs that finished first while the memory limit is exceeded.
     pub(crate) fn finish(&mut self, id: RunId) {
         if let Some(run) = self.by_id.get(&id) {
             self.active.remove(run);
@@ -453,7 +451,7 @@ impl Runs {
         }
     }
 
-    /// A run that had ended goes on.
+    /// Makes a finished run active again.
     pub(crate) fn reopen(&mut self, id: RunId) {
         self.finished.retain(|finished| *finished != id);
         self.finished_bytes -= self.by_id.get(&id).map_or(0, Run::task_bytes);
@@ -463,7 +461,7 @@ impl Runs {
         self.count_below(id);
     }
 
-    /// One more run goes on, if it is below another.
+    /// Counts a child run as an active descendant of its root.
     fn count_below(&mut self, id: RunId) {
         let root = self.root_of(id);
         if root != id {
@@ -471,7 +469,7 @@ impl Runs {
         }
     }
 
-    /// A task of a finished run, which held so many bytes, was changed.
+    /// Updates the memory total after a task of a finished run changed. `before` is its previous size in bytes.
     pub(crate) fn weigh_again(&mut self, key: TaskKey, before: usize) {
         if let Some(run) = self.by_id.get(&key.run) {
             self.finished_bytes += run.task(key.step, key.item).size_bytes();
@@ -479,7 +477,7 @@ impl Runs {
         }
     }
 
-    /// Counts again what finished runs hold, and what goes on below others, after a snapshot was read.
+    /// Recomputes the memory of finished runs and the counts of active descendants, after a snapshot was read.
     pub(crate) fn recount(&mut self) {
         for id in self.active.all().clone() {
             self.count_below(id);
@@ -493,7 +491,7 @@ impl Runs {
     }
 }
 
-/// The end of a step, as a run's failure says it.
+/// Formats the failure reason of a run from the step that failed it.
 pub(crate) fn failure_of(name: &str, status: StepStatus, reason: &str) -> String {
     match reason {
         "" => format!("step {name}: {}", status.as_str()),

@@ -1,7 +1,7 @@
-//! Who is attached where.
+//! Agents' sessions, and the nodes that hold them.
 //!
-//! The newest session of an agent is the one that counts, on whatever node. One that replaces a live one
-//! closes it. `machines` tells whether both are of one machine.
+//! Only an agent's newest session counts, on whichever node. A new session closes the live one. `machines` determines
+//! whether both come from the same machine.
 
 pub(super) mod continuity;
 
@@ -61,7 +61,7 @@ impl State {
         Reply::Sessions(answers)
     }
 
-    /// Takes a session, or says why it must be closed.
+    /// Accepts a session, or returns why it must be closed.
     fn open_session(
         &mut self,
         node: NodeId,
@@ -143,7 +143,7 @@ impl State {
         if let Some(shown) = shown {
             self.meet_machine(&opened.agent, shown, opened.key, ctx);
         }
-        // Of an agent that turns out to be copied, the other machine's key stays good.
+        // If the agent turns out to be copied, the other machine's key stays valid.
         if self
             .agents
             .get(&opened.agent)
@@ -180,7 +180,7 @@ impl State {
         }
     }
 
-    /// The agent's tasks learn that it came or went.
+    /// Updates the agent's open tasks after it connected or disconnected.
     pub(super) fn presence_changed(&mut self, id: &AgentId, online: bool, ctx: &mut ApplyContext<'_>) {
         ctx.out.presence = true;
         let Some(agent) = self.agents.get(id) else { return };
@@ -197,7 +197,7 @@ impl State {
         }
     }
 
-    /// Keeps what an agent reports of its host. A problem that was not there before is an alarm.
+    /// Stores an agent's host status. Each new problem raises an alarm.
     fn observe_host(&mut self, id: &AgentId, status: &HostStatus, ctx: &mut ApplyContext<'_>) {
         let observed = Observed::new(status, self.now);
         let Some(agent) = self.agents.get_mut(id) else {

@@ -9,8 +9,8 @@ use crate::state::{ApplyContext, State};
 use crate::time::SetBack;
 
 impl State {
-    /// Every deadline keeps the time that is left. Schedules are asked for their times anew. Audit and evidence stay as they
-    /// were recorded.
+    /// Every deadline keeps its remaining time. The leader recomputes the times of schedules. Audit and evidence
+    /// records keep their timestamps.
     pub(super) fn set_time_back(
         &mut self,
         correction: SetBack,

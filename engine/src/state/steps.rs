@@ -10,7 +10,7 @@ use crate::state::probes::Probes;
 use crate::state::tasks::{Task, TaskCounts, TaskStatus};
 use crate::time::Timestamp;
 
-/// Where a step is in its life.
+/// The status of a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum StepStatus {
@@ -18,20 +18,20 @@ pub enum StepStatus {
     Waiting,
     /// It has tasks that have not ended, or is still being opened.
     Running,
-    /// End: it did what it should.
+    /// Final: it succeeded.
     Succeeded,
-    /// End: its rule of failure held.
+    /// Final: its failure condition was met.
     Failed,
-    /// End: its condition was false, or something that it needs never came to be.
+    /// Final: its condition was false, or one of its needs was never met.
     Skipped,
-    /// End: the run was cancelled before it was through.
+    /// Final: the run was cancelled before the step finished.
     Cancelled,
-    /// End: a task may have been done.
+    /// Final: the outcome of a task is unknown.
     Unknown,
 }
 
 impl StepStatus {
-    /// Nothing more happens to the step.
+    /// Whether the status is final.
     pub fn is_end(self) -> bool {
         self >= StepStatus::Succeeded
     }
@@ -50,18 +50,17 @@ impl StepStatus {
     }
 }
 
-/// What the tasks of a step share, fixed by the leader when it opens the step. (The catalogue of
-/// another build may differ, so `apply` never looks into its own.)
+/// The settings that a step's tasks share, fixed by the leader when it opens the step. `apply` never reads the
+/// catalogue, because it may differ between builds.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Shared {
     /// How many tasks there will be, if it is not stopped before.
     pub total: u32,
-    /// The target set that the tasks' hosts are positions of. Empty: they are calls, which the leader carries
-    /// out itself.
+    /// The target set that the tasks' `host` positions refer to. Empty for calls, which the leader makes itself.
     pub set: String,
-    /// Of the action.
+    /// The action's impact.
     pub impact: catalogue::Impact,
-    /// Goes before collection and scans.
+    /// Takes priority over collection and scans.
     pub urgent: bool,
     /// How long an attempt may run.
     pub attempt_ms: u64,
@@ -80,47 +79,47 @@ impl Shared {
 /// A step of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct StepState {
-    /// Where it is in its life.
+    /// The current status.
     pub status: StepStatus,
-    /// Why it ended so; empty where it succeeded.
+    /// The reason for its final status; empty on success.
     pub reason: String,
     /// When the first task was made, or it ended without one.
     pub started_at: Option<Timestamp>,
     /// When it ended.
     pub ended_at: Option<Timestamp>,
-    /// When its delay is over; set once its needs hold, where it has a delay. Of a running step: when the next
-    /// group of its tasks may be opened; set once the group before has ended, where the strategy has a `soak`.
+    /// For a waiting step, the end of its delay; set once its needs are met. For a running step, the end of the `soak`
+    /// before its next group; set once the previous group has ended.
     pub due_at: Option<Timestamp>,
-    /// That time has come.
+    /// `due_at` has passed.
     pub due: bool,
-    /// Its rule of failure held early: nothing more is assigned.
+    /// The step was stopped early, by its failure condition or with its run. Nothing more is assigned.
     pub stopped: bool,
-    /// The greatest number of an attempt that its tasks had when it began again: they count on from here, and have
-    /// all the attempts that the playbook allows.
+    /// The highest attempt number before the step was restarted. New tasks count on from it, and get all the attempts
+    /// that the playbook allows.
     #[serde(default)]
     pub attempts_before: u32,
     /// A `decide`'s output, JSON.
     pub output: Option<Arc<str>>,
     /// Set when it is opened.
     pub shared: Option<Shared>,
-    /// Why the gate's condition could not be evaluated for some of its tasks, which wait for that; may be empty.
+    /// Why the gate's condition could not be evaluated for some tasks, which are therefore gated. May be empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub gate_problem: String,
     /// What the cluster's policy has decided about its tasks.
     #[serde(default, skip_serializing_if = "Oversight::is_unused")]
     pub oversight: Oversight,
-    /// By item.
+    /// The tasks, indexed by item.
     pub tasks: Vec<Task>,
-    /// Of the tasks of which it was once not known whether they were done, by item.
+    /// The probe state of tasks whose effect was ever in doubt, by item.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub probes: BTreeMap<u32, Probes>,
-    /// When people last had tasks of it tried again: what had gone wrong before does not speak against those.
+    /// When its tasks were last retried manually. Earlier failures do not count against the retried tasks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retried_at: Option<Timestamp>,
-    /// The items of skipped tasks that are made anew: what let them be skipped is tried again.
+    /// The items of skipped tasks to recreate, because the cause of the skip is being retried.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub anew: BTreeSet<u32>,
-    /// How many tasks are where; stays when old tasks are dropped.
+    /// The number of tasks per status. Kept when the tasks of an old run are dropped.
     pub counts: TaskCounts,
     /// Derived: waiting tasks whose agents have a session.
     #[serde(skip)]
@@ -128,13 +127,13 @@ pub struct StepState {
     /// Derived: calls that the leader has to carry out.
     #[serde(skip)]
     pub calls: BTreeSet<u32>,
-    /// Derived: tasks that are judged.
+    /// Derived: tasks that await the planner's verdict.
     #[serde(skip)]
     pub judging: BTreeSet<u32>,
-    /// Derived: hosts that may go on with a step that follows others, and have not.
+    /// Derived: in a step that follows others, the hosts that may advance to it and have no task yet.
     #[serde(skip)]
     pub free: BTreeSet<u32>,
-    /// Derived: the items on hosts, where a step over hosts has its tasks in another order than they.
+    /// Derived: the item for each host position, where the two differ.
     #[serde(skip)]
     pub items: BTreeMap<u32, u32>,
 }
@@ -173,7 +172,7 @@ impl StepState {
         self.shared.as_ref().is_some_and(Shared::is_call)
     }
 
-    /// Every task that it will have is there.
+    /// Whether all of its tasks have been created.
     pub fn is_complete(&self) -> bool {
         let all = |shared: &Shared| self.counts.total() - self.anew.len() as u32 >= shared.total;
         self.shared
@@ -181,7 +180,7 @@ impl StepState {
             .is_some_and(|shared| self.stopped || all(shared))
     }
 
-    /// Its delay, or the pause between two groups of its tasks, goes on.
+    /// Whether its timer is running, as during a delay or a soak.
     pub(crate) fn is_timed(&self) -> bool {
         !self.status.is_end() && self.due_at.is_some() && !self.due
     }
@@ -192,7 +191,7 @@ impl StepState {
         attempts.max().unwrap_or(0).max(self.attempts_before)
     }
 
-    /// It waits again, as if it had never begun, but for the numbers of its attempts.
+    /// Resets the step to waiting. Only the highest attempt number is kept.
     pub(crate) fn begin_again(&mut self) {
         *self = StepState {
             attempts_before: self.attempts_max(),
@@ -200,7 +199,7 @@ impl StepState {
         };
     }
 
-    /// The list that it goes over is worked out again, which says how many tasks there are.
+    /// Marks the step as incomplete, so that its list is evaluated again to give the real number of tasks.
     pub(crate) fn may_grow(&mut self) {
         if self.is_complete()
             && let Some(shared) = &mut self.shared
@@ -209,7 +208,7 @@ impl StepState {
         }
     }
 
-    /// It has ended, and goes on all the same.
+    /// Reopens a step that has ended or was stopped.
     pub(crate) fn go_on(&mut self) {
         self.status = StepStatus::Running;
         self.ended_at = None;
@@ -242,7 +241,7 @@ impl StepState {
         }
     }
 
-    /// Adds a task behind the others.
+    /// Appends a task.
     pub(crate) fn push(&mut self, task: Task) {
         *self.counts.of_mut(task.status) += 1;
         self.tasks.push(task);

@@ -1,4 +1,4 @@
-//! One step on one host or one item: the smallest thing that has a life of its own.
+//! A task: one step on one host or for one item. It is the smallest unit with its own lifecycle.
 //!
 //! ```text
 //! gated --approved--> waiting
@@ -6,8 +6,8 @@
 //!    ^                    |                     |                  |
 //!    +---- backoff <------+---------------------+---- failed, retry +
 //! ```
-//! The six ends are final, unless a person has the task tried again or settles what is unknown. A task is compact: what all tasks of a step share is in the step, and texts
-//! are kept as they came.
+//! The six end states are final, unless a person retries the task or settles an unknown outcome. A task is compact:
+//! shared data is stored in the step, and JSON is kept as text.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use crate::command::TaskError;
 use crate::time::Timestamp;
 
-/// Where a task is in its life.
+/// The status of a task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum TaskStatus {
@@ -24,35 +24,35 @@ pub enum TaskStatus {
     Waiting,
     /// Not handed out: it waits for people's approval.
     Gated,
-    /// Handed out; its agent has not said that it began.
+    /// Handed out; its agent has not reported a start.
     Assigned,
     /// Its agent has begun.
     Started,
-    /// The outcome is in; whether it counts (`expect`) or is tried again (`retry.when`) is the planner's to say.
+    /// The outcome has arrived, and the planner must evaluate `expect` or `retry.when`.
     Judging,
     /// Failed, and to be tried again later.
     Backoff,
-    /// End: done.
+    /// Final: done.
     Succeeded,
-    /// End: not done, and known not to be.
+    /// Final: known to have failed.
     Failed,
-    /// End: its condition was false.
+    /// Final: its condition was false.
     Skipped,
-    /// End: stopped before it was done.
+    /// Final: stopped before it was done.
     Cancelled,
-    /// End: never started in time.
+    /// Final: not started in time.
     Expired,
-    /// End: may have been done.
+    /// Final: may have taken effect.
     Unknown,
 }
 
 impl TaskStatus {
-    /// Nothing more happens to the task.
+    /// Whether the status is final.
     pub fn is_end(self) -> bool {
         self >= TaskStatus::Succeeded
     }
 
-    /// It holds one of the step's `max_parallel` places.
+    /// Whether the task holds one of the step's `max_parallel` slots.
     pub fn in_flight(self) -> bool {
         matches!(
             self,
@@ -92,7 +92,7 @@ pub enum Stop {
 }
 
 impl Stop {
-    /// For the agent.
+    /// The reason that is sent to the agent.
     pub fn reason(self) -> &'static str {
         match self {
             Stop::Cancelled => "the run was cancelled",
@@ -106,7 +106,7 @@ impl Stop {
 /// A task. Its agent is `targets[step's set][host]` of the run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Task {
-    /// Where it is in its life.
+    /// The current status.
     pub status: TaskStatus,
     /// How many times it was assigned.
     pub attempt: u32,
@@ -118,23 +118,23 @@ pub struct Task {
     pub stop: Option<Stop>,
     /// The current attempt's outcome was reported by its agent (not concluded from a deadline).
     pub reported: bool,
-    /// A report that came after the end was audited: once is enough.
+    /// A late report was audited. Further ones are not.
     pub late: bool,
-    /// When the step made it, or people let it go: from then on its time counts.
+    /// When the task was created or approved. Its total timeout counts from here.
     pub opened_at: Timestamp,
-    /// Since when the current attempt waits for its host, or was handed out.
+    /// When the current attempt was queued or handed out.
     pub queued_at: Timestamp,
     /// When the current attempt began, by the log's clock.
     pub started_at: Option<Timestamp>,
     /// When it ended.
     pub ended_at: Option<Timestamp>,
-    /// Its timer; None in an end, while it is judged, and while it waits for people, whose time it is then.
+    /// Its timer. None once it has ended, while it is judged, and while it is gated (the request has the timer then).
     pub wake: Option<Timestamp>,
     /// The `foreach` item, JSON.
     pub item: Option<Arc<str>>,
-    /// Rendered and checked, JSON; None: the step's shared ones.
+    /// The rendered and validated parameters, as JSON. None: it uses the step's shared ones.
     pub parameters: Option<Arc<str>>,
-    /// JSON, as it came.
+    /// The reported output, as JSON.
     pub output: Option<Arc<str>>,
     /// Why it did not succeed (or its last attempt did not).
     pub error: Option<Box<TaskError>>,
@@ -177,29 +177,29 @@ impl Task {
     }
 }
 
-/// How many tasks of a step are where. `sum` is their number.
+/// The number of a step's tasks per status. `total` is their sum.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskCounts {
-    /// Backoff included.
+    /// Waiting to be handed out, including those in backoff.
     pub waiting: u32,
-    /// Those that wait for people.
+    /// Waiting for approval.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub gated: u32,
     /// Handed out and not begun.
     pub assigned: u32,
-    /// Begun; those that are judged included.
+    /// Started, including those that await a verdict.
     pub running: u32,
-    /// End.
+    /// Ended successfully.
     pub succeeded: u32,
-    /// End.
+    /// Ended in failure.
     pub failed: u32,
-    /// End.
+    /// Skipped by their condition.
     pub skipped: u32,
-    /// End.
+    /// Stopped before they were done.
     pub cancelled: u32,
-    /// End.
+    /// Not started in time.
     pub expired: u32,
-    /// End.
+    /// Ended with an unknown outcome.
     pub unknown: u32,
 }
 
@@ -220,22 +220,22 @@ impl TaskCounts {
         }
     }
 
-    /// All.
+    /// The number of all tasks.
     pub fn total(&self) -> u32 {
         self.open() + self.ended()
     }
 
-    /// Those that have not ended.
+    /// The number of tasks that have not ended.
     pub fn open(&self) -> u32 {
         self.waiting + self.gated + self.in_flight()
     }
 
-    /// Those that hold a place of `max_parallel`.
+    /// The number of tasks that hold a `max_parallel` slot.
     pub fn in_flight(&self) -> u32 {
         self.assigned + self.running
     }
 
-    /// Those that have ended.
+    /// The number of tasks that have ended.
     pub fn ended(&self) -> u32 {
         self.succeeded + self.failed + self.skipped + self.cancelled + self.expired + self.unknown
     }
@@ -245,7 +245,7 @@ fn is_zero(count: &u32) -> bool {
     *count == 0
 }
 
-/// The encoded form: a tuple, for there are many.
+/// The encoded form. It is a tuple to save space, because tasks are numerous.
 type Encoded = (
     TaskStatus,
     (u32, u64, u32),

@@ -1,19 +1,19 @@
-//! Deadlines, ordered. Derived: each thing holds its own time, and this finds the earliest.
+//! An ordered index of all deadlines. It is derived: each object stores its own deadline.
 
 use std::collections::BTreeSet;
 
 use crate::id::{ApprovalId, RunId, TaskKey};
 use crate::time::Timestamp;
 
-/// What a deadline belongs to. At one moment tasks fire before steps and runs, so that what was due
-/// for a task is not hidden by the end of its run.
+/// The owner of a deadline. At equal times, tasks fire before steps and runs, so that the end of a run does not hide a
+/// task's timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// The task's earliest.
+    /// The task's earliest deadline.
     Task(TaskKey),
     /// The approval request's end, or its escalation.
     Approval(ApprovalId),
-    /// People are asked about the tasks of a step that the policy has held back so far.
+    /// The time to request approval of the step's tasks that the policy has held so far.
     Gather(RunId, u16),
     /// The step's delay.
     Step(RunId, u16),
@@ -41,12 +41,12 @@ impl Timers {
         }
     }
 
-    /// The earliest.
+    /// The earliest deadline.
     pub fn next(&self) -> Option<Timestamp> {
         self.by_time.first().map(|&(at, _)| at)
     }
 
-    /// Takes the earliest out, if it is due.
+    /// Removes and returns the earliest timer, if it is due.
     pub fn pop_due(&mut self, now: Timestamp) -> Option<Timer> {
         let &(at, timer) = self.by_time.first()?;
         if at > now {
@@ -56,7 +56,7 @@ impl Timers {
         Some(timer)
     }
 
-    /// All, in order.
+    /// All deadlines, earliest first.
     pub fn iter(&self) -> impl Iterator<Item = &(Timestamp, Timer)> {
         self.by_time.iter()
     }

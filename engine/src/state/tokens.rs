@@ -1,4 +1,4 @@
-//! Join tokens: who may become an agent. The secret half is never here, only its hash.
+//! Join tokens, which let hosts enrol as agents. Only the hash of the secret half is stored.
 
 use std::collections::BTreeMap;
 
@@ -16,21 +16,21 @@ pub struct Token {
     pub hash: Digest,
     /// How many agents may join with it.
     pub uses: u32,
-    /// Who joined with it, by the key that they proved: the same key again is the same agent.
+    /// The agents that joined with it, by key. Enrolling again with the same key gives the same agent.
     pub used_by: BTreeMap<Digest, AgentId>,
     /// When it stops working.
     pub expires_at: Timestamp,
-    /// What its agents are labelled with.
+    /// The labels that its agents get.
     pub labels: BTreeMap<String, String>,
-    /// The id of its one agent.
+    /// The agent's id, if the token fixes one.
     pub agent: Option<AgentId>,
-    /// It was made useless.
+    /// Whether it was revoked.
     pub revoked: bool,
     /// The operator who made it.
     pub created_by: String,
-    /// When.
+    /// When it was created.
     pub created_at: Timestamp,
-    /// Its agent exists, and whoever joins with the token takes the place of the agent's machine.
+    /// The agent already exists, and the machine that joins replaces its current one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replaces: bool,
 }
@@ -64,7 +64,7 @@ pub struct Tokens {
 }
 
 impl Tokens {
-    /// By the public half.
+    /// Looks up a token by its public half.
     pub fn get(&self, id: &str) -> Option<&Token> {
         self.by_id.get(id)
     }
@@ -73,22 +73,22 @@ impl Tokens {
         self.by_id.get_mut(id)
     }
 
-    /// By the hash of the secret half.
+    /// Looks up a token by the hash of its secret half.
     pub fn by_hash(&self, hash: &Digest) -> Option<&Token> {
         self.by_hash.get(hash).and_then(|id| self.by_id.get(id))
     }
 
-    /// In the order of their ids.
+    /// All tokens, ordered by id.
     pub fn iter(&self) -> impl Iterator<Item = &Token> {
         self.by_id.values()
     }
 
-    /// How many.
+    /// The number of tokens.
     pub fn len(&self) -> usize {
         self.by_id.len()
     }
 
-    /// None.
+    /// Whether there are no tokens.
     pub fn is_empty(&self) -> bool {
         self.by_id.is_empty()
     }

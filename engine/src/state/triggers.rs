@@ -1,9 +1,9 @@
-//! Triggers: what starts playbooks by itself. The newest version of each published playbook is armed.
+//! Triggers, which start playbooks automatically. The newest version of each published playbook is armed.
 //!
-//! Nodes weigh events against the triggers ([`crate::events`]); here only keys are compared and counted. What is to become
-//! a run is a *firing*: it is kept until the leader has drawn its plan and started it, or says why there is no such run, so
-//! that what was acknowledged is not lost with a leader, and becomes one run. Everything is bounded: at a bound the oldest
-//! makes room and is counted, or nothing is acknowledged and the sender waits.
+//! Nodes match events against the triggers ([`crate::events`]); this module only compares and counts keys. A pending
+//! run is a *firing*. It is kept until the leader plans and starts it, or rejects it with a reason. An acknowledged
+//! firing thus survives a change of leader, and starts at most one run. Everything has a limit. At a limit, either the
+//! oldest entry is evicted and counted, or nothing is acknowledged and the sender waits.
 
 mod apply;
 mod keys;
@@ -27,19 +27,19 @@ use keys::{Seen, Windows};
 use outcomes::Outcomes;
 pub use outcomes::{Cause, NotStarted, RequestOutcome};
 
-/// A trigger that is armed, or held back.
+/// A trigger, armed or disabled.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Trigger {
-    /// Its name.
+    /// The trigger's id.
     pub id: TriggerId,
     /// The version of the playbook that it starts.
     pub version: u32,
-    /// What it waits for.
+    /// Its declaration in the playbook.
     pub declared: Arc<playbook::manifest::Trigger>,
-    /// Somebody holds it back.
+    /// Set while the trigger is disabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disabled: Option<Disabled>,
-    /// What came of it.
+    /// Its statistics.
     pub counts: TriggerCounts,
     /// The last problem, and when that was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -47,37 +47,37 @@ pub struct Trigger {
     /// The last run that it started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_run: Option<RunId>,
-    /// When a schedule is due; None: it is none, or the leader has not said yet.
+    /// When the schedule is next due. None for other triggers, and until the leader has computed it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_at: Option<Timestamp>,
-    /// The leader has looked at its calendar, for this version.
+    /// The leader has computed `next_at` for this version.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub scheduled: bool,
     seen: Seen,
     windows: Windows,
 }
 
-/// Who holds a trigger back.
+/// Who disabled a trigger, when and why.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Disabled {
     /// The operator.
     pub by: String,
-    /// Since when.
+    /// When the trigger was disabled.
     pub at: Timestamp,
-    /// Why.
+    /// The reason given.
     pub reason: String,
 }
 
-/// What came of a trigger, since it was first published.
+/// A trigger's statistics since it was first published.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TriggerCounts {
-    /// Events for which its condition held, and times that have come.
+    /// Events that met its condition, and scheduled times that were reached.
     pub matched: u64,
     /// Runs that it started.
     pub fired: u64,
-    /// Matches, or groups of them, that started nothing, for the same key was seen.
+    /// Matches, or groups of them, that were suppressed as duplicates.
     pub deduplicated: u64,
-    /// Runs that were left out, as `limits.concurrency` says.
+    /// Runs dropped by `limits.concurrency`, or because the trigger was disabled.
     pub dropped: u64,
     /// Runs that were refused: see the last problem.
     pub refused: u64,
@@ -85,7 +85,7 @@ pub struct TriggerCounts {
     pub broken: u64,
     /// Keys that were forgotten early, to make room.
     pub evicted: u64,
-    /// Times of a schedule that no coordinator led at.
+    /// Scheduled times that were missed, because there was no leader or the queue of firings was full.
     pub missed: u64,
 }
 
@@ -94,11 +94,11 @@ pub struct TriggerCounts {
 pub struct Firing {
     /// Its number.
     pub id: u64,
-    /// What set it off.
+    /// The trigger that fired.
     pub trigger: TriggerId,
     /// The version of the playbook that is started.
     pub version: u32,
-    /// When that was.
+    /// When the trigger fired.
     pub at: Timestamp,
     /// The event, JSON; None: a group of them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -106,15 +106,15 @@ pub struct Firing {
     /// The group, JSON: `{key, count, first_at, last_at, events}`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<Arc<str>>,
-    /// SHA-256 of what came in; of a group: of what it says.
+    /// SHA-256 of the event as received, or of the group's JSON.
     pub sha256: Digest,
-    /// The key that starts nothing more for a while, if this becomes a run.
+    /// The deduplication key. It keeps suppressing duplicates only if this firing becomes a run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dedupe: Option<Digest>,
 }
 
 impl Triggers {
-    /// The leader's calendar says anew when schedules are due.
+    /// Clears the due times of schedules, so that the leader recomputes them.
     pub(crate) fn forget_times(&mut self) {
         for trigger in self.by_id.values_mut() {
             (trigger.next_at, trigger.scheduled) = (None, false);
@@ -129,14 +129,14 @@ impl Firing {
     }
 }
 
-/// All triggers, and what they set off.
+/// All triggers and their pending firings.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Triggers {
     by_id: BTreeMap<TriggerId, Trigger>,
     firings: BTreeMap<u64, Firing>,
     /// The number of the last firing.
     last: u64,
-    /// The index of the entry since which something else listens.
+    /// The log index of the last change to the set of listeners.
     listeners: u64,
     /// Derived.
     firing_bytes: usize,
@@ -164,7 +164,7 @@ pub(crate) struct Written {
 }
 
 impl Triggers {
-    /// All, by playbook and number.
+    /// All triggers, by playbook and number.
     pub fn iter(&self) -> impl Iterator<Item = &Trigger> {
         self.by_id.values()
     }
@@ -174,7 +174,7 @@ impl Triggers {
         self.iter().filter(|trigger| trigger.disabled.is_none())
     }
 
-    /// By name.
+    /// Looks up a trigger by id.
     pub fn get(&self, id: &TriggerId) -> Option<&Trigger> {
         self.by_id.get(id)
     }
@@ -196,7 +196,7 @@ impl Triggers {
         self.firings.get(turns.next()?.1.first()?)
     }
 
-    /// Grows whenever something else listens to events.
+    /// Increases whenever the set of event listeners changes.
     pub fn revision(&self) -> u64 {
         self.listeners
     }
@@ -350,17 +350,17 @@ impl Triggers {
 }
 
 impl Trigger {
-    /// The same key was seen, and starts nothing now.
+    /// Whether this key is still within its deduplication window.
     pub fn has_seen(&self, key: &Digest, now: Timestamp) -> bool {
         self.seen.until.get(key).is_some_and(|until| *until > now)
     }
 
-    /// How many keys start nothing for now, and for how many keys a threshold counts events.
+    /// The number of deduplication keys, and the number of keys with a threshold window.
     pub fn keys(&self) -> (usize, usize) {
         (self.seen.until.len(), self.windows.by_key.len())
     }
 
-    /// Notes a key; false: it was seen.
+    /// Records a deduplication key. Returns false for a duplicate.
     fn see(&mut self, key: Digest, now: Timestamp) -> bool {
         let Some(dedupe) = &self.declared.dedupe else {
             return true;

@@ -1,13 +1,12 @@
-//! Undo: what a run did is undone, step by step, the last to end first.
+//! Undo: reverses a run step by step, starting with the step that ended last.
 //!
-//! What undoes a step is a step too: [`UndoStep`]s are the run's own, numbered behind those of the manifest, so that
-//! everything that holds for tasks (keys, fencing, gates, deadlines, retries, the audit, resuming on another leader)
-//! holds for theirs. The leader decides which there are, for `apply` looks into no catalogue; `apply` says which tasks
-//! each of them is for. They run when no step is left, in order on each host, before `finally`; nothing undoes them, so no
-//! rollback is rolled back.
+//! An undo is a step too. [`UndoStep`]s belong to the run and are numbered after the manifest's steps, so all rules for
+//! tasks (keys, fencing, gates, deadlines, retries, the audit, resuming on another leader) apply to theirs. The leader
+//! chooses the undo steps, because `apply` does not read the catalogue; `apply` chooses the tasks that each one covers.
+//! They run after the main steps and before `finally`, in order on each host. They cannot themselves be undone.
 //!
-//! An older coordinator halts at the entries that make any of this ([`crate::codec`]), and refuses a snapshot that has
-//! it ([`crate::snapshot`]); what was written before it knew nothing of undo is read as a run of which nothing is undone.
+//! An older coordinator halts at log entries about undo ([`crate::codec`]), and refuses a snapshot with undo state
+//! ([`crate::snapshot`]). A run written before undo existed is read as having nothing undone.
 
 mod order;
 
@@ -33,32 +32,32 @@ use crate::state::steps::{StepState, StepStatus};
 use crate::state::tasks::{Task, TaskStatus};
 use crate::state::{ApplyContext, State};
 
-/// What is undone of a run.
+/// The undo state of a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Undo {
     /// A rollback was requested, and the leader has not yet planned its steps.
     pub wanted: bool,
-    /// Who asked for that last; None: nobody.
+    /// The person who last requested a rollback, if any.
     pub asked_by: Option<String>,
-    /// How the run had ended when that was asked: it ends so again.
+    /// The run's final status before the rollback. It is restored afterwards.
     pub then: Option<RunStatus>,
-    /// In the order in which they run; each has a [`StepState`] behind those of the manifest.
+    /// The undo steps in execution order. Each has a [`StepState`] after those of the manifest.
     pub steps: Vec<UndoStep>,
 }
 
-/// A step that undoes another, or tells that it failed.
+/// A step that undoes another step, or sends a notification of its failure.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct UndoStep {
-    /// The number of the step that it is about.
+    /// The number of the original step.
     pub of: u16,
-    /// Which of its tasks are undone: inclusive ranges, in order. Each has its own task here, in the same order.
+    /// The original tasks to undo, as sorted inclusive ranges. Each gets one undo task, in the same order.
     pub items: Vec<(u32, u32)>,
-    /// What it does. Its name has a dash in it, as no playbook's step does.
+    /// The step's declaration. Its name contains a dash, which no step name in a playbook does.
     pub declared: Step,
 }
 
 impl Undo {
-    /// Nothing was undone, and nobody asked for it: such a run is written as if there were no undo.
+    /// Whether no undo was planned or requested. The field is then omitted when the run is encoded.
     pub(crate) fn is_nothing(&self) -> bool {
         *self == Undo::default()
     }
@@ -80,14 +79,14 @@ impl UndoStep {
         after > 0 && self.items[after - 1].1 >= item
     }
 
-    /// It undoes something of this step.
+    /// Whether it undoes tasks of the step `of`.
     fn is_of(&self, of: u16) -> bool {
         self.of == of && self.undoes()
     }
 }
 
 impl State {
-    /// Undoes a run that is over, as it was when its revision was this.
+    /// Rolls back a finished run, provided that it is still at `revision`.
     pub(super) fn rollback_run(
         &mut self,
         id: RunId,
@@ -146,7 +145,7 @@ impl State {
         self.cancel_and_roll_back(id, reason, ctx)
     }
 
-    /// Cancels a run that goes on, if nobody has, and has what it did undone before its `finally`.
+    /// Cancels an active run, unless it is already cancelled, and rolls it back before its `finally`.
     pub(super) fn cancel_and_roll_back(
         &mut self,
         id: RunId,
@@ -161,7 +160,7 @@ impl State {
         self.with_run(id, ctx, |run, ctx| {
             run.want_undone(by);
             run.cancel(reason, ctx);
-            // It may have been cancelled before, and its children with it.
+            // If the run was already cancelled, `cancel` did nothing, but the children still need the rollback.
             ctx.out.cascade.push(Cascade::Cancel(id));
             run.touch(ctx);
         });
@@ -187,14 +186,14 @@ impl State {
 }
 
 impl Run {
-    /// The step of which this one undoes something; None: it undoes none.
+    /// The step that this step undoes, if any.
     pub fn undoes(&self, step: u16) -> Option<u16> {
         self.undo_step(step)
             .filter(|undo| undo.undoes())
             .map(|undo| undo.of)
     }
 
-    /// The step that this one undoes, or tells of; None: it is one of the manifest's.
+    /// The step that this step undoes or notifies about. None for a step of the manifest.
     pub fn about(&self, step: u16) -> Option<u16> {
         self.undo_step(step).map(|undo| undo.of)
     }
@@ -238,17 +237,17 @@ impl Run {
             .collect()
     }
 
-    /// A task did something, or may have.
+    /// Whether a task took effect, or may have.
     fn has_left_something(&self, of: u16, item: u32) -> bool {
         let task = self.task(of, item);
         match self.begins_run(of) {
-            // Whatever became of the attempts, their runs say what they did; unless there never was one.
+            // The child runs track their own effects, so the task counts unless it never started a run.
             true => task.token > 0 && !(task.attempt == 1 && ended_without_run(task)),
             false => self.has_done(of, item) != Did::Nothing,
         }
     }
 
-    /// What a task did, in its last attempt or in one before.
+    /// Whether a task took effect, in its last attempt or an earlier one.
     pub(crate) fn has_done(&self, step: u16, item: u32) -> Did {
         let task = self.task(step, item);
         let code = task.error.as_ref().map_or("", |error| error.code.as_str());
@@ -260,7 +259,7 @@ impl Run {
         }
     }
 
-    /// The task is tried again: what it did before is not forgotten.
+    /// Before a retry, records that the previous attempt may have taken effect.
     pub(super) fn keep_done(&mut self, step: u16, item: u32, did: Did) {
         if did != Did::Nothing {
             let probes = &mut self.steps[usize::from(step)].probes;
@@ -268,8 +267,8 @@ impl Run {
         }
     }
 
-    /// The tasks, by step and item, that another one undoes or has undone, or can when it is tried again. What never began
-    /// and never can (its parameters could not be rendered) undoes nothing: another one may.
+    /// The tasks, as (step, item), that an undo task covers, whether it is open, done or retryable. An undo task that
+    /// can never start (its parameters could not be rendered) covers nothing, so another may take its place.
     fn taken_up(&self) -> impl Iterator<Item = (u16, u32)> {
         let first = usize::from(self.manifest.step_count());
         let steps = self.undo.steps.iter().zip(&self.steps[first..]);
@@ -324,8 +323,8 @@ impl Run {
         all.filter(move |&step| self.undoes(step).is_some())
     }
 
-    /// The items of a step's tasks that are under way: when they are stopped they may have done something. (Of what begins
-    /// runs, those that [`Run::to_undo`] has.)
+    /// The items of a step's tasks in progress, which may have taken effect by the time they are stopped. Empty for a
+    /// step that starts runs, because [`Run::to_undo`] already includes those.
     pub(crate) fn going_on(&self, of: u16) -> Vec<u32> {
         let tasks = (0u32..).zip(&self.steps[usize::from(of)].tasks);
         let under_way = |task: &Task| {
@@ -354,7 +353,7 @@ impl Run {
         }
     }
 
-    /// The step has begun something that a rollback undoes, or cannot.
+    /// Whether the step has started work that a rollback must undo, or report as not undone.
     fn may_have_to_undo(&self, step: u16) -> bool {
         let changes = self.begins_run(step)
             || self.declared(step).compensate.is_some()
@@ -362,8 +361,7 @@ impl Run {
         changes && !(self.to_undo(step).is_empty() && self.going_on(step).is_empty())
     }
 
-    /// The names of the steps that changed something which is still so: the rollback of the whole run left it, or what
-    /// was to undo it did not.
+    /// The names of the steps whose changes remain, because the run's rollback did not cover them or their undo failed.
     pub fn not_undone(&self) -> Vec<String> {
         if self.undo.wanted || self.trimmed {
             return Vec::new();
@@ -381,14 +379,14 @@ impl Run {
         steps.map(|step| self.declared(step).name.clone()).collect()
     }
 
-    /// What the step did is there afterwards: it did more than look, and take copies.
+    /// Whether the step has a lasting effect: its impact is above `collect`.
     pub(crate) fn has_changed_something(&self, step: u16) -> bool {
         let shared = self.steps[usize::from(step)].shared.as_ref();
         shared.is_some_and(|shared| shared.impact > catalogue::Impact::Collect)
     }
 
-    /// How far its rollback is: empty, `running`, `nothing` (there was nothing to undo), `succeeded`, `failed` or
-    /// `incomplete` (what could be undone was).
+    /// The status of its rollback: empty, `running`, `nothing` (there was nothing to undo), `succeeded`, `failed` or
+    /// `incomplete` (only irreversible changes remain).
     pub fn rollback_word(&self) -> &'static str {
         let mut all = self.undoing_steps();
         let status = |step: u16| self.steps[usize::from(step)].status;
@@ -405,7 +403,8 @@ impl Run {
         }
     }
 
-    /// What undoes is about steps and tasks of the run, each undone once. (The tasks of old runs are dropped.)
+    /// The invariant that undo steps refer to existing steps and tasks, and cover each task at most once. Tasks are not
+    /// checked in a trimmed run.
     pub(crate) fn undoes_what_is_there(&self) -> bool {
         let there = |undo: &UndoStep| {
             let of = usize::from(undo.of);
@@ -425,7 +424,7 @@ impl Run {
         self.undo.asked_by = by.or_else(|| Some(self.requester.clone()));
     }
 
-    /// A run that had ended goes on with what undoes it.
+    /// Reopens a finished run for its rollback.
     pub(super) fn roll_back(&mut self, ctx: &mut RunContext<'_>) {
         self.reopened_at = ctx.index;
         self.undo.then = Some(self.status);
@@ -471,13 +470,13 @@ impl Run {
     }
 }
 
-/// A task that undoes another ended before it began, and cannot be tried again.
+/// Whether an undo task ended before it started, and cannot be retried.
 fn never_begins(task: &Task) -> bool {
     let ended = task.status.is_end() && task.status != TaskStatus::Succeeded;
     ended && task.token == 0 && !may_be_tried_again(task, true)
 }
 
-/// What a task left behind it.
+/// Whether a task took effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Did {
     Nothing,
@@ -494,7 +493,7 @@ pub(super) fn did(status: TaskStatus, code: &str) -> Did {
     }
 }
 
-/// The task's attempt ended, for there was no run that it could begin.
+/// Whether the task failed because its child run could not be started.
 fn ended_without_run(task: &Task) -> bool {
     let code = task.error.as_ref().map_or("", |error| error.code.as_str());
     task.status == TaskStatus::Failed

@@ -1,4 +1,4 @@
-//! Steps that wait for an event: each goes on with the first that is for it, or ends with its time.
+//! Steps that wait for an event. Each ends with the first matching event, or expires.
 
 use playbook::manifest::Kind;
 use serde_json::json;
@@ -24,7 +24,7 @@ impl State {
 }
 
 impl Run {
-    /// The step has begun to wait for an event, and its time is not over.
+    /// Whether the step is waiting for an event and has not expired.
     pub(crate) fn is_waiting_for_event(&self, step: u16) -> bool {
         let state = &self.steps[usize::from(step)];
         state.status == StepStatus::Running && !state.due && self.is_wait(step)
@@ -35,7 +35,7 @@ impl Run {
         matches!(self.declared(step).kind, Kind::WaitEvent { .. })
     }
 
-    /// A step begins to wait; false: it cannot (any more).
+    /// Starts a step's wait. Returns false if the decision is stale.
     pub(super) fn listen(&mut self, step: u16, ctx: &mut RunContext<'_>) -> bool {
         let over = self.failed || self.status != RunStatus::Running;
         let Kind::WaitEvent { expires_ms, .. } = self.declared(step).kind else {
@@ -55,7 +55,7 @@ impl Run {
         true
     }
 
-    /// An event is for a step; false: it waits no more.
+    /// Ends a step with a matching event. Returns false if the step no longer waits.
     pub(super) fn hear(&mut self, step: u16, event: &NewEvent, ctx: &mut RunContext<'_>) -> bool {
         if usize::from(step) >= self.steps.len() || !self.is_waiting_for_event(step) {
             return false;
@@ -69,7 +69,7 @@ impl Run {
         true
     }
 
-    /// Nothing will follow from what a step waits for.
+    /// Cancels a step, if it is waiting for an event.
     pub(super) fn stop_waiting(&mut self, step: u16, reason: &str, ctx: &mut RunContext<'_>) {
         if self.steps[usize::from(step)].status != StepStatus::Running || !self.is_wait(step) {
             return;

@@ -18,18 +18,18 @@ use crate::state::enrolment::within;
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, State};
 
-/// The run of a request that is about a change.
+/// The placeholder run id of a change request, which belongs to no run.
 pub(super) const NO_RUN: RunId = RunId(uuid::Uuid::max());
 
 /// A change that waits for approvers. It is cancelled when its object changes in another way, so it never overwrites
 /// something that approvers have not seen.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangeRequest {
-    /// What would be changed.
+    /// The requested change.
     pub change: Change,
-    /// The same in words.
+    /// A description of the change, for people.
     pub text: String,
-    /// The admin who asks.
+    /// The admin who requested it.
     pub requester: String,
 }
 
@@ -44,7 +44,7 @@ pub enum Change {
 }
 
 impl ChangeRequest {
-    /// The host that it is about; None: the policy.
+    /// The affected host, or None for a change of the policy.
     pub fn host(&self) -> Option<&AgentId> {
         match &self.change {
             Change::Labels(host, _) => Some(host),
@@ -88,7 +88,7 @@ impl State {
         self.ask_for_change(Change::Labels(host.clone(), labels.clone()), text, ctx)
     }
 
-    /// Takes a checked answer. The last approval makes the change.
+    /// Records a validated answer. The last approval applies the change.
     pub(in crate::state) fn answer_change(
         &mut self,
         id: ApprovalId,
@@ -156,7 +156,7 @@ impl State {
         ctx.out.approvals = true;
     }
 
-    /// The same change by the same admin is asked for once.
+    /// Opens an approval request, or returns the open one for the same change by the same admin.
     fn ask_for_change(
         &mut self,
         change: Change,

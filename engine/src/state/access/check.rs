@@ -42,7 +42,7 @@ impl State {
         self.access.people.get(operator).unwrap_or(&WHOLE_FLEET)
     }
 
-    /// The state as far as a person's scope reaches.
+    /// A view of the state, limited to a person's scope.
     pub fn view_of<'a>(&'a self, operator: &'a str) -> View<'a> {
         View {
             state: self,
@@ -51,7 +51,7 @@ impl State {
         }
     }
 
-    /// The scope of the runs that a run begins. Triggers belong to the cluster, so their runs have none.
+    /// The scope that applies to a run's children. Triggers belong to the cluster, so their runs have none.
     pub(crate) fn scope_below(&self, run: RunId) -> &Scope {
         match self.runs.get(&run) {
             Some(run) if !self.is_unattended(run) => self.scope_of(&run.requester),
@@ -84,8 +84,8 @@ impl State {
     }
 }
 
-/// The state as far as a person's scope reaches. For a person with a scope, the `check` methods refuse an object that
-/// does not exist like one outside the scope. For others they pass everything.
+/// A view of the state, limited to a person's scope. The `check` methods refuse a missing object in the same way as one
+/// outside the scope. For a person without a scope they always succeed.
 #[derive(Clone, Copy)]
 pub struct View<'a> {
     state: &'a State,

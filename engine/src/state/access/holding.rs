@@ -1,8 +1,8 @@
 //! Holds tasks back until two people agree, where the cluster's policy says so.
 //!
-//! The check stands where tasks are handed out, so it covers every way to a host: first attempts, retries, undo,
-//! `finally`, triggers and sub-playbooks. It also runs when tasks are opened, so that people are asked about hosts that
-//! are offline too. See docs/adr/0070-two-people-at-hand-out.md.
+//! The check runs when tasks are assigned, so it covers every path to a host: first attempts, retries, undo, `finally`,
+//! triggers and sub-playbooks. It also runs when tasks are opened, so that approval is requested for offline hosts too.
+//! See docs/adr/0070-two-people-at-hand-out.md.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,7 +46,7 @@ impl Oversight {
         self.agreed.insert(item, now);
     }
 
-    /// The item is judged anew.
+    /// Clears the item's hold and agreement, so that the policy evaluates it again.
     pub(in crate::state) fn forget(&mut self, item: u32) {
         self.held.remove(&item);
         self.agreed.remove(&item);
@@ -65,7 +65,7 @@ struct Covered {
 }
 
 impl State {
-    /// Tasks that have not begun no longer go by this person's approval.
+    /// Voids this person's approvals for tasks that have not started.
     pub(in crate::state) fn void_agreements_of(&mut self, operator: &str, ctx: &mut ApplyContext<'_>) {
         for id in self.runs.active().clone() {
             self.with_run(id, ctx, |run, ctx| {
@@ -174,7 +174,7 @@ impl Run {
         }
     }
 
-    /// Why the policy asks about these gated tasks. None: only the step's own gate does.
+    /// Why the policy requires approval of these gated tasks. None if only the step's own gate requires it.
     pub(in crate::state) fn why_policy_asks(
         &self,
         step: u16,
@@ -225,11 +225,11 @@ impl Run {
             && !self.undoes_runs(step)
     }
 
-    /// Those of these tasks that need two people and have not had them.
+    /// Selects the tasks that need two people and are not yet approved.
     fn covered(&self, step: u16, items: &[u32], ctx: &RunContext<'_>) -> Option<Covered> {
         let agreed = &self.steps[usize::from(step)].oversight.agreed;
         let mut items = items.to_vec();
-        // The impact is that of a probe, while one looks what became of an attempt.
+        // While a task is being probed, its impact is the probe's.
         items.retain(|&item| !agreed.contains_key(&item) && self.impact_of(step, item) > Impact::Collect);
         if items.is_empty() {
             return None;
@@ -275,7 +275,7 @@ impl Run {
         }
     }
 
-    /// How many runs of this sub-playbook will do the same, also those that have not begun yet.
+    /// How many runs of this sub-playbook will run the step, including those not yet started.
     fn siblings(&self, step: u16) -> usize {
         self.parent
             .filter(|_| self.reaches_whole_set(step))

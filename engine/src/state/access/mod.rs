@@ -54,9 +54,9 @@ pub struct Access {
     revoked: Vec<Revoked>,
     stop: Option<EmergencyStop>,
     usage: usage::Usage,
-    /// Who last had something tried again, by the first run of its tree. That person asks for it like the requester.
+    /// The last person to request a retry, by root run. The policy treats that person like the requester.
     pub(super) retried_by: BTreeMap<RunId, String>,
-    /// Steps with held tasks that nobody was asked about yet, and when people are asked at the latest.
+    /// Steps whose held tasks have no approval request yet, with the deadline for opening one.
     pub(super) gathering: BTreeMap<(RunId, u16), Timestamp>,
 }
 
@@ -174,7 +174,7 @@ fn check_reason(reason: &str) -> Result<(), Refusal> {
 
 /// The refusal of an unknown name, with the nearest known one.
 fn unknown<'a>(what: &str, name: &str, known: impl IntoIterator<Item = &'a str>) -> Refusal {
-    /// So many known names are listed where none is near.
+    /// If no known name is similar, all are listed, provided there are at most this many.
     const LISTED_MAX: usize = 12;
     let name: String = name.chars().take(80).collect();
     let known: Vec<&str> = known.into_iter().collect();

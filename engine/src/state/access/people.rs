@@ -24,7 +24,7 @@ impl State {
             .collect()
     }
 
-    /// Who can grant roles.
+    /// The admins, who can grant roles.
     pub fn admins(&self) -> Vec<String> {
         self.roles.holders(&[ADMIN.to_owned()], None)
     }
@@ -39,7 +39,7 @@ impl State {
         }
     }
 
-    /// At the limit nobody is added. An admin can still name the person as new.
+    /// Adds a known person, unless the limit is reached. An admin can then still name the person as new.
     pub(super) fn introduce(&mut self, operator: &str) {
         if self.access.people.len() < PEOPLE_MAX {
             self.access.people.entry(operator.to_owned()).or_default();

@@ -17,9 +17,9 @@ use crate::time::Timestamp;
 pub struct Revoked {
     /// The entry.
     pub revocation: Revocation,
-    /// Who made it.
+    /// The person who added the entry.
     pub by: String,
-    /// When.
+    /// When the entry was added.
     pub at: Timestamp,
 }
 
@@ -138,7 +138,7 @@ impl State {
         }
     }
 
-    /// A thief may have used the certificate, so nothing that is still open counts on the person's word.
+    /// The certificate may have been stolen, so the person's pending approvals and change requests are voided.
     fn revoke_operator(
         &mut self,
         id: &str,
@@ -155,7 +155,7 @@ impl State {
         Ok(())
     }
 
-    /// A revoked member is not heard, but counts for the majority until it is removed.
+    /// A revoked member cannot vote, but counts towards the cluster's size until it is removed.
     fn check_majority_without(&self, name: &str) -> Result<(), Refusal> {
         let members = self.nodes().count();
         let heard = self

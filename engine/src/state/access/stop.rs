@@ -25,11 +25,11 @@ const STOPPED: &str = "stopped";
 /// A stop that is in force.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EmergencyStop {
-    /// Who gave it.
+    /// The person who ordered the stop.
     pub by: String,
-    /// Why.
+    /// The reason given.
     pub reason: String,
-    /// When.
+    /// When the stop began.
     pub at: Timestamp,
     /// The runs that continue when it is lifted. Those that people paused themselves stay paused.
     paused: BTreeSet<RunId>,
@@ -86,8 +86,8 @@ impl State {
         Ok(())
     }
 
-    /// Ends every apply: during a stop, each active run that it has changed is paused. So a run that is cancelled
-    /// meanwhile is paused again, and its `finally` neither begins nor runs out of time.
+    /// Runs at the end of every apply. During a stop, pauses each active run that the apply changed. A run cancelled
+    /// during the stop is thus paused again, and its `finally` neither starts nor times out.
     pub(in crate::state) fn pause_for_stop(&mut self, ctx: &mut ApplyContext<'_>) {
         let Some(stop) = &mut self.access.stop else { return };
         let goes_on = |id: &RunId| {
@@ -124,8 +124,8 @@ impl State {
         Ok(())
     }
 
-    /// A person pauses a run that the stop has paused: it and the runs below it stay paused when the stop is lifted.
-    /// False: the stop had not paused it.
+    /// Keeps a run and its descendants paused after the stop is lifted, because a person has paused it too. Returns
+    /// false if the stop had not paused the run.
     pub(in crate::state) fn keep_paused_after_stop(&mut self, id: RunId) -> bool {
         let Some(mut stop) = self.access.stop.take() else {
             return false;

@@ -11,10 +11,10 @@ use crate::state::State;
 use crate::state::agents::Agents;
 use crate::time::Timestamp;
 
-/// Hosts on which more than `collect` is done. Each set is bounded by the fleet.
+/// Hosts with tasks of impact above `collect`. Each set is bounded by the size of the fleet.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Usage {
-    /// By the first run of a tree, so that neither many steps nor many sub-playbooks stay under a limit.
+    /// Keyed by root run, so that splitting work into steps or sub-playbooks cannot evade a limit.
     pub by_run: BTreeMap<RunId, BTreeSet<AgentId>>,
     /// When each host was last handed such a task.
     changed_at: BTreeMap<AgentId, Timestamp>,
@@ -61,7 +61,7 @@ fn newer_than(
         .map(|(host, _)| host)
 }
 
-/// How many hosts there are with the further ones. 0 if those add none, because no cap applies to them then.
+/// The size of the union of both sets. Returns 0 if `further` adds no host, because no cap applies then.
 pub(crate) fn total_with(counted: &BTreeSet<&AgentId>, further: &BTreeSet<&AgentId>) -> usize {
     match further.difference(counted).count() {
         0 => 0,

@@ -10,7 +10,7 @@ use crate::state::enrolment::{not_found, within};
 use crate::state::{ApplyContext, State};
 
 impl State {
-    /// A person answers.
+    /// Validates and applies a person's answer.
     pub(in crate::state) fn answer(
         &mut self,
         given: &GiveAnswer,
@@ -23,7 +23,7 @@ impl State {
         let approval = self.known_approval(id)?;
         let (run, is_change) = (approval.run, approval.change.is_some());
         let stands_still = self.runs.get(&run).is_some_and(|run| run.paused_at.is_some());
-        // Its time may be over before the leader's clock has said so.
+        // The request may have expired before the leader proposed a tick.
         if !approval.status.is_end() && approval.expires_at <= self.now && !stands_still {
             self.approval_is_due(id, ctx);
         }

@@ -1,4 +1,4 @@
-//! Who is asked, about what, and what an answer is bound to.
+//! Opens approval requests: their approvers, their tasks and their binding.
 
 use std::collections::BTreeSet;
 
@@ -18,8 +18,8 @@ use crate::state::timers::Timer;
 use crate::two_people::{why_two, why_two_of_rollback, why_two_of_run};
 
 impl Run {
-    /// Asks people about the gated tasks of a step. A step's own gate asks about all of them together, once their group
-    /// is whole, and replaces an open request for that.
+    /// Requests approval of a step's gated tasks. A step's own gate waits until the group is complete, then replaces
+    /// any open request with one that covers all of them.
     pub(in crate::state) fn ask_approval(&mut self, step: u16, ctx: &mut RunContext<'_>) {
         let state = &self.steps[usize::from(step)];
         let asked = ctx.approvals.waiting_ids(self.id, step);
@@ -42,7 +42,7 @@ impl Run {
         }
     }
 
-    /// Puts one request for these gated tasks: to the people of the gate, of the policy, or of both.
+    /// Opens one request for these gated tasks, addressed to the approvers of the gate, the policy, or both.
     pub(in crate::state) fn ask_about(&self, step: u16, items: &[u32], ctx: &mut RunContext<'_>) {
         let held = &self.steps[usize::from(step)].oversight.held;
         let gate = self
@@ -86,11 +86,11 @@ impl Run {
         }
     }
 
-    /// How many people must agree to what a step does, who may not be one of them, and what they should know.
+    /// Returns the gate's quorum, the person barred from approving, and the note for approvers.
     pub(super) fn whom(&self, step: u16, gate: &Gate, ctx: &RunContext<'_>) -> (u32, Option<String>, String) {
         let mut note = self.steps[usize::from(step)].gate_problem.clone();
         let two = self.needs_two(step, ctx);
-        // Where the rule asks for two, they are two besides whoever asked for it.
+        // The requester never counts towards the two-person rule.
         let barred = (gate.not_requester || two.is_some()).then(|| self.asked_by(step).to_owned());
         if let Some(why) = two.filter(|_| gate.quorum < 2) {
             note = if note.is_empty() {
@@ -103,7 +103,7 @@ impl Run {
         (gate.quorum, barred, note)
     }
 
-    /// A request about tasks or a question, which asks nobody yet.
+    /// Creates a request for tasks or a question, with no approver roles yet.
     pub(in crate::state) fn new_request(
         &self,
         step: u16,
@@ -127,7 +127,7 @@ impl Run {
         }
     }
 
-    /// Records a request and starts its time.
+    /// Records a request and starts its timer.
     pub(in crate::state) fn put(&self, approval: Approval, ctx: &mut RunContext<'_>) {
         let detail = json!({
             "approval": approval.id, "step": self.declared(approval.step).name, "items": approval.items,
@@ -141,8 +141,8 @@ impl Run {
         ctx.approvals.insert(approval);
     }
 
-    /// Why one person alone may not let tasks of this step go; None: one may. What is asked about wave by wave is
-    /// one act, so all hosts of the step count.
+    /// The reason why this step needs two approvers, if it does. All hosts of the step count, even if it is approved
+    /// wave by wave.
     fn needs_two(&self, step: u16, ctx: &RunContext<'_>) -> Option<String> {
         let shared = self.steps[usize::from(step)].shared.as_ref()?;
         let impact = shared.impact;
@@ -157,7 +157,7 @@ impl Run {
             return None;
         }
         let hosts = self.hosts_of(step);
-        // Of runs that are begun alike each is asked about by itself, and together they are what they are.
+        // Sibling runs are approved separately, but their hosts count together.
         let alike = self.parent.map_or(1, |parent| parent.alike as usize);
         let count = hosts
             .len()
@@ -172,7 +172,7 @@ impl Run {
         })
     }
 
-    /// The hosts of a step, whether they wait for people or not; while groups of them are to come, all of its set.
+    /// The hosts of a step, gated or not. While more groups are to come, this is its whole target set.
     fn hosts_of(&self, step: u16) -> BTreeSet<&AgentId> {
         let state = &self.steps[usize::from(step)];
         let set = state
@@ -220,7 +220,7 @@ impl Run {
         hash.finish()
     }
 
-    /// Of a run that was started before there were plan hashes: everything that a plan hash would name.
+    /// For a run that predates plan hashes, hashes everything that a plan hash would cover.
     fn unplanned_binding(&self) -> Bound {
         let mut hash = Bound::new("cordon approval 1");
         hash.text(&self.id.to_string());

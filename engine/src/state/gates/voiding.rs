@@ -1,4 +1,4 @@
-//! Answers to an open request stop counting when their basis changes: labels, roles, scopes, certificates or the policy.
+//! Voids answers to open requests when their basis changes: labels, roles, scopes, certificates or the policy.
 
 use serde_json::json;
 
@@ -13,7 +13,7 @@ use crate::state::tasks::TaskStatus;
 use crate::state::{ApplyContext, State};
 
 impl State {
-    /// A host's labels have changed: requests about it are judged again, and their answers are void.
+    /// Re-evaluates the requests about a host whose labels have changed, and voids their answers.
     pub(in crate::state) fn judge_approvals(&mut self, agent: &AgentId, ctx: &mut ApplyContext<'_>) {
         let waiting: Vec<_> = self
             .approvals
@@ -47,7 +47,7 @@ impl State {
         }
     }
 
-    /// A person lost a role. Answers by that role count only if the person holds another role that is asked.
+    /// Voids the answers that a person gave under a lost role, unless the person holds another eligible role.
     pub(in crate::state) fn forget_answers(
         &mut self,
         operator: &str,

@@ -1,11 +1,11 @@
-//! The runs that are not over, by what is asked of them at each start.
+//! The active runs, indexed by playbook and by locked value.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::id::RunId;
 use crate::state::runs::Run;
 
-/// Derived from the runs. Each start asks it, so none goes through all of them.
+/// Derived from the runs, so that starting a run does not scan all of them.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Active {
     all: BTreeSet<RunId>,
@@ -18,12 +18,12 @@ impl Active {
         &self.all
     }
 
-    /// The oldest first.
+    /// The active runs of a playbook, oldest first.
     pub fn of_playbook(&self, playbook: &str) -> impl Iterator<Item = &RunId> {
         self.by_playbook.get(playbook).into_iter().flatten()
     }
 
-    /// Those that have locked this value: one, and perhaps runs above and below it.
+    /// The runs that have locked this value: one run, and possibly its ancestors and descendants.
     pub fn holders(&self, value: &str) -> impl Iterator<Item = &RunId> {
         self.by_lock.get(value).into_iter().flatten()
     }

@@ -1,9 +1,9 @@
 //! When an agent's journal can prove that an attempt never began.
 //!
-//! An agent writes its intent before it acts, so an attempt that is not in the journal never began. This holds only if every
-//! session since the assignment used the same journal. The marks of [`crate::state::machines`] prove that: each session must
-//! show the mark of the session just before it. A reinstalled machine, a lost journal and an agent of version 0.1.0 show no
-//! mark. A copy or a backup from an earlier session shows an old mark.
+//! An agent writes its intent before it acts, so an attempt that is not in the journal never began. This holds only if
+//! every session since the assignment used the same journal. The marks of [`crate::state::machines`] prove that: each
+//! session must show the mark of the session just before it. A reinstalled machine, a lost journal and an agent of
+//! version 0.1.0 show no mark. A copy or a backup from an earlier session shows an old mark.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! Events are taken, triggers are armed and held back, and firings end.
+//! Applies events, arms and disables triggers, and ends firings.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use crate::state::enrolment::{not_found, within};
 use crate::state::{ApplyContext, State};
 
 impl State {
-    /// Events that nodes have weighed.
+    /// Applies events that a node has matched against the listeners.
     pub(in crate::state) fn take_events(
         &mut self,
         taken: &TakeEvents,
@@ -131,7 +131,7 @@ impl State {
         0
     }
 
-    /// The newest version of a playbook is armed.
+    /// Replaces a playbook's triggers with those of its newest version.
     pub(in crate::state) fn arm(
         &mut self,
         publish: &Publish,
@@ -238,7 +238,7 @@ impl State {
             at: now,
             reason: reason.to_owned(),
         });
-        // Times that passed meanwhile were not missed.
+        // Scheduled times that pass while a trigger is disabled do not count as missed.
         (trigger.scheduled, trigger.next_at) = (false, None);
         self.listen_again(ctx);
         let verb = if enabled {
@@ -264,7 +264,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// The leader's calendar says when a schedule is due, and that it is.
+    /// Records a schedule's next time, as computed by the leader, and fires the trigger if it is due.
     pub(in crate::state) fn schedule(
         &mut self,
         said: &Schedule,
@@ -361,7 +361,7 @@ impl State {
         Ok(reply)
     }
 
-    /// The leader found that there can be no such run.
+    /// Ends a firing for which the leader could not start a run.
     pub(in crate::state) fn not_fired(
         &mut self,
         firing: u64,
@@ -389,7 +389,7 @@ impl State {
             return;
         };
         if let (Ended::HeldBack | Ended::Dropped(_) | Ended::Refused(_), Some(key)) = (&end, firing.dedupe) {
-            // Nothing was started, so the next one may.
+            // No run started, so the key must not suppress the next event.
             trigger.seen.remove(&key);
         }
         let counts = &mut trigger.counts;
@@ -421,7 +421,7 @@ impl State {
     }
 }
 
-/// What becomes of a firing.
+/// The outcome of a firing.
 enum Ended {
     Run(RunId),
     Deduplicated,

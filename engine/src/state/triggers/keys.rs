@@ -1,4 +1,4 @@
-//! What triggers remember: keys that start nothing for a while, and the events that a threshold counts.
+//! The memory of triggers: deduplication keys, and the event windows of thresholds.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use crate::id::Digest;
 use crate::limits::{GROUP_BYTES_MAX, TRIGGER_SEEN_MAX, WINDOW_BYTES_MAX, WINDOW_KEYS_MAX};
 use crate::time::Timestamp;
 
-/// Keys that start nothing for a while.
+/// Deduplication keys, each with its expiry.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Seen {
     pub(super) until: BTreeMap<Digest, Timestamp>,
@@ -21,7 +21,7 @@ pub(super) struct Seen {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Windows {
     pub(super) by_key: BTreeMap<Arc<str>, Window>,
-    /// Derived: the quietest first.
+    /// Derived: the keys by the time of their last event, oldest first.
     by_time: BTreeSet<(Timestamp, Arc<str>)>,
     /// Derived.
     pub(super) bytes: usize,
@@ -30,11 +30,11 @@ pub(super) struct Windows {
 /// The events of one key.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Window {
-    /// In the order in which they came; of the oldest only the time, where the texts are too much.
+    /// The events in order of arrival. Over the size limit, the oldest lose their text and keep only their time.
     events: VecDeque<Counted>,
     /// Derived: how many of the oldest have no text.
     bare: usize,
-    /// Derived: of the texts.
+    /// Derived: the total size of the texts.
     bytes: usize,
 }
 
@@ -42,7 +42,7 @@ pub(super) struct Window {
 type Counted = (Timestamp, Option<Arc<str>>);
 
 impl Seen {
-    /// Remembers a key; how many others made room that were not over.
+    /// Records a key. Returns how many unexpired keys were evicted.
     pub(super) fn insert(&mut self, key: Digest, until: Timestamp, now: Timestamp) -> u64 {
         if let Some(before) = self.until.insert(key, until) {
             self.by_time.remove(&(before, key));
@@ -67,7 +67,7 @@ impl Seen {
 }
 
 impl Windows {
-    /// Counts an event; the group, where that makes it whole, and how many keys made room.
+    /// Counts an event. Returns the group if the threshold is reached, and how many unexpired keys were evicted.
     pub(super) fn count(
         &mut self,
         key: &str,
@@ -87,7 +87,7 @@ impl Windows {
         }
         self.put(key, window);
         let mut evicted = 0;
-        // Those whose events are all too old count for nothing.
+        // Dropping a window whose events have all expired does not count as an eviction.
         while let Some((last, quiet)) = self.by_time.first().cloned() {
             let over = last.plus_ms(within_ms) <= now;
             if !over && self.by_key.len() <= WINDOW_KEYS_MAX && self.bytes <= WINDOW_BYTES_MAX {
@@ -149,8 +149,8 @@ impl Window {
         24 * self.events.len() + self.bytes
     }
 
-    /// `{key, count, first_at, last_at, events}`, the events the newest that fit, in their order. Their texts were JSON
-    /// when they were taken, and the key is.
+    /// The group as JSON: `{key, count, first_at, last_at, events}`, with the newest events that fit, in order. The
+    /// event texts and the key are already valid JSON.
     fn group(&self, key: &str) -> Arc<str> {
         let kept: Vec<&str> = self
             .events

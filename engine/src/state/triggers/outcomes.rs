@@ -1,4 +1,4 @@
-//! What became of the runs that recent requests set off, so that their senders can be answered.
+//! The outcomes of the firings of recent requests, kept for replies to their senders.
 //!
 //! This is a cache beside the state: no snapshot has it, no comparison sees it, and no command depends on it.
 
@@ -9,7 +9,7 @@ use super::Triggers;
 use crate::id::{Digest, RequestId, TriggerId};
 use crate::limits::FIRINGS_MAX;
 
-/// Firings that are remembered: all that can wait, and as many that are over.
+/// The number of firings remembered: as many as can be pending, and as many finished ones.
 const REMEMBERED_MAX: usize = 2 * FIRINGS_MAX;
 
 /// The event of a request that set a run off. For a threshold it is the event that completed the group.
@@ -35,9 +35,9 @@ pub struct NotStarted {
 /// The runs of one request that have not started.
 #[derive(Debug)]
 pub struct RequestOutcome<'a> {
-    /// The number that the leader has yet to decide.
+    /// The number of firings that the leader has yet to decide.
     pub waiting: usize,
-    /// Those that never will, in the order of their events.
+    /// The runs that will never start, in the order of their events.
     pub not_started: Vec<(Cause, &'a NotStarted)>,
 }
 
