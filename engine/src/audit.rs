@@ -25,7 +25,7 @@ pub struct Summary<'a> {
 /// A search in the audit. A record must pass every filter that is set.
 #[derive(Clone, Debug, Default)]
 pub struct Search {
-    /// Who reads. A person with a scope finds only records within it, and own ones.
+    /// The person searching. A person with a scope sees only records within it, and their own.
     pub reader: String,
     /// Only this run.
     pub run: Option<RunId>,
@@ -55,7 +55,7 @@ struct Detail {
 }
 
 impl Search {
-    /// The summary of a record, if it is one that is searched for.
+    /// Returns the record's summary if it matches the search.
     pub fn find<'a>(&self, state: &'a State, record: &'a AuditRecord) -> Option<Summary<'a>> {
         let in_time = self.since.is_none_or(|since| record.at >= since)
             && self.until.is_none_or(|until| record.at < until);

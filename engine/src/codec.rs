@@ -1,8 +1,8 @@
 //! Encodes log entries, and the envelopes and replies between coordinators.
 //!
-//! MessagePack with field names. An old reader skips a field that it does not know; a new reader fills
-//! in, by `#[serde(default)]`, one that an old writer did not send. An unknown variant is an error: a
-//! node that meets one in the log halts, for it cannot know what the others did with it.
+//! The format is MessagePack with field names. An old reader skips unknown fields, and a new reader fills in missing
+//! ones with `#[serde(default)]`. An unknown variant is an error: a node that finds one in the log halts, because it
+//! cannot know how the other nodes applied it.
 
 mod reader;
 mod token;
@@ -21,14 +21,14 @@ pub(crate) use reader::read;
 pub struct DecodeError {
     /// What was expected.
     pub what: &'static str,
-    /// Why not.
+    /// Why decoding failed.
     pub reason: String,
 }
 
 macro_rules! codec {
     ($name:ident, $what:literal) => {
         impl $name {
-            /// The bytes, as they travel.
+            /// Encodes the value in its wire format.
             pub fn encode(&self) -> Vec<u8> {
                 to_bytes(self)
             }
@@ -45,7 +45,7 @@ codec!(Entry, "log entry");
 codec!(Envelope, "envelope");
 codec!(Reply, "reply");
 
-/// Our types have string keys and no failing serializers, and memory does not fail to be written to.
+/// Cannot fail: our types have string keys and infallible serializers, and the output is in memory.
 pub(crate) fn to_bytes<T: Serialize>(value: &T) -> Vec<u8> {
     rmp_serde::to_vec_named(value).expect("every type of ours can be encoded")
 }

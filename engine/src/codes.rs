@@ -1,6 +1,6 @@
-//! Codes of errors that the engine itself gives to tasks. Playbooks go by them, so they never change.
+//! Error codes that the engine itself gives to tasks. Playbooks match on them, so they never change.
 
-/// The task did what it does, and not what was expected of it.
+/// The action completed, but its result did not meet the step's expectation.
 pub const EXPECTATION: &str = "expectation";
 /// No such playbook, or version of it, is published.
 pub const NO_SUCH_PLAYBOOK: &str = "no_such_playbook";
@@ -8,7 +8,7 @@ pub const NO_SUCH_PLAYBOOK: &str = "no_such_playbook";
 pub const TOO_DEEP: &str = "too_deep";
 /// The playbook does not take these inputs.
 pub const INPUTS: &str = "inputs";
-/// Its target sets do not hold.
+/// The playbook's target sets cannot be resolved, or are not allowed.
 pub const TARGETS: &str = "targets";
-/// The cluster does not start it: it cannot be run, or others are in its way.
+/// The cluster refused the run: it is not runnable, or it conflicts with other runs.
 pub const REFUSED: &str = "refused";

@@ -1,4 +1,4 @@
-//! Every output of the state machine: the reply to who asked, and what is asked of the world.
+//! Every output of the state machine: the reply to the caller, and the requested side effects.
 
 use std::collections::BTreeMap;
 
@@ -7,13 +7,13 @@ use serde::{Deserialize, Serialize};
 use crate::error::Refusal;
 use crate::id::{AgentId, ApprovalId, NodeId, RunId};
 
-/// What one applied command gave.
+/// The result of applying one command.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Applied {
-    /// For who proposed it.
+    /// The reply to the proposer.
     pub reply: Reply,
-    /// For the node. They may be lost between apply and dispatch: whoever acts on them derives what is
-    /// outstanding from the state when it starts.
+    /// Side effects for the node. They may be lost between apply and dispatch, so each consumer derives its outstanding
+    /// work from the state when it starts.
     pub effects: Vec<Effect>,
 }
 
@@ -30,24 +30,24 @@ pub enum Reply {
         /// Its labels.
         labels: BTreeMap<String, String>,
     },
-    /// The agent's certificate is not renewed, for people; that another machine asked for it is noted.
+    /// The certificate was not renewed, for this reason. The state records that another machine requested it.
     NotRenewed(String),
     /// The run was started (or had been, by the same request).
     RunStarted {
         /// Its id: a repeated request gets the first one's.
         run: RunId,
     },
-    /// Per report of the batch: None, it was taken (or had been); or why it never will be.
+    /// Per report: None if it was accepted, now or earlier; otherwise why it is permanently rejected.
     Reports(Vec<Option<String>>),
-    /// Per session opened in the batch: None, it stands; or why it must be closed.
+    /// Per opened session: None if it was accepted; otherwise why it must be closed.
     Sessions(Vec<Option<String>>),
-    /// What came of events: how many runs they set off, how many of them were seen before, and how many steps had waited.
+    /// The result of a batch of events.
     Events {
         /// Firings, each of which is to become a run.
         fired: u32,
-        /// Matches that start nothing, for the same was seen.
+        /// Matches dropped as duplicates.
         deduplicated: u32,
-        /// Steps that went on.
+        /// Waiting steps that received their event.
         heard: u32,
     },
     /// How many decisions of the plan were stale.
@@ -61,7 +61,7 @@ pub enum Reply {
     Refused(Refusal),
 }
 
-/// What is asked of the world.
+/// A side effect that the state machine requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// The assignments of this agent changed otherwise than by its own reports: the node that holds
@@ -82,9 +82,9 @@ pub enum Effect {
         /// For the agent.
         reason: String,
     },
-    /// What waits for people changed: who watches it looks again.
+    /// The approval requests changed, so watchers read them again.
     Approvals,
-    /// Triggers were armed, or fired, or are not any more: the leader looks again.
+    /// Triggers were armed, fired or disarmed, so the leader reads them again.
     Triggers,
     /// Agents came or went.
     Presence,

@@ -1,4 +1,4 @@
-//! Refusals: inside `apply` they are data. A broken invariant is a panic, and there is nothing between.
+//! Refusals of commands. `apply` returns them as data. Its only other failure is a panic on a broken invariant.
 
 use serde::{Deserialize, Serialize};
 
@@ -34,26 +34,26 @@ pub enum Refusal {
     /// The same request id with another command.
     #[error("the request id was used for something else")]
     RequestReused,
-    /// The thing is in a state in which that cannot be done.
+    /// The object's current state does not allow the command.
     #[error("{0}")]
     State(String),
     /// The command breaks a limit.
     #[error("{what}: {value} is more than the limit of {limit}")]
     Limit {
-        /// Of what.
+        /// The limited quantity.
         what: String,
         /// What was asked.
         value: u64,
         /// What is allowed.
         limit: u64,
     },
-    /// Something else listens to events than when these were weighed: weigh them again.
+    /// The listeners changed after these events were matched. The caller must match them again.
     #[error("what listens to events has changed meanwhile")]
     Stale,
-    /// There is no room for now: nothing was taken, and the same can be tried again soon.
+    /// Temporarily at capacity. Nothing was accepted, and the caller can retry soon.
     #[error("{0}: send it again in a moment")]
     Full(String),
-    /// The plan is another one than what was expected.
+    /// The plan differs from the expected one.
     #[error("the plan has changed: what would run now is {found}, and {expected} was asked for")]
     OtherPlan {
         /// The hash that was asked for, in hex.
@@ -64,7 +64,7 @@ pub enum Refusal {
     /// The answer to an approval request or a question was not taken.
     #[error(transparent)]
     Answer(#[from] AnswerRefusal),
-    /// Nobody gives this role to himself.
+    /// Operators cannot grant this role to themselves.
     #[error("nobody can give himself a role: somebody else must grant you {0}")]
     Own(String),
     /// The person may not do it.
@@ -86,9 +86,9 @@ pub enum Refusal {
     /// An emergency stop is in force.
     #[error("{by} has stopped the cluster: {reason}")]
     Stopped {
-        /// Who.
+        /// The person who stopped the cluster.
         by: String,
-        /// Why.
+        /// The reason given.
         reason: String,
     },
     /// Something in the command is not valid.
@@ -103,7 +103,7 @@ pub enum AnswerRefusal {
     /// It came too late: the request is over.
     #[error("approval {id} is over: {status}")]
     Late {
-        /// Of the request.
+        /// The request's id.
         id: u64,
         /// How it ended.
         status: String,
@@ -111,44 +111,44 @@ pub enum AnswerRefusal {
     /// The same person answered before.
     #[error("{operator} has answered approval {id} already, and counts once")]
     Repeated {
-        /// Of the request.
+        /// The request's id.
         id: u64,
-        /// Who.
+        /// The operator's id.
         operator: String,
     },
     /// The operator holds none of the roles that are asked.
     #[error("approval {id} is for {roles}, and {operator} holds none of these roles")]
     Foreign {
-        /// Of the request.
+        /// The request's id.
         id: u64,
-        /// Who.
+        /// The operator's id.
         operator: String,
-        /// Who may, for people.
+        /// The roles that may answer, in words.
         roles: String,
     },
     /// The run, or its rollback, is the operator's own, and the gate lets no requester answer.
     #[error("{operator} asked for the run, or for its rollback, and may not answer approval {id} for that")]
     Requester {
-        /// Of the request.
+        /// The request's id.
         id: u64,
-        /// Who.
+        /// The operator's id.
         operator: String,
     },
-    /// What is asked is not (any more) what the answer is to.
+    /// The answer's binding does not match the current request.
     #[error("approval {id} is not for what was answered: what would be done has changed")]
     Changed {
-        /// Of the request.
+        /// The request's id.
         id: u64,
     },
     /// An approval was filled in, or a question approved.
     #[error("approval {id} is {what}")]
     Kind {
-        /// Of the request.
+        /// The request's id.
         id: u64,
-        /// What it takes instead.
+        /// The kind of answer that the request needs.
         what: String,
     },
-    /// Without a reason nobody can tell later why.
+    /// The answer has no reason, which the audit needs.
     #[error("an answer needs a reason")]
     Unreasoned,
 }

@@ -1,9 +1,8 @@
-//! Events of other systems, as OCSF (<https://schema.ocsf.io>): read at the door, and weighed against what listens.
+//! Parses external events as OCSF (<https://schema.ocsf.io>) and matches them against listeners.
 //!
-//! [`read`] checks what came in. [`Listeners`] are the armed triggers and the waiting steps that hear it, as a node's state
-//! has them; they are asked apart from the state, for their conditions may take long. Expressions are evaluated here, and the
-//! log records only what came of them. [`crate::State::apply`] refuses
-//! what was weighed before something else began to listen: it is weighed again then.
+//! [`read`] validates an incoming event. [`Listeners`] is a copy of the relevant armed triggers and waiting steps.
+//! Their conditions may be slow, so they are evaluated without holding the state, and the log records only the results.
+//! [`crate::State::apply`] refuses results that predate a new listener; the caller then matches the events again.
 
 mod ocsf;
 
@@ -27,7 +26,7 @@ use crate::time::Timestamp;
 
 pub use ocsf::{EventProblem, class_name, read, read_any};
 
-/// What an event is, for what listens.
+/// The kind of event that a listener subscribes to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Source {
     /// The name of its OCSF class.
@@ -41,39 +40,39 @@ pub enum Source {
 /// An event that was checked.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Event {
-    /// What it is.
+    /// The kind of event.
     pub source: Source,
     /// The JSON text that expressions see, of at most [`crate::limits::EVENT_BYTES_MAX`].
     pub text: Arc<str>,
-    /// SHA-256 of what came in.
+    /// SHA-256 of the event as received.
     pub sha256: Digest,
     /// The text, parsed.
     pub value: Value,
 }
 
-/// What came of events, before they are in the log.
+/// The result of matching events, before it is proposed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Weighed {
     /// What to propose; None: nothing listens to any of them.
     pub command: Option<TakeEvents>,
-    /// Per event, what listens to it.
+    /// The matches of each event.
     pub matched: Vec<Matched>,
 }
 
-/// What listens to one event.
+/// The matches of one event.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Matched {
-    /// Triggers whose condition holds, those that it starts nothing by included.
+    /// Triggers whose condition holds, including deduplicated matches.
     pub triggers: u32,
-    /// Triggers that it starts nothing by: the same was seen within their window.
+    /// Triggers that do not fire, because they saw the same key within their window.
     pub deduplicated: u32,
     /// Steps that waited for it.
     pub waits: u32,
-    /// Conditions and keys that could not be evaluated: whose, and why.
+    /// Evaluation errors of conditions and keys, each naming its listener.
     pub problems: Vec<String>,
 }
 
-/// What listens to some events: found while the state is read, asked when it no longer is.
+/// The listeners for a batch of events, copied so that they can be evaluated without holding the state.
 #[derive(Debug)]
 pub struct Listeners {
     revision: u64,
@@ -81,7 +80,7 @@ pub struct Listeners {
     by_source: BTreeMap<Source, Listening>,
 }
 
-/// One that listens.
+/// A trigger or step that listens for events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Listener<'a> {
     /// A trigger.
@@ -99,7 +98,7 @@ impl fmt::Display for Listener<'_> {
     }
 }
 
-/// What listens to one kind of events.
+/// The listeners for one kind of event.
 #[derive(Debug, Default)]
 struct Listening {
     triggers: Vec<(TriggerId, Arc<Declared>)>,
@@ -137,26 +136,26 @@ struct Waiting {
     when: Option<(Expression, Scope<'static>)>,
 }
 
-/// What those who listen make of events; what was seen before is not told yet.
+/// The matches of a batch of events, before deduplication.
 #[derive(Debug)]
 pub struct Asked {
     revision: u64,
-    /// Per event, who takes it.
+    /// Each event with its matches.
     events: Vec<(NewEvent, Matched)>,
     /// Per trigger: events without a key, and why the last one has none.
     broken: BTreeMap<TriggerId, (u32, String)>,
 }
 
-/// Asks everything that listens, and tells what was seen. `now`: the asking node's clock.
+/// Matches events against all listeners, and drops duplicates. `now` is the calling node's clock.
 ///
-/// Conditions may take long: who shares the state with others takes [`Listeners`] from it, and asks them apart.
+/// Conditions may be slow. A caller that shares the state should copy the [`Listeners`] and evaluate them separately.
 pub fn weigh(state: &State, now: Timestamp, events: &[Event]) -> Weighed {
     let Ok(asked) = Listeners::to(state, events).ask(events, |_| Ok::<_, Infallible>(()));
     asked.weighed(state, now)
 }
 
 impl Listeners {
-    /// Everything that listens to one of these.
+    /// Collects the listeners for these events.
     pub fn to(state: &State, events: &[Event]) -> Listeners {
         let mut by_source: BTreeMap<Source, Listening> = events
             .iter()
@@ -191,8 +190,8 @@ impl Listeners {
         }
     }
 
-    /// Asks them about the events that they were found for. `go_on` is told before each whose condition comes next; its
-    /// error ends it.
+    /// Evaluates the listeners against the events that they were collected for. `go_on` is called before each listener,
+    /// and its error aborts the evaluation.
     pub fn ask<'a, E>(
         &'a self,
         events: &[Event],
@@ -274,7 +273,7 @@ impl Asked {
         Ok((event, matched))
     }
 
-    /// Leaves out what the state knows to have been seen: a storm is counted, not written. `now`: this node's clock.
+    /// Drops known duplicates, so an event storm is counted rather than logged. `now` is this node's clock.
     pub fn weighed(self, state: &State, now: Timestamp) -> Weighed {
         let now = now.max(state.now());
         let mut deduplicated = BTreeMap::new();
@@ -329,7 +328,7 @@ impl Waiting {
     }
 }
 
-/// Who sends something under a name means somebody by it.
+/// Warns if a submission or webhook has no trigger, because its sender expects one.
 fn misses(source: &Source, listening: Option<&Listening>) -> Option<String> {
     let (what, name) = match source {
         Source::Class(_) => return None,
@@ -341,7 +340,7 @@ fn misses(source: &Source, listening: Option<&Listening>) -> Option<String> {
         .then(|| format!("no armed trigger waits for the {what} {name:?}: `cordon trigger list` shows what they wait for"))
 }
 
-/// What a trigger hears; None: it goes by the time.
+/// The kind of event that a trigger listens for. None for a schedule.
 fn source_of(on: &TriggerOn) -> Option<Source> {
     match on {
         TriggerOn::Event { class, .. } | TriggerOn::Threshold { class, .. } => {
@@ -353,18 +352,18 @@ fn source_of(on: &TriggerOn) -> Option<Source> {
     }
 }
 
-/// Why a trigger could not be asked.
+/// Why a trigger could not be evaluated.
 #[derive(Debug, thiserror::Error)]
 enum Asking {
-    /// It is taken for one whose condition does not hold.
+    /// The condition failed to evaluate, and counts as false.
     #[error("when: {0}")]
     When(EvalError),
-    /// What would tell it from others is not there.
+    /// A key failed to evaluate, or is too long.
     #[error("{0}")]
     Key(String),
 }
 
-/// What a trigger makes of an event of its source; None: it is not for it. `own`: the event's SHA-256.
+/// Matches an event against a trigger of its source. `own` is the event's SHA-256.
 fn hit(
     id: &TriggerId,
     declared: &Declared,
@@ -398,7 +397,7 @@ fn hit(
             }
             Some(match key("dedupe.key", scope.render(&dedupe.key)) {
                 Ok(key) => digest_of(&key),
-                // Who sends an event must not choose that nothing begins, by leaving out what tells it from others.
+                // Fall back to the event's hash, so a sender cannot suppress a run by omitting the key.
                 Err(why) => {
                     notes.push(format!(
                         "trigger {id}: {why}: the event is told from others by all it says"
@@ -407,7 +406,7 @@ fn hit(
                 }
             })
         }
-        // It is told when the group is whole.
+        // A key that reads the whole group is evaluated once the group is complete.
         _ => None,
     };
     Ok(Some(Hit::Trigger {
@@ -417,7 +416,7 @@ fn hit(
     }))
 }
 
-/// What tells groups apart reads nothing but their key.
+/// Whether a deduplication key reads nothing of a group except the group's key.
 pub(crate) fn by_key_only(key: &Template) -> bool {
     let mut sources = crate::sources::Sources::default();
     sources.add_template(key);
@@ -426,7 +425,7 @@ pub(crate) fn by_key_only(key: &Template) -> bool {
         .any(|word| sources.has(word))
 }
 
-/// A reason that the state takes.
+/// Truncates a reason to the length that the state accepts.
 fn cut(mut text: String) -> String {
     text.truncate(text.floor_char_boundary(MESSAGE_BYTES_MAX));
     text

@@ -1,14 +1,14 @@
-//! A hash of texts that cannot run into each other: what people approve, and what a run is bound to.
+//! Unambiguous hashing of a sequence of values. It binds approvals and runs to their content.
 
 use sha2::Digest as _;
 
 use crate::id::Digest;
 
-/// SHA-256 over numbers and texts, each text behind its length.
+/// SHA-256 over numbers and length-prefixed texts.
 pub(crate) struct Bound(sha2::Sha256);
 
 impl Bound {
-    /// What is hashed, and in which form: no two forms give the same bytes.
+    /// Starts a hash. `form` is a domain separator that names the content and its format.
     pub fn new(form: &str) -> Bound {
         let mut bound = Bound(sha2::Sha256::new());
         bound.text(form);

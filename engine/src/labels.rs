@@ -1,5 +1,4 @@
-//! Labels that may be mistyped: playbooks compare them to the letter, and a host with `Critical` passes by what is asked of
-//! `critical`.
+//! Detects mistyped labels. Playbooks compare labels exactly, so a host with `Critical` escapes a rule for `critical`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +19,7 @@ pub(crate) fn has(labels: &BTreeMap<String, String>, name: &str, value: &str) ->
         .any(|(key, label)| same(key, name) && same(label, value))
 }
 
-/// What to look at in the labels that a host is to have, for people. `agent`: whose they are; what it has already was looked at.
+/// Returns warnings about likely typos in a host's new labels. Labels that `agent` already has are skipped.
 pub fn doubts(state: &State, agent: Option<&AgentId>, labels: &BTreeMap<String, String>) -> Vec<String> {
     let own = agent.and_then(|id| state.agent(id)).map(|agent| &agent.labels);
     let is_new = |(key, value): &(&String, &String)| own.and_then(|own| own.get(*key)) != Some(*value);
@@ -49,7 +48,7 @@ pub fn doubts(state: &State, agent: Option<&AgentId>, labels: &BTreeMap<String, 
     joined.chain(new.iter().copied().filter_map(doubt)).collect()
 }
 
-/// What to say of several labels that were written as one, as in `criticality=critical,env=prod`.
+/// Warns about several labels written as one, as in `criticality=critical,env=prod`.
 fn joined(key: &str, value: &str) -> Option<String> {
     let (first, others) = value.split_once(',')?;
     let is_label = |part: &str| {
@@ -64,7 +63,7 @@ fn joined(key: &str, value: &str) -> Option<String> {
     })
 }
 
-/// Another word that this one may be meant to be; None: it is one of them, or like none.
+/// The known word of which this one may be a typo. None: the word is known, or resembles none.
 fn near<'a>(word: &str, known: impl Iterator<Item = &'a str> + Clone) -> Option<&'a str> {
     if known.clone().any(|known| known == word) {
         return None;
@@ -74,7 +73,7 @@ fn near<'a>(word: &str, known: impl Iterator<Item = &'a str> + Clone) -> Option<
     if let Some(same) = known.clone().find(is_same) {
         return Some(same);
     }
-    // `rack-11` is no slip of `rack-12`.
+    // `rack-11` is not a typo of `rack-12`.
     let letters = |text: &str| text.chars().filter(|c| !c.is_numeric()).collect::<String>();
     let others = known.filter(|known| letters(&known.to_lowercase()) != letters(&wanted));
     nearest(&wanted, others)

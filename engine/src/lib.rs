@@ -1,30 +1,31 @@
-//! The law of Cordon: a pure, deterministic state machine and the planner that proposes to it.
+//! The core of Cordon: a pure, deterministic state machine, and the planner that proposes commands to it.
 //!
-//! - [`State::apply`] is the only way to change the state. It is called with committed commands, in the log's
-//!   order, on every node, and gives the same state, reply and effects everywhere. [`command`] is every
-//!   input, [`effect`] every output, [`error`] every refusal.
+//! - [`State::apply`] is the only way to change the state. Every node calls it with committed commands in log order,
+//!   and gets the same state, reply and effects. [`command`] defines the inputs, [`effect`] the outputs, and [`error`]
+//!   the refusals.
 //! - [`access`] has the rules of roles, scopes and the two-person policy; [`audit`] searches the audit.
-//! - [`events::weigh`] asks what listens to the events of other systems.
-//! - [`explain::explain`] says why a run, a step or a task waits or ended as it did.
+//! - [`events::weigh`] matches external events against triggers and waiting steps.
+//! - [`explain::explain`] explains why a run, step or task is waiting, or ended as it did.
 //! - [`labels::doubts`] finds labels that may be mistyped.
 //! - [`lists`] lets expressions read lists that agents stored as evidence.
-//! - [`names::Names`] finds the host that a name means.
-//! - [`plan::draw`] says what a run would do before it begins, and names that by a hash.
-//! - [`plan::child`] says which run an attempt of a `playbook` step asks for.
-//! - [`leader::Leader`] is what only the leading coordinator does, without its IO.
-//! - [`planner`] is the part of the leader that reads the state, evaluates the playbook's expressions, and proposes decisions;
-//!   `apply` checks each against the run as it then is.
-//! - [`replay::replay`] decides a run again from its log, and compares.
-//! - [`state`] is split by noun; [`limits`] has every bound; [`snapshot`] the bytes of the whole state.
+//! - [`names::Names`] resolves names to hosts.
+//! - [`plan::draw`] previews a run, and identifies the plan by a hash.
+//! - [`plan::child`] plans the child run of a `playbook` step.
+//! - [`leader::Leader`] is the leader's logic, without IO.
+//! - [`planner`] is the part of the leader that evaluates expressions and proposes decisions. `apply` checks each
+//!   against the run's current state.
+//! - [`replay::replay`] recomputes a run's decisions and compares them with the log.
+//! - [`state`] is split by noun; [`limits`] has every limit; [`snapshot`] serialises the whole state.
 //!
 //! Deliberately absent: clocks (time is stamped into the entry), randomness (ids and jitter come with the
 //! command or are hashes of names), hash maps (their order differs between processes), files, the network,
 //! logging, and async. A clippy configuration beside this crate bans what could bring them in.
 //!
-//! Invariants, checked by [`State::check`]: every task that is not judged or over has a deadline; a task is
-//! handed out only as an attempt that the token of its log entry fences; a final word is never replaced, but by a person's
-//! retry or settlement;
-//! every change has its audit record in the same apply.
+//! [`State::check`] checks these invariants:
+//! - Every task has a deadline, unless it is being judged or has ended.
+//! - A task is assigned only as an attempt, fenced by the token of its log entry.
+//! - Only a person's retry or settlement replaces a final outcome.
+//! - Every change gets its audit record in the same apply.
 
 pub mod access;
 pub mod audit;

@@ -1,5 +1,5 @@
-//! Every bound of the state machine and the planner, in one place. What `apply` uses of them is part
-//! of the law: all nodes of a cluster must agree, so a change of one is a change of the log's meaning.
+//! Every limit of the state machine and the planner. All nodes must agree on the limits that `apply` uses, so changing
+//! one changes the meaning of the log.
 
 /// Host facts of one agent, bytes of JSON.
 pub const FACTS_BYTES_MAX: usize = 16 * 1024;
@@ -11,11 +11,11 @@ pub const ALLOWED_MAX: usize = 64;
 pub const MACHINES_MAX: usize = 8;
 /// A copy of a machine that was not seen for this long is gone.
 pub const COPY_GONE_MS: u64 = 7 * 24 * 60 * 60 * 1000;
-/// Addresses that are remembered from which former keys of one agent were shown.
+/// Addresses remembered per agent as having presented one of its former keys.
 pub const FORMER_KEYS_MAX: usize = 4;
 /// The alarm about a former key ends when it was not shown for this long.
 pub const FORMER_KEY_GONE_MS: u64 = 24 * 60 * 60 * 1000;
-/// What a machine sent before its present session arrives within this time, or never.
+/// Messages from a machine's earlier sessions arrive within this time, or never.
 pub const MESSAGE_LATE_MS: u64 = 60 * 1000;
 /// Keys of one agent that are remembered beside its newest two.
 pub const KEYS_MAX: usize = 16;
@@ -41,27 +41,26 @@ pub const TOKEN_USES_MAX: u32 = 100_000;
 pub const TOKENS_MAX: usize = 10_000;
 /// Members in the address book.
 pub const NODES_MAX: usize = 64;
-/// Runs that are not over at the same time.
+/// Concurrently active runs.
 pub const ACTIVE_RUNS_MAX: usize = 10_000;
-/// So many of these places are left to runs that people start: what triggers set off, and what steps begin, takes none of
-/// them.
+/// Active-run slots reserved for runs that people start. Triggered runs and child runs cannot use them.
 pub const RUNS_FOR_PEOPLE: usize = 1_000;
-/// Runs below one that are not over at the same time, all levels together: a playbook that runs itself takes no more.
+/// Active descendants of one run, across all levels. This bounds a recursive playbook.
 pub const RUNS_BELOW_MAX: usize = 1_000;
 /// Hosts in all target sets of one run.
 pub const RUN_TARGETS_MAX: usize = 200_000;
 /// Tasks of one step: bounded by the largest target set, and this bounds a `foreach`.
 pub const STEP_TASKS_MAX: usize = 100_000;
-/// Steps that the planner's expressions may take over one run before it proposes what it has decided, and looks again:
-/// the log is not applied meanwhile. (One expression more may be begun; it is bounded by itself.)
+/// Evaluation steps in one planning pass over a run, during which the log is not applied. At the limit the planner
+/// proposes its decisions so far. It may overrun by one expression, which has its own limit.
 pub const LOOK_STEPS_MAX: u64 = playbook::eval::STEPS_MAX;
-/// Steps that a gate's condition may take over all tasks of one step: those behind wait for people.
+/// Evaluation steps for a gate's condition across all tasks of a step. Tasks beyond the limit need approval.
 pub const GATE_STEPS_MAX: u64 = 10 * LOOK_STEPS_MAX;
-/// Steps that the expressions of all tasks of one step may take, in as many looks as that needs. More is refused.
+/// Evaluation steps for all tasks of one step, across all planning passes. More is refused.
 pub const STEP_STEPS_MAX: u64 = 200 * LOOK_STEPS_MAX;
 /// Steps of one run, `finally` included.
 pub const STEPS_MAX: usize = playbook::manifest::STEPS_MAX;
-/// With those that undo others, and tell of them.
+/// Steps of one run, including undo steps and their notifications.
 pub const RUN_STEPS_MAX: usize = 3 * STEPS_MAX;
 
 /// The cluster's named constants, all together: every run carries them in its first entry.
@@ -73,8 +72,8 @@ pub const REQUESTS_REMEMBERED_MAX: usize = 65_536;
 /// Audit records in the state. Older ones leave it, and the chain's head still covers them: whoever must keep
 /// everything reads the audit through the operators' API before that.
 pub const AUDIT_RECORDS_MAX: usize = 200_000;
-/// What finished runs may hold in tasks, bytes (estimated). Above it the longest finished run loses
-/// its list of tasks with their outputs; the run, its steps, counts and outputs stay.
+/// Estimated bytes of tasks in finished runs. Above it, the run that finished first loses its tasks and their outputs.
+/// The run, its steps, counts and outputs stay.
 pub const FINISHED_TASK_BYTES_MAX: usize = 256 * 1024 * 1024;
 /// Approval requests that are kept once they are over. The oldest makes room; the audit has them all.
 pub const APPROVALS_OVER_MAX: usize = 10_000;
@@ -100,36 +99,35 @@ pub const CAP_PERIOD_MS: u64 = 60 * 60 * 1000;
 pub const ISOLATION_REPORTED_MS: u64 = 2 * 60 * 1000;
 /// How long one approval may be waited for, and again after an escalation.
 pub const APPROVAL_MS_MAX: u64 = playbook::manifest::GATE_MS_MAX;
-/// The label, and its value, of hosts on which nothing above `collect` is let go by one person alone.
+/// The label and value that mark hosts on which one person alone cannot approve anything above `collect`.
 pub const CRITICAL_LABEL: (&str, &str) = ("criticality", "critical");
-/// A greater share of the fleet than this, in percent, is not acted on by one person's word alone.
+/// The largest share of the fleet, in percent, that one person alone may act on.
 pub const FLEET_PERCENT_MAX: usize = 5;
 /// Custody records. At the bound new evidence is refused.
 pub const CUSTODY_RECORDS_MAX: usize = 1_000_000;
-/// Each text that a person says of a file that is handed in: its name, its media type, the submission's name.
+/// Each text field of a submitted file: its name, its media type, the submission's name.
 pub const HANDED_IN_TEXT_BYTES_MAX: usize = 256;
 
-/// Runs above one another, beside the first: as deep as the language lets playbooks be nested.
+/// The nesting depth of child runs, not counting the root. It equals the playbook language's limit.
 pub const DEPTH_MAX: u32 = playbook::manifest::DEPTH_MAX;
-/// How long an attempt of a `playbook` step may take when the playbook says nothing. Its run has deadlines of its own, and people
-/// may be asked in it; this is for one that people paused and forgot.
+/// The default timeout for an attempt of a `playbook` step. The child run has its own deadlines and may wait for
+/// approvals, so this only catches a run that was paused and forgotten.
 pub const CHILD_MS_DEFAULT: u64 = 7 * 24 * 60 * 60 * 1000;
 
-/// Calls of one step that are in flight when the playbook says nothing.
+/// The default number of concurrent calls in one step.
 pub const CALLS_PARALLEL_DEFAULT: u32 = 32;
-/// How long a task waits for its host when the playbook says nothing.
+/// How long a task waits for its host by default.
 pub const QUEUE_MS_DEFAULT: u64 = 60 * 60 * 1000;
-/// How long an attempt may run when neither the playbook nor the catalogue says anything.
+/// The attempt timeout if neither the playbook nor the catalogue sets one.
 pub const ATTEMPT_MS_DEFAULT: u64 = 10 * 60 * 1000;
 /// How long the delivery of a message may take.
 pub const NOTIFY_MS_DEFAULT: u64 = 30 * 1000;
-/// How long after its last moment to start an attempt may still be reported as started: covers the
-/// agent's own clock and the way to the log.
+/// How long after its start deadline an attempt may still be reported as started. This allows for the agent's clock and
+/// for commit latency.
 pub const START_GRACE_MS: u64 = 10 * 1000;
 /// How long an agent has to answer that it stopped, once it was asked to.
 pub const STOP_GRACE_MS: u64 = 15 * 1000;
-/// Sessions of one agent that replace each other within `SUPERSEDED_WITHIN_MS` before it is alarming
-/// although the boot id is the same.
+/// Session replacements of one agent within `SUPERSEDED_WITHIN_MS` before an alarm, even if the boot id is unchanged.
 pub const SUPERSEDED_MAX: u32 = 4;
 /// See [`SUPERSEDED_MAX`].
 pub const SUPERSEDED_WITHIN_MS: u64 = 60 * 1000;
@@ -140,21 +138,21 @@ pub const EVENT_BYTES_MAX: usize = 64 * 1024;
 pub const EVENT_DEPTH_MAX: usize = 32;
 /// Events in one command.
 pub const EVENTS_MAX: usize = 500;
-/// What tells events apart: the value of `by`, or of `dedupe.key`, bytes of JSON.
+/// An event's key (the value of `by` or `dedupe.key`), bytes of JSON.
 pub const EVENT_KEY_BYTES_MAX: usize = 1024;
 /// Armed triggers of all playbooks.
 pub const TRIGGERS_MAX: usize = 10_000;
-/// Keys that one trigger remembers so that it does not fire twice. At the bound those that are forgotten soonest make room.
+/// Deduplication keys of one trigger. At the limit, the keys that expire soonest are evicted.
 pub const TRIGGER_SEEN_MAX: usize = 100_000;
 /// Keys for which one threshold counts events. At the bound the one that has been quiet for longest makes room.
 pub const WINDOW_KEYS_MAX: usize = 10_000;
 /// The texts of the events that one threshold counts, of all its keys. Beyond, the quietest key makes room.
 pub const WINDOW_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// The texts of the events of one key. Of more, the newest are kept, and the others still count.
+/// The texts of the events of one key. Above the limit only the newest are kept, but all are counted.
 pub const GROUP_BYTES_MAX: usize = 256 * 1024;
-/// What is to become runs and has not yet. At the bound events are not taken until some have.
+/// Firings that have not become runs yet. At the limit, new events are refused.
 pub const FIRINGS_MAX: usize = 10_000;
-/// Their texts. Likewise.
+/// The texts of pending firings. At the limit, new events are refused.
 pub const FIRINGS_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// A schedule that is later than this has missed its time.
 pub const SCHEDULE_LATE_MS: u64 = 60 * 1000;

@@ -1,9 +1,9 @@
 //! One rule for the names of hosts: `WEB-1`, `web-1.corp.example` and `web-1` are one host, whoever names it.
 //!
-//! Names become agents' ids once, where a request or an event comes in; the log has ids only. An id always means its own
-//! host. After the ids, and the names that fit them, count the `device_uid` labels that admins set. Only where none of these
-//! fits are hosts asked what they report of themselves (host names, addresses), and [`Found::is_reported`] says so: nothing
-//! above `collect` may rest on that. A host that claims another one's name therefore never stands in its way.
+//! Names are resolved to agent ids once, when a request or event arrives; the log has only ids. An exact id always
+//! wins. Next come names that match an id, then the `device_uid` labels that admins set. Self-reported host names and
+//! addresses come last, and set [`Found::is_reported`]: nothing above `collect` may rely on them. A host therefore
+//! cannot shadow another by claiming its name.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,16 +16,16 @@ use serde_json::Value;
 
 use crate::id::{AgentId, wished_id};
 
-/// The label by which admins say what another system's id of a device is (OCSF's `device.uid`).
+/// The label in which admins record a device's id in another system (OCSF's `device.uid`).
 pub const DEVICE_LABEL: &str = "device_uid";
 /// Hosts that an error names.
 const NAMED_MAX: usize = 3;
-/// Of a name that fits no host, in an error: characters.
+/// The most characters of a name that an error quotes.
 const NAME_SHOWN: usize = 100;
-/// What of an OCSF device says which host it is, the most telling first.
+/// The fields of an OCSF device that identify a host, most significant first.
 const DEVICE_FIELDS: [&str; 4] = ["hostname", "name", "uid", "ip"];
 
-/// A host, as far as names lead to it.
+/// The data of a host that name resolution uses.
 #[derive(Clone, Copy, Debug)]
 pub struct Named<'a> {
     /// Its agent.
@@ -43,28 +43,28 @@ pub struct Named<'a> {
 pub struct Found<'a> {
     /// Its agent.
     pub id: &'a AgentId,
-    /// Only what the host reports of itself says so.
+    /// The match relies on data that the host reported itself.
     pub is_reported: bool,
 }
 
-/// Why a name means no host.
+/// Why a name does not resolve to one host.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NoHost {
-    /// None fits.
+    /// No host matches.
     Unknown {
         /// As it was written.
         name: String,
-        /// The ids that are written most alike.
+        /// The most similar ids.
         near: Vec<String>,
     },
-    /// More than one fits.
+    /// Several hosts match.
     Several {
         /// As it was written.
         name: String,
-        /// The hosts, the first of all.
+        /// The first few matching hosts.
         hosts: Vec<String>,
     },
-    /// What a device says of itself leads to different hosts.
+    /// The device's fields resolve to different hosts.
     Contradictory {
         /// Two of the names, each with its field and the host that it means.
         said: Vec<String>,
@@ -99,7 +99,7 @@ pub struct Names<'a> {
     index: OnceCell<Index>,
 }
 
-/// What finds hosts besides their ids. Made when the first name asks for it: it reads the facts of all hosts.
+/// Secondary indexes of hosts. Built on first use, because that parses the facts of every host.
 #[derive(Default)]
 struct Index {
     by_label: BTreeMap<String, BTreeSet<usize>>,
@@ -108,7 +108,7 @@ struct Index {
     by_hostname: BTreeMap<String, BTreeSet<(usize, String)>>,
 }
 
-/// What a host reports of itself that is a name of it.
+/// The names that a host reports in its facts.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Reported {
@@ -127,11 +127,11 @@ impl Named<'_> {
     }
 
     fn reported(&self) -> Reported {
-        // What cannot be read names nobody.
+        // Unparsable facts yield no names.
         serde_json::from_str(self.facts).unwrap_or_default()
     }
 
-    /// Its id fits the name, or fits a host name of it that does.
+    /// Whether the name matches the host's id, or a host name from which the id derives.
     fn is_called(&self, name: &str) -> bool {
         let id = self.id.as_str();
         if id == stem(name) {
@@ -159,17 +159,17 @@ impl<'a> Names<'a> {
     /// The host of this name.
     ///
     /// # Errors
-    /// None fits, or more than one.
+    /// No host matches, or several do.
     pub fn find(&self, name: &str) -> Result<Found<'a>, NoHost> {
         let (fits, is_reported) = self.fits(name);
         self.only(fits, is_reported, name)
     }
 
-    /// The host of a name, or of an OCSF device. A device is found by all that it says: what fits several hosts is narrowed
-    /// down by what it says besides, and what fits none says nothing.
+    /// Resolves a name or an OCSF device. Each field of a device narrows the candidates, and a field that matches no
+    /// host is ignored.
     ///
     /// # Errors
-    /// None fits, more than one, or one name means another host than the next.
+    /// No host matches, several do, or two fields resolve to different hosts.
     pub fn find_value(&self, value: &Value) -> Result<Found<'a>, NoHost> {
         let Value::Object(device) = value else {
             return self.find(value.as_str().unwrap_or_default());
@@ -227,7 +227,7 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// The hosts that a name fits, and whether only by what they report.
+    /// The hosts that match a name, and whether the match relies on self-reported data.
     fn fits(&self, name: &str) -> (BTreeSet<usize>, bool) {
         let name = normal(name);
         if name.is_empty() {
@@ -238,7 +238,7 @@ impl<'a> Names<'a> {
         }
         let address: Option<IpAddr> = name.parse().ok();
         if address.is_none() {
-            // Whatever is called so has an id that begins so.
+            // The id of every matching host starts with this prefix.
             let begin = wished_id(stem(&name));
             let from = self
                 .hosts
@@ -263,7 +263,7 @@ impl<'a> Names<'a> {
         (fits.map(|(at, _)| *at).collect(), true)
     }
 
-    /// The ids that are written most alike.
+    /// The most similar ids.
     fn near(&self, name: &str) -> Vec<String> {
         let name = normal(name);
         let ids = self.hosts.iter().map(|host| host.id.as_str());
@@ -302,7 +302,7 @@ fn shown(name: &str) -> String {
     name.chars().take(NAME_SHOWN).collect()
 }
 
-/// Case, blanks around it and the root's dot make no other name.
+/// Normalises case, surrounding whitespace and the trailing dot.
 fn normal(name: &str) -> String {
     name.trim().trim_end_matches('.').to_ascii_lowercase()
 }
@@ -312,7 +312,7 @@ fn stem(name: &str) -> &str {
     name.split('.').next().unwrap_or(name)
 }
 
-/// They are the same, or one of them does not say its domain.
+/// Whether two names are equal, ignoring the domain if either lacks one.
 fn is_same(one: &str, other: &str) -> bool {
     one == other || (stem(one) == stem(other) && (!one.contains('.') || !other.contains('.')))
 }

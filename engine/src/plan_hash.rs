@@ -1,4 +1,4 @@
-//! The plan hash: what people approve, computed alike where a plan is drawn and where its run is started.
+//! The plan hash that people approve. Planning and `apply` compute it with the same code.
 
 use std::collections::BTreeMap;
 
@@ -11,31 +11,30 @@ use crate::hash::Bound;
 use crate::id::{AgentId, Digest};
 use crate::two_people::{why_two, why_two_of_run};
 
-/// What a plan fixes.
+/// The frozen content of a plan.
 pub(crate) struct Frozen<'a> {
     pub manifest: &'a Manifest,
     pub manifest_hash: Digest,
     pub inputs: &'a Value,
     pub config: &'a Value,
-    /// Each sorted.
+    /// The target sets, each sorted.
     pub targets: &'a BTreeMap<String, Vec<AgentId>>,
-    /// By number.
+    /// Indexed by step number.
     pub steps: &'a [Foreseen],
-    /// What set it off; null: nothing did.
+    /// The triggering event, or null.
     pub event: &'a Value,
-    /// And the group that is.
+    /// The triggering group of events, or null.
     pub group: &'a Value,
     /// Which hosts are critical.
     pub label_rule: LabelRule,
 }
 
 impl Frozen<'_> {
-    /// The hash over everything that a run of this plan is decided by before it begins: the manifest, the inputs, the
-    /// constants, the frozen targets with their labels, and of each step the impact, what undoes it, and whether its
-    /// gate needs a second person.
+    /// Hashes everything that determines a run before it starts: the manifest, inputs, constants, frozen targets with
+    /// their labels, and each step's impact, undo action, and whether its gate needs a second person.
     ///
-    /// What hosts say of themselves is not in it, nor who is online and who holds which role: a host that comes and
-    /// goes could make every plan stale, and roles are asked when somebody answers.
+    /// Self-reported facts, online status and roles are excluded. A flapping host could otherwise make every plan
+    /// stale, and roles are checked when somebody answers.
     pub fn hash<'l>(
         &self,
         labels: impl Fn(&AgentId) -> Option<&'l BTreeMap<String, String>>,

@@ -1,8 +1,8 @@
-//! A run, decided again from the log: shows that what its leaders decided follows from what they saw.
+//! Replays a run from the log, to verify that its leaders' decisions follow from the state that they saw.
 //!
-//! The log is applied again to the state from before the run began, and wherever a leader drew decisions of the run, they
-//! are drawn again, from the state as it was then, and compared with those of the log. What comes from outside (reports,
-//! answers of people and of other systems, the clock) is in the log, and is taken as it is.
+//! The log is applied again to a state from before the run. Wherever a leader planned the run, the decisions are
+//! recomputed from the state at that index and compared with the logged ones. External inputs (reports, answers, call
+//! results, the time) are taken from the log unchanged.
 
 mod lists;
 
@@ -16,20 +16,20 @@ use crate::state::{Run, State};
 use lists::Lists;
 pub use lists::Load;
 
-/// What was found where everything came out the same.
+/// The summary of a replay that found no difference.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replayed {
     /// The index of the entry that started the run.
     pub first: u64,
     /// The index of the last entry that was applied again.
     pub last: u64,
-    /// Times at which decisions of the run were drawn, and again.
+    /// The number of planning passes that were repeated.
     pub drawn: usize,
-    /// Decisions of the run in the log, each of which was drawn again.
+    /// The number of logged decisions, all of which were verified.
     pub decisions: usize,
 }
 
-/// Why a run is not what its log says, or cannot be decided again.
+/// Why a replay differs from the log, or is impossible.
 #[derive(Debug, thiserror::Error)]
 pub enum ReplayError {
     /// The log does not go back so far.
@@ -37,7 +37,7 @@ pub enum ReplayError {
         "run {run} began before entry {first}, the first that this node's log still holds behind a checkpoint: it cannot be decided again here"
     )]
     TooOld {
-        /// Which.
+        /// The run's id.
         run: RunId,
         /// The first index.
         first: u64,
@@ -48,26 +48,26 @@ pub enum ReplayError {
     /// The log has a gap or bytes that are no entry.
     #[error("entry {index} of the log cannot be applied again: {why}")]
     Unreadable {
-        /// Which.
+        /// The entry's index.
         index: u64,
-        /// Why.
+        /// The cause.
         why: String,
     },
-    /// The log has other decisions than those that follow from the state.
+    /// The logged decisions differ from the recomputed ones.
     #[error(
         "entry {index} has {recorded} of the run, and from the state as of entry {drawn_at} that does not follow: drawn again it is {again}"
     )]
     Decided {
-        /// Of the decision.
+        /// The index of the entry with the decision.
         index: u64,
-        /// As of which it was drawn.
+        /// The index of the state on which the decision was based.
         drawn_at: u64,
-        /// In the log, as Rust shows it.
+        /// The logged decision, in `Debug` format.
         recorded: String,
-        /// The one that was expected in its place.
+        /// The recomputed decision.
         again: String,
     },
-    /// Applied again, the log gives another run than the state holds.
+    /// The replayed run differs from the run in the state.
     #[error("applied again up to entry {last}, the log gives another run than the state holds: {what}")]
     Different {
         /// The last index.
@@ -86,9 +86,9 @@ impl From<(u64, DecodeError)> for ReplayError {
     }
 }
 
-/// Decides a run again. `base`: the state from before it began. `entries`: the bytes of the log behind that, in order and
-/// without gaps, empty where raft's own entries are; the last is the one up to which `expected`, the run as the state
-/// holds it, has come. `load` fetches the long lists that the run's expressions read.
+/// Replays a run. `state` predates the run. `entries` is the log after it, in order and without gaps; Raft's own
+/// entries are empty. `expected` is the run as of the last entry. `load` fetches the long lists that the run's
+/// expressions read.
 ///
 /// # Errors
 /// The first difference; or why there is nothing to compare.
@@ -154,7 +154,7 @@ struct Recorded {
     decisions: Vec<Decision>,
 }
 
-/// The decisions of a run, by the index as of which they were drawn.
+/// A run's logged decisions, by the index of the state on which they were based.
 fn drawn_of<B: AsRef<[u8]>>(
     entries: &[(u64, B)],
     run: RunId,
@@ -177,8 +177,9 @@ fn drawn_of<B: AsRef<[u8]>>(
     Ok(drawn)
 }
 
-/// Draws again what was drawn as of this state. What one look at a run gives can be in several entries, of which some may
-/// have been lost with their leader, and can be drawn by two leaders: each entry has a part of it, as it stands.
+/// Recomputes the decisions based on this state, and compares them with the log. One pass may span several entries,
+/// some may be lost with their leader, and two leaders may make the same pass. So each entry must match a contiguous
+/// part of the result.
 fn compare(
     state: &State,
     run: RunId,
@@ -186,7 +187,7 @@ fn compare(
     recorded: &[Recorded],
     lists: &Lists<'_>,
 ) -> Result<usize, ReplayError> {
-    // As the bytes say them: that is what was applied.
+    // Compare the encoded form, because that is what was applied.
     let bytes = |decisions: &[Decision]| -> Vec<Vec<u8>> { decisions.iter().map(to_bytes).collect() };
     let all: Vec<_> = recorded.iter().flat_map(|entry| &entry.decisions).collect();
     let possible = lists.possible_decisions(state, run, &all);
@@ -203,7 +204,7 @@ fn compare(
         if let Some(why) = lists.failure() {
             return Err(ReplayError::ListUnavailable(why));
         }
-        // The place at which the most agree says best what is different.
+        // The alignment with the longest match shows the difference best.
         let agree = |from: usize| {
             let pairs = there.iter().zip(&again_bytes[from..]);
             pairs.take_while(|(a, b)| a == b).count()

@@ -33,7 +33,7 @@ use crate::state::{State, TaskCounts};
 use crate::time::{SetBack, Timestamp};
 
 const MAGIC: &[u8; 8] = b"CORDONST";
-/// Version 0.1.0 wrote 1 to 12, by what the state held; they are read alike.
+/// Release 0.1.0 wrote versions 1 to 12, depending on the state's content. All are read the same way.
 const VERSION: u32 = 14;
 const HEADER_BYTES: usize = 8 + 4 + 32;
 
@@ -43,9 +43,9 @@ pub enum SnapshotError {
     /// Written by a newer version.
     #[error("the snapshot has version {found}, this build reads up to {supported}: upgrade this node")]
     Version {
-        /// In the file.
+        /// The snapshot's version.
         found: u32,
-        /// By this build.
+        /// The newest version that this build reads.
         supported: u32,
     },
     /// Not a snapshot, or damaged.
@@ -53,7 +53,7 @@ pub enum SnapshotError {
     Damaged(String),
 }
 
-/// What is written, borrowed.
+/// The snapshot's body, borrowed for writing.
 #[derive(Serialize)]
 struct BodyRef<'a> {
     applied_index: u64,
@@ -86,7 +86,7 @@ struct BodyRef<'a> {
     dedup: &'a Dedup,
 }
 
-/// What is read.
+/// The snapshot's body, owned for reading.
 #[derive(Deserialize)]
 struct Body {
     applied_index: u64,
@@ -165,7 +165,7 @@ impl State {
         Digest(hash.0.finalize().into())
     }
 
-    /// This state with all its times corrected. It is written and read again, so that what is derived from them follows.
+    /// This state with all its times corrected. It is encoded and decoded, which also rebuilds the derived data.
     pub(crate) fn corrected(&self, correction: SetBack) -> State {
         let body = crate::codec::to_bytes(&self.body(Some(&self.audit)));
         let read = || {
@@ -269,7 +269,7 @@ impl State {
         Ok(state)
     }
 
-    /// Builds what is derived from a run.
+    /// Rebuilds a run's timers and indexes.
     fn index_run(&mut self, run: &mut Run) -> Result<(), SnapshotError> {
         let ticks = run.paused_at.is_none();
         for approval in self.approvals.waiting_of(run.id).filter(|_| ticks) {

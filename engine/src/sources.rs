@@ -1,12 +1,12 @@
-//! What expressions may read, told by their source texts.
+//! Estimates from their source text which names expressions may read.
 
 use std::collections::BTreeSet;
 
 use playbook::manifest::{Expression, Template};
 use serde_json::Value;
 
-/// The source texts of some expressions, to tell cheaply what they may read. A word within a literal
-/// only makes more be bound than is needed.
+/// The source texts of some expressions, for a cheap over-approximation of the names that they read. A match inside a
+/// literal only binds more than is needed.
 #[derive(Default)]
 pub(crate) struct Sources<'a> {
     texts: Vec<&'a str>,

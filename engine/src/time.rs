@@ -1,4 +1,4 @@
-//! Time, as it is passed in.
+//! Timestamps, which are always passed in, and their correction.
 
 use std::cell::Cell;
 
@@ -9,14 +9,14 @@ use serde::{Deserialize, Deserializer, Serialize};
 #[serde(transparent)]
 pub struct Timestamp(pub u64);
 
-/// A correction of time that ran ahead (docs/adr/0014). It keeps the order of all times, and how long it is from `since` to
-/// each that is behind it: a deadline keeps the time that is left.
+/// A correction of time that ran ahead (docs/adr/0014). It preserves the order of all times and the distance from
+/// `since` to each later one, so deadlines keep their remaining time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetBack {
-    /// From here on times were counted ahead of the date, without a jump. An earlier one may be right or ahead: it stays where
-    /// it is before the corrected `since`, and becomes that otherwise.
+    /// From this time on, the clock ran ahead without a jump. An earlier time may be right or ahead, so it is capped at
+    /// the corrected `since`.
     pub since: Timestamp,
-    /// How far.
+    /// How far the time ran ahead.
     pub by_ms: u64,
 }
 
@@ -26,7 +26,7 @@ thread_local! {
 }
 
 impl SetBack {
-    /// What a time becomes.
+    /// The corrected value of a time.
     pub fn of(self, at: Timestamp) -> Timestamp {
         let moved = |at: Timestamp| Timestamp(at.0.saturating_sub(self.by_ms));
         if at > self.since {
@@ -36,7 +36,7 @@ impl SetBack {
         }
     }
 
-    /// Corrects each [`Timestamp`] that is deserialized within `read`: so none is forgotten, however deep it lies.
+    /// Corrects every [`Timestamp`] deserialized within `read`, so none is missed however deeply it is nested.
     pub(crate) fn while_reading<R>(self, read: impl FnOnce() -> R) -> R {
         struct End;
         impl Drop for End {

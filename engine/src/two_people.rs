@@ -15,7 +15,7 @@ pub enum LabelRule {
     /// Exactly as written. Runs of the first release have this rule.
     #[default]
     Exact,
-    /// In any case, and without blanks around them.
+    /// Ignoring case and surrounding whitespace.
     AnyCase,
 }
 

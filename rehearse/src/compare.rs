@@ -111,7 +111,7 @@ impl Findings {
         (!self.all.is_empty()).then(|| Problems::new(self.all, text))
     }
 
-    /// Reports a difference between what is expected and what is.
+    /// Reports a difference between the expected and the actual value.
     fn differs(&mut self, place: Place, what: &str, wanted: &str, found: &str, why: &str) {
         let hint = match why {
             "" => String::new(),

@@ -103,7 +103,7 @@ impl Coverage {
         self.branches.iter().filter(|branch| branch.cases == 0)
     }
 
-    /// The percentage of branches that were taken, rounded down: 100 only if none is missing.
+    /// The percentage of branches that were taken. It is 100 only if none is missing.
     pub fn percent(&self) -> f64 {
         match self.total() {
             0 => 100.0,
@@ -252,7 +252,8 @@ fn rule_else() -> String {
     "else".to_owned()
 }
 
-/// Whether the step only computes. It fails only if an expression does, which no case needs to show.
+/// Whether the step has a failure branch. `decide` and `score` fail only if an expression does, which no case needs to
+/// cover.
 fn can_fail(step: &Step) -> bool {
     !matches!(step.kind, Kind::Decide { .. } | Kind::Score { .. })
 }

@@ -1,4 +1,4 @@
-//! What people do to the run of a case. The engine decides whether they may.
+//! Operators' commands on the run of a case. The engine decides whether they are allowed.
 
 use engine::command::Rollback;
 use engine::id::TaskKey;
@@ -9,7 +9,7 @@ use crate::suite::{Deed, Happening, Settled, Which};
 use crate::world::{RUN, World};
 
 impl World<'_> {
-    /// Does to the run what one person does.
+    /// Applies one operator's command, and compares any refusal with the test file.
     pub(crate) fn does(&mut self, happening: &Happening) {
         let why = match self.command_of(&happening.what) {
             Err(why) => Some(why),

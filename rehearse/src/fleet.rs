@@ -1,4 +1,4 @@
-//! The hosts of a case, which come and go, and the systems that the leader calls. They answer as the fakes say.
+//! The simulated hosts of a case, and the systems that the leader calls. Fakes supply their results.
 
 use std::collections::{BTreeMap, BTreeSet};
 

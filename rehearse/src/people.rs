@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::suite::{Says, Word};
 use crate::world::{Event, RUN, World};
 
-/// An answer or deed of a person that ended differently than the test file says.
+/// An answer, command or event whose result differs from the test file's expectation.
 pub(crate) struct Unheard {
     pub code: &'static str,
     pub place: Place,

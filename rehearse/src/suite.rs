@@ -25,7 +25,7 @@ pub const BEGINS_AT: Timestamp = Timestamp(1_767_603_600_000);
 pub const AFTER_MS: u64 = 1_000;
 /// The default requester of a run.
 pub const REQUESTER: &str = "responder";
-/// The default person for deeds.
+/// The default operator for commands in `meanwhile`.
 pub const COMMANDER: &str = "commander";
 
 /// The cases of one test file, with their playbook.
@@ -64,7 +64,7 @@ pub(crate) struct Given {
     pub requester: String,
     pub begins_at: Timestamp,
     pub fleet: Vec<Host>,
-    /// By step. The first that fits answers.
+    /// By step. The first matching fake supplies the result.
     pub fakes: BTreeMap<String, Vec<Fake>>,
     /// By step. Each answer is given to each request of the step.
     pub people: BTreeMap<String, Vec<Says>>,
@@ -152,7 +152,7 @@ pub(crate) struct Incoming {
     /// Counted from the run's start.
     pub at_ms: u64,
     pub event: engine::events::Event,
-    /// No step continues with it.
+    /// The case expects no waiting step to accept the event.
     pub ignored: bool,
 }
 
@@ -162,14 +162,14 @@ pub(crate) struct Happening {
     pub place: Place,
     /// Counted from the run's start.
     pub at_ms: u64,
-    /// Who.
+    /// The operator's id.
     pub by: String,
     pub what: Deed,
     /// The engine refuses it, and the reason contains this text.
     pub refused: Option<String>,
 }
 
-/// What the person does. Texts are the reasons.
+/// An operator's command. The strings are reasons.
 #[derive(Clone, Debug)]
 pub(crate) enum Deed {
     Cancel(String),

@@ -74,7 +74,7 @@ pub(crate) struct World<'a> {
     /// Sorted by time, then by the order in which they were scheduled.
     events: BTreeMap<(Timestamp, u64), Event<'a>>,
     events_set: u64,
-    /// How many deeds of people are still to come.
+    /// How many operators' commands are still scheduled.
     deeds_left: usize,
     /// Hosts with changed assignments.
     changed: BTreeSet<AgentId>,
@@ -89,7 +89,7 @@ pub(crate) struct World<'a> {
     pub triggers: BTreeSet<u16>,
     /// Steps in the order in which they began.
     pub began: Vec<u16>,
-    /// What the engine refused of the surroundings.
+    /// The first refusal of a command from the simulated environment.
     refused: Option<String>,
 }
 
@@ -208,7 +208,7 @@ impl<'a> World<'a> {
         Err(Stuck::Endless("it never stops"))
     }
 
-    /// Fails if the engine refused something of the surroundings.
+    /// Fails if the engine refused a command from the simulated environment.
     fn sound(&mut self) -> Result<(), Stuck> {
         self.refused.take().map_or(Ok(()), |why| Err(Stuck::Broken(why)))
     }
@@ -472,7 +472,7 @@ impl<'a> World<'a> {
         );
     }
 
-    /// Applies a command of the surroundings. A refusal, for example of too long labels, ends the case.
+    /// Applies a command from the simulated environment. A refusal, such as for overlong labels, ends the case.
     pub(crate) fn must(&mut self, actor: Actor, command: Command) {
         if let Reply::Refused(why) = self.apply(actor, command) {
             self.refused.get_or_insert(why.to_string());

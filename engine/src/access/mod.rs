@@ -1,7 +1,7 @@
 //! The rules of access, as plain values: what roles allow, scopes, the cluster's policy and revocations.
 //!
-//! The state keeps them (`state::access`), and checks them when it applies a command. The coordinator asks the same
-//! rules for every call.
+//! The state stores these values (`state::access`) and checks them when it applies a command. The coordinator checks
+//! every call against the same rules.
 
 mod permission;
 mod policy;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Looks, and changes nothing.
+/// Has read-only access.
 pub const VIEWER: &str = "viewer";
 /// Starts and controls runs, and reads evidence.
 pub const RESPONDER: &str = "responder";
@@ -78,7 +78,7 @@ pub enum Denial {
     /// No role of the person gives the permission.
     #[error("this needs {}, and {operator} has {held}", .needed.requirement())]
     Role {
-        /// Who.
+        /// The operator's id.
         operator: String,
         /// What was required.
         needed: Permission,
@@ -88,7 +88,7 @@ pub enum Denial {
     /// The object is outside the person's scope, or does not exist: the answer does not tell which.
     #[error("{what} is not within the scope of {operator} ({scope})")]
     Scope {
-        /// Who.
+        /// The operator's id.
         operator: String,
         /// The object, in words.
         what: String,

@@ -1,4 +1,4 @@
-//! The cluster's policy: what one person alone may not do, and who must agree to it.
+//! The cluster's policy: which actions need approval, and who may approve them.
 
 use catalogue::{Impact, format_duration};
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::APPROVER;
 use crate::limits::{APPROVAL_MS_MAX, CRITICAL_LABEL, FLEET_PERCENT_MAX};
 
-/// How many people the policy asks, besides the requester.
+/// The number of approvers that the policy requires, besides the requester.
 pub(crate) const POLICY_QUORUM: u32 = 2;
 /// The action that counts against [`Policy::hosts_isolated`].
 pub(crate) const ISOLATE: &str = "host.isolate";
@@ -45,7 +45,7 @@ impl Default for Policy {
     }
 }
 
-/// What some tasks of a step would add up to. Plans and `apply` judge it alike.
+/// The combined reach of some tasks of a step. Plans and `apply` evaluate it the same way.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Footprint<'a> {
     pub action: &'a str,

@@ -28,13 +28,13 @@ impl Party {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Certificates {
-    /// All of the id, also future ones.
+    /// All certificates of the id, including future ones.
     All,
     /// Those with this key, under any id: a stolen key stays stolen.
     Key(Digest),
     /// The one with this serial number: lower-case hexadecimal without leading zero bytes.
     Serial(String),
-    /// Those of the id that were issued before this date, in Unix milliseconds. It is no `Timestamp`, because a
+    /// Certificates of the id issued before this date, in Unix milliseconds. This is not a `Timestamp`, because a
     /// correction of the cluster's time must not move it.
     IssuedBefore(u64),
 }

@@ -16,9 +16,9 @@ pub enum AccessCommand {
     Introduce(Certificate),
     /// Gives a person roles. Where roles are off, it turns them on, with the actor as admin.
     Grant {
-        /// Who.
+        /// The operator's id.
         operator: String,
-        /// At least one.
+        /// The roles to grant, at least one.
         roles: Vec<String>,
         /// None: the scope stays.
         scope: Option<Scope>,
@@ -27,14 +27,14 @@ pub enum AccessCommand {
     },
     /// Takes roles from a person.
     Withdraw {
-        /// Who.
+        /// The operator's id.
         operator: String,
         /// Empty: all.
         roles: Vec<String>,
     },
     /// Replaces a person's scope.
     SetScope {
-        /// Who.
+        /// The operator's id.
         operator: String,
         /// The new scope.
         scope: Scope,
@@ -55,17 +55,17 @@ pub enum AccessCommand {
     },
     /// Halts all runs.
     StopAll {
-        /// Why.
+        /// The reason for the stop.
         reason: String,
     },
-    /// Lets them continue.
+    /// Lifts the emergency stop.
     LiftStop {
         /// Why; may be empty.
         reason: String,
     },
     /// The actor is about to read evidence. No byte is sent before this is committed.
     ReadEvidence {
-        /// Which.
+        /// The hash of the evidence.
         sha256: Digest,
     },
     /// A coordinator refused calls before they became commands.
@@ -79,7 +79,7 @@ pub struct RefusedCall {
     pub caller: String,
     /// The RPC's name, or `connect` for a handshake.
     pub call: String,
-    /// What the caller was told last.
+    /// The last error returned to the caller.
     pub why: String,
     /// Hosts that the calls named.
     pub hosts: BTreeSet<AgentId>,

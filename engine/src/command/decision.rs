@@ -1,4 +1,4 @@
-//! What the planner decides: deltas that `apply` checks against the run as it then is.
+//! The planner's decisions: deltas that `apply` checks against the run's current state.
 
 use std::sync::Arc;
 
@@ -14,104 +14,104 @@ use crate::state::steps::{Shared, StepStatus};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Decision {
-    /// The step's needs hold: its delay begins.
+    /// Starts the delay of a step whose needs are met.
     Delay {
-        /// Of the run.
+        /// The run.
         run: RunId,
-        /// Its number.
+        /// The step's number.
         step: u16,
     },
-    /// The step's tasks, or the next of them; as many as may be are assigned at once.
+    /// Creates the step's tasks, or the next batch of them, and assigns as many as the limits allow.
     Open {
-        /// Of the run.
+        /// The run.
         run: RunId,
-        /// Its number.
+        /// The step's number.
         step: u16,
-        /// With the first tasks only.
+        /// Data shared by all tasks of the step. Sent with the first batch only.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         shared: Option<Shared>,
         /// The item of the first of these tasks.
         from: u32,
         /// The tasks.
         tasks: NewTasks,
-        /// Which of them wait for people, where the step has a gate.
+        /// The tasks that need approval, if the step has a gate.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         gated: Option<Gated>,
     },
     /// The step asks people to fill in its form.
     Ask {
-        /// Of the run.
+        /// The run.
         run: RunId,
-        /// Its number.
+        /// The step's number.
         step: u16,
-        /// What they are told; may be empty.
+        /// The prompt; may be empty.
         text: String,
-        /// What fields hold unless they say otherwise: the JSON text of an object.
+        /// The fields' default values, as the JSON text of an object.
         defaults: Arc<str>,
     },
     /// The step begins to wait for an event.
     Listen {
-        /// Of the run.
+        /// The run.
         run: RunId,
-        /// Its number.
+        /// The step's number.
         step: u16,
     },
     /// A group of the step's tasks has ended: the pause before the next one begins.
     Soak {
-        /// Of the run.
+        /// The run.
         run: RunId,
-        /// Its number.
+        /// The step's number.
         step: u16,
     },
-    /// Tasks that are ready are assigned, as many as may be.
+    /// Assigns as many ready tasks as the limits allow.
     Assign {
-        /// Of the run.
+        /// The run.
         run: RunId,
-        /// Its number.
+        /// The step's number.
         step: u16,
     },
-    /// What reported outcomes mean: (item, attempt, verdict).
+    /// Records verdicts on reported outcomes: (item, attempt, verdict).
     Judge {
-        /// Of the run.
+        /// The run.
         run: RunId,
-        /// Its number.
+        /// The step's number.
         step: u16,
         /// In the order of the items.
         verdicts: Vec<(u32, u32, Verdict)>,
     },
-    /// The step's rule of failure holds already: no further task is assigned.
+    /// Stops assigning tasks, because the step's failure rule already holds.
     Stop {
-        /// Of the run.
+        /// The run.
         run: RunId,
-        /// Its number.
+        /// The step's number.
         step: u16,
-        /// For people.
+        /// A human-readable reason.
         reason: String,
     },
-    /// The step ends: every task has, or it never had one.
+    /// Ends a step that has no unfinished tasks.
     Close {
-        /// Of the run.
+        /// The run.
         run: RunId,
-        /// Its number.
+        /// The step's number.
         step: u16,
-        /// An end.
+        /// A terminal status.
         status: StepStatus,
-        /// For people; empty where it succeeded.
+        /// A human-readable reason; empty on success.
         reason: String,
         /// A `decide`'s output, JSON.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         output: Option<Arc<str>>,
     },
-    /// Every step has ended: these undo what was done, and tell of it, before `finally`.
+    /// Adds undo steps and failure notifications. They run after all main steps and before `finally`.
     Undo {
-        /// Of which run.
+        /// The run.
         run: RunId,
         /// In their order.
         steps: Vec<NewUndo>,
     },
-    /// The run ends: every step has.
+    /// Ends a run whose steps have all ended.
     End {
-        /// Which.
+        /// The run.
         run: RunId,
         /// The run's outputs: JSON text of an object.
         outputs: Arc<str>,
@@ -196,12 +196,12 @@ impl Decision {
     }
 }
 
-/// A step that undoes what another did, or tells that it failed.
+/// A step that undoes another step, or sends a notification of its failure.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NewUndo {
     /// The number of that step.
     pub of: u16,
-    /// What it does. What an action is done with is rendered when it begins.
+    /// The step's definition. An action's parameters are rendered when the step begins.
     pub declared: Step,
 }
 
@@ -217,9 +217,9 @@ impl NewUndo {
 /// Tasks that wait for people.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Gated {
-    /// Their items, as inclusive ranges in order. (Of a gate without a condition all do, whatever stands here.)
+    /// The tasks' items, as sorted inclusive ranges. A gate without a condition holds all tasks regardless.
     pub items: Vec<(u32, u32)>,
-    /// Why the condition could not be evaluated for some of them, which wait for that.
+    /// The error, if the condition could not be evaluated for some tasks. Those tasks wait for approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
 }
@@ -233,7 +233,7 @@ pub enum NewTasks {
         /// How many hosts.
         count: u32,
     },
-    /// One by one.
+    /// Individually listed tasks.
     Each(Vec<NewTask>),
 }
 
@@ -248,7 +248,7 @@ pub struct NewTask {
     /// JSON; None: the shared ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parameters: Option<Arc<str>>,
-    /// It ends as it begins.
+    /// Set if the task ends on creation, without running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub born: Option<Born>,
 }
@@ -265,7 +265,7 @@ impl NewTask {
     }
 }
 
-/// How a task ends that never begins.
+/// The outcome of a task that never starts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Born {
@@ -279,20 +279,20 @@ pub enum Born {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
-    /// Nobody knows whether it was done: it is looked, so.
+    /// The outcome is unknown: run this probe to determine it.
     Probe(Look),
-    /// It could not be found out whether it was done.
+    /// The outcome could not be determined.
     Unknown {
-        /// Why not.
+        /// Why the outcome is unknown.
         error: TaskError,
     },
-    /// It is what was expected, or was done.
+    /// The result met the expectation, or the action took effect.
     Succeeded,
-    /// It is not, or had failed.
+    /// The result missed the expectation, or the action failed.
     Failed {
-        /// None: the reported one.
+        /// The error. None: keep the reported error.
         error: Option<TaskError>,
-        /// It may be tried again (where attempts are left).
+        /// Whether to retry if attempts remain.
         again: bool,
     },
 }

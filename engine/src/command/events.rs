@@ -7,14 +7,14 @@ use serde::{Deserialize, Serialize};
 use crate::id::{Digest, RunId, TriggerId};
 use crate::time::Timestamp;
 
-/// Events, weighed by the node that took them.
+/// Events that the receiving node has matched against the listeners.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TakeEvents {
-    /// What listened then: [`crate::state::triggers::Triggers::revision`].
+    /// The listeners' revision at the time of matching: [`crate::state::triggers::Triggers::revision`].
     pub listeners: u64,
-    /// Those that something listens to, in the order in which they came.
+    /// The events that matched a listener, in arrival order.
     pub events: Vec<NewEvent>,
-    /// How many more triggers matched and start nothing, for the same was seen.
+    /// Per trigger, the number of matches dropped as duplicates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deduplicated: Vec<(TriggerId, u32)>,
     /// How many events had no key for a trigger, and why the last had none.
@@ -27,32 +27,32 @@ pub struct TakeEvents {
 pub struct NewEvent {
     /// As expressions see it: JSON.
     pub text: Arc<str>,
-    /// SHA-256 of what came in.
+    /// SHA-256 of the event as received.
     pub sha256: Digest,
-    /// What listens.
+    /// The listeners that it matched.
     pub hits: Vec<Hit>,
 }
 
-/// What listens to an event.
+/// A listener that an event matched.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Hit {
     /// A trigger whose condition holds.
     Trigger {
-        /// Which.
+        /// The trigger's id.
         of: TriggerId,
         /// The key under which a threshold counts it, JSON.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         by: Option<String>,
-        /// What tells it from others.
+        /// The hash of the deduplication key.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         dedupe: Option<Digest>,
     },
     /// A step that waits for it.
     Wait {
-        /// Of the run.
+        /// The run.
         run: RunId,
-        /// Its number.
+        /// The step's number.
         step: u16,
     },
 }
@@ -60,14 +60,14 @@ pub enum Hit {
 /// Times of a schedule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Schedule {
-    /// Which.
+    /// The schedule's trigger.
     pub trigger: TriggerId,
-    /// The version of its playbook: another one's times are no longer its.
+    /// The playbook version for which the times were computed. They are stale for any other version.
     pub version: u32,
-    /// The time that has come; None: it had none yet.
+    /// The time now due. None: the schedule had no time yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub due: Option<Timestamp>,
-    /// The first time behind now; None: never again.
+    /// The next time at which the schedule is due. None: never again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<Timestamp>,
 }

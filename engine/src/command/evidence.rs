@@ -1,4 +1,4 @@
-//! Files that are on enough disks.
+//! Records of files that are stored on enough nodes.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +10,7 @@ use crate::time::Timestamp;
 pub struct Custody {
     /// SHA-256 of the content: its name.
     pub sha256: Digest,
-    /// Of the content.
+    /// The size of the content.
     pub size_bytes: u64,
     /// The host it was read on.
     pub agent: AgentId,
@@ -31,11 +31,11 @@ pub struct Custody {
 pub struct HandedIn {
     /// SHA-256 of the content: its name.
     pub sha256: Digest,
-    /// Of the content.
+    /// The size of the content.
     pub size_bytes: u64,
     /// Who handed it in.
     pub operator: String,
-    /// Under which name, as triggers have it.
+    /// The submission name that triggers match on.
     pub submission: String,
     /// Its media type, as the sender says.
     pub media: String,

@@ -7,9 +7,9 @@ use crate::id::{AgentId, AttemptKey, Digest};
 /// An agent attached to a node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SessionOpened {
-    /// Who.
+    /// The agent's id.
     pub agent: AgentId,
-    /// Drawn by the node; a greater one never comes from an older stream of the same node.
+    /// Chosen by the node. An older stream of the same node never has a greater number.
     pub session: u64,
     /// SHA-256 of the key in the certificate that it showed.
     pub key: Digest,
@@ -19,7 +19,7 @@ pub struct SessionOpened {
     pub boot_id: String,
     /// Host facts as a JSON object of at most 16 KiB. Never used to authorise, nor to target above collect.
     pub facts: String,
-    /// What it says it has begun and not ended.
+    /// The attempts that the agent reports as started and unfinished.
     pub running: Vec<AttemptKey>,
     /// None: the agent does not report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -32,16 +32,16 @@ pub struct SessionOpened {
 /// An agent left a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SessionClosed {
-    /// Who.
+    /// The agent's id.
     pub agent: AgentId,
     /// Which of its sessions.
     pub session: u64,
 }
 
-/// What tells a machine from a copy of it: see [`crate::state::machines`].
+/// Data that distinguishes a machine from its copies; see [`crate::state::machines`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShownMachine {
-    /// Drawn whenever the agent starts. Of an agent that draws none: [`crate::state::machines::BOOT`] and its boot id.
+    /// Generated at each agent start. If the agent sends none: [`crate::state::machines::BOOT`] plus its boot id.
     pub life: String,
     /// SHA-256 of the newest mark that the agent has kept.
     pub mark: Option<Digest>,
@@ -49,16 +49,16 @@ pub struct ShownMachine {
     pub next_mark: Option<Digest>,
     /// What the firmware calls the machine; may be empty.
     pub hardware: String,
-    /// As the machine says.
+    /// The host name that the machine reports.
     pub hostname: String,
-    /// From where it is attached, as the coordinator sees it.
+    /// The remote address, as the coordinator sees it.
     pub address: String,
 }
 
 /// A certificate to be renewed without a session.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RenewIdentity {
-    /// As the old certificate says.
+    /// The agent id in the old certificate.
     pub agent: AgentId,
     /// SHA-256 of the old certificate's key, which signed the request.
     pub current: Digest,

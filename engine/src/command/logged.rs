@@ -1,13 +1,13 @@
-//! Commands, as the log has them.
+//! The log encoding of commands.
 //!
-//! A cancel with a rollback has variants of its own in the log: a reader that knows of no rollbacks must halt there, and
-//! would take another field of `cancel_run` for nothing. Everywhere else it is one command.
+//! A cancel with a rollback has its own variants in the log. A reader that predates rollbacks must halt there, and it
+//! would silently ignore an extra field of `cancel_run`. Everywhere else a cancel is one command.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Command, Rollback};
 
-/// A command in its form for the log, which its request is recognised by too.
+/// A command in its log form. Repeated requests are also recognised by this form.
 pub(crate) struct Logged<'a>(pub &'a Command);
 
 impl Serialize for Logged<'_> {
@@ -36,7 +36,7 @@ impl Serialize for Logged<'_> {
 /// Writes a command.
 ///
 /// # Errors
-/// Of the writer.
+/// The serializer failed.
 pub fn serialize<S: Serializer>(command: &Command, to: S) -> Result<S::Ok, S::Error> {
     Logged(command).serialize(to)
 }
@@ -44,7 +44,7 @@ pub fn serialize<S: Serializer>(command: &Command, to: S) -> Result<S::Ok, S::Er
 /// Reads a command.
 ///
 /// # Errors
-/// It is none, or one that this build does not know.
+/// The data is not a command that this build knows.
 pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Command, D::Error> {
     Ok(match Command::deserialize(from)? {
         Command::CancelAndRollBack { run, reason } => Command::CancelRun {
@@ -68,7 +68,7 @@ mod tests {
     use crate::id::RunId;
     use crate::{Actor, Envelope};
 
-    /// What the log has for each, in the words of its variants.
+    /// Each kind of cancel is logged under its own variant name.
     #[test]
     fn a_cancel_keeps_its_variants_in_the_log() {
         let run = RunId(uuid::Uuid::nil());

@@ -1,21 +1,21 @@
-//! How tasks went, as agents and the leader say.
+//! Task outcomes, as reported by agents and the leader.
 
 use serde::{Deserialize, Serialize};
 
 use crate::id::{AgentId, AttemptKey};
 
-/// What an agent says of one attempt.
+/// An agent's report on one attempt.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Report {
-    /// Who says it: the agent of the session, not a field of its message.
+    /// The reporting agent. It is taken from the session, never from the message.
     pub agent: AgentId,
-    /// Of which attempt.
+    /// The attempt.
     pub key: AttemptKey,
-    /// What.
+    /// The report's content.
     pub body: ReportBody,
 }
 
-/// The two things an agent says of an attempt.
+/// The progress that an agent reports for an attempt.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ReportBody {
@@ -23,7 +23,7 @@ pub enum ReportBody {
     Started,
     /// It has ended: the outcome is in the agent's journal.
     Ended(Outcome),
-    /// The same of a task that was given up as `unknown` before the outcome came.
+    /// An outcome that arrived after the task was given up as `unknown`.
     EndedLate(Outcome),
 }
 
@@ -39,7 +39,7 @@ pub struct CallEnded {
 /// How an attempt ended.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Outcome {
-    /// Which way.
+    /// The final status.
     pub status: OutcomeStatus,
     /// A JSON object of at most 64 KiB, checked against the action's schema by the node that took it.
     pub output: serde_json::Value,
@@ -47,7 +47,7 @@ pub struct Outcome {
     pub error: Option<TaskError>,
 }
 
-/// Which way an attempt ended.
+/// The final status of an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OutcomeStatus {

@@ -48,7 +48,7 @@ pub enum EventProblem {
     /// It is nested too deep.
     #[error("it is nested more than {EVENT_DEPTH_MAX} deep: flatten it")]
     TooDeep,
-    /// It is JSON, and no object.
+    /// It is JSON, but not an object.
     #[error("it is {0}, and an event is an object: {{\"class_uid\": 2004, ...}}")]
     NoObject(&'static str),
     /// It has no class.
@@ -84,7 +84,7 @@ pub fn class_name(class: &str) -> Option<&'static str> {
 /// Reads any JSON object as the event of a webhook or a submission.
 ///
 /// # Errors
-/// What is wrong with it.
+/// The text is not a JSON object within the limits.
 pub fn read_any(text: &str, source: Source) -> Result<Event, EventProblem> {
     finish(source, text, object(text)?, false)
 }
@@ -92,7 +92,7 @@ pub fn read_any(text: &str, source: Source) -> Result<Event, EventProblem> {
 /// Reads an OCSF event. An object without `class_uid` gets `class`, and its fields move to `unmapped`.
 ///
 /// # Errors
-/// What is wrong with it.
+/// The text is not a valid event, or its class is missing or unknown.
 pub fn read(text: &str, class: Option<&str>) -> Result<Event, EventProblem> {
     let mut event = object(text)?;
     let given = class

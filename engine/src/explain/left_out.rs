@@ -1,4 +1,4 @@
-//! The hosts to which a step never comes, for what it needs was skipped, or ended otherwise, there.
+//! Hosts that a step never reaches, because a step that it needs did not end there as required.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ pub struct LeftOut {
     pub hosts: Vec<AgentId>,
 }
 
-/// Whom a step leaves out as the run is; nobody, where the step as a whole has not begun or its tasks were dropped.
+/// The hosts that a step currently leaves out. Empty if the step has not begun or its tasks were dropped.
 ///
 /// # Panics
 /// If the run has no such step.
@@ -41,12 +41,12 @@ pub fn left_out(run: &Run, step: u16) -> Vec<LeftOut> {
     all.map(|(reason, hosts)| LeftOut { reason, hosts }).collect()
 }
 
-/// What keeps a host from a step for good: the first step before it that did not end there as it should.
+/// Why a step will never reach a host: the first earlier step that did not end there as required.
 fn why(run: &Run, step: u16, host: u32) -> Option<String> {
     run.followed(step).find_map(|need| {
         let name = &run.declared(need.step).name;
         let Some(item) = run.item_on(need.step, host) else {
-            // That step left it out itself.
+            // The needed step also left the host out.
             return why(run, need.step, host).filter(|_| need.state != NeedState::Done);
         };
         let how = match (need.state, run.task(need.step, item).status) {

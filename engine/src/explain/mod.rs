@@ -1,9 +1,8 @@
-//! Why a run, a step or a task waits, failed, or ended as it did: one sentence, that names the cause and not only
-//! the symptom.
+//! Explains in one sentence why a run, step or task is waiting, or ended as it did. The sentence names the root cause.
 //!
-//! It follows from the state and a time, and changes nothing. A step that waits for a step that waits leads on to the one that
-//! waits for something else; of a fan-out it names the task that most needs somebody, and how many others there are. What
-//! hosts, people and playbooks wrote is cut and escaped in it.
+//! An explanation is a pure function of the state and a time. It follows a chain of waiting steps to its end. For a
+//! fan-out it names the task that most needs attention, and counts the others. Text from hosts, people and playbooks is
+//! truncated and escaped.
 
 mod left_out;
 mod step;
@@ -24,7 +23,7 @@ use crate::time::Timestamp;
 /// The longest sentence, characters.
 const SENTENCE_SHOWN: usize = 2_000;
 
-/// What is asked about.
+/// The subject of an explanation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum About {
     /// The run as a whole.
@@ -35,13 +34,13 @@ pub enum About {
     Task(u16, u32),
 }
 
-/// Why nothing is said about a task.
+/// Why a name does not identify a task.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoTask {
-    /// None has this host or item.
+    /// No task has this host or item.
     #[error("the step has no task on `{0}`: name a host, an item's number or an item's value")]
     Unknown(String),
-    /// It says several.
+    /// The name matches several tasks.
     #[error(
         "`{name}` may be several tasks of the step: say which, such as {step}/{first} or {step}/{second}"
     )]
@@ -55,7 +54,7 @@ pub enum NoTask {
         /// The second.
         second: u32,
     },
-    /// They were dropped to make room.
+    /// The run's tasks were dropped to save memory.
     #[error("the tasks of this run were dropped to make room: only its steps can be explained")]
     Dropped,
 }
@@ -67,9 +66,9 @@ impl NoTask {
     }
 }
 
-/// The task of a step that is named as `STEP/NUMBER`, or by its host, its item's value or its number, if only one task can be meant: a
-/// value may be another one's number. Of a step that has no tasks yet it is the step that can be explained; of a host that has not
-/// come to it, its task in the step before, if that keeps it.
+/// Finds a step's task by `STEP/NUMBER`, host, item value or item number. The match must be unique, and one task's
+/// value may equal another's number. Returns the step if it has no tasks yet. For a host that has not reached the step,
+/// returns the earlier task that blocks it, if any.
 ///
 /// # Errors
 /// When there is no such task, or more than one.
@@ -117,7 +116,7 @@ pub fn find_task(run: &Run, step: u16, name: &str) -> Result<About, NoTask> {
     }
 }
 
-/// What keeps a host from a step that goes on host by host; None: it is not to come there.
+/// The task that blocks a host from a host-by-host step, or else the step. None: the host is not a target.
 fn kept_before(run: &Run, step: u16, host: &str) -> Option<About> {
     let set = &run.steps[usize::from(step)].shared.as_ref()?.set;
     let host = run.targets.get(set)?.iter().position(|id| id.as_str() == host)? as u32;
@@ -137,7 +136,7 @@ fn kept_before(run: &Run, step: u16, host: &str) -> Option<About> {
     Some(About::Step(step))
 }
 
-/// The status of what is asked about, in one word.
+/// The subject's status, in one word.
 pub fn status(run: &Run, about: About) -> &'static str {
     match about {
         About::Run => run.word(),
@@ -146,7 +145,7 @@ pub fn status(run: &Run, about: About) -> &'static str {
     }
 }
 
-/// One sentence about why it is as it is.
+/// Explains the subject's status in one sentence.
 ///
 /// # Panics
 /// If the run has no such step or task.
@@ -161,7 +160,7 @@ pub fn explain(state: &State, run: &Run, about: About, now: Timestamp) -> String
     })
 }
 
-/// What the rollback of a run did not undo, why, and how people go on with it; None: nothing failed to be undone.
+/// Explains what a rollback failed to undo, why, and how to proceed. None: no undo failed.
 pub fn failed_rollback(state: &State, run: &Run, now: Timestamp) -> Option<String> {
     Explainer::new(state, run, now).failed_rollback().map(cut)
 }
@@ -173,7 +172,7 @@ fn cut(sentence: String) -> String {
     }
 }
 
-/// What a sentence is made from.
+/// The inputs of an explanation.
 struct Explainer<'a> {
     state: &'a State,
     run: &'a Run,
@@ -254,7 +253,7 @@ impl<'a> Explainer<'a> {
         format!("run {} {what}{in_doubt}{rollback}", self.run.id)
     }
 
-    /// Of a run that is over, the tasks that may have done their work, with nothing to undo it; those of one step are told already.
+    /// Describes a finished run's `unknown` tasks that nothing undoes. Skips step `told`, which is described already.
     fn in_doubt(&self, told: Option<u16>) -> String {
         let unknown = |step: u16| {
             let all = self.run.to_undo(step).into_iter();
@@ -289,11 +288,11 @@ impl<'a> Explainer<'a> {
         let undone = self.run.undoes(first)?;
         let again = match self.run.steps[usize::from(first)].status {
             _ if self.run.trimmed => String::new(),
-            // It never began, and another one takes its place.
+            // The undo step never began, so a new rollback replaces it.
             _ if !self.run.to_undo(undone).is_empty() => {
                 format!("; `cordon run rollback {}` tries anew", self.run.id)
             }
-            // What to do about that is said with it.
+            // The step's own explanation includes the advice.
             StepStatus::Unknown => String::new(),
             _ => format!("; `cordon run retry {}` tries it again", self.run.id),
         };
@@ -325,7 +324,7 @@ impl<'a> Explainer<'a> {
         }
     }
 
-    /// What is left of a run that ends, or is undone.
+    /// Describes the remaining work of a run that is being cancelled or rolled back.
     fn left(&self, nothing: &str) -> String {
         match self.run.steps.iter().all(|step| step.status.is_end()) {
             true => nothing.to_owned(),
@@ -343,7 +342,7 @@ impl<'a> Explainer<'a> {
         })
     }
 
-    /// What did not succeed of a run that did.
+    /// Counts the skipped and unsuccessful steps of a successful run.
     fn in_spite_of(&self) -> String {
         let steps = &self.run.steps[..usize::from(self.run.manifest().step_count())];
         let count = |status: StepStatus| steps.iter().filter(|s| s.status == status).count() as u32;
@@ -362,7 +361,7 @@ impl<'a> Explainer<'a> {
         text
     }
 
-    /// By whom the run is held, and why.
+    /// Who paused the run, and why.
     fn paused(&self) -> String {
         let since = self
             .run
@@ -397,7 +396,7 @@ impl<'a> Explainer<'a> {
             .map_or(String::new(), |(who, reason)| format!(" by {who}{reason}"))
     }
 
-    /// Who did this last to the run, and why, as the audit has it (which drops its oldest records).
+    /// The actor and reason of the run's latest audit record with this verb, if the audit still has it.
     fn record(&self, verb: &str) -> Option<(String, String)> {
         let record: &AuditRecord = self.state.audit_newest(self.run.id, verb)?;
         let who = record.actor.strip_prefix("operator/").unwrap_or(&record.actor);

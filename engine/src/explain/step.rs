@@ -1,4 +1,4 @@
-//! Why one step waits, or ended as it did: along its needs, to what holds all of them up.
+//! Explains why a step is waiting, or ended as it did, by following its needs to the root cause.
 
 use playbook::manifest::NeedState;
 
@@ -15,7 +15,7 @@ use crate::state::tasks::TaskStatus;
 /// Steps that are named on the way to a cause; longer chains say how many they leave out.
 const CHAIN_SHOWN: usize = 6;
 
-/// Of the hosts that a step leaves out for one reason.
+/// The most hosts named per reason for being left out.
 const HOSTS_SHOWN: usize = 10;
 
 impl Explainer<'_> {
@@ -119,7 +119,7 @@ impl Explainer<'_> {
         format!("{}, {word}: {root}", chain.join(", "))
     }
 
-    /// The step that another one waits for, and how that is said.
+    /// The step that this one waits for, and a phrase for the dependency.
     fn waits_for(&self, step: u16) -> Option<(u16, String)> {
         let open = |other: &u16| *other != step && !self.status(*other).is_end();
         if self.run.is_finally(step) {
@@ -141,7 +141,7 @@ impl Explainer<'_> {
         }
         let mut needs = self.run.declared(step).needs.iter();
         let Some(need) = needs.find(|need| open(&need.step)) else {
-            // Something further before it may be tried again.
+            // An indirect predecessor may be running a retry.
             let mut before = self.run.before(step).into_iter().map(|(other, _)| other);
             let next = before.find(open)?;
             return Some((next, format!("comes after {}", self.name(next))));
@@ -158,7 +158,7 @@ impl Explainer<'_> {
         Some((need.step, format!("needs {} {to}", self.name(need.step))))
     }
 
-    /// Why a step has not begun that waits for no other.
+    /// Why a step has not begun although no other step blocks it.
     fn own_reason(&self, step: u16) -> String {
         let state = &self.run.steps[usize::from(step)];
         if self.run.paused_at.is_some() {
@@ -177,7 +177,7 @@ impl Explainer<'_> {
         }
     }
 
-    /// What an open step waits for: of its tasks, the one that most needs somebody.
+    /// Explains an open step by the task that most needs attention.
     fn step_runs(&self, step: u16) -> String {
         let state = &self.run.steps[usize::from(step)];
         if self.run.is_question(step) {
@@ -250,7 +250,7 @@ impl Explainer<'_> {
         agent.is_none_or(crate::state::Agent::is_online)
     }
 
-    /// Every task that there is has ended, and the step has not.
+    /// Explains an open step whose existing tasks have all ended.
     fn between_groups(&self, step: u16) -> String {
         let state = &self.run.steps[usize::from(step)];
         let total = self.run.groups_of(step).total;
@@ -288,7 +288,7 @@ impl Explainer<'_> {
     /// How a step ended, and what made it end so: the rest of a clause.
     fn step_ended(&self, step: u16) -> String {
         let (mut at, mut said) = (step, Vec::new());
-        // A skip leads on to the step that was needed; each is another one, and there are so many.
+        // Follow each skip to the step that caused it. The number of steps bounds the chain.
         loop {
             let (clause, next) = self.one_ended(at);
             said.push(clause);
@@ -367,8 +367,7 @@ impl Explainer<'_> {
         }
     }
 
-    /// What failed a step: its first task that did, with its own cause, and the first that may have done its work; or what
-    /// the leader said of it.
+    /// Explains a failure by the step's first failed task and first unknown task, or else by the leader's reason.
     fn failure(&self, step: u16) -> String {
         let state = &self.run.steps[usize::from(step)];
         let all = |is: fn(TaskStatus) -> bool| -> Vec<u32> {
@@ -388,7 +387,7 @@ impl Explainer<'_> {
                 )
             }),
         };
-        // What others were not begun for comes before them.
+        // Prefer the task that failed to those cancelled because of it.
         let began = |item: &&u32| state.tasks[**item as usize].status != TaskStatus::Cancelled;
         let first_failed = failed
             .iter()

@@ -25,7 +25,7 @@ impl Explainer<'_> {
         }
     }
 
-    /// What is the matter with a task: a clause that begins with where it is.
+    /// Explains a task's status, in a clause that begins with its host or item.
     pub(super) fn task(&self, step: u16, item: u32) -> String {
         let task = self.run.task(step, item);
         let place = self.place(step, item);
@@ -46,7 +46,7 @@ impl Explainer<'_> {
         format!("{place} {what}")
     }
 
-    /// Of what nobody knows whether it was done, while a probe finds out.
+    /// A prefix for a task whose unknown outcome is being probed. Empty otherwise.
     fn probed(&self, step: u16, item: u32) -> String {
         let about = self
             .run
@@ -307,7 +307,7 @@ impl Explainer<'_> {
         }
     }
 
-    /// How people go on where the run failed that the task began, and not from its start.
+    /// Advice on retrying the task's failed child run without starting it over.
     fn way_on_below(&self, step: u16, item: u32) -> String {
         let Some(child) = self.state.children_of_task(self.run.key(step, item)).last() else {
             return String::new();
@@ -342,7 +342,7 @@ impl Explainer<'_> {
         }
     }
 
-    /// What holds a task back, if people do.
+    /// The pending approval request that blocks a task, if any.
     fn approval_of(&self, step: u16, item: u32) -> Option<&Approval> {
         let mut all = self.state.approvals_waiting(self.run.id);
         all.find(|approval| {
@@ -396,7 +396,7 @@ impl Explainer<'_> {
         };
         let expires = match self.run.paused_at {
             None => within(self.now, approval.expires_at),
-            // Its time stands still.
+            // The expiry timer stops while the run is paused.
             Some(since) => {
                 let left_ms =
                     approval.expires_at.0 - since.max(approval.created_at).0.min(approval.expires_at.0);

@@ -1,11 +1,11 @@
-//! The words of an explanation: spans of time, and texts from elsewhere made harmless.
+//! Formatting for explanations: durations, and sanitised untrusted text.
 
 use crate::time::Timestamp;
 
-/// Of a text that is not ours, in a sentence: characters.
+/// The most characters of an untrusted text in a sentence.
 const TEXT_SHOWN: usize = 200;
 
-/// A text from a host, a person or a playbook, on one line: cut, with what a terminal would act on escaped.
+/// Truncates untrusted text, and escapes control and invisible characters so that it is safe on one terminal line.
 pub(super) fn shown(text: &str) -> String {
     let mut clean = String::new();
     for (at, c) in text.chars().enumerate() {
@@ -25,7 +25,7 @@ pub(super) fn shown(text: &str) -> String {
     clean
 }
 
-/// A span of time in one unit, rounded down: nobody plans by the seconds of an hour.
+/// Formats a duration in one unit, rounded down. Readers need no more precision.
 pub(super) fn span(ms: u64) -> String {
     match ms {
         0..120_000 => format!("{} s", ms / 1_000),
@@ -60,7 +60,7 @@ pub(super) fn either<T: AsRef<str>>(names: &[T]) -> String {
     }
 }
 
-/// The word for so many.
+/// Formats a count with its noun in the singular or plural.
 pub(super) fn plural(count: u32, one: &str) -> String {
     match count {
         1 => format!("1 {one}"),

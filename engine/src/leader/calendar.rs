@@ -1,4 +1,5 @@
-//! When schedules are due. A calendar's rules are those of the build that leads: the log records the times that it gives.
+//! Computes when schedules are due. Calendar rules depend on the leader's build, so the log records the resulting
+//! times.
 
 use playbook::manifest::TriggerOn;
 use playbook::schedule::Schedule as Times;
@@ -10,17 +11,17 @@ use crate::limits::SCHEDULE_LATE_MS;
 use crate::state::triggers::Trigger;
 use crate::time::Timestamp;
 
-/// Times that are reckoned in one step: some take a while, and the log is not applied meanwhile.
+/// The most schedule times computed in one step. Some are slow to compute, and the log is not applied meanwhile.
 const RECKONED_MAX: usize = 8;
 
 /// The armed schedules.
 #[derive(Debug, Default)]
 pub(super) struct Calendar {
-    /// Some may be new, or have other times.
+    /// Schedules may have been added or changed.
     changed: bool,
-    /// The next time of all.
+    /// The earliest due time of any schedule.
     next: Option<Timestamp>,
-    /// Times that are proposed.
+    /// The number of unanswered proposals.
     open: usize,
     look_after_ms: u64,
 }
@@ -30,7 +31,7 @@ impl Calendar {
         self.changed = true;
     }
 
-    /// Says which times schedules have, and that some have come.
+    /// Proposes the next time of each schedule that is new or due.
     pub fn step(&mut self, ctx: &mut StepContext<'_>) {
         let now = ctx.now.wall;
         let is_due = self.next.is_some_and(|at| at <= now);
@@ -52,7 +53,7 @@ impl Calendar {
                 Some(at) if at > now => self.next = Some(self.next.map_or(at, |next| next.min(at))),
                 None if trigger.scheduled => {}
                 due => {
-                    // A time behind the one that was missed may still be in time.
+                    // An occurrence after the missed one may still be on time.
                     let late = Timestamp(now.0.saturating_sub(SCHEDULE_LATE_MS));
                     let is_missed = due.is_some_and(|due| !catch_up && due < late);
                     let from = if is_missed { late } else { now };
@@ -64,8 +65,8 @@ impl Calendar {
                         next,
                     };
                     self.open += 1;
-                    // Another version of the playbook may come meanwhile, or an earlier leader have said it: then the state
-                    // refuses it, and it is looked at again.
+                    // A new playbook version or an earlier leader's proposal may make this stale. The state then
+                    // refuses it, and the schedule is checked again.
                     ctx.propose(Purpose::Schedule, Command::Schedule(times));
                     if self.open == RECKONED_MAX {
                         return;
@@ -83,18 +84,18 @@ impl Calendar {
         }
     }
 
-    /// The next time of all.
+    /// The earliest due time of any schedule.
     pub fn next_due(&self) -> Option<Timestamp> {
         self.next
     }
 
-    /// When the pause after a proposal that found no room is over.
+    /// When the backoff after a failed proposal ends.
     pub fn next_pause_ms(&self) -> Option<u64> {
         (self.changed && self.open == 0).then_some(self.look_after_ms)
     }
 }
 
-/// The first time of a schedule behind this one; None: it has none any more.
+/// The schedule's first time after `from`, if any.
 fn next_time(
     trigger: &Trigger,
     cron: &str,

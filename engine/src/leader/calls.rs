@@ -1,8 +1,8 @@
 //! Calls: tasks that run on no host, carried out by the leader.
 //!
-//! A call that an earlier leader may have begun is made again, with the same idempotency key: at least once, then, and
-//! what the other side does with the key decides whether it is exactly once. One whose time ran out while nobody led is not
-//! made again. What the state no longer asks for is broken off.
+//! Delivery is at least once: a call that an earlier leader may have begun is repeated with the same idempotency key.
+//! It is exactly once only if the receiver honours the key. A call that timed out while there was no leader is not
+//! repeated. A call that the state no longer requests is aborted.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -16,31 +16,31 @@ use crate::id::{AttemptKey, RunId, TaskKey};
 use crate::state::Assignment;
 use crate::time::Timestamp;
 
-/// Outcomes of one command.
+/// The most outcomes in one command.
 const BATCH_MAX: usize = 64;
-/// Calls to one other system at once, of all runs together; the others wait for their turn.
+/// The most concurrent calls to one external system, across all runs. Further calls are queued.
 const AT_ONCE_MAX: usize = 64;
 
 /// The calls that the state asks for.
 #[derive(Debug)]
 pub(super) struct Calls {
-    /// Runs that steps ask for count as calls.
+    /// Whether child runs are treated as calls.
     with_runs: bool,
     at_once_max: usize,
     known: BTreeMap<AttemptKey, Known>,
-    /// Who waits for a turn, by the system that is called.
+    /// The call queue of each external system.
     turns: BTreeMap<String, Turns>,
-    /// Systems that have a free turn, and calls that wait for it.
+    /// Systems that may have a free slot for a queued call.
     freed: BTreeSet<String>,
     /// When calls run out of time.
     timeouts: BTreeSet<(u64, AttemptKey)>,
-    /// Ends that are not proposed yet.
+    /// Outcomes not yet proposed.
     ended: VecDeque<CallEnded>,
     is_reporting: bool,
     report_after_ms: u64,
-    /// Outcomes of the next command: fewer after some together did not fit an entry.
+    /// The size limit of the next batch. It shrinks after a batch did not fit a log entry.
     batch_max: usize,
-    /// The first look at everything finds what an earlier leader may have sent.
+    /// Whether the term's first scan is done. An earlier leader may have sent the calls that it finds.
     had_first_look: bool,
 }
 
@@ -51,18 +51,18 @@ struct Known {
     stage: Stage,
     system: String,
     until_ms: u64,
-    /// The other side may have heard of it.
+    /// The receiver may have seen the call.
     may_be_sent: bool,
 }
 
-/// How far a call is.
+/// The progress of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
     /// It waits for its turn.
     Waiting,
-    /// It is carried out.
+    /// The call is in flight.
     Made,
-    /// Its end is on its way to the state.
+    /// The outcome is waiting to be committed.
     Ended,
 }
 
@@ -91,7 +91,7 @@ impl Calls {
         }
     }
 
-    /// Begins what a run asks for, and breaks off what it does not any more.
+    /// Queues a run's new calls, and aborts those that it no longer requests.
     pub fn look(&mut self, run: RunId, ctx: &mut StepContext<'_>) {
         let mut wanted = ctx.state.calls(&run);
         if self.with_runs {
@@ -126,7 +126,7 @@ impl Calls {
         }
     }
 
-    /// Everything that was there when the term began has been looked at.
+    /// Times out calls, starts queued ones and proposes outcomes. The term's first scan must come before this.
     pub fn step(&mut self, ctx: &mut StepContext<'_>) {
         self.had_first_look = true;
         while let Some(&(at, key)) = self.timeouts.first()
@@ -152,7 +152,7 @@ impl Calls {
         }
     }
 
-    /// A call ended by itself. One that was broken off meanwhile has its end already.
+    /// Records a call's outcome. Ignored if the call was aborted, because it then has an outcome already.
     pub fn called(&mut self, ended: CallEnded) {
         let is_made = |known: &Known| known.stage == Stage::Made;
         if self.known.get(&ended.key).is_some_and(is_made) {
@@ -161,12 +161,12 @@ impl Calls {
         }
     }
 
-    /// Reports how an attempt ends that is no call: its run was not begun.
+    /// Queues the outcome of an attempt whose child run was not started.
     pub fn report(&mut self, ended: CallEnded) {
         self.ended.push_back(ended);
     }
 
-    /// A batch of ends was answered. Gives the attempts that are settled.
+    /// Handles the answer to a batch of outcomes. Returns the attempts that are settled.
     pub fn reported(&mut self, now: Now, batch: Vec<CallEnded>, answer: &Answer) -> Vec<AttemptKey> {
         self.is_reporting = false;
         match answer {
@@ -218,7 +218,7 @@ impl Calls {
         self.known.insert(key, known);
     }
 
-    /// Lets the next calls to a system begin. Who does not answer holds up nobody else's calls.
+    /// Starts a system's queued calls. Queues are separate, so an unresponsive system blocks no other.
     fn give_turns(&mut self, system: &str, ctx: &mut StepContext<'_>) {
         let Some(turns) = self.turns.get_mut(system) else {
             return;
@@ -240,7 +240,7 @@ impl Calls {
         }
     }
 
-    /// Breaks a call off where it is; true: the other side may have heard of it.
+    /// Aborts a call at any stage. Returns whether the receiver may have seen it.
     fn leave(&mut self, key: AttemptKey, ctx: &mut StepContext<'_>) -> bool {
         let Some(known) = self.known.get(&key) else {
             return false;
@@ -271,7 +271,7 @@ impl Calls {
     }
 }
 
-/// The end of a call that is to stop, or whose time was over before this leader knew of it.
+/// The outcome of a call that is cancelled, or that timed out before this leader saw it.
 fn unmade(call: &Assignment, was_sent: bool, now: Timestamp) -> Outcome {
     let is_late = call.answer_by.is_some_and(|by| by <= now);
     match was_sent {
@@ -281,7 +281,7 @@ fn unmade(call: &Assignment, was_sent: bool, now: Timestamp) -> Outcome {
     }
 }
 
-/// Whom a call goes to: a connection, a receiver of messages, or all that do the same.
+/// The queue key of a call: its connection, else its recipient, else its action.
 fn system_of(call: &Assignment) -> String {
     #[derive(Default, Deserialize)]
     struct Whom {

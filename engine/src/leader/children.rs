@@ -1,8 +1,8 @@
-//! The runs that steps of other runs ask for.
+//! Starts the child runs that `playbook` steps request.
 //!
-//! What is wanted is in the state, so a leader that is lost between drawing a run and proposing it loses nothing, and the
-//! state takes one run for each attempt, however many leaders propose one. A run that cannot be drawn, or that the state
-//! refuses though it is still wanted, ends its attempt with the reason.
+//! Requests are in the state, so nothing is lost if a leader fails between drafting a run and proposing it. The state
+//! accepts one run per attempt, however many leaders propose one. If a run cannot be drafted, or is refused while still
+//! requested, its attempt fails with the reason.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -15,17 +15,17 @@ use crate::id::{AttemptKey, RunId};
 use crate::plan::child::{Asked, not_begun, refused};
 use crate::state::State;
 
-/// Runs that are drawn at the same time: each may look at the whole fleet.
+/// The most runs drafted concurrently. Each draft may scan the whole fleet.
 const DRAWN_AT_ONCE_MAX: usize = 2;
 
 /// The attempts that ask for runs.
 #[derive(Debug, Default)]
 pub(super) struct Children {
-    /// Those for which something is under way.
+    /// Attempts that are being handled.
     known: BTreeSet<AttemptKey>,
-    /// Those whose run is to be drawn.
+    /// Attempts queued for drafting.
     waiting: VecDeque<AttemptKey>,
-    /// Those whose run is drawn again later, and when.
+    /// Attempts to draft again, by retry time.
     later: BTreeSet<(u64, AttemptKey)>,
     drawing: usize,
     drawn: Vec<(AttemptKey, Result<StartChild, Box<Outcome>>)>,
@@ -34,7 +34,7 @@ pub(super) struct Children {
 }
 
 impl Children {
-    /// Notes what a run asks for.
+    /// Queues a run's new requests for child runs.
     pub fn look(&mut self, run: RunId, state: &State) {
         for call in state.children_wanted(&run) {
             if self.known.insert(call.key) {
@@ -43,7 +43,7 @@ impl Children {
         }
     }
 
-    /// Draws and proposes. How an attempt ends that gets no run is reported with the calls.
+    /// Drafts and proposes child runs. An attempt that gets no run reports its outcome through `calls`.
     pub fn step(&mut self, calls: &mut Calls, ctx: &mut StepContext<'_>) {
         for (attempt, drawn) in std::mem::take(&mut self.drawn) {
             match drawn {
@@ -73,7 +73,7 @@ impl Children {
                 None => {
                     self.known.remove(&attempt);
                 }
-                // Results and cancels are always taken; what is new is not.
+                // A nearly full disk still accepts results and cancels, but no new runs.
                 Some(_) if !ctx.has_room => {
                     let why = "the disk of the leading coordinator is nearly full: no run is started";
                     calls.report(not_begun(attempt, *refused(&why)));
@@ -88,13 +88,13 @@ impl Children {
         }
     }
 
-    /// A run was drawn, or the end of its attempt.
+    /// Records a drafted run, or the attempt's outcome if there is no run.
     pub fn drawn(&mut self, attempt: AttemptKey, drawn: Result<StartChild, Box<Outcome>>) {
         self.drawing -= 1;
         self.drawn.push((attempt, drawn));
     }
 
-    /// The run of an attempt was proposed. True: nothing is under way for the attempt any more.
+    /// Handles the answer to a proposed child run. Returns true if the attempt is no longer tracked.
     pub fn answered(&mut self, now: Now, attempt: AttemptKey, answer: Answer) -> bool {
         match answer {
             Answer::Reply(Reply::Refused(why)) => {
@@ -113,12 +113,12 @@ impl Children {
         }
     }
 
-    /// Nothing is under way for the attempt any more; false: nothing was.
+    /// Stops tracking an attempt. Returns whether it was tracked.
     pub fn forget(&mut self, attempt: AttemptKey) -> bool {
         self.known.remove(&attempt)
     }
 
-    /// When a run is drawn again.
+    /// When the next draft is retried.
     pub fn next_wake_ms(&self) -> Option<u64> {
         self.later.first().map(|(at, _)| *at)
     }

@@ -1,7 +1,7 @@
-//! What triggers set off becomes runs.
+//! Turns trigger firings into runs.
 //!
-//! One after another. Playbooks take turns, so that a storm of one holds up no other; of each the order is that in which
-//! its runs were set off, for an earlier run may be in a later one's way.
+//! Firings are handled one at a time. Playbooks take turns, so a storm on one blocks no other. Each playbook's firings
+//! keep their order, because an earlier run may conflict with a later one.
 
 use super::proposals::{Purpose, StepContext};
 use super::{Answer, BUSY_PAUSE_MS, DRAW_PAUSE_MS, Notice, Now, Output, ROOM_PAUSE_MS, RunRequest};
@@ -11,13 +11,13 @@ use crate::error::Refusal;
 use crate::limits::{ACTIVE_RUNS_MAX, MESSAGE_BYTES_MAX, RUNS_FOR_PEOPLE};
 use crate::plan::fired::Asked;
 
-/// How often a run is drawn that the state refuses: what it was drawn from may have changed meanwhile.
+/// The most drafts of a run that the state refuses. A retry helps if the state changed during the draft.
 const TRIES_MAX: u32 = 3;
 
-/// The firing that is at work, and whose turn was last.
+/// The current firing, and the round-robin position.
 #[derive(Debug, Default)]
 pub(super) struct Firings {
-    /// There may be a next one.
+    /// More firings may be pending.
     may_be_more: bool,
     /// The playbook that had the last turn.
     last: String,
@@ -34,15 +34,15 @@ struct Current {
 
 #[derive(Debug)]
 enum Stage {
-    /// Its run is to be drawn, not before this time.
+    /// The run is to be drafted, not before this time.
     Draw(u64),
-    /// It is being drawn.
+    /// The run is being drafted.
     Drawing,
-    /// It is to be proposed.
+    /// The run is ready to propose.
     Drawn(Box<StartRun>),
-    /// There is no run, for this reason: that is to be proposed, not before this time.
+    /// No run can start, for this reason. Propose `NotFired`, not before this time.
     NoRun(String, u64),
-    /// The run is proposed (None), or that there is none and why.
+    /// A proposal is in flight: the run (None), or `NotFired` with this reason.
     Proposed(Option<String>),
 }
 
@@ -71,7 +71,7 @@ impl Firings {
             let firing = current.firing;
             match std::mem::replace(&mut current.stage, Stage::Drawing) {
                 Stage::Draw(at) if at <= now_ms => {
-                    // Results and cancels are always taken; what is new waits for room, and leaves some to people.
+                    // Unlike results and cancels, new runs wait for capacity. Some is reserved for operators.
                     let active = ctx.state.runs_active() + RUNS_FOR_PEOPLE;
                     if !ctx.has_room || ctx.state.emergency_stop().is_some() || active >= ACTIVE_RUNS_MAX {
                         current.stage = Stage::Draw(now_ms + ROOM_PAUSE_MS);
@@ -111,7 +111,7 @@ impl Firings {
         }
     }
 
-    /// The run of a firing was drawn, or cannot be.
+    /// Records the result of drafting a firing's run.
     pub fn drawn(&mut self, firing: u64, drawn: Result<StartRun, String>) {
         if let Some(current) = self.current.as_mut().filter(|current| current.firing == firing) {
             current.stage = match drawn {
@@ -121,14 +121,14 @@ impl Firings {
         }
     }
 
-    /// What was proposed of the firing was answered.
+    /// Handles the answer to the current firing's proposal.
     pub fn answered(&mut self, now: Now, answer: Answer) {
         let Some(current) = &mut self.current else { return };
         let Stage::Proposed(no_run) = &mut current.stage else {
             return;
         };
         let refused = match (answer, no_run.take()) {
-            // Refused only when it is over already.
+            // `NotFired` is refused only if the firing is already resolved.
             (Answer::Reply(_), Some(_)) => return self.next(),
             (Answer::Again | Answer::TooLarge(_), Some(why)) => {
                 current.stage = Stage::NoRun(why, now.monotonic_ms + BUSY_PAUSE_MS);
@@ -156,7 +156,7 @@ impl Firings {
         self.may_be_more = true;
     }
 
-    /// When the pause of the firing at work is over.
+    /// When the current firing's backoff ends.
     pub fn next_wake_ms(&self) -> Option<u64> {
         match &self.current.as_ref()?.stage {
             Stage::Draw(at) | Stage::NoRun(_, at) => Some(*at),
@@ -165,7 +165,7 @@ impl Firings {
     }
 }
 
-/// A reason that the state takes.
+/// Truncates a reason to the length that the state accepts.
 fn short(why: &str) -> &str {
     &why[..why.floor_char_boundary(MESSAGE_BYTES_MAX)]
 }

@@ -1,6 +1,6 @@
 //! The long lists that the leader has loaded or is loading, within [`LEADER_LISTS_BYTES_MAX`].
 //!
-//! A run gets room for all the lists that one look misses, or for none. So runs never wait for each other in a circle.
+//! A run reserves memory for all the lists that one planning pass lacks, or for none, so runs cannot deadlock.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ use crate::lists::{List, ListError, ListId, ListRequest};
 use crate::planner::{ListState, decisions_of};
 use crate::state::State;
 
-/// How long a loaded list waits for the other lists of its run, so that one look covers many.
+/// How long a loaded list waits for the other lists of its run, so that one planning pass covers many.
 const GATHER_MS: u64 = 250;
 /// The pause before a run asks for room again.
 const ROOM_PAUSE_MS: u64 = 1_000;
@@ -28,7 +28,7 @@ pub(super) struct ListCache {
 #[derive(Debug, Default)]
 struct RunLists {
     slots: BTreeMap<ListId, Slot>,
-    /// The run's last look waited for lists that have room. Its lists are not evicted.
+    /// The run's last planning pass waited for lists with reserved memory. Its lists are not evicted.
     is_waiting: bool,
     /// When the run is looked at again.
     wake_at_ms: Option<u64>,
@@ -58,7 +58,7 @@ impl ListCache {
             self.load(run, missing, ctx);
         } else if let Some(lists) = self.runs.get_mut(&run) {
             lists.is_waiting = false;
-            // Its readers have failed. The next reader gets a new try.
+            // The readers of an unavailable list have failed. Forget the error, so the next reader retries.
             lists
                 .slots
                 .retain(|_, slot| !matches!(slot.loaded, Some(Err(ListError::Unavailable(_)))));

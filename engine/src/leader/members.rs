@@ -1,4 +1,4 @@
-//! Sessions of nodes that are gone: they are closed in the nodes' name, so that their agents count as away.
+//! Closes the sessions of unreachable nodes on their behalf, so that their agents count as offline.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,11 +11,11 @@ use crate::id::NodeId;
 /// Sessions that one command closes.
 const CLOSED_AT_ONCE_MAX: usize = 1_000;
 
-/// The members that are not heard of.
+/// Tracks unresponsive members.
 #[derive(Debug)]
 pub(super) struct Members {
     lost_ms: u64,
-    /// Since when.
+    /// When each member fell silent.
     silent: BTreeMap<NodeId, u64>,
     /// Those whose sessions are being closed.
     closing: BTreeSet<NodeId>,
@@ -76,7 +76,7 @@ impl Members {
 
     pub fn closed(&mut self, node: NodeId, answer: &Answer) {
         self.closing.remove(&node);
-        // There may be more. What found no room is tried again when the members are reported next.
+        // More sessions may remain. A failed proposal is retried on the next report of silent members.
         self.may_be_lost |= matches!(answer, Answer::Reply(reply) if !matches!(reply, Reply::Refused(_)));
     }
 }

@@ -1,19 +1,19 @@
-//! The leader as a machine without IO: what only the leading coordinator decides, for one term.
+//! The leader's logic for one term, as a state machine without IO.
 //!
-//! Its shell reports what happened ([`Leader::handle`]), lets it look at the state ([`Leader::step`]), does what it asks
-//! for ([`Output`]), and calls it again when something has happened or [`Leader::next_wake_ms`] is over. The coordinator, the
-//! simulation, the tests of playbooks and the golden scripts are such shells.
+//! A shell feeds it inputs ([`Leader::handle`]), runs it against the state ([`Leader::step`]) and performs each
+//! [`Output`]. The shell calls it again on new input, or after [`Leader::next_wake_ms`]. The shells are the
+//! coordinator, the simulation, playbook tests and the golden scripts.
 //!
-//! - `work`: planner and timers: decisions about runs that changed, and a tick when a deadline has come.
+//! - `work`: the planner and timers, which decide about changed runs and tick when a deadline is due.
 //! - `lists`: the long lists that expressions read.
 //! - `calls`: tasks that run on no host.
-//! - `children`, `firings`: the runs that steps and triggers ask for; [`RunRequest`] is how they are drawn.
+//! - `children`, `firings`: the runs that steps and triggers request, drafted through [`RunRequest`].
 //! - `calendar`: when schedules are due.
-//! - `members`: sessions of nodes that are gone.
+//! - `members`: sessions of unreachable nodes.
 //!
-//! Nothing here is stored. What is outstanding is in the state, so the next leader finds it there, and the state takes
-//! every result once, however many leaders propose it. With [`Fault::ForgetAnswers`] it forgets proposals whose
-//! answer was lost: the simulation must catch that.
+//! Nothing here is persisted. Outstanding work is in the state, where the next leader finds it. The state accepts each
+//! result once, however many leaders propose it. With [`Fault::ForgetAnswers`] the leader drops proposals whose answer
+//! was lost, a planted bug that the simulation must catch.
 
 mod calendar;
 mod calls;
@@ -46,9 +46,9 @@ use work::Work;
 
 pub use request::{BoundRequest, Drawn, RequestId, RunRequest};
 
-/// The pause before something is proposed again that found no room, or whose outcome is unknown.
+/// The backoff before retrying a proposal that met backpressure, or whose outcome is unknown.
 const BUSY_PAUSE_MS: u64 = 10;
-/// The pause before a run is drawn again whose proposal found no room: drawing it costs more than proposing it.
+/// The backoff before redrafting a run after backpressure. It is longer because drafting costs more than proposing.
 const DRAW_PAUSE_MS: u64 = 250;
 /// The pause before the leader looks again whether new runs may start.
 const ROOM_PAUSE_MS: u64 = 1_000;
@@ -56,24 +56,23 @@ const ROOM_PAUSE_MS: u64 = 1_000;
 /// The time, as the leader's node knows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Now {
-    /// Milliseconds on a clock that only goes forward: for pauses and for how long something takes.
+    /// Milliseconds on a monotonic clock, for backoffs and timeouts.
     pub monotonic_ms: u64,
     /// The cluster's time: for deadlines and schedules.
     pub wall: Timestamp,
 }
 
-/// How a term begins.
+/// The leader's settings for one term.
 #[derive(Clone, Debug, Default)]
 pub struct Settings {
     /// Proposed before anything else if the cluster does not exist yet.
     pub founding: Option<Command>,
-    /// While runs are active, so long passes before anything is planned or times out: agents that lost their node with the
-    /// old leader first say what they are at.
+    /// If runs are active, planning and deadlines wait this long at the start of the term. Agents of the old leader's
+    /// node can then reconnect and report their progress first.
     pub grace_ms: u64,
-    /// Sessions of a node that is not heard of for this long are closed in its name.
+    /// The leader closes the sessions of a node that is silent for this long.
     pub node_lost_ms: u64,
-    /// The runs that steps ask for are not drawn: the shell is asked for their ends, as it is for those of calls. So a
-    /// test of a playbook stands in for the playbooks that it begins.
+    /// Treat child runs as calls, whose outcomes the shell supplies. Playbook tests use this to fake sub-playbooks.
     pub runs_are_calls: bool,
 }
 
@@ -92,17 +91,17 @@ pub enum Input<'a> {
     Answered(ProposalId, Answer),
     /// A call ended by itself.
     Called(CallEnded),
-    /// A run was drawn, or cannot be.
+    /// Drafting a run finished or failed.
     Drawn(Box<Drawn>),
     /// A long list was loaded, or cannot be.
     Loaded(ListId, Result<List, ListError>),
-    /// The members that are not heard of now. Reported again and again, whether it changed or not.
+    /// The members that are currently unresponsive. Reported periodically, even if unchanged.
     Silent(BTreeSet<NodeId>),
     /// Whether this node's disk has room for new runs.
     Room(bool),
 }
 
-/// What became of a proposal.
+/// The result of a proposal.
 #[derive(Debug)]
 pub enum Answer {
     /// It was committed, and the state replied.
@@ -118,60 +117,60 @@ pub enum Answer {
 pub enum Output {
     /// Propose this in the leader's name, and report the answer.
     Propose(ProposalId, Command),
-    /// Carry this call out, and report its end.
+    /// Make this call, and report its outcome.
     Call(Assignment),
-    /// Break this call off. Its end is not reported.
+    /// Abort this call, and report no outcome.
     Abort(AttemptKey),
-    /// Draw this run, and report it.
+    /// Draft this run, and report the result.
     Draft(Box<RunRequest>),
     /// Load this long list, and report the result within a bounded time.
     Load(Box<ListRequest>),
-    /// Tell people.
+    /// Notify operators.
     Notice(Notice),
 }
 
-/// What people should know of the leader's work.
+/// A message from the leader to operators.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Notice {
     /// Something that a person should look at.
     #[error("ALARM: {0}")]
     Alarm(String),
-    /// The state refused what only a broken leader proposes.
+    /// The state refused a command that it should always accept. This indicates a bug in the leader.
     #[error("the state refused what its leader proposed: {0}")]
     Refused(String),
     /// Something did not fit a log entry.
     #[error("a command of the leader does not fit a log entry: {0}")]
     TooLarge(String),
-    /// A firing of a trigger becomes no run.
+    /// A trigger fired, but started no run.
     #[error("a trigger fired, but no run was started (firing {firing}): {why}")]
     NotFired {
-        /// Which.
+        /// The firing's id.
         firing: u64,
-        /// Why.
+        /// Why no run was started.
         why: String,
     },
     /// A long list is invalid or unavailable.
     #[error("run {} cannot read the long list {}: {why}", list.task.run, list.sha256)]
     ListNotLoaded {
-        /// Which.
+        /// The list's id.
         list: ListId,
-        /// Why not.
+        /// Why loading failed.
         why: ListError,
     },
     /// A node is gone.
     #[error("node {} is unreachable: closing its {sessions} agent sessions", node.0)]
     NodeLost {
-        /// Which.
+        /// The node's id.
         node: NodeId,
-        /// How many of them at this time.
+        /// The number of sessions closed in this batch.
         sessions: usize,
     },
-    /// A schedule that compiled when it was published: this build knows another calendar.
+    /// This build cannot parse a schedule that compiled when it was published.
     #[error("the schedule of trigger {trigger} cannot be read: {why}")]
     Schedule {
-        /// Which.
+        /// The schedule's trigger.
         trigger: TriggerId,
-        /// Why not.
+        /// The parse error.
         why: String,
     },
 }
@@ -191,7 +190,7 @@ pub struct Leader {
     members: Members,
     /// Runs whose calls and children are to be looked at.
     changed: BTreeSet<RunId>,
-    /// Everything is to be looked at.
+    /// The next step must rescan the whole state.
     look_at_all: bool,
     has_room: bool,
     notices: Vec<Notice>,
@@ -223,7 +222,7 @@ impl Leader {
         }
     }
 
-    /// Notes what happened. What follows from it comes out of the next [`Leader::step`].
+    /// Records an input. The next [`Leader::step`] returns the resulting outputs.
     pub fn handle(&mut self, now: Now, input: Input<'_>) {
         match input {
             Input::Applied(effects) => self.note(effects),
@@ -250,7 +249,7 @@ impl Leader {
         }
     }
 
-    /// Looks at the state, and says what to do now.
+    /// Reads the state, and returns the work for the shell to do now.
     pub fn step(&mut self, state: &State, now: Now) -> Vec<Output> {
         let now = Now {
             wall: now.wall.max(state.now()),
@@ -291,8 +290,7 @@ impl Leader {
         outputs
     }
 
-    /// After how many milliseconds [`Leader::step`] has something to do although nothing happened; None: only after
-    /// something happens.
+    /// Milliseconds until [`Leader::step`] has work without new input. None: no timer is pending.
     pub fn next_wake_ms(&self, state: &State, now: Now) -> Option<u64> {
         let wall = now.wall.max(state.now());
         let founding = self.founding.as_ref().filter(|_| state.cluster().is_none());
@@ -362,7 +360,7 @@ impl Leader {
             }
             Purpose::Child(attempt) => {
                 if self.children.answered(now, attempt, answer) {
-                    // What changed meanwhile was not looked at for this attempt.
+                    // Changes to this attempt were ignored while its proposal was in flight.
                     self.changed.insert(attempt.task.run);
                 }
             }

@@ -1,4 +1,4 @@
-//! What is proposed and not answered yet, and what for.
+//! Tracks unanswered proposals and their purposes.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +29,7 @@ pub(super) enum Purpose {
 }
 
 impl Purpose {
-    /// A refusal means that something is wrong here; the others may be refused because the state moved on.
+    /// Whether a refusal indicates a bug. Other proposals may be refused because the state has changed.
     pub fn is_never_refused(&self) -> bool {
         match self {
             Purpose::Found(_)
@@ -55,7 +55,7 @@ impl Proposals {
     }
 }
 
-/// What a part of the leader has at hand in one step.
+/// The context that the leader's components share during one step.
 pub(super) struct StepContext<'a> {
     pub state: &'a State,
     pub now: Now,

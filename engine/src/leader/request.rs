@@ -1,7 +1,7 @@
-//! A run that a step or a trigger asks for, on its way to being drawn.
+//! The stages of drafting a run that a step or a trigger requests.
 //!
-//! Compiling a playbook and drawing a plan take a while, and the log must be applied meanwhile. So a shell does
-//! [`RunRequest::bind`] without the state, [`BoundRequest::ground`] with it, and [`BoundRequest::draw`] without it again.
+//! Compiling and planning are slow, and must not block applying the log. So a shell holds the state only for
+//! [`BoundRequest::ground`], and not for [`RunRequest::bind`] before it or [`BoundRequest::draw`] after it.
 
 use crate::command::{Outcome, StartChild, StartRun};
 use crate::id::{AttemptKey, RunId};
@@ -17,7 +17,7 @@ pub enum RunRequest {
     Firing(fired::Asked),
 }
 
-/// That, with its playbook compiled and its inputs bound.
+/// A request with its playbook compiled and its inputs bound.
 #[derive(Debug)]
 pub enum BoundRequest {
     /// By an attempt of a `playbook` step.
@@ -26,7 +26,7 @@ pub enum BoundRequest {
     Firing(u64, fired::Bound),
 }
 
-/// What became of a request.
+/// The result of drafting a run.
 #[derive(Clone, Debug)]
 pub enum Drawn {
     /// The run of an attempt, or how the attempt ends without one.
@@ -45,7 +45,7 @@ pub enum RequestId {
 }
 
 impl RequestId {
-    /// The request could not be worked on at all.
+    /// The result for a request that could not be processed at all.
     pub fn not_drawn(self, why: &str) -> Drawn {
         match self {
             RequestId::Child(attempt) => Drawn::Child(attempt, Err(child::refused(&why))),
@@ -55,7 +55,7 @@ impl RequestId {
 }
 
 impl RunRequest {
-    /// Its name.
+    /// The request's id.
     pub fn id(&self) -> RequestId {
         match self {
             RunRequest::Child(asked) => RequestId::Child(asked.attempt()),
@@ -63,10 +63,10 @@ impl RunRequest {
         }
     }
 
-    /// Compiles the playbook and binds its inputs. Takes as long as the text is large.
+    /// Compiles the playbook and binds its inputs. The cost grows with the size of the text.
     ///
     /// # Errors
-    /// There is no such run.
+    /// The request's final result, if it starts no run.
     pub fn bind(self) -> Result<BoundRequest, Box<Drawn>> {
         match self {
             RunRequest::Child(asked) => {
@@ -82,7 +82,7 @@ impl RunRequest {
         }
     }
 
-    /// All of it at once, for who has the state to itself.
+    /// Runs all stages at once, for callers that do not share the state.
     pub fn draw(self, state: &State, run: RunId) -> Drawn {
         match self.bind() {
             Ok(bound) => {
@@ -95,7 +95,7 @@ impl RunRequest {
 }
 
 impl BoundRequest {
-    /// Copies the part of the cluster that the plan is drawn on.
+    /// Copies the part of the state that planning reads.
     pub fn ground(&self, state: &State) -> Ground {
         match self {
             BoundRequest::Child(_, bound) => bound.ground(state),
@@ -103,7 +103,7 @@ impl BoundRequest {
         }
     }
 
-    /// Draws the plan. Takes as long as the fleet is large. `run`: the id of the new run.
+    /// Builds the plan for the new run with id `run`. The cost grows with the size of the fleet.
     pub fn draw(self, ground: &Ground, run: RunId) -> Drawn {
         match self {
             BoundRequest::Child(attempt, bound) => Drawn::Child(attempt, bound.draw(ground, run)),

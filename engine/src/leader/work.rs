@@ -10,7 +10,7 @@ use crate::planner::Planner;
 use crate::state::State;
 use crate::time::Timestamp;
 
-/// A deadline that its tick did not move is not ticked at again before this.
+/// The pause before another tick for a deadline that the last tick did not clear.
 const TICK_PAUSE_MS: u64 = 50;
 /// The pause after a plan that does not fit an entry: the next one would not either.
 const TOO_LARGE_PAUSE_MS: u64 = 1_000;
@@ -28,7 +28,7 @@ pub(super) struct Work {
     is_ticking: bool,
     /// The deadline of the last tick.
     ticked_at: Option<Timestamp>,
-    /// The same deadline is not ticked at again, and none is before the term's grace is over.
+    /// The earliest time to tick again for the same deadline. Initially the end of the term's grace period.
     tick_after_ms: u64,
     grace_until_ms: u64,
 }

@@ -1,9 +1,9 @@
-//! The run that a `playbook` step asks for: which version, with which inputs, on which hosts; or how its attempt ends without.
+//! Plans the child run of a `playbook` step: its version, inputs and hosts.
 //!
-//! [`Asked::of`] copies what is asked for out of the state, [`Asked::bind`] compiles and binds it, [`Bound::draw`] draws
-//! its plan. They are apart so that the state is not held while a playbook is compiled or a plan drawn; [`child`] does all
-//! of it at once. Whatever goes wrong is how the attempt ends, with a code that playbooks can go by. Where people had the run of
-//! an attempt before tried again, and it succeeded, that is the end of this attempt too: nothing is done twice.
+//! [`Asked::of`] copies the request out of the state, [`Asked::bind`] compiles and binds it, and [`Bound::draw`] builds
+//! the plan. The stages are separate so that compiling and planning do not hold the state; [`child`] runs them all. Any
+//! error becomes the attempt's outcome, with a code that playbooks can match on. If an operator retried an earlier
+//! attempt's child run and it succeeded, this attempt reuses its result, so no work is done twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use crate::state::life::error;
 use crate::state::runs::RunStatus;
 use crate::state::{Run, State};
 
-/// Where a playbook is found that a step names.
+/// The playbook that a step names, compiled or as text.
 #[derive(Clone, Debug)]
 pub(crate) enum Source {
     /// It is compiled already.
@@ -32,7 +32,7 @@ pub(crate) enum Source {
     Text(Arc<str>),
 }
 
-/// What an attempt asks for, copied.
+/// An attempt's request for a child run, copied out of the state.
 #[derive(Clone, Debug)]
 pub struct Asked {
     attempt: AttemptKey,
@@ -40,15 +40,15 @@ pub struct Asked {
     given: Arc<str>,
     config: Arc<Value>,
     requester: String,
-    /// Nobody has seen the plan of the run that asks.
+    /// Nobody reviewed the parent run's plan.
     unattended: bool,
-    /// The hosts of the run that asks: where results decide, its run acts on no others.
+    /// The parent run's hosts, if task results determine the inputs. The child may then act only on these.
     within: Option<BTreeSet<AgentId>>,
-    /// The run of an attempt before that has succeeded since then.
+    /// An earlier attempt's child run that has since succeeded.
     done: Option<Done>,
 }
 
-/// What a run did that has succeeded.
+/// The result of a successful child run.
 #[derive(Clone, Debug)]
 struct Done {
     manifest: Arc<Manifest>,
@@ -56,7 +56,7 @@ struct Done {
     outputs: Arc<Value>,
 }
 
-/// That, compiled and with its inputs bound.
+/// A request with its playbook compiled and its inputs bound.
 #[derive(Debug)]
 pub struct Bound {
     asked: Asked,
@@ -69,10 +69,10 @@ impl Asked {
         self.attempt
     }
 
-    /// What this attempt asks for; None: nothing any more.
+    /// Copies the attempt's request. None: it no longer needs a child run.
     ///
     /// # Errors
-    /// How the attempt ends that asks for something which there is not.
+    /// The attempt's outcome, if the playbook is not published or the nesting is too deep.
     pub fn of(state: &State, attempt: AttemptKey) -> Option<Result<Asked, Box<Outcome>>> {
         let run = state.wants_child(&attempt).ok()?;
         let step = attempt.task.step;
@@ -99,8 +99,8 @@ impl Asked {
             )));
         };
         let hosts = || run.targets.values().flatten().cloned().collect();
-        // What began from its start, or whose run did not come to what was expected, asks for another one. Attempts since then may
-        // have begun none.
+        // A task that started over, or whose child missed the expectation, needs a new run. Otherwise use the last
+        // child, because later attempts may have started none.
         let error = run.task(step, attempt.task.item).error.as_deref();
         let goes_on = error.is_some_and(|why| why.code != EXPECTATION);
         let before = state.children_of_task(attempt.task).last();
@@ -117,10 +117,10 @@ impl Asked {
         }))
     }
 
-    /// Compiles the playbook, and binds its inputs. Takes as long as the text is large.
+    /// Compiles the playbook and binds its inputs. The cost grows with the size of the text.
     ///
     /// # Errors
-    /// How the attempt ends, if it does not compile any more, does not take the inputs, or if a run before has done just this.
+    /// The attempt's outcome, if the playbook no longer compiles, rejects the inputs, or already succeeded with them.
     pub fn bind(self) -> Result<Bound, Box<Outcome>> {
         let manifest = self
             .source
@@ -153,7 +153,7 @@ impl Done {
 }
 
 impl Bound {
-    /// The part of the cluster that it is drawn on.
+    /// Copies the part of the state that planning reads.
     pub fn ground(&self, state: &State) -> Ground {
         let line = state.line_of(self.asked.attempt.task.run);
         let scope = state.scope_below(self.asked.attempt.task.run);
@@ -163,7 +163,7 @@ impl Bound {
             .unattended(self.asked.unattended)
     }
 
-    /// Draws its plan: the command that starts it.
+    /// Builds the plan, and returns the command that starts it.
     ///
     /// # Errors
     /// How the attempt ends, if there can be no such run.
@@ -207,7 +207,7 @@ impl Source {
     }
 }
 
-/// The command that starts what this attempt asks for, as the state is; None: it asks for nothing any more.
+/// Builds the command that starts an attempt's child run. None: the attempt no longer needs one.
 ///
 /// # Errors
 /// How the attempt ends instead.
@@ -220,7 +220,7 @@ pub fn child(state: &State, attempt: AttemptKey, run: RunId) -> Option<Result<St
     Some(bound.draw(&ground, run))
 }
 
-/// The end of an attempt for which no run is begun.
+/// The report for an attempt that starts no run.
 pub fn not_begun(attempt: AttemptKey, end: Outcome) -> CallEnded {
     CallEnded {
         key: attempt,
@@ -228,7 +228,7 @@ pub fn not_begun(attempt: AttemptKey, end: Outcome) -> CallEnded {
     }
 }
 
-/// The end of an attempt that the cluster does not let begin a run.
+/// The outcome of an attempt whose child run the cluster refuses.
 pub fn refused(why: &impl ToString) -> Box<Outcome> {
     failed(REFUSED, why.to_string())
 }
@@ -241,8 +241,8 @@ fn failed(code: &str, why: String) -> Box<Outcome> {
     })
 }
 
-/// A playbook that a step of a run names, the newest where it names no version: the run's own is the one that it follows,
-/// published or not.
+/// Finds the playbook that a step names, by default its newest version. A reference to the run's own playbook and
+/// version uses the run's manifest, published or not.
 pub(crate) fn source(state: &State, run: Option<&Run>, name: &str, version: Option<u32>) -> Option<Source> {
     let published = state.playbooks().get(name, version);
     let asked = version.or(published.map(|published| published.version));
@@ -258,13 +258,13 @@ pub(crate) fn source(state: &State, run: Option<&Run>, name: &str, version: Opti
     })
 }
 
-/// What a playbook that a step names does at worst. What is not known may do anything.
+/// The worst-case impact of a named playbook. An unknown playbook has the highest impact.
 pub(crate) fn impact_of(state: &State, run: &Run, name: &str, version: Option<u32>) -> Impact {
     let manifest = source(state, Some(run), name, version).and_then(|source| source.manifest().ok());
     manifest.map_or(Impact::Configure, |manifest| worst(&manifest))
 }
 
-/// What a playbook does at worst; one that begins others may do anything.
+/// The worst-case impact of a playbook. One that starts other playbooks has the highest impact.
 pub(crate) fn worst(manifest: &Manifest) -> Impact {
     let steps = manifest.steps.iter().chain(&manifest.finally);
     steps
@@ -273,8 +273,8 @@ pub(crate) fn worst(manifest: &Manifest) -> Impact {
         .unwrap_or(Impact::Observe)
 }
 
-/// Where hosts' answers decide the inputs of a run, it acts above `collect` only on hosts that the run above it was
-/// planned, and shown, with: what a host says decides nothing else.
+/// If hosts' results determine a child's inputs, it may act above `collect` only on hosts in the parent's plan. A host
+/// therefore cannot widen the targets through its results.
 fn stays_within(
     manifest: &Manifest,
     targets: &BTreeMap<String, Vec<AgentId>>,

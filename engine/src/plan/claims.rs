@@ -1,4 +1,4 @@
-//! What a planned run claims: evaluated where the plan is drawn.
+//! Evaluates a run's claims (concurrency key and locks) at planning time.
 
 use std::collections::BTreeSet;
 
@@ -57,7 +57,7 @@ pub(super) fn claims_of(
     })
 }
 
-/// Names the inputs, where some of them may be left out.
+/// Hashes the requested inputs, if the playbook may drop some of them.
 pub(super) fn asked(manifest: &Manifest, inputs: &Value) -> Option<Digest> {
     drops(manifest).then(|| {
         let mut hash = Bound::new("cordon inputs 1");
@@ -71,7 +71,7 @@ fn drops(manifest: &Manifest) -> bool {
     lock.is_some_and(|lock| lock.on_conflict == OnLocked::DropItem)
 }
 
-/// Leaves out of the inputs what other runs hold, where the playbook says so, and gives what that was.
+/// Drops input values that other runs have locked, if the playbook opts in. Returns the dropped values.
 ///
 /// # Errors
 /// When nothing is left.

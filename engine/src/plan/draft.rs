@@ -1,7 +1,8 @@
 //! Turns a request for a run into a plan. Operators, triggers and parent runs all use it.
 //!
-//! [`Draft::bind`] needs no state and takes as long as the playbook is large, [`Draft::ground`] copies what the plan reads of
-//! the state, and [`Draft::draw`] takes as long as the fleet is large. They are apart so that the state is not held meanwhile.
+//! [`Draft::bind`] needs no state, and its cost grows with the playbook. [`Draft::ground`] copies the state that the
+//! plan reads. The cost of [`Draft::draw`] grows with the fleet. The stages are separate so that the slow ones do not
+//! hold the state.
 
 use std::collections::BTreeSet;
 
@@ -32,7 +33,7 @@ impl Draft {
     /// Binds the inputs that are given.
     ///
     /// # Errors
-    /// What is wrong with them: all problems.
+    /// Every problem with the inputs.
     pub fn bind(manifest: Manifest, given: &Value, config: Value) -> Result<Draft, Problems> {
         let inputs = playbook::bind_inputs(&manifest, given)?;
         let named = playbook::named_hosts(&manifest, &inputs, &config);
@@ -72,14 +73,14 @@ impl Draft {
         Draft { event, group, ..self }
     }
 
-    /// Copies the part of the cluster that the plan is drawn on. `but_for`: see [`Ground::of`].
+    /// Copies the part of the state that planning reads. For `but_for`, see [`Ground::of`].
     pub fn ground(&self, state: &State, but_for: &BTreeSet<RunId>) -> Ground {
         Ground::of(state, self.named.as_ref(), but_for)
             .with_playbooks(state, &self.manifest)
             .because(self.event.clone(), self.group.clone())
     }
 
-    /// Draws the plan. `requester`: who would start it.
+    /// Builds the plan. `requester` is the person who would start the run.
     ///
     /// # Errors
     /// Why there can be no such run.

@@ -1,7 +1,8 @@
-//! The run that a firing of a trigger asks for, or why there is none.
+//! Plans the run for a trigger's firing.
 //!
-//! [`Asked::of`] copies what is needed out of the state, [`Asked::bind`] compiles the playbook and takes its inputs from
-//! what set it off, [`Bound::draw`] draws the plan: apart, so that the state is not held meanwhile. [`fired`] does it all.
+//! [`Asked::of`] copies the request out of the state, [`Asked::bind`] compiles the playbook and derives its inputs from
+//! the events, and [`Bound::draw`] builds the plan. The stages are separate so that the slow ones do not hold the
+//! state. [`fired`] runs them all.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -20,7 +21,7 @@ use crate::sources::parsed;
 use crate::state::State;
 use crate::state::triggers::Firing;
 
-/// What a firing asks for, copied.
+/// A firing's request for a run, copied out of the state.
 #[derive(Clone, Debug)]
 pub struct Asked {
     firing: Firing,
@@ -29,7 +30,7 @@ pub struct Asked {
     config: Value,
 }
 
-/// That, compiled and with its inputs bound.
+/// A request with its playbook compiled and its inputs bound.
 #[derive(Debug)]
 pub struct Bound {
     firing: u64,
@@ -44,7 +45,7 @@ impl Asked {
         self.firing.id
     }
 
-    /// What this firing asks for; None: it is over.
+    /// Copies the firing's request. None: the firing is no longer pending.
     ///
     /// # Errors
     /// Why there can be no such run.
@@ -65,7 +66,7 @@ impl Asked {
         })
     }
 
-    /// Compiles the playbook and binds its inputs. Takes as long as the text is large.
+    /// Compiles the playbook and binds its inputs. The cost grows with the size of the text.
     ///
     /// # Errors
     /// Why there can be no such run.
@@ -108,12 +109,12 @@ impl Asked {
 }
 
 impl Bound {
-    /// The part of the cluster that it is drawn on.
+    /// Copies the part of the state that planning reads.
     pub fn ground(&self, state: &State) -> Ground {
         self.draft.ground(state, &BTreeSet::new())
     }
 
-    /// Draws its plan: the command that starts it.
+    /// Builds the plan, and returns the command that starts it.
     ///
     /// # Errors
     /// Why there can be no such run.
@@ -135,7 +136,7 @@ impl Bound {
     }
 }
 
-/// The command that starts what this firing asks for, as the state is; None: it is over.
+/// Builds the command that starts a firing's run. None: the firing is no longer pending.
 ///
 /// # Errors
 /// Why there can be no such run.

@@ -1,4 +1,4 @@
-//! Whom a plan will meet: the people that a gate, or a question, waits for.
+//! Predicts a plan's gates and questions, and who can answer them.
 
 use playbook::eval::{Scope, as_written, steps_taken};
 use playbook::manifest::{Gate, Kind, OnExpiry, Over, Step};
@@ -12,39 +12,39 @@ use crate::planner::target_value;
 use crate::sources::Sources;
 use crate::two_people::{is_critical, why_two, why_two_of_run};
 
-/// People who will be asked.
+/// A gate or question in a plan.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PlannedGate {
     /// A form to fill in (`ask`), not an approval.
     pub is_question: bool,
-    /// For which tasks they are asked, as it was written; None: for all.
+    /// The gate's condition as written. None: the gate applies to all tasks.
     pub when: Option<String>,
-    /// How many tasks wait as things are; None: only the run can tell.
+    /// How many tasks would wait now. None: known only at run time.
     pub waits: Option<usize>,
-    /// Of how many, at most; None: only the run can tell.
+    /// The most tasks that may act. None: known only at run time.
     pub of: Option<usize>,
     /// Who may answer: whoever holds one of these roles.
     pub roles: Vec<String>,
-    /// How many different people must, with what the rule for critical hosts and large shares adds as things are.
+    /// The number of distinct approvers, after applying the rule for critical hosts and large shares of the fleet.
     pub quorum: u32,
-    /// Why more than the playbook asks for.
+    /// Why the quorum is higher than the playbook's.
     pub why: Option<String>,
-    /// How long they have.
+    /// The time allowed for answers.
     pub expires_ms: u64,
-    /// What then.
+    /// The behaviour on expiry.
     pub on_expiry: OnExpiry,
-    /// The roles that are asked then as well.
+    /// The roles added on escalation.
     pub escalate_to: Vec<String>,
-    /// Who starts the run may not answer.
+    /// The requester may not answer.
     pub not_requester: bool,
-    /// The operators who can answer as things are, in order.
+    /// The operators who can answer now, sorted.
     pub people: Vec<String>,
-    /// The operators who can besides, once others are asked.
+    /// The additional operators who can answer after escalation.
     pub people_later: Vec<String>,
 }
 
 impl PlannedGate {
-    /// What a plan warns of; None: enough people can answer, or nobody is asked.
+    /// A warning if an answer is needed and too few people can give it.
     pub(super) fn warning(&self, step: &str) -> Option<String> {
         let (needed, known) = (self.quorum as usize, self.people.len());
         if known >= needed || self.waits == Some(0) {
@@ -73,15 +73,15 @@ impl PlannedGate {
     }
 }
 
-/// What a step's tasks are for, as far as a plan can tell.
+/// A step's hosts or items, as far as they are known at planning time.
 pub(super) struct Tasks<'a> {
-    /// Of the step's set.
+    /// The hosts of the step's target set.
     pub hosts: &'a [AgentId],
-    /// Of these, the hosts on which it is not known to do nothing.
+    /// The hosts that the step is not known to skip.
     pub may_act_on: &'a [AgentId],
     /// The step is known to be skipped.
     pub is_ruled_out: bool,
-    /// Of a `foreach`; None: only the run can tell.
+    /// The items of a `foreach`. None: known only at run time.
     pub items: Option<&'a [Value]>,
 }
 
@@ -105,7 +105,7 @@ impl Tasks<'_> {
     }
 }
 
-/// The people of a gate.
+/// Plans a gate.
 pub(super) fn of_gate(
     declared: &Step,
     gate: &Gate,
@@ -153,7 +153,7 @@ pub(super) fn critical(hosts: &[AgentId], ground: &Ground) -> usize {
     labels.filter(|labels| is_critical(labels)).count()
 }
 
-/// On what a step acts without a gate, where two people would have to agree if it had one; None: one may.
+/// Describes an ungated step's hosts, if a gate there would need two approvers.
 pub(super) fn ungated(impact: catalogue::Impact, hosts: &[AgentId], ground: &Ground) -> Option<String> {
     let critical = critical(hosts, ground);
     let (count, fleet) = (hosts.len(), ground.fleet);
@@ -166,7 +166,7 @@ pub(super) fn ungated(impact: catalogue::Impact, hosts: &[AgentId], ground: &Gro
     Some(format!("{count} of {fleet} hosts ({percent} %){of_them}"))
 }
 
-/// The people of a question.
+/// Plans a question.
 pub(super) fn of_question(roles: &[String], expires_ms: u64, ground: &Ground) -> PlannedGate {
     PlannedGate {
         is_question: true,
@@ -185,8 +185,8 @@ pub(super) fn of_question(roles: &[String], expires_ms: u64, ground: &Ground) ->
     }
 }
 
-/// How many tasks wait as things are; None: only the run can tell. As in a run, a task waits for which the condition cannot
-/// be evaluated, or not in time.
+/// How many tasks would wait now. None: known only at run time. As in a run, a task waits if its condition fails to
+/// evaluate or exceeds the budget.
 fn waiting(
     declared: &Step,
     gate: &Gate,

@@ -1,4 +1,4 @@
-//! What a plan is drawn from: the part of the state that it reads, copied, so that nothing waits while it is drawn.
+//! A copy of the state that planning reads, so that planning blocks nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,22 +21,22 @@ use crate::time::Timestamp;
 /// The cluster as it was at one index of the log.
 #[derive(Clone, Debug)]
 pub struct Ground {
-    /// Those that can be targets, in the order of their ids.
+    /// The agents that can be targets, sorted by id.
     pub(super) agents: Vec<Known>,
     /// How many agents there are.
     pub(super) fleet: usize,
     pub(super) roles: Roles,
     /// None: roles are off, or nobody reads the plan.
     pub(super) policy: Option<PolicyGround>,
-    /// What active runs have locked (canonical JSON), and which.
+    /// Locked values (canonical JSON), each with the active run that holds it.
     pub(super) held: BTreeMap<String, RunId>,
-    /// The places that active runs take: of which playbook, with which key, and which run.
+    /// Occupied concurrency slots: (playbook, key, run).
     pub(super) places: Vec<(String, Option<String>, RunId)>,
     /// The published playbooks that the planned one starts, by name and the version that it asks for.
     pub(super) playbooks: BTreeMap<(String, Option<u32>), Source>,
-    /// What sets the run off; null: a person does, or another run.
+    /// The triggering event. Null if a person or another run starts the run.
     pub(super) event: Value,
-    /// And the group of them.
+    /// The triggering group of events, or null.
     pub(super) group: Value,
     /// Nobody looks at the plan before it is carried out.
     pub(super) unattended: bool,
@@ -54,18 +54,17 @@ pub(super) struct Known {
     pub unconfirmed: bool,
     /// The host name with which it enrolled.
     pub enrolled_as: String,
-    /// Several machines show its identity: which, and what follows from it.
+    /// A warning, if several machines present this identity.
     pub copied: Option<String>,
 }
 
 impl Ground {
-    /// Copies it. With `named` (see [`playbook::named_hosts`]) of the agents only those, where all are ids: whom another name
-    /// means is found among all. `but_for`: what these runs claim
-    /// is not in the way; a request that is repeated draws the plan of the run again that it has started, and those above
-    /// a run are not in its way.
+    /// Copies the state. If `named` (see [`playbook::named_hosts`]) has only ids, only those agents are copied;
+    /// resolving other names needs all agents. Claims of the runs in `but_for` are ignored, so that a run conflicts
+    /// neither with its ancestors nor with a repeat of its own request.
     pub fn of(state: &State, named: Option<&BTreeSet<String>>, but_for: &BTreeSet<RunId>) -> Ground {
         let known = |agent: &Agent| {
-            // Who is denied is no target.
+            // A revoked agent cannot be a target.
             agent.revoked.is_none().then(|| Known {
                 id: agent.id.clone(),
                 labels: agent.labels.clone(),
@@ -105,32 +104,32 @@ impl Ground {
         }
     }
 
-    /// The same without the hosts outside a scope.
+    /// Removes the hosts outside a scope.
     pub fn within(mut self, scope: &Scope) -> Ground {
         self.agents.retain(|known| scope.covers(&known.labels));
         self
     }
 
-    /// The same for a plan that a person reads: within the person's scope, and with what the policy will ask.
+    /// Prepares for a plan that a person reads: applies the person's scope and adds the policy.
     pub fn for_person(mut self, state: &State, operator: &str, now: Timestamp) -> Ground {
         self.policy = PolicyGround::of(state, now);
         self.within(state.scope_of(operator))
     }
 
-    /// The same, for a run that this event sets off, or this group of them.
+    /// Sets the triggering event or group of events.
     pub fn because(mut self, event: Value, group: Value) -> Ground {
         self.unattended = !event.is_null() || !group.is_null();
         (self.event, self.group) = (event, group);
         self
     }
 
-    /// The same, for a run that begins before anybody has seen its plan, if so.
+    /// Sets whether the run starts without anybody reviewing its plan.
     pub(super) fn unattended(mut self, unattended: bool) -> Ground {
         self.unattended = unattended;
         self
     }
 
-    /// Whom the names of hosts mean.
+    /// A resolver for host names.
     pub fn names(&self) -> Names<'_> {
         Names::new(self.agents.iter().map(|known| Named {
             id: &known.id,
@@ -140,7 +139,7 @@ impl Ground {
         }))
     }
 
-    /// And the published playbooks that the steps of this one start.
+    /// Adds the published playbooks that the manifest's steps start.
     pub fn with_playbooks(mut self, state: &State, manifest: &Manifest) -> Ground {
         for step in manifest.steps.iter().chain(&manifest.finally) {
             if let Kind::Playbook { name, version, .. } = &step.kind
@@ -192,7 +191,7 @@ impl Ground {
         all
     }
 
-    /// Who has which address, as the hosts say. Of several with the same the last.
+    /// Maps self-reported addresses to hosts. If several hosts report an address, the last wins.
     pub(super) fn by_address(&self) -> BTreeMap<String, &AgentId> {
         let mut all = BTreeMap::new();
         for known in &self.agents {
@@ -241,7 +240,7 @@ impl Known {
     }
 }
 
-/// A list of texts among a host's facts; nothing, where it says something else.
+/// The strings of a list in a host's facts. Empty if the fact is not a list.
 fn texts<'a>(facts: &'a Map<String, Value>, name: &str) -> impl Iterator<Item = &'a str> {
     let list = facts.get(name).and_then(Value::as_array);
     list.into_iter().flatten().filter_map(Value::as_str)

@@ -1,4 +1,4 @@
-//! The hosts on which a step will have nothing to do, as far as a plan can tell: it is skipped there, or does not come there.
+//! Predicts the hosts that a step will skip or never reach.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,23 +16,23 @@ use crate::sources::Sources;
 /// Hosts, with the name of the step that is skipped there.
 type Skipped<'a> = BTreeMap<&'a AgentId, &'a str>;
 
-/// The hosts of one step that it passes by.
+/// The hosts on which one step does nothing.
 #[derive(Clone, Default)]
 struct PassedBy<'a> {
-    /// Its condition does not hold there, whatever happens in the run.
+    /// Hosts on which the condition is false, whatever happens in the run.
     skipped: Skipped<'a>,
-    /// It does not come there, for a step that it needs is skipped there.
+    /// Hosts that the step never reaches, because a needed step is skipped there.
     left_out: Skipped<'a>,
-    /// The condition is one for all hosts, and does not hold.
+    /// The step-wide condition is false.
     is_ruled_out: bool,
 }
 
-/// The steps of a plan, with the hosts that each passes by.
+/// For each step of a plan, the hosts on which it does nothing.
 pub(super) struct Ways<'a>(Vec<PassedBy<'a>>);
 
 impl<'a> Ways<'a> {
-    /// Asks each step's condition about each host. Names that only the run knows are out of scope: what is false all the same
-    /// will be false in the run.
+    /// Evaluates each step's condition for each host. Run-time names are unbound, so a condition that is false here is
+    /// also false in the run.
     pub fn of(manifest: &'a Manifest, targets: &'a Sets, scope: &Scope<'_>, ground: &Ground) -> Ways<'a> {
         let begun_at = steps_taken();
         let mut ways = Ways(vec![PassedBy::default(); usize::from(manifest.step_count())]);
@@ -68,7 +68,7 @@ impl<'a> Ways<'a> {
         hosts.cloned().collect()
     }
 
-    /// The condition of a step is one for all that it goes over, and does not hold.
+    /// Whether the step-wide condition is false.
     pub fn is_ruled_out(&self, step: u16) -> bool {
         self.0[usize::from(step)].is_ruled_out
     }
@@ -129,7 +129,7 @@ impl<'a> Ways<'a> {
     }
 }
 
-/// The numbers of all steps, each behind those that it needs.
+/// All step numbers in topological order.
 fn in_order(manifest: &Manifest) -> Vec<u16> {
     let (mut ordered, mut placed) = (Vec::new(), BTreeSet::new());
     let mut open: Vec<u16> = (0..manifest.step_count()).rev().collect();

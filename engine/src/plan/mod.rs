@@ -1,10 +1,9 @@
 //! Plans: a manifest with its inputs bound and its targets frozen, and what a run of it would do.
 //!
-//! [`Draft`] leads from a playbook and what it is given to a plan, drawn over a [`Ground`], a copy of what it reads of the state. It evaluates
-//! expressions, so it is for the node that is asked, never for `apply`. [`Plan::start`] makes the command that starts
-//! exactly that plan; `apply` computes the hash again over what the command carries and what the state then says of
-//! the targets, keeps it with the run, and refuses where another one was expected
-//! (docs/adr/0026-plan-hash.md).
+//! [`Draft`] turns a playbook and its inputs into a plan, using a [`Ground`], a copy of the relevant state. Planning
+//! evaluates expressions, so it runs on the node that received the request, never in `apply`. [`Plan::start`] builds
+//! the command that starts exactly that plan. `apply` recomputes the hash from the command and the targets' current
+//! state, stores it with the run, and refuses the run if a different hash was expected (docs/adr/0026-plan-hash.md).
 
 pub mod child;
 mod claims;
@@ -45,7 +44,7 @@ const NAMED_MAX: usize = 10;
 /// What a run of a playbook would do.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Plan {
-    /// Its name: people approve it, and a run that would differ from it does not start.
+    /// The plan's identity. People approve this hash, and a run that differs from it does not start.
     pub hash: Digest,
     /// The compiled playbook.
     pub manifest: Manifest,
@@ -55,13 +54,13 @@ pub struct Plan {
     pub inputs: Value,
     /// The cluster's named constants.
     pub config: Value,
-    /// Frozen, each sorted.
+    /// The frozen target sets, each sorted.
     pub targets: BTreeMap<String, Vec<AgentId>>,
     /// Every host of the targets once, in the order of their ids.
     pub hosts: Vec<PlannedHost>,
     /// How many agents there are.
     pub fleet: usize,
-    /// By number.
+    /// Indexed by step number.
     pub steps: Vec<PlannedStep>,
     /// Warnings for the operator.
     pub warnings: Vec<String>,
@@ -84,7 +83,7 @@ pub struct PlannedHost {
     pub id: AgentId,
     /// It has a session.
     pub is_online: bool,
-    /// Its labels say that two people must agree to what is done to it.
+    /// The host is labelled critical, so changes to it need two approvers.
     pub is_critical: bool,
     /// A step that does more than observe can run on it.
     pub is_touched: bool,
@@ -93,7 +92,7 @@ pub struct PlannedHost {
 /// Why there is no plan.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PlanError {
-    /// A target set does not hold: all problems.
+    /// Target sets could not be resolved. Lists every problem.
     #[error(transparent)]
     Targets(#[from] Problems),
     /// A step above `collect` targets a set that is selected by facts that hosts report.
@@ -128,7 +127,7 @@ pub enum PlanError {
         /// The impact of the action.
         impact: &'static str,
     },
-    /// Every host of a set chose its id itself, nobody has confirmed one, and nobody looks at the plan.
+    /// Nobody reviews the plan, and every host of a set has a self-chosen, unconfirmed id.
     #[error(
         "step {step} ({action}, {impact}) would act, before anybody looks, only on hosts that chose their ids themselves when they enrolled: \
          {hosts}. Once you know that they are these hosts: `{command}`"
@@ -161,8 +160,8 @@ pub enum PlanError {
     },
 }
 
-/// What a run with these inputs would do, as the cluster is. Linear in the fleet where a set selects, in the targets
-/// otherwise. `requester`: who would start it.
+/// Plans a run with these inputs against the cluster's current state. The cost is linear in the fleet if a set uses
+/// `select`, and in the targets otherwise. `requester` is the person who would start the run.
 ///
 /// # Errors
 /// Why there can be no such run.
@@ -276,7 +275,7 @@ pub fn draw(
 }
 
 impl Plan {
-    /// What it does beyond observing, each once, for people.
+    /// The distinct actions above `observe`, each with its impact, for display.
     pub fn above_observe(&self) -> Vec<String> {
         let mut all = Vec::new();
         for step in self.steps.iter().filter(|step| step.is_grave()) {
@@ -314,7 +313,7 @@ impl Plan {
 }
 
 impl Foretold {
-    /// What the catalogue of this build says of a manifest's steps; `expected`: the hash of the plan that people saw.
+    /// Looks up a manifest's steps in this build's catalogue. `expected` is the hash of the plan that people saw.
     pub fn of(manifest: &Manifest, expected: Option<Digest>) -> Foretold {
         let declared = manifest.steps.iter().chain(&manifest.finally);
         Foretold {
@@ -414,7 +413,7 @@ fn bad_parameters(manifest: &Manifest, scope: &Scope<'_>) -> Vec<String> {
         };
         let known = |(name, template): (&String, &Template)| {
             let value = scope.render(template).ok()?;
-            // What only the run can tell is shown as it was written.
+            // A preview leaves run-time expressions as written, so it equals the value only if that is fully known.
             (scope.preview(template) == value).then(|| (name.clone(), value))
         };
         let with: Option<serde_json::Map<String, Value>> = with.iter().map(known).collect();

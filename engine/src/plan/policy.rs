@@ -1,5 +1,5 @@
-//! What the cluster's policy will ask of a plan, if each step acts on all hosts that it may act on. This is a forecast:
-//! `apply` decides when it hands tasks out.
+//! Predicts the approvals that the cluster's policy will require, if each step acts on all its possible hosts. This is
+//! only a forecast: `apply` decides when it assigns tasks.
 
 use std::collections::{BTreeMap, BTreeSet};
 

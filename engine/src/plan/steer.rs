@@ -1,10 +1,10 @@
-//! No host chooses where anything above `collect` is done: not by what it reports of itself, and not by an id that it
-//! gave itself when it enrolled.
+//! Prevents hosts from steering actions above `collect`, whether through self-reported facts or through an id that they
+//! chose at enrolment.
 //!
-//! - A target set that selects by facts is refused, one that selects by ids leaves out whom nobody has confirmed.
-//! - A gate whose condition reads facts lets no task pass, one that reads ids none on a host that nobody has confirmed.
-//! - A host that was named by what only it reports (a host name that is not its id, an address) is refused.
-//! - A host that chose its id itself is one of which people are warned. In a plan at which nobody looks it is left out.
+//! - A target set that selects by facts is refused. One that selects by ids leaves out unconfirmed hosts.
+//! - A gate whose condition reads facts holds every task. One that reads ids holds every task on an unconfirmed host.
+//! - A host that is identified only by self-reported data (a host name other than its id, an address) is refused.
+//! - A host with an unconfirmed id causes a warning. In an unattended plan it is left out.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -18,7 +18,7 @@ use super::{Ground, NAMED_MAX, PlanError, Sets};
 use crate::id::AgentId;
 use crate::names::{Names, NoHost};
 
-/// No set over which something above `collect` is done selects by what hosts say of themselves.
+/// Refuses a target set that selects by self-reported facts, if a step above `collect` uses it.
 pub(super) fn no_host_chooses(manifest: &Manifest) -> Result<(), PlanError> {
     for (set, declared) in &manifest.targets {
         if let TargetSource::Select(select) = &declared.source
@@ -36,19 +36,19 @@ pub(super) fn no_host_chooses(manifest: &Manifest) -> Result<(), PlanError> {
     Ok(())
 }
 
-/// What a condition that lets tasks of a step pass by people reads, and hosts choose themselves.
+/// The host-controlled data that a gate's condition reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Chosen {
-    /// Nothing, or nothing above `collect` is done.
+    /// None, or the step's impact is at most `collect`.
     Nothing,
-    /// Ids: tasks on hosts that nobody has confirmed wait whatever it says.
+    /// Ids. Tasks on unconfirmed hosts wait regardless of the condition.
     Ids,
-    /// What hosts report of themselves: all tasks wait.
+    /// Self-reported facts. All tasks wait.
     Facts,
 }
 
 impl Chosen {
-    /// What the condition of a gate reads. `impact`: of the step.
+    /// Classifies a gate's condition, given the step's impact.
     pub fn by(when: &Expression, impact: Impact) -> Chosen {
         match impact > Impact::Collect {
             true if playbook::reads_facts(when) => Chosen::Facts,
@@ -58,8 +58,8 @@ impl Chosen {
     }
 }
 
-/// The hosts of this set are named one by one, by people or by what sets the run off. (A set that does not read the inputs is
-/// what it is whoever asks.)
+/// Whether people or the triggering event name this set's hosts. A selector that does not read the inputs gives the
+/// same hosts for every request.
 pub(super) fn names_hosts(manifest: &Manifest, set: &str) -> bool {
     manifest.targets.get(set).is_none_or(|set| match &set.source {
         TargetSource::Select(condition) => condition.0.contains("inputs"),
@@ -67,11 +67,11 @@ pub(super) fn names_hosts(manifest: &Manifest, set: &str) -> bool {
     })
 }
 
-/// Finds the hosts that a plan names, and remembers who was found only by what he reports.
+/// Resolves the host names in a plan, and records which hosts matched only by self-reported data.
 pub(super) struct NamedHosts<'a> {
     ground: &'a Ground,
     names: Names<'a>,
-    /// How they were named.
+    /// The hosts that matched only by self-reported data, each with the name used.
     reported: RefCell<BTreeMap<AgentId, String>>,
 }
 
@@ -94,8 +94,8 @@ impl<'a> NamedHosts<'a> {
         Ok(found.id.to_string())
     }
 
-    /// Puts ids in the place of the names that the inputs hold. A name that fits no host stays: the target set that needs it
-    /// says so.
+    /// Replaces host names in the inputs with ids. An unknown name stays, and the target set that uses it reports the
+    /// error.
     pub fn put_ids(&self, manifest: &Manifest, inputs: &mut Value) -> Result<(), Problems> {
         playbook::name_hosts(&manifest.inputs, inputs, |host| match self.find(host) {
             Ok(id) => Ok(Some(id)),
@@ -104,10 +104,10 @@ impl<'a> NamedHosts<'a> {
         })
     }
 
-    /// What people are warned of: hosts on which something above `collect` is done, and that chose their ids themselves.
+    /// Warnings about unconfirmed hosts that a step above `collect` acts on.
     ///
     /// # Errors
-    /// A host that was named by what only it reports.
+    /// A host was identified only by self-reported data.
     pub fn unconfirmed(&self, manifest: &Manifest, targets: &Sets) -> Result<Vec<String>, PlanError> {
         let mut warnings = Vec::new();
         for (set, hosts) in targets {
@@ -127,10 +127,10 @@ impl<'a> NamedHosts<'a> {
         Ok(warnings)
     }
 
-    /// Leaves such hosts out of the sets, where nobody looks at the plan: who, and why, for people.
+    /// Removes unconfirmed hosts from an unattended plan's sets above `collect`. Returns a note for each changed set.
     ///
     /// # Errors
-    /// A host that was named by what only it reports; a set of which nobody is left.
+    /// A host was identified only by self-reported data, or a set has no hosts left.
     pub fn without_unconfirmed(
         &self,
         manifest: &Manifest,
@@ -167,7 +167,7 @@ impl<'a> NamedHosts<'a> {
         Ok(left_out)
     }
 
-    /// What is done above `collect` on hosts of this set that were named: the step, its action and its impact.
+    /// The name, action and impact of a step above `collect` on this set, if the set's hosts are named.
     fn grave_step(
         &self,
         manifest: &Manifest,
@@ -197,7 +197,7 @@ impl<'a> NamedHosts<'a> {
     }
 }
 
-/// The first of them, and how many more there are.
+/// Lists the first few hosts, and counts the rest.
 fn few(hosts: &[&AgentId]) -> String {
     let first: Vec<&str> = hosts.iter().take(NAMED_MAX).map(|host| host.as_str()).collect();
     match hosts.len() - first.len() {

@@ -26,21 +26,21 @@ const SHOWN_BYTES_MAX: usize = 8 * 1024;
 pub struct PlannedStep {
     /// Its name.
     pub name: String,
-    /// One of `finally`.
+    /// Whether the step is part of `finally`.
     pub is_finally: bool,
     /// The kind of step, as in playbooks.
     pub kind: &'static str,
-    /// The action; of a `playbook`, its name. Empty for what only thinks or asks.
+    /// The action, or the playbook's name for a `playbook` step. Empty for steps that only compute, ask or wait.
     pub action: String,
-    /// What it does, at worst; None: it does nothing itself, or (a `playbook`) something that is not in this plan.
+    /// The worst-case impact. None: the step has no action, or starts an unknown playbook.
     pub impact: Option<Impact>,
-    /// Who carries it out; None: nobody needs to.
+    /// Where the action runs. None: the step has no action.
     pub runs_on: Option<RunsOn>,
-    /// The set of its hosts; empty for what runs on none.
+    /// The target set's name. Empty if the step runs on no host.
     pub set: String,
     /// How many tasks there are at most; None: only the run can tell.
     pub tasks: Option<usize>,
-    /// Of a `foreach`: what it goes over.
+    /// The items, for a `foreach` step.
     pub each: Option<PlannedItems>,
     /// The condition of the step or its tasks, as written.
     pub when: Option<String>,
@@ -48,21 +48,21 @@ pub struct PlannedStep {
     pub parameters: Value,
     /// The approval that it needs.
     pub gate: Option<PlannedGate>,
-    /// Whom the cluster's policy asks, with or without a gate.
+    /// The approval that the cluster's policy requires, with or without a gate.
     pub policy_gate: Option<PlannedGate>,
     /// It starts a playbook whose steps the policy may hold back.
     pub policy_below: bool,
-    /// Roles are off and it has no gate, though two people should agree: the part of the fleet that it acts on.
+    /// The affected part of the fleet, if two people should approve but roles are off and the step has no gate.
     pub ungated: Option<String>,
     /// How it is undone.
     pub undo: Undo,
-    /// Of a `playbook`: what it starts.
+    /// The child run, for a `playbook` step.
     pub starts: Option<Starts>,
     /// The hosts of its set that it will skip.
     pub left_out: Vec<LeftOut>,
 }
 
-/// What a `foreach` goes over.
+/// The items of a `foreach`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PlannedItems {
     /// The name of the item variable.
@@ -71,16 +71,16 @@ pub struct PlannedItems {
     pub list: Value,
 }
 
-/// The run that a step starts, before it does.
+/// A preview of the child run that a step starts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Starts {
     /// The name of the playbook.
     pub playbook: String,
-    /// As it was written; None: the newest when the step begins.
+    /// The version as written. None: the newest.
     pub version: Option<u32>,
-    /// The version that would be started as things are; None: there is none.
+    /// The version that would start now, if one exists.
     pub found: Option<u32>,
-    /// The step ends as that run does.
+    /// Whether the step waits for the child run and takes its outcome.
     pub wait: bool,
 }
 
@@ -123,7 +123,7 @@ impl Undo {
 impl PlannedStep {
     /// The properties that are part of the plan's hash.
     pub(super) fn foreseen(&self) -> Foreseen {
-        // What is not known may do anything.
+        // An unknown playbook has the highest impact.
         let unknown = if self.starts.is_some() {
             Impact::Configure
         } else {
@@ -136,12 +136,12 @@ impl PlannedStep {
         }
     }
 
-    /// It does more than observe, as far as this plan can say.
+    /// Whether the step may do more than observe.
     pub fn is_grave(&self) -> bool {
         self.starts.is_some() || self.impact.is_some_and(|impact| impact > Impact::Observe)
     }
 
-    /// What people should know before they let it run.
+    /// Appends the step's warnings for the operator.
     pub(super) fn warnings(&self, to: &mut Vec<String>) {
         let name = &self.name;
         if let Some(starts) = &self.starts {
@@ -198,7 +198,7 @@ impl PlannedStep {
     }
 }
 
-/// What a step would do. `hosts`: of its set.
+/// Plans one step. `hosts` is its target set.
 pub(super) fn of(
     manifest: &Manifest,
     number: u16,
@@ -317,7 +317,7 @@ fn impact_and_undo(declared: &Step) -> (Option<Impact>, Undo) {
     match &declared.kind {
         Kind::Do { action, with } => {
             let known = catalogue::find(action);
-            // What this build does not know may do anything.
+            // An action that this build does not know has the highest impact.
             let impact = known.map_or(Impact::Configure, |known| impact_of(known, with));
             let inverse = known.and_then(|known| known.inverse);
             (Some(impact), undo(declared, impact, inverse))
@@ -331,12 +331,12 @@ fn impact_and_undo(declared: &Step) -> (Option<Impact>, Undo) {
 }
 
 impl Foreseen {
-    /// What the catalogue of this build says of a step.
+    /// Looks up a step in this build's catalogue.
     pub fn of(declared: &Step) -> Foreseen {
         let (impact, undo) = impact_and_undo(declared);
         Foreseen {
             impact: match declared.kind {
-                // It begins what this build cannot look at.
+                // The child playbook is not available here, so assume the highest impact.
                 Kind::Playbook { .. } => Impact::Configure,
                 _ => impact.unwrap_or(Impact::Observe),
             },
@@ -405,7 +405,7 @@ fn shown(with: &std::collections::BTreeMap<String, Template>, scope: &Scope<'_>)
     let known = preview(scope);
     match canonical_json(&known).len() <= SHOWN_BYTES_MAX {
         true => known,
-        // In a scope without names everything stands as it was written.
+        // An empty scope leaves the expressions as written.
         false => preview(&Scope::new()),
     }
 }

@@ -208,7 +208,7 @@ fn hosts_that_a_label_keeps_out_are_not_warned_of() {
         let start = format!("step {step}: ");
         plan.warnings.iter().find(|warning| warning.starts_with(&start))
     };
-    // `scan` leaves the critical host out, and whatever goes by its result does too.
+    // `scan` leaves the critical host out, as does every step that depends on its result.
     assert_eq!(
         warned("isolate"),
         None,

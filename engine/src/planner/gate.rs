@@ -1,4 +1,4 @@
-//! What waits for people: which tasks a gate holds back, and what a question asks.
+//! Evaluates which tasks a gate holds back, and renders questions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::plan::steer::Chosen;
 use crate::sources::{Sources, parsed};
 use crate::state::approvals::push_item;
 
-/// Of the first reason why a condition cannot be evaluated: characters.
+/// The most characters shown of a condition's first evaluation error.
 const PROBLEM_SHOWN: usize = 300;
 
 /// Why all tasks wait, whatever the condition says.
@@ -27,7 +27,8 @@ const FACTS_DECIDE: &str = "the gate's condition reads what hosts report of them
 pub(super) type Held<'a> = (u32, Option<&'a str>);
 
 impl RunPlanner<'_> {
-    /// Which of the tasks from this one on wait for people; None: the step has no gate. One whose condition cannot be evaluated waits.
+    /// Selects the tasks that need approval, numbered from `from`. None: the step has no gate. A task whose condition
+    /// fails to evaluate needs approval.
     pub(super) fn gated<'a>(
         &self,
         declared: &Step,
@@ -93,7 +94,7 @@ impl RunPlanner<'_> {
         Some(gated)
     }
 
-    /// A step asks people; true: it failed at once.
+    /// Opens an `ask` step. Returns true if it failed immediately.
     pub(super) fn ask(&mut self, step: u16, text: Option<&Template>, form: &BTreeMap<String, Field>) -> bool {
         match self.question(text, form) {
             Ok((text, defaults)) => {

@@ -1,4 +1,4 @@
-//! What reported outcomes mean: `expect` of those that succeeded, `retry.when` of those that did not.
+//! Judges reported outcomes: `expect` for successes, `retry.when` for failures.
 
 use playbook::eval::{Scope, as_written, steps_taken};
 use playbook::manifest::{Expression, Over, Probe};
@@ -16,7 +16,7 @@ use crate::sources::{Sources, parsed};
 use crate::state::probes::Look;
 
 impl RunPlanner<'_> {
-    /// Judges every outcome of a step that waits for it.
+    /// Judges a step's pending outcomes, within the evaluation budget.
     pub(super) fn judge(&mut self, step: u16) {
         let state = &self.run.steps[usize::from(step)];
         if state.judging.is_empty()
@@ -125,7 +125,7 @@ impl RunPlanner<'_> {
         };
         let failed = match (task.error.as_deref(), expect) {
             (Some(reported), _) => {
-                // Reported as failed: only whether it is tried again is asked.
+                // The task failed, so only the retry remains to be decided.
                 return match again.map_or(Ok(true), |when| scope.test(when)) {
                     Ok(again) => Verdict::Failed { error: None, again },
                     Err(why) => broken(why).with_reported(reported),
@@ -141,7 +141,7 @@ impl RunPlanner<'_> {
                 },
             },
         };
-        // What took hold of a host is not done a second time because its output was not liked.
+        // Never repeat an action of impact `contain` or above just because its output missed the expectation.
         let shared = self.run.steps[usize::from(step)].shared.as_ref();
         if shared.is_none_or(|shared| shared.impact >= catalogue::Impact::Contain) {
             return Verdict::Failed {
@@ -160,7 +160,7 @@ impl RunPlanner<'_> {
     }
 }
 
-/// What it means that a probe saw this.
+/// The verdict on a probe's output.
 fn seen(scope: &mut Scope<'_>, probe: &Probe, again: Option<&Expression>) -> Verdict {
     let not_known = |why: playbook::eval::EvalError| Verdict::Unknown {
         error: TaskError {
@@ -183,7 +183,7 @@ fn seen(scope: &mut Scope<'_>, probe: &Probe, again: Option<&Expression>) -> Ver
             error: Some(error),
             again,
         },
-        // It was not done, whatever may not be done about it.
+        // The probe's finding stands even if `retry.when` fails to evaluate.
         Err(_) => Verdict::Failed {
             error: Some(error),
             again: false,
@@ -192,7 +192,7 @@ fn seen(scope: &mut Scope<'_>, probe: &Probe, again: Option<&Expression>) -> Ver
 }
 
 impl Verdict {
-    /// Names what the agent reported beside the expression that broke on it.
+    /// Appends the agent's reported error to an expression's error.
     fn with_reported(self, reported: &TaskError) -> Verdict {
         match self {
             Verdict::Failed {

@@ -47,7 +47,7 @@ impl From<&Result<List, ListError>> for ListState {
 /// The part of a run that reads a list, and waits while the list is loaded.
 #[derive(Clone, Copy)]
 pub(crate) enum Reader {
-    /// A step that begins, goes on or ends.
+    /// A step that begins, continues or ends.
     Step(u16),
     /// Further tasks of a step.
     Tasks(u16),
@@ -61,7 +61,7 @@ pub(crate) enum Reader {
     Outputs,
 }
 
-/// The long lists of one look at a run.
+/// The long lists of one planning pass over a run.
 pub(super) struct Lists<'a> {
     lookup: Lookup<'a>,
     admission: OnceCell<Admission>,
@@ -122,7 +122,7 @@ pub(super) fn bind(scope: &mut Scope<'_>, name: &str, value: Result<Shared, Stri
     }
 }
 
-/// Collects values without stopping at the first error, so that one look asks for all missing lists.
+/// Collects values without stopping at the first error, so that one pass requests all missing lists.
 pub(super) fn collect_all<T>(values: impl Iterator<Item = Result<T, String>>) -> Result<Vec<T>, String> {
     let values: Vec<_> = values.collect();
     values.into_iter().collect()
@@ -189,7 +189,7 @@ impl RunPlanner<'_> {
                 None => whole.with(field.name, list.value),
             };
         }
-        // A result that contains the whole output goes into the log, so it gets the answer.
+        // A result that embeds the whole output goes into the log, so it gets the short form.
         Ok(whole.with("truncated", flag(truncated)).with_short_form(short))
     }
 

@@ -1,8 +1,8 @@
-//! What is ready, where, and under which limits. Runs on the leader only.
+//! Decides which work is ready, on which hosts and within which limits. Runs on the leader only.
 //!
-//! The planner looks at runs that changed, and of those at steps, never at the fleet. It evaluates the
-//! playbook's expressions and proposes [`Decision`]s; the log records those, never an expression. While a
-//! proposal of a run is on its way, the run is left alone: what changes meanwhile is seen afterwards.
+//! The planner scans the steps of changed runs, never the fleet. It evaluates the playbook's expressions and proposes
+//! [`Decision`]s, so the log records results and no expressions. A run is not planned while it has a proposal in
+//! flight; changes in between are picked up afterwards.
 
 mod child_outputs;
 mod gate;
@@ -37,7 +37,7 @@ pub const RULED_OUT: &str = "its condition was false";
 /// Why a step is skipped whose `when` is false for each of its tasks.
 pub const ALL_RULED_OUT: &str = "every task's condition was false";
 
-/// Which rule of a `decide` that has ended held, counted from 0. None: it did not succeed, or there is no such `decide`.
+/// The index of the rule that matched in a finished `decide`. None: it did not succeed, or is not a `decide`.
 pub fn decided_by(state: &State, run: &RunId, step: u16) -> Option<usize> {
     run::decided_by(state, state.run(run)?, step)
 }
@@ -48,7 +48,7 @@ pub(crate) fn wait_scope(state: &State, run: &Run, when: &Expression) -> Scope<'
     run::RunPlanner::new(state, run, &|_, _| ListState::Cut).scope(&Sources::of([when]))
 }
 
-/// The way out when a value is too large because of a list.
+/// Advice for a value that is too large because of a list.
 const SHORTEN: &str =
     "shorten lists with `filter` or `take(count, bytes)`, or use a `foreach` over their entries";
 
@@ -65,17 +65,17 @@ pub(crate) fn decisions_of(state: &State, run: &RunId, lists: Lookup<'_>) -> Vec
     }
 }
 
-/// The leader's memory of what may have become ready. Lost with leadership, rebuilt from the state.
+/// Tracks the runs that need planning. A new leader rebuilds it from the state.
 #[derive(Debug, Default)]
 pub(crate) struct Planner {
     /// Runs that changed since they were looked at.
     dirty: BTreeSet<RunId>,
-    /// Runs with proposals on their way: how many commands, and until when they are waited for.
+    /// Runs with proposals in flight: the number of commands, and the deadline for them.
     flying: BTreeMap<RunId, (usize, u64)>,
 }
 
 impl Planner {
-    /// Looks at everything that is not over.
+    /// Marks every active run for planning.
     pub fn new(state: &State) -> Planner {
         Planner {
             dirty: state.active_runs().map(|run| run.id).collect(),
@@ -103,9 +103,9 @@ impl Planner {
         }
     }
 
-    /// What to propose now; empty when nothing is ready. Each command fits an entry. A command that could not
-    /// be proposed may be dropped: its runs are looked at again after [`PROPOSAL_WAIT_MS`], or when
-    /// [`Planner::look_again`] says so. `now_ms`: of a clock that only goes forward. `decide` looks at one run.
+    /// Returns the commands to propose now, each small enough for a log entry. The caller may drop a command that it
+    /// cannot propose: its runs are planned again after [`PROPOSAL_WAIT_MS`], or on [`Planner::look_again`]. `now_ms`
+    /// is monotonic, and `decide` plans one run.
     pub fn plan(
         &mut self,
         state: &State,
@@ -146,7 +146,7 @@ impl Planner {
         commands.into_iter().map(command).collect()
     }
 
-    /// Looks at runs again whose decisions were not taken.
+    /// Marks runs for planning again after their proposals failed.
     pub fn look_again(&mut self, runs: impl IntoIterator<Item = RunId>) {
         for run in runs {
             self.flying.remove(&run);
@@ -164,7 +164,7 @@ impl Planner {
         self.dirty.iter().any(|run| !self.flying.contains_key(run))
     }
 
-    /// When `plan` wants to be called again though nothing changed; None: not before something does.
+    /// When the first proposal in flight times out, and `plan` must be called again.
     pub fn next_wake_ms(&self) -> Option<u64> {
         self.flying.values().map(|(_, until)| *until).min()
     }

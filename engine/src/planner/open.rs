@@ -1,4 +1,4 @@
-//! A step begins: its condition, its items, its parameters, its tasks.
+//! Opens a step: evaluates its condition, items and parameters, and creates its tasks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,24 +27,24 @@ pub(super) struct Opening {
     pub gated: Option<Gated>,
 }
 
-/// Makes a task's parameters, as JSON text, of what is in its scope.
+/// Renders a task's parameters from its scope, as JSON text.
 pub(super) type Render<'a> = &'a dyn Fn(&Scope<'_>) -> Result<Arc<str>, TaskError>;
 
-/// Ranges of tasks that wait for people, in one command.
+/// The most ranges of gated tasks in one command.
 const HELD_RANGES_MAX: u32 = 3_000;
 
-/// What a step's tasks go over.
+/// The items that a step fans out over.
 pub(super) enum Items {
     /// Nothing: one call.
     Once,
     /// The hosts of the set, in its order.
     Hosts,
-    /// Values, each with the position of its host; of calls any.
+    /// Values, each with its host's position in the set. Calls ignore the position.
     Values(Vec<(Value, u32)>),
 }
 
 impl RunPlanner<'_> {
-    /// The step's condition is false, or cannot be evaluated: it ended.
+    /// Closes the step if its condition is false or fails to evaluate. Returns whether it did.
     pub(super) fn is_ruled_out(&mut self, step: u16) -> bool {
         let declared = self.run.declared(step);
         let Some(when) = declared.when.as_ref().filter(|_| !declared.when_per_task) else {
@@ -57,7 +57,7 @@ impl RunPlanner<'_> {
         }
     }
 
-    /// The needs of a step hold and its delay is over; true: it ended at once.
+    /// Begins a step whose needs are met and whose delay has passed. Returns true if it ended immediately.
     pub(super) fn begin(&mut self, step: u16) -> bool {
         if self.is_ruled_out(step) {
             return true;
@@ -95,8 +95,8 @@ impl RunPlanner<'_> {
         }
     }
 
-    /// The next group of a step's tasks, or tasks that got lost on their way to the log: evaluates what they are
-    /// made of again. (It cannot have changed, but for facts and labels, unless people had something tried again.)
+    /// Opens a step's next group of tasks, or tasks whose proposal was lost. Their inputs are evaluated again. Only
+    /// facts and labels can have changed, unless an operator retried part of the run.
     pub(super) fn open_more(&mut self, step: u16, from: u32) {
         let declared = self.run.declared(step);
         match self.opening_of(step, declared, from) {
@@ -190,7 +190,7 @@ impl RunPlanner<'_> {
         let own = own.then_some(&render as Render<'_>);
         let on_host = |host| self.new_task(declared, &scope, &sources, own, (hosts, host, None));
         let tasks = match items {
-            // Words that look as if they differed from task to task do not where there is one task.
+            // A single task may still use per-task names, so render its parameters per task.
             Items::Once if own.is_some() => NewTasks::Each(vec![on_host(0)]),
             Items::Once => NewTasks::Hosts { count: 1 },
             Items::Hosts if declared.follows() => {
@@ -204,7 +204,7 @@ impl RunPlanner<'_> {
                 NewTasks::Hosts { count: groups.room() }
             }
             Items::Hosts => {
-                // First those that were skipped, and are so again if the step is no longer to be.
+                // Previously skipped tasks come first. They are skipped again if the step's needs can no longer be met.
                 let never = matches!(self.needs(step), Needs::Never(_));
                 let state = &self.run.steps[usize::from(step)];
                 let anew = state.anew.iter().map(|&item| state.tasks[item as usize].host);
@@ -244,8 +244,8 @@ impl RunPlanner<'_> {
         Ok(Opening { shared, tasks, gated })
     }
 
-    /// The hosts of a step's set that have no task yet and may have one, in the order in which they come. Where they come in
-    /// groups, nothing is tried out on critical hosts: they come last.
+    /// The eligible hosts that have no task yet, in rollout order. In a staged rollout critical hosts come last, so
+    /// that the action is tried elsewhere first.
     fn hosts_to_come(&self, step: u16, hosts: &[AgentId]) -> Vec<u32> {
         let (state, declared) = (&self.run.steps[usize::from(step)], self.run.declared(step));
         let mut to_come: Vec<u32> = match declared.follows() {
@@ -266,9 +266,9 @@ impl RunPlanner<'_> {
         to_come
     }
 
-    /// Of what a step goes over, what has no task yet. The list is worked out again for each group; once people have had something
-    /// tried again it may be another one, and what has a task keeps it, unless it was skipped and that is decided anew. Before them,
-    /// what was skipped and is no longer in the list: it stays so.
+    /// Returns the skipped tasks whose items have left the list (they stay skipped), and the items without a task. The
+    /// list is evaluated again for each group, and may differ after an operator's retry. An item keeps its task, unless
+    /// that was skipped and is being decided again.
     pub(super) fn without_task(
         &self,
         step: u16,
@@ -313,7 +313,7 @@ impl RunPlanner<'_> {
         (gone.collect(), values)
     }
 
-    /// Of the tasks up to this one, those that are not made anew.
+    /// The number of tasks before `from` that are not recreated.
     pub(super) fn kept(&self, step: u16, from: u32) -> usize {
         match from {
             0 => 0,
@@ -321,7 +321,7 @@ impl RunPlanner<'_> {
         }
     }
 
-    /// The set that a step's hosts are of, and its items.
+    /// The name of a step's target set, and its items.
     pub(super) fn items<'a>(
         &self,
         declared: &'a Step,
@@ -376,7 +376,7 @@ impl RunPlanner<'_> {
         Ok((set, Items::Values(items)))
     }
 
-    /// `own`: what makes its parameters, where they are not the same for all.
+    /// Creates one task. `own` renders its parameters if they differ between tasks.
     pub(super) fn new_task(
         &self,
         declared: &Step,
@@ -430,7 +430,7 @@ impl RunPlanner<'_> {
             .as_ref()
             .filter(|_| from > 0);
         let total = known.map(|shared| shared.total);
-        // What all of them share was fixed with the first ones; since then people may have had something tried again.
+        // The first batch fixed the shared parameters, but an operator's retry may have changed their values since.
         let other = opening.shared.parameters.clone();
         let other = other.filter(|new| known.is_some_and(|known| known.parameters.as_ref() != Some(new)));
         let mut shared = Some(opening.shared).filter(|shared| total != Some(shared.total));
@@ -463,7 +463,7 @@ impl RunPlanner<'_> {
                 tasks
             }
             (NewTasks::Hosts { count }, None) => {
-                // Without parameters of their own they weigh nothing, but where they wait for people does.
+                // Tasks without their own parameters take no space, but their gated ranges do.
                 let ranges = gated.as_ref().map_or(0, |gated| gated.items.len() as u32);
                 let piece = count.div_ceil(ranges / HELD_RANGES_MAX + 1).max(1);
                 for at in (from..from + count).step_by(piece as usize) {
@@ -475,7 +475,7 @@ impl RunPlanner<'_> {
             (NewTasks::Each(tasks), None) => tasks,
         };
         if tasks.is_empty() {
-            // Fewer are left than there were to be: none.
+            // The list shrank, and no tasks remain to be opened.
             push(from, 0, NewTasks::Each(tasks));
             return;
         }
@@ -498,7 +498,7 @@ impl RunPlanner<'_> {
 }
 
 impl Gated {
-    /// Those of some tasks. The problem is told with each part, for the last is the one that stays.
+    /// The ranges within `from..to`. Every part repeats the problem, because only the last one is kept.
     fn part(&self, from: u32, to: u32) -> Gated {
         let overlapping = self
             .items
@@ -513,8 +513,8 @@ impl Gated {
     }
 }
 
-/// What tells an item from others. One that is a task of another step is the same whatever became of that since: it is known by
-/// its host, and by what it was about.
+/// An item's identity. An item that is another step's task is identified by its host and its own item, so a changed
+/// outcome does not make it a new item.
 fn identity(value: &Value) -> String {
     let fields = ["status", "attempts", "started_at", "ended_at"];
     match value {
@@ -527,8 +527,8 @@ fn identity(value: &Value) -> String {
     }
 }
 
-/// Makes tasks one after another, at least one, as long as one look at a run may take. The others are made at the next
-/// looks ([`RunPlanner::open_more`]), unless all of the step's together would take too much.
+/// Creates tasks until one planning pass's budget is spent, and at least one. Later passes create the rest
+/// ([`RunPlanner::open_more`]). Fails if the projected cost of the whole step exceeds its limit.
 pub(super) fn as_many_as_may_be<T>(tasks: impl Iterator<Item = T>, total: usize) -> Result<Vec<T>, String> {
     let begun_at = steps_taken();
     let mut made = Vec::new();

@@ -1,7 +1,7 @@
-//! What one run needs next: from its state, as far as decisions go without waiting for the log.
+//! Plans one run: makes every decision that is possible without waiting for the log.
 //!
-//! A [`RunPlanner`] works on the applied state and, on top, what it has itself decided: so one command closes a step,
-//! opens those that needed it and assigns their tasks.
+//! A [`RunPlanner`] overlays its own decisions on the applied state. One command can therefore close a step, open its
+//! dependants and assign their tasks.
 
 mod end;
 mod outcome;
@@ -22,7 +22,7 @@ use crate::state::{Run, State, StepStatus};
 /// Why a step fails that waited for an event.
 const WAITED_IN_VAIN: &str = "expired: no event came in time";
 
-/// A run and what is decided about it.
+/// A run with the decisions made in this planning pass.
 pub(super) struct RunPlanner<'a> {
     pub state: &'a State,
     pub run: &'a Run,
@@ -30,32 +30,32 @@ pub(super) struct RunPlanner<'a> {
     pub decisions: Vec<Decision>,
     /// The steps' statuses, as decided.
     statuses: Vec<StepStatus>,
-    /// What decided `decide`s give.
+    /// The outputs of `decide` and `score` steps evaluated in this pass.
     pub outputs: BTreeMap<u16, Arc<str>>,
-    /// What judged tasks become.
+    /// The verdicts of this pass, by step and item.
     pub verdicts: BTreeMap<(u16, u32), Verdict>,
-    /// Steps that wait for the log or for a long list. This look decides no more about them.
+    /// Steps that wait for the log or for a long list. This pass decides no more about them.
     held: BTreeSet<u16>,
-    /// What expressions had taken on this thread before the look ([`steps_taken`]).
+    /// This thread's evaluation step count at the start of the pass ([`steps_taken`]).
     begun_at: u64,
     failed: bool,
     /// The undo steps are not in the log yet, so the run cannot end.
     undoing: bool,
-    /// By step, once people have had something tried again: what is before it and goes on.
+    /// Per step, whether predecessors are unfinished. Computed only after an operator's retry.
     open_before: Vec<OpenBefore>,
 }
 
-/// What goes on before a step.
+/// Whether a step has unfinished predecessors, direct or indirect.
 #[derive(Clone, Copy, Default, PartialEq)]
 struct OpenBefore {
-    /// Anything.
+    /// Some predecessor is unfinished.
     any: bool,
-    /// Something that it does not follow host by host.
+    /// Some predecessor that the step does not follow host by host is unfinished.
     whole: bool,
 }
 
-/// Which rule of a `decide` that has ended held, counted from 0; None where none did. What it read has ended before
-/// it, so that asked again it says the same.
+/// The index of the rule that matched in a finished `decide`, if any. The steps that it reads ended before it, so
+/// evaluating it again gives the same result.
 pub(super) fn decided_by(state: &State, run: &Run, step: u16) -> Option<usize> {
     let Kind::Decide { rules } = &run.manifest().step(step)?.kind else {
         return None;
@@ -69,11 +69,11 @@ pub(super) fn decided_by(state: &State, run: &Run, step: u16) -> Option<usize> {
         .map(|(number, _)| number)
 }
 
-/// What the run needs next.
+/// The run's next decisions.
 pub(super) fn plan_run(state: &State, run: &Run, lists: Lookup<'_>) -> Vec<Decision> {
     let mut plan = RunPlanner::new(state, run, lists);
     if run.paused_at.is_some() {
-        // What comes in is judged, so that it is known; what it means for the run waits.
+        // While paused, outcomes are judged so that they are visible, but the run does not advance.
         for step in 0..run.steps.len() as u16 {
             if plan.has_taken_enough() {
                 break;
@@ -82,7 +82,7 @@ pub(super) fn plan_run(state: &State, run: &Run, lists: Lookup<'_>) -> Vec<Decis
         }
         return plan.decisions;
     }
-    // Each pass that goes on has ended at least one step more.
+    // This terminates, because every repeated pass has ended at least one more step.
     while plan.pass() {}
     plan.end();
     plan.decisions
@@ -108,14 +108,14 @@ impl<'a> RunPlanner<'a> {
         plan
     }
 
-    /// What comes before a step has ended when it begins, unless people had something tried again.
+    /// Computes `open_before`. Only an operator's retry can reopen a step's predecessors.
     fn find_open_before(&mut self) {
         if self.run.reopened_at == 0 {
             return;
         }
         let steps = &self.run.manifest().steps;
         let mut open = vec![OpenBefore::default(); steps.len()];
-        // Most steps stand behind those that they need: few rounds find all.
+        // Iterate to a fixed point. Most steps are declared after their needs, so few rounds are needed.
         loop {
             let before = open.clone();
             for (step, declared) in steps.iter().enumerate() {
@@ -133,7 +133,7 @@ impl<'a> RunPlanner<'a> {
         self.open_before = open;
     }
 
-    /// Something that was before a step goes on again, wherever it is not followed host by host.
+    /// Whether a retry has reopened a predecessor that the step does not follow host by host.
     fn goes_on_before(&self, step: u16) -> bool {
         let open = self.open_before.get(usize::from(step));
         open.is_some_and(|open| open.whole)
@@ -153,7 +153,7 @@ impl<'a> RunPlanner<'a> {
         }
         if !ended && (0..steps).all(|step| self.status(step).is_end()) {
             if self.may_undo() {
-                // By what the log knows: what ended only now is looked at when it is there.
+                // Undo is planned from the applied state, so wait until the steps closed in this pass are in the log.
                 let known = self.run.steps[..usize::from(steps)]
                     .iter()
                     .all(|step| step.status.is_end());
@@ -204,7 +204,7 @@ impl<'a> RunPlanner<'a> {
         ended.unwrap_or(false)
     }
 
-    /// The look has used its budget and decided something. The next look decides the rest.
+    /// Whether this pass has spent its budget and decided something. The next pass decides the rest.
     fn has_taken_enough(&self) -> bool {
         !self.decisions.is_empty() && steps_taken() - self.begun_at >= LOOK_STEPS_MAX
     }
@@ -225,7 +225,7 @@ impl<'a> RunPlanner<'a> {
         let state = &self.run.steps[usize::from(step)];
         if declared.delay_ms > 0 && !state.due {
             if state.due_at.is_none() {
-                // What will be skipped is not waited for.
+                // A step that will be skipped needs no delay.
                 if self.is_ruled_out(step) {
                     return true;
                 }
@@ -243,7 +243,7 @@ impl<'a> RunPlanner<'a> {
     pub(super) fn needs(&self, step: u16) -> Needs {
         let mut all = Needs::Hold;
         let declared = self.run.declared(step);
-        // Over no hosts at all it follows what it needs as a whole.
+        // With an empty target set, the step depends on its needs as a whole.
         let by_host = declared.follows() && !self.is_over_nothing(step);
         if by_host && self.run.steps[usize::from(step)].free.is_empty() {
             all = match self.run.has_followed(step) {
@@ -260,7 +260,7 @@ impl<'a> RunPlanner<'a> {
             let name = &self.run.declared(need.step).name;
             let status = self.status(need.step);
             if !status.is_end() {
-                // Another need may say already that it never will be.
+                // Keep checking, because another need may already be unsatisfiable.
                 all = Needs::Open;
                 continue;
             }
@@ -301,11 +301,11 @@ impl<'a> RunPlanner<'a> {
 
     fn look_at_running(&mut self, step: u16) -> bool {
         if self.run.is_question(step) {
-            // People's answer ends it, or its time.
+            // An answer or the expiry ends a question.
             return false;
         }
         if self.run.is_wait(step) {
-            // An event ends it, or its time.
+            // An event or the timeout ends a wait.
             let due = self.run.steps[usize::from(step)].due;
             return due && self.close(step, StepStatus::Failed, WAITED_IN_VAIN);
         }
@@ -316,7 +316,8 @@ impl<'a> RunPlanner<'a> {
         let declared = self.run.declared(step);
         let (follows, barrier) = (declared.follows(), declared.strategy.barrier);
         let complete = self.is_complete(step);
-        // Hosts that a step follows with come by themselves; once it has waited for all, they go in groups like any others.
+        // A host-by-host step takes each host as it arrives. With a barrier it waits for all, then uses groups like any
+        // other step.
         let at_once = !follows && !self.goes_on_before(step);
         let in_groups = at_once || (barrier && !state.free.is_empty() && self.run.has_all_hosts(step));
         let waits = match in_groups {
@@ -371,8 +372,8 @@ impl<'a> RunPlanner<'a> {
         left_alone || self.run.steps[usize::from(step)].is_complete() || self.run.has_followed(step)
     }
 
-    /// Something that the step follows, however far before it, cannot but fail, and the run with it: no further host
-    /// begins, though the run fails only when the last task of that has ended.
+    /// Whether a step that this one follows, directly or not, is certain to fail the run. No further host starts then,
+    /// although the run fails only when that step's last task ends.
     fn is_about_to_fail(&mut self, step: u16) -> bool {
         let (mut seen, mut next) = (BTreeSet::new(), vec![step]);
         while let Some(step) = next.pop() {
@@ -387,7 +388,7 @@ impl<'a> RunPlanner<'a> {
         false
     }
 
-    /// The step goes on, and fails whatever becomes of its open tasks.
+    /// Whether a running step will fail however its open tasks end.
     fn cannot_but_fail(&mut self, step: u16) -> bool {
         if self.status(step) != StepStatus::Running {
             return false;
@@ -403,7 +404,7 @@ impl<'a> RunPlanner<'a> {
             || !matches!(self.must_fail(step, &counts), Ok(false))
     }
 
-    /// A group of the step's tasks has ended, and nothing speaks against the next one.
+    /// Opens the step's next group of tasks, after the soak time if it has one.
     fn next_group(&mut self, step: u16, opened: u32) {
         let state = &self.run.steps[usize::from(step)];
         if self.run.declared(step).strategy.soak_ms == 0 || state.due {
@@ -419,7 +420,7 @@ impl<'a> RunPlanner<'a> {
         self.hold(step);
     }
 
-    /// The counts, with what is judged.
+    /// The step's task counts, including this pass's verdicts.
     fn counts(&self, step: u16) -> TaskCounts {
         let mut counts = self.run.steps[usize::from(step)].counts;
         for (&(_, item), verdict) in self.verdicts.range((step, 0)..=(step, u32::MAX)) {
@@ -441,7 +442,7 @@ impl<'a> RunPlanner<'a> {
         }
     }
 
-    /// A task's status and error, with what is judged.
+    /// A task's status and error, including this pass's verdicts.
     pub(super) fn task_result(&self, step: u16, item: u32) -> (TaskStatus, Option<&TaskError>) {
         let task = self.run.task(step, item);
         let reported = task.error.as_deref();
@@ -459,8 +460,9 @@ impl<'a> RunPlanner<'a> {
         }
     }
 
-    /// The step ends; or, unless the run fails with it, nothing more is decided about it before all that it needs has ended:
-    /// who needs a step reads the lists of all that is before it, and sees whole ones. Always true, as is `look` then.
+    /// Closes the step. Unless the run is failing, it holds the step instead while any of its needs is unfinished:
+    /// dependants read the lists of all earlier steps, and must see complete ones. Always returns true, for `look` to
+    /// return.
     pub(super) fn close(&mut self, step: u16, status: StepStatus, reason: &str) -> bool {
         let fails =
             matches!(status, StepStatus::Failed | StepStatus::Unknown) && self.run.must_not_fail(step);
@@ -502,7 +504,7 @@ fn how_it_ended(status: StepStatus) -> String {
     format!("{word} {}", status.as_str())
 }
 
-/// Whether what a step needs has come to be.
+/// Whether a step's needs are pending, met or unsatisfiable.
 pub(super) enum Needs {
     Open,
     Hold,

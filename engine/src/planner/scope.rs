@@ -1,4 +1,4 @@
-//! What expressions see. Built only when one is evaluated, and of the steps only what it names.
+//! The scope of expressions. It is built on demand, with only the steps that an expression names.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -143,7 +143,7 @@ impl RunPlanner<'_> {
         Ok(value.with("output", output?))
     }
 
-    /// What a task on this host sees besides: `target` and the items of the same host.
+    /// Binds a task's per-host names: `target`, and other steps' tasks on the same host.
     pub(super) fn bind_host(&self, scope: &mut Scope<'_>, sources: &Sources<'_>, agent: &AgentId, host: u32) {
         if sources.has("target") {
             scope.bind("target", &self.target_value(agent, sources));
@@ -185,7 +185,7 @@ pub(crate) fn target_value(
     sources: &Sources<'_>,
 ) -> Value {
     let facts = match facts {
-        // Facts are large, and parsed only for those who ask.
+        // Facts are large, so parse them only if an expression reads them.
         Some(facts) if sources.has("facts") || sources.has("os") => parsed(facts),
         _ => Value::Null,
     };

@@ -1,4 +1,4 @@
-//! Steps that only think: `decide` and `score` end as soon as they begin.
+//! Pure computation steps: `decide` and `score` end as soon as they begin.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::sources::Sources;
 use crate::state::StepStatus;
 
 impl RunPlanner<'_> {
-    /// A step that only thinks ends at once.
+    /// Closes a `decide` or `score` step with its output or error.
     pub(super) fn thought(&mut self, step: u16, output: Result<Arc<str>, String>) -> bool {
         match output {
             Ok(output) => {

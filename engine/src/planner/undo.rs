@@ -21,50 +21,49 @@ use crate::state::steps::Shared;
 use crate::state::undo::Did;
 use crate::state::{Run, State, StepStatus};
 
-/// What undoes a step that began runs: the rollback of each of them.
+/// The undo action of a `playbook` step, which rolls back each child run.
 pub const ROLLBACK: &str = "run rollback";
 
-/// Steps of other runs that are named of one task whose runs are rolled back.
+/// The most steps of child runs listed in one task's rollback preview.
 const UNDONE_SHOWN_MAX: usize = 100;
-/// And hosts, or items, of each of them.
+/// The most hosts or items listed for each of those steps.
 const HOSTS_SHOWN_MAX: usize = 100;
-/// Bytes of an item that is named.
+/// The longest item that a preview lists, in bytes.
 const ITEM_SHOWN_MAX: usize = 80;
 
-/// What would undo one step, for people.
+/// A preview of one step's undo.
 #[derive(Clone, Debug, PartialEq)]
 pub struct UndoView {
     /// The name of the step that is undone.
     pub step: String,
-    /// By which action; None: nothing undoes it.
+    /// The undo action. None: the step is irreversible.
     pub action: Option<String>,
-    /// Of whom somebody must agree first, to some of it; empty: nobody is asked.
+    /// The roles that may approve the gated undo tasks. Empty: the step has no gate.
     pub roles: Vec<String>,
     /// In the order of the items.
     pub tasks: Vec<UndoTask>,
-    /// So many more tasks of the step may begin before the run is cancelled, and are undone then too.
+    /// How many more tasks of the step may start before the cancel. They are undone too.
     pub to_come: u32,
 }
 
-/// One task of it.
+/// A preview of one undo task.
 #[derive(Clone, Debug, PartialEq)]
 pub struct UndoTask {
     /// The item of the task that is undone.
     pub item: u32,
-    /// The host on which that was; None: on the coordinator.
+    /// The original task's host. None: it ran on the coordinator.
     pub agent: Option<AgentId>,
     /// The JSON text of its parameters, or why they cannot be made (or that nothing undoes it). Empty: not known yet.
     pub parameters: Result<String, TaskError>,
-    /// It is not known whether what it undoes was done.
+    /// The original task's outcome is unknown.
     pub unknown: bool,
-    /// What it undoes goes on: it is undone if it did its work, or may have, when it has been stopped.
+    /// The original task is still running. It is stopped, then undone if it took effect or may have.
     pub goes_on: bool,
-    /// People must agree first.
+    /// The undo needs approval.
     pub waits: bool,
 }
 
-/// What a rollback of this run would do, in its order, what still goes on included; then what was changed and nothing
-/// undoes.
+/// Previews a run's rollback in execution order, including running tasks. Irreversible changes come last.
 pub fn undo_plan(state: &State, run: &Run) -> Vec<UndoView> {
     let plan = RunPlanner::new(state, run, &|_, _| ListState::Loading);
     let mut views = Vec::new();
@@ -108,7 +107,7 @@ pub fn undo_plan(state: &State, run: &Run) -> Vec<UndoView> {
                         item,
                         agent: run.agent_of(of, item).cloned(),
                         parameters: match parameters {
-                            // What it gives is known when it has ended.
+                            // The task's output is not known until it ends.
                             Err(_) if goes_on && undone => Ok(String::new()),
                             Err(why) if why.message.ends_with(super::lists::NOT_LOADED) => Ok(String::new()),
                             parameters => parameters.map(|text| text.to_string()),
@@ -126,7 +125,7 @@ pub fn undo_plan(state: &State, run: &Run) -> Vec<UndoView> {
     views
 }
 
-/// What undoes a step that began runs.
+/// Previews the undo of a step that started child runs.
 fn runs_view(plan: &RunPlanner<'_>, of: u16, items: &[u32]) -> UndoView {
     let (state, run) = (plan.state, plan.run);
     let declared = run.declared(of);
@@ -151,7 +150,8 @@ fn runs_view(plan: &RunPlanner<'_>, of: u16, items: &[u32]) -> UndoView {
     }
 }
 
-/// The runs that a task began, and what their rollback undoes on which hosts, in words; those that they began in turn follow them.
+/// Lists a task's child runs, and describes what their rollback undoes on which hosts. Descendants follow their
+/// parents.
 fn runs_undone(state: &State, task: TaskKey) -> Value {
     let runs: Vec<_> = state
         .children_of_task(task)
@@ -178,13 +178,13 @@ fn runs_undone(state: &State, task: TaskKey) -> Value {
     json!({"runs": runs, "undoes": undoes})
 }
 
-/// What this step's tasks undo that have the runs of others rolled back, as [`undo_plan`] tells it; None: it has none of these.
+/// Describes the child runs that an undo task rolls back, as [`undo_plan`] does. None: it rolls back no runs.
 pub fn rolled_back(state: &State, run: &Run, step: u16, item: u32) -> Option<String> {
     let undone = run.undone_task(step, item).filter(|_| run.undoes_runs(step))?;
     Some(canonical_json(&runs_undone(state, undone)))
 }
 
-/// Why a step stays as it is.
+/// The error for a step that cannot be undone.
 fn irreversible(run: &Run, of: u16) -> TaskError {
     let (_, action) = run.kind(of);
     TaskError {
@@ -197,18 +197,19 @@ fn irreversible(run: &Run, of: u16) -> TaskError {
 }
 
 impl RunPlanner<'_> {
-    /// Something of the run may have to be undone, or told.
+    /// Whether the run may need undo steps or failure notifications.
     pub(super) fn may_undo(&self) -> bool {
         let mut steps = self.run.manifest().steps.iter();
         self.run.undo.wanted || steps.any(|step| matches!(step.on_failure, OnFailure::Then { .. }))
     }
 
-    /// Every step has ended. True: what is undone, and who is told, before `finally` was decided.
+    /// Adds the undo and notification steps that run before `finally`, once all main steps have ended. Returns true if
+    /// it made a decision.
     pub(super) fn plan_undo(&mut self) -> bool {
         let wanted = self.run.undo.wanted;
         let mut named = BTreeSet::new();
         let mut steps = Vec::new();
-        // People are told first: what undoes may have to wait for hosts.
+        // Notifications come first, because undo steps may have to wait for hosts.
         for step in self.all_steps() {
             if !matches!(self.status(step), StepStatus::Failed | StepStatus::Unknown) {
                 continue;
@@ -218,7 +219,7 @@ impl RunPlanner<'_> {
                 steps.extend(self.notification_for(step, notify));
             }
         }
-        // A failure undoes a step once; what is done, or known, later is undone when people ask for it.
+        // A failure undoes a step only once. Work done or discovered later is undone only on request.
         let again = |of: &u16| {
             let mut undo = self.run.undo.steps.iter();
             undo.any(|undo| undo.of == *of && undo.undoes())
@@ -243,7 +244,7 @@ impl RunPlanner<'_> {
         0..self.run.manifest().steps.len() as u16
     }
 
-    /// The steps, the last to end first. One that has not ended is the last of all.
+    /// The steps, most recently ended first. Unfinished steps count as the most recent.
     fn newest_first(&self) -> Vec<u16> {
         let mut all: Vec<u16> = self.all_steps().collect();
         all.sort_by_key(|&of| {
@@ -253,7 +254,7 @@ impl RunPlanner<'_> {
         all
     }
 
-    /// Which of a step's tasks people must agree to undo, as they had to agree to them.
+    /// For each item, whether its undo needs approval. The original step's gate applies.
     fn held(&self, of: u16, items: &[u32]) -> Vec<bool> {
         let state = &self.run.steps[usize::from(of)];
         let set = state.shared.as_ref().map_or("", |shared| &shared.set);
@@ -275,17 +276,17 @@ impl RunPlanner<'_> {
         (0..items.len() as u32).map(|at| all || among(at)).collect()
     }
 
-    /// The items of a step's tasks that a rollback would undo, those included that go on.
+    /// The items that a rollback would undo, including running tasks.
     fn to_undo(&self, of: u16) -> Vec<u32> {
         let mut items = self.run.to_undo(of);
         items.extend(self.run.going_on(of));
         items.sort_unstable();
-        // One that is tried again may have done something before.
+        // A retried task may be in both lists, because an earlier attempt may have taken effect.
         items.dedup();
         items
     }
 
-    /// By what the step's tasks are undone, and on which hosts, in a line; None: there is nothing to undo.
+    /// Describes a step's undo action and hosts in one line. None: there is nothing to undo.
     fn undone_in_words(&self, of: u16) -> Option<String> {
         let run = self.run;
         let items = self.to_undo(of);
@@ -331,7 +332,7 @@ impl RunPlanner<'_> {
         Some(format!("{}: {step} by {by} on {place}", run.manifest().playbook))
     }
 
-    /// What undoes this step; None: nothing does, or nothing is left to undo.
+    /// The undo step for this step. None: it is irreversible, or nothing is left to undo.
     fn undo_of(&self, of: u16) -> Option<NewUndo> {
         if self.run.to_undo(of).is_empty() {
             return None;
@@ -356,7 +357,7 @@ impl RunPlanner<'_> {
                     queue_ms: declared.timeout.queue_ms,
                     ..Timeout::default()
                 },
-                // What people had to agree to is not undone without them.
+                // A step that needed approval also needs approval to be undone.
                 gate: declared.gate.clone(),
                 ..plain(self.name("undo", of), kind)
             },
@@ -365,7 +366,7 @@ impl RunPlanner<'_> {
 
     /// The notification still owed for this step's failure, if any.
     fn notification_for(&self, step: u16, notify: &[Template]) -> Option<NewUndo> {
-        // It may have failed before, and was tried again.
+        // The step may have failed before a retry. A notification of that failure does not count.
         let first = self.run.manifest().step_count();
         let ended_at = self.run.steps[usize::from(step)].ended_at;
         let told = (first..).zip(&self.run.undo.steps).any(|(number, undo)| {
@@ -420,7 +421,7 @@ impl RunPlanner<'_> {
         })
     }
 
-    /// The tasks of a step that undoes another, from this one on.
+    /// The tasks of an undo step, starting at item `from`.
     pub(super) fn undo_opening(&self, step: u16, of: u16, from: u32) -> Result<Opening, String> {
         if self.run.undoes_runs(step) {
             return self.undo_runs(step, of, from);
@@ -449,7 +450,7 @@ impl RunPlanner<'_> {
             parameters: None,
         };
         let parameters = self.all_parameters(of, &items, &with, LOOK_STEPS_MAX);
-        // The others are opened at the next look.
+        // The next planning pass opens the rest.
         let items = &items[..parameters.len()];
         let hosts = self.run.targets.get(&undone.set).map_or(&[][..], |set| &set[..]);
         let held: Vec<_> = items
@@ -462,7 +463,7 @@ impl RunPlanner<'_> {
         let gated = self.gated(self.run.declared(of), hosts, from, held.into_iter());
         let tasks = items.iter().zip(parameters).map(|(&item, parameters)| {
             let undone = self.run.task(of, item);
-            // Of what is called about a host, its id is what it is for.
+            // A call that undoes a host's task takes the host's id as its item.
             let host = self.run.agent_of(of, item).filter(|_| called);
             let host = host.map(|host| Arc::from(canonical_json(&host.to_string().into())));
             let (parameters, born) = match parameters {
@@ -483,7 +484,7 @@ impl RunPlanner<'_> {
         })
     }
 
-    /// The tasks of a step that has runs rolled back, from this one on.
+    /// The tasks of a step that rolls back child runs, starting at item `from`.
     fn undo_runs(&self, step: u16, of: u16, from: u32) -> Result<Opening, String> {
         let undo = self.run.undo_step(step).ok_or("it undoes nothing")?;
         let undone = self.run.steps[usize::from(of)].shared.as_ref();
@@ -514,7 +515,7 @@ impl RunPlanner<'_> {
         })
     }
 
-    /// With what each of these tasks of a step is undone; of the first ones only, where that takes so many steps of expressions.
+    /// Renders the undo parameters of these tasks. Stops early after `enough` evaluation steps.
     fn all_parameters(
         &self,
         of: u16,
@@ -562,7 +563,7 @@ impl RunPlanner<'_> {
         all
     }
 
-    /// The parameters of what was done, as far as its inverse has them.
+    /// The original task's parameters, reduced to those that the inverse action accepts.
     fn inverse_parameters(&self, of: u16, item: u32, inverse: &Action) -> Result<Arc<str>, TaskError> {
         let undone = self.run.task(of, item);
         let shared = self.run.steps[usize::from(of)].shared.as_ref();
@@ -590,7 +591,7 @@ impl RunPlanner<'_> {
     }
 }
 
-/// A step that fails nothing.
+/// A step whose failure does not fail the run.
 fn plain(name: String, kind: Kind) -> Step {
     Step {
         on_failure: OnFailure::Continue,

@@ -18,12 +18,12 @@ use crate::state::{Run, State};
 pub(super) enum Work {
     /// An action, on a host or by the leader.
     Action(&'static Action),
-    /// A run of its own, which may do this at worst.
+    /// A child run, with its worst-case impact.
     Run(Impact),
 }
 
 impl Work {
-    /// Of a step that does an action or begins runs.
+    /// The work of a `do` or `playbook` step.
     ///
     /// # Errors
     /// When this build does not know the action.
@@ -47,7 +47,7 @@ impl Work {
         Ok(Work::Action(action))
     }
 
-    /// What is wrong with these parameters; empty: nothing. What a run is given is checked when it is drawn.
+    /// The problems with these parameters, if any. A child run's inputs are checked when it is planned.
     pub fn problems(self, parameters: &Value) -> Option<String> {
         match self {
             Work::Action(action) => {
@@ -75,7 +75,7 @@ impl Work {
         pattern == catalogue::REQUEST_PATH_PATTERN
     }
 
-    /// What it does at worst; `scope` has what is the same for all of a step's tasks.
+    /// The worst-case impact. `scope` has the values that all tasks of the step share.
     pub fn impact(self, scope: &Scope<'_>, with: &BTreeMap<String, Template>) -> Impact {
         match self {
             Work::Action(action) => action.impact_with(|name| scope.render(with.get(name)?).ok()),
@@ -83,12 +83,12 @@ impl Work {
         }
     }
 
-    /// It goes before collection and scans.
+    /// Whether the work has priority over collection and scans.
     pub fn is_urgent(self) -> bool {
         matches!(self, Work::Action(action) if action.urgent)
     }
 
-    /// How long an attempt may take where the playbook says nothing.
+    /// The default attempt timeout.
     pub fn attempt_ms(self) -> u64 {
         match self {
             Work::Action(action) if action.default_timeout_ms > 0 => action.default_timeout_ms,

@@ -44,7 +44,7 @@ pub(super) fn given(reader: &mut Reader, manifest: &Manifest, root: &Node, case:
                 continue;
             };
             let action = step.action;
-            // A faked run was never started, so undoing it asks nobody.
+            // A faked run was never started, so its undo needs no fake.
             let runs = step.own && matches!(step.step.kind, Kind::Playbook { .. });
             if action.is_none() && !step.tells && !runs {
                 let kind = step.step.kind.name();

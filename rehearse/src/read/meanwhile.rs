@@ -8,7 +8,7 @@ use super::host_of;
 use super::named::step_of;
 use crate::suite::{COMMANDER, Deed, Happening, Settled, Which};
 
-/// The fields for deeds.
+/// The fields that name an operator's command.
 const DEEDS: &[&str] = &[
     "cancel",
     "cancel_and_rollback",
@@ -33,7 +33,7 @@ const HAPPENING: &[&str] = &[
 const RETRY: &[&str] = &["step", "unknown"];
 const SETTLE: &[&str] = &["step", "host", "item", "as", "reason"];
 
-/// All deeds, by time.
+/// All operators' commands, sorted by time.
 pub(super) fn meanwhile(
     reader: &mut Reader,
     manifest: &Manifest,

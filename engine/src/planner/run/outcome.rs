@@ -1,4 +1,4 @@
-//! How a step ends, and what speaks against going on with it: its rule of failure, its canary, tasks in doubt.
+//! Decides a step's outcome and when to stop it early, from its failure rule, its canary and its unknown tasks.
 
 use std::collections::BTreeSet;
 
@@ -12,14 +12,14 @@ use crate::state::running::OUT_OF_TIME;
 use crate::state::tasks::{TaskCounts, TaskStatus};
 use crate::state::{RunStatus, StepStatus};
 
-/// Before what is said of the first group of a step.
+/// The prefix of a reason that concerns a step's first group.
 const CANARY: &str = "the canary: ";
 
 impl RunPlanner<'_> {
-    /// Why no further task of a step is let go; None: nothing speaks against it, or none is left.
+    /// Why the step must stop assigning tasks. None: it may continue, or no tasks remain.
     pub(super) fn objection(&self, step: u16, counts: &TaskCounts) -> Option<String> {
         let complete = self.is_complete(step);
-        // What undoes is tried on every host, whatever becomes of it on others.
+        // An undo is attempted on every host, even if it fails on some.
         let undoes = self.run.undoes(step).is_some();
         if undoes || (complete && counts.waiting + counts.gated == 0) {
             return None;
@@ -28,9 +28,9 @@ impl RunPlanner<'_> {
         if let Some(why) = self.says_against(step, counts, self.must_fail(step, counts)) {
             return Some(why);
         }
-        // What may have been done is looked at by people before more of the kind is.
+        // People must review unknown outcomes before more tasks start.
         let canary = self.run.groups_of(step).in_canary();
-        // Who had the step tried again has.
+        // An operator who retried the step has reviewed them.
         let is_new = !complete && self.run.steps[usize::from(step)].anew.is_empty();
         let doubt = || self.is_in_doubt(counts, step, |counts| self.must_fail(step, counts));
         (counts.unknown > 0 && (canary || (is_new && doubt()))).then(|| {
@@ -39,7 +39,8 @@ impl RunPlanner<'_> {
         })
     }
 
-    /// Without what had gone wrong when people had tasks tried again: they know of it, and it speaks against new ones only.
+    /// The counts without failures that predate an operator's retry. The operator knows of those, so they block only
+    /// new tasks.
     fn since_retry(&self, step: u16, counts: &TaskCounts) -> TaskCounts {
         let mut since = *counts;
         let state = &self.run.steps[usize::from(step)];
@@ -57,7 +58,7 @@ impl RunPlanner<'_> {
         since
     }
 
-    /// Why a step fails, as far as its failed tasks say: by its rule, or as a canary.
+    /// Why the failed tasks fail the step: its failure rule holds, or its canary failed.
     fn says_against(&self, step: u16, counts: &TaskCounts, rule: Result<bool, String>) -> Option<String> {
         match rule {
             Err(why) => return Some(why),
@@ -69,7 +70,7 @@ impl RunPlanner<'_> {
         canary.then(|| format!("{CANARY}{}", self.failure(step, counts)))
     }
 
-    /// How a step ends whose tasks all have.
+    /// The outcome of a step whose tasks have all ended.
     pub(super) fn outcome(&self, step: u16, counts: &TaskCounts) -> (StepStatus, String) {
         let state = &self.run.steps[usize::from(step)];
         if state.stopped && state.reason == OUT_OF_TIME {
@@ -106,7 +107,8 @@ impl RunPlanner<'_> {
         (StepStatus::Succeeded, String::new())
     }
 
-    /// Too many tasks may have been done: any, or, where `fail_when` has no word for them, as many as may fail by `rule`.
+    /// Whether unknown tasks put the step's outcome in doubt. Without `fail_when`, any does. If `fail_when` does not
+    /// mention `unknown`, they do when `rule` would hold with them counted as failed.
     pub(super) fn is_in_doubt(
         &self,
         counts: &TaskCounts,
@@ -122,7 +124,7 @@ impl RunPlanner<'_> {
             })
     }
 
-    /// The step follows others, and hosts that might have come still do not any more.
+    /// Whether a host-by-host step is ending while more hosts could still have reached it.
     fn is_cut_short(&self, step: u16) -> bool {
         let state = &self.run.steps[usize::from(step)];
         let more = |need: &Need| !self.run.steps[usize::from(need.step)].status.is_end();
@@ -134,22 +136,22 @@ impl RunPlanner<'_> {
     /// How many tasks the step has, those included that are still to come.
     fn total(&self, step: u16, counts: &TaskCounts) -> u32 {
         match self.run.has_followed(step) {
-            // Hosts that never came count no more.
+            // Hosts that never reached the step no longer count.
             true => counts.total(),
             false => self.run.groups_of(step).total,
         }
     }
 
-    /// Whether the step's rule of failure holds already, however the tasks end that have not: as it stands, and if all of
-    /// them failed, succeeded, or ended unknown.
+    /// Whether the step's failure rule holds however its open tasks end. It is tested on the current counts, and with
+    /// all open tasks failed, succeeded or unknown.
     pub(super) fn must_fail(&self, step: u16, counts: &TaskCounts) -> Result<bool, String> {
         let total = self.total(step, counts);
         let now = self.has_failed(step, counts, total);
         if matches!(now, Ok(false)) || self.run.declared(step).strategy.fail_when.is_none() {
             return now;
         }
-        // Hosts that come by themselves may end in any way, or never come. But what is let go in groups is judged by those that
-        // there were, as if they were all: that is what groups are for.
+        // In a host-by-host step, future hosts may end in any way or never arrive. A staged rollout is judged on its
+        // groups so far alone, because stopping early is its purpose.
         let declared = self.run.declared(step);
         let to_come = match declared.follows() && !declared.strategy.barrier {
             true => total.saturating_sub(counts.total()),
@@ -169,7 +171,7 @@ impl RunPlanner<'_> {
         now
     }
 
-    /// Whether the step's rule of failure holds. What was cancelled though the run was not counts as failed.
+    /// Whether the step's failure rule holds. Tasks cancelled in a run that was not cancelled count as failed.
     fn has_failed(&self, step: u16, counts: &TaskCounts, total: u32) -> Result<bool, String> {
         let failed = counts.failed + counts.expired + counts.cancelled;
         let Some(rule) = &self.run.declared(step).strategy.fail_when else {
@@ -187,9 +189,9 @@ impl RunPlanner<'_> {
         scope.test(rule).map_err(|e| format!("expression: {e}"))
     }
 
-    /// Why a step failed: how many tasks did, and the first of them. Its rule may hold for what nobody knows.
+    /// Describes a step's failure by the number of failed tasks and the first one. Unknown tasks may also be the cause.
     fn failure(&self, step: u16, counts: &TaskCounts) -> String {
-        // What was called off because of others is not one of them.
+        // Tasks cancelled because of other failures are not counted.
         let (among, count, how): (&[TaskStatus], u32, &str) =
             match (counts.failed + counts.expired, counts.unknown) {
                 (0, 0) => (&[TaskStatus::Cancelled], counts.cancelled, "failed"),
@@ -223,7 +225,7 @@ fn in_doubt(counts: &TaskCounts) -> String {
     )
 }
 
-/// An item, as a failure names it.
+/// Truncates an item for a failure message.
 fn short(item: &str) -> String {
     match item.char_indices().nth(60) {
         None => item.to_owned(),
