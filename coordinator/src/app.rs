@@ -1,4 +1,4 @@
-//! The process in one place: configuration and listeners in, a running node out.
+//! Assembles a running node from its configuration and listeners.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -48,7 +48,7 @@ const HAND_OVER: Duration = Duration::from_secs(2);
 /// How long sessions get to say goodbye when a node stops.
 const GOODBYE: Duration = Duration::from_millis(300);
 
-/// The four listeners, bound before anything else, so that a port in use is told before a disk is touched.
+/// The four listeners. They are bound first, so a port conflict is reported before the disk is touched.
 pub struct Listeners {
     operator: TcpListener,
     agent: TcpListener,
@@ -56,7 +56,7 @@ pub struct Listeners {
     enroll: TcpListener,
 }
 
-/// Why a node does not start, or does not go on.
+/// An error that prevents a node from starting or stops it.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// An address cannot be listened on.
@@ -64,14 +64,14 @@ pub enum StartError {
         "cannot listen for {party}s on {addr}: {source}\n  mend: stop what uses the port (`ss -ltnp` shows it), or change listen.{party} in coordinator.toml"
     )]
     Port {
-        /// For whom.
+        /// The kind of client that the listener serves.
         party: &'static str,
-        /// Where.
+        /// The listen address.
         addr: SocketAddr,
-        /// Why not.
+        /// The underlying error.
         source: std::io::Error,
     },
-    /// The node cannot show who it is.
+    /// The node's credentials are unusable.
     #[error(transparent)]
     Identity(#[from] CredentialsError),
     /// A connection to another system cannot be used.
@@ -121,13 +121,13 @@ impl Listeners {
     }
 }
 
-/// A node that runs.
+/// A running node.
 pub struct App {
     name: String,
     addresses: [SocketAddr; 4],
     hub: Hub,
     raft: RaftHandle,
-    /// None of them ever ends by itself; one that does ends the node.
+    /// Background tasks. None should return; if one does, the node stops.
     tasks: JoinSet<&'static str>,
     /// Closes the listeners.
     closing: CancellationToken,
@@ -305,13 +305,13 @@ impl App {
         })
     }
 
-    /// What is said on stdout when the node serves.
+    /// The line printed to stdout once the node is serving.
     pub fn ready_line(&self) -> String {
         let [operator, agent, peer, enroll] = self.addresses.map(|addr| addr.to_string());
         serde_json::json!({"ready": true, "operator": operator, "agent": agent, "peer": peer, "enroll": enroll}).to_string()
     }
 
-    /// Runs until `stop` is done, or something ends that must not.
+    /// Runs until `stop` completes, Raft halts, the node is revoked or a background task ends.
     pub async fn run(mut self, stop: impl Future<Output = ()>) -> Result<(), StartError> {
         let halted = self.raft.clone();
         let outcome = tokio::select! {
@@ -347,7 +347,7 @@ fn halt(why: Halted) -> StartError {
     }
 }
 
-/// A leader that stops as asked lets another lead first, so that nobody waits for an election.
+/// Transfers leadership before a graceful stop, to avoid an election timeout.
 async fn transfer(raft: &RaftHandle) {
     let status = raft.status();
     if status.leader != Some(status.id) {
@@ -363,8 +363,8 @@ async fn transfer(raft: &RaftHandle) {
     }
 }
 
-/// A runtime that suits a node: one worker per core, and not fewer than two, so that one long closure never
-/// stops a heartbeat.
+/// Builds a runtime with one worker per core, up to 16. There are at least two, so that one long closure cannot block
+/// heartbeats.
 pub fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
     let cores = std::thread::available_parallelism().map_or(2, usize::from);
     tokio::runtime::Builder::new_multi_thread()
@@ -374,7 +374,7 @@ pub fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
         .build()
 }
 
-/// Done at the first SIGTERM or SIGINT.
+/// Completes on the first SIGTERM or SIGINT.
 pub fn stop_signal() -> Result<impl Future<Output = ()>, String> {
     use tokio::signal::unix::{SignalKind, signal};
     let mut terminate =
@@ -420,7 +420,7 @@ fn spawn(
     });
 }
 
-/// Keeps the ways to the other nodes as the replicated address book has them.
+/// Keeps the peer clients in sync with the replicated address book.
 async fn keep_book(control: Control, peers: PeerClients, directory: PeerDirectory) {
     let mut known: Vec<NodeInfo> = Vec::new();
     let mut every = tokio::time::interval(BOOK_LOOK);
@@ -435,7 +435,7 @@ async fn keep_book(control: Control, peers: PeerClients, directory: PeerDirector
                 .cloned()
                 .collect()
         });
-        // An empty book is one that is not replicated yet: the configuration's counts.
+        // An empty address book has not been replicated yet, so keep the configured one.
         if !book.is_empty() && book != known {
             peers.replace_book(book.iter().cloned());
             directory.set(raft_members(&book));
@@ -448,7 +448,7 @@ fn is_revoked(state: &engine::State, name: &str) -> bool {
     state.is_revoked_for_good(access::Party::Coordinator, name)
 }
 
-/// Done when this node learns that it is revoked, and has had time to answer who revoked it.
+/// Completes once this node is revoked and has had time to reply to the revocation request.
 async fn revoked(raft: &RaftHandle, name: &str) {
     loop {
         let is_revoked = raft.with_state(|state| is_revoked(state, name));

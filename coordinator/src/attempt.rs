@@ -1,9 +1,9 @@
-//! An attempt as the wire names it: by its step's name, where the state counts steps by number.
+//! An attempt's wire identifier. The wire names steps, while the state numbers them.
 
 use engine::id::{AgentId, AttemptKey, RunId, TaskKey};
 use engine::{Assignment, State};
 
-/// One try of one task, parsed from the wire. That it parses says nothing of whether it exists.
+/// An attempt identifier parsed from the wire. The attempt may not exist.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct NamedAttempt {
     /// The run.
@@ -12,14 +12,14 @@ pub struct NamedAttempt {
     pub step: String,
     /// Index within the step's fan-out.
     pub item: u32,
-    /// From 1.
+    /// The attempt number, starting at 1.
     pub attempt: u32,
     /// The fencing token.
     pub token: u64,
 }
 
 impl NamedAttempt {
-    /// The state's key for it, if there is such a run with such a step.
+    /// Returns the state's key for this attempt, if its run and step exist.
     pub fn resolve(&self, state: &State) -> Option<AttemptKey> {
         let step = state.step_number(&self.run, &self.step)?;
         Some(AttemptKey {
@@ -33,7 +33,7 @@ impl NamedAttempt {
         })
     }
 
-    /// The assignment it names, if that is this agent's.
+    /// Returns this attempt's assignment, if it belongs to `agent`.
     pub fn assignment_of(&self, state: &State, agent: &AgentId) -> Option<Assignment> {
         let key = self.resolve(state)?;
         state.assignment(agent, &key)

@@ -69,7 +69,7 @@ pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     let arguments = match Arguments::try_parse_from(arguments) {
         Ok(arguments) => arguments,
         Err(error) => {
-            // Help and version are no errors, and go to stdout.
+            // Help and version output are not errors, and go to stdout.
             let code = if error.use_stderr() { EXIT_USAGE } else { 0 };
             if error.print().is_err() {
                 return ExitCode::from(EXIT_INTERNAL);
@@ -126,7 +126,7 @@ fn run(config: Config) -> ExitCode {
         let stop = app::stop_signal().map_err(StartError::Internal)?;
         let listeners = Listeners::bind(&config).await?;
         let app = App::start(config, listeners).await?;
-        // A node serves whether or not somebody waits for the word.
+        // Keep serving even if stdout is closed.
         let _ = writeln!(std::io::stdout(), "{}", app.ready_line());
         app.run(stop).await
     });
@@ -138,7 +138,7 @@ fn run(config: Config) -> ExitCode {
 }
 
 fn fail(code: u8, error: &dyn std::fmt::Display) -> ExitCode {
-    // Who closed it does not want to hear it.
+    // If stderr is closed, there is nowhere to report the error.
     let _ = writeln!(std::io::stderr(), "cordon-coordinator: {error}");
     ExitCode::from(code)
 }
@@ -151,10 +151,10 @@ fn start_logging(filter: &str) -> Result<(), String> {
         .with_env_filter(filter)
         .with_writer(std::io::stderr)
         .with_ansi(false)
-        // It would tell them on the stream that has just failed, and end the process there.
+        // The logger would report its errors on the failed stream, which would end the process.
         .log_internal_errors(false)
         .try_init();
-    // Whoever calls this as a library may log in its own way already.
+    // A program that embeds this library may have set up logging already.
     if let Err(error) = started {
         tracing::debug!(%error, "logging was started before");
     }

@@ -1,11 +1,11 @@
-//! Time: this machine's date, read in one place, and the cluster's, as replication last told it (docs/adr/0014).
+//! The local wall clock, read only here, and the cluster time that replication last reported (docs/adr/0014).
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use engine::Timestamp;
 
-/// The date by this machine, which may be wrong. Everything that the cluster shares goes by [`ClusterClock::now`].
+/// The local wall clock, which may be wrong. Shared cluster state uses [`ClusterClock::now`].
 pub fn wall() -> Timestamp {
     Timestamp(unix_ms(SystemTime::now()))
 }
@@ -16,17 +16,17 @@ pub(crate) fn unix_ms(date: SystemTime) -> u64 {
         .map_or(0, |since| since.as_millis() as u64)
 }
 
-/// The cluster's time between two readings of it: it goes on by itself.
+/// Cluster time, advanced by the monotonic clock between updates.
 #[derive(Debug)]
 pub struct ClusterClock {
     started: Instant,
-    /// Both less the time since `started`, in milliseconds.
+    /// Both values are stored minus the time elapsed since `started`, in milliseconds.
     now_ms: AtomicI64,
     wall_ms: AtomicI64,
 }
 
 impl ClusterClock {
-    /// Until it is set, the machine's date.
+    /// Creates a clock that runs from the local `date` until it is first set.
     pub fn new(date: Timestamp) -> ClusterClock {
         ClusterClock {
             started: Instant::now(),
@@ -35,7 +35,7 @@ impl ClusterClock {
         }
     }
 
-    /// Sets both to what they are now.
+    /// Updates the cluster time and the agreed date.
     pub fn set(&self, now: Timestamp, wall: Timestamp) {
         let passed_ms = self.passed_ms();
         self.now_ms.store(now.0 as i64 - passed_ms, Ordering::Relaxed);
@@ -47,7 +47,7 @@ impl ClusterClock {
         Timestamp((self.now_ms.load(Ordering::Relaxed) + self.passed_ms()).max(0) as u64)
     }
 
-    /// The date, as a majority of the members says.
+    /// The date according to a majority of the members.
     pub fn wall(&self) -> Timestamp {
         Timestamp((self.wall_ms.load(Ordering::Relaxed) + self.passed_ms()).max(0) as u64)
     }

@@ -1,7 +1,6 @@
-//! The one door: every API proposes, reads and watches through here, on whichever node it runs.
+//! The single entry point through which the APIs propose, read and watch, on any node.
 //!
-//! A proposal is made locally on the leader and forwarded to it elsewhere. Whether it is tried again is decided in
-//! `submission`, without IO.
+//! The leader proposes locally, and other nodes forward to it. `submission` decides on retries, without IO.
 
 pub mod submission;
 
@@ -25,7 +24,7 @@ pub const QUERY_DEADLINE: Duration = Duration::from_secs(5);
 pub const IN_FLIGHT_MAX: usize = 4_096;
 const RETRY_PAUSE: Duration = Duration::from_millis(RETRY_PAUSE_MS);
 
-/// The door. Cheap to clone.
+/// A handle for proposing commands and reading replicated state. Cheap to clone.
 #[derive(Clone)]
 pub struct Control {
     inner: Arc<Inner>,
@@ -41,13 +40,13 @@ struct Inner {
 /// Why a command was not committed, as far as its sender can know.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitError {
-    /// This node or the leader has as much under way as it takes.
+    /// This node or the leader has reached its limit of proposals in flight.
     #[error("the cluster is busy: more is proposed than its disks take")]
     Busy,
     /// Too few members have room on their disks for new runs. Nothing was proposed.
     #[error("new runs are refused: the disk of {nodes} is nearly full")]
     DiskFull {
-        /// The names of those without.
+        /// The names of the members that lack space.
         nodes: String,
     },
     /// No leader was found in time; nothing was proposed.
@@ -81,7 +80,7 @@ pub enum QueryError {
 }
 
 impl Control {
-    /// Over this node's raft and the way to the other nodes.
+    /// Creates the handle.
     pub fn new(node: NodeId, raft: RaftHandle, peers: PeerClients) -> Control {
         Control {
             inner: Arc::new(Inner {
@@ -98,12 +97,12 @@ impl Control {
         self.inner.node
     }
 
-    /// This node's raft, for who needs more than the door.
+    /// This node's Raft handle, for lower-level access.
     pub fn raft(&self) -> &RaftHandle {
         &self.inner.raft
     }
 
-    /// The way to the other nodes.
+    /// The clients for the other nodes.
     pub(crate) fn peers(&self) -> &PeerClients {
         &self.inner.peers
     }
@@ -123,7 +122,7 @@ impl Control {
                 _ if is_leader => Some(self.propose(submission.envelope().clone()).await),
                 Some(leader) => Some(tokio::select! {
                     forwarded = self.forward(NodeId(leader), submission.envelope()) => forwarded,
-                    // A leader that was cut off would be waited for in vain.
+                    // Stop waiting when the leader changes. A partitioned leader would never reply.
                     _moved = role.wait_for(|role| role.leader != Some(leader)) => Err(Tried::Again(SubmitError::OutcomeUnknown)),
                 }),
                 None => None,
@@ -131,7 +130,7 @@ impl Control {
             if let Some(end) = submission.tried(began.elapsed().as_millis() as u64, tried) {
                 return end;
             }
-            // Whatever comes first: another leader, or a pause after which the same one is asked again.
+            // Retry after a leader change or a pause, whichever comes first.
             tokio::select! {
                 changed = role.changed() => changed.map_err(|_| SubmitError::Halted)?,
                 () = tokio::time::sleep(RETRY_PAUSE) => {}
@@ -139,7 +138,7 @@ impl Control {
         }
     }
 
-    /// Reads the state as it is at the call or later, on any node.
+    /// Reads the state linearizably, on any node.
     pub async fn query<R>(&self, read: impl FnOnce(&State) -> R) -> Result<R, QueryError> {
         let deadline = Instant::now() + QUERY_DEADLINE;
         loop {
@@ -160,12 +159,12 @@ impl Control {
         self.inner.raft.with_state(read)
     }
 
-    /// What this node's applied entries ask of the world, from now on. After `Lagged`, look at the state.
+    /// Subscribes to the effects of entries that this node applies. After `Lagged`, read the state again.
     pub fn watch(&self) -> broadcast::Receiver<Arc<Vec<Effect>>> {
         self.inner.raft.effects()
     }
 
-    /// Proposes here, for who knows that this node leads.
+    /// Proposes locally. The caller has checked that this node leads.
     async fn propose(&self, envelope: Envelope) -> Result<(u64, Reply), Tried> {
         self.inner
             .raft
@@ -201,7 +200,7 @@ impl Control {
             })
     }
 
-    /// Says of which nodes the disks are full.
+    /// Builds the error that names the nodes with full disks.
     fn disk_full(&self, nodes: &[u64]) -> SubmitError {
         let name = |state: &State, id: u64| {
             let known = state.node(NodeId(id));
@@ -213,7 +212,7 @@ impl Control {
         }
     }
 
-    /// Why this node is not to lead, and what else is wrong with the cluster as its leader sees it, in words.
+    /// Describes why this node is unfit to lead and, on the leader, any clock disagreement in the cluster.
     pub fn problems(&self) -> Vec<String> {
         let status = self.inner.raft.status();
         let problem = status.problem.map(|problem| match problem {
@@ -232,7 +231,7 @@ impl Control {
         problem.into_iter().chain(disagreement).collect()
     }
 
-    /// Why this node takes no new run, if it leads and takes none.
+    /// Fails if this node leads and too few members have disk space for new runs.
     pub(crate) fn check_room_for_runs(&self) -> Result<(), SubmitError> {
         match self.inner.raft.has_room_for_runs() {
             true => Ok(()),

@@ -1,4 +1,4 @@
-//! What this node shows and whom it believes: its certificate, the roots of each role, the issuing CAs.
+//! This node's credentials: its certificate, the trusted roots for each role, and the issuing CAs.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -13,13 +13,12 @@ use engine::id::Digest;
 use crate::config::Config;
 use crate::raft::RaftHandle;
 
-/// How often a node looks whether its own certificate should be renewed. Short, for a virtual machine may have slept past
-/// its end.
+/// The interval between renewal checks. It is short because a suspended virtual machine may wake up past expiry.
 const RENEWAL_LOOK: Duration = Duration::from_secs(5);
 /// The pause after a renewal that failed.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(60);
 
-/// Identities and trust of a node. The servers' and the client's TLS share what is replaced on renewal.
+/// A node's identity and trust roots. Renewal updates the certificate for both server and client TLS.
 pub struct Credentials {
     folder: PathBuf,
     identity: Identity,
@@ -27,12 +26,12 @@ pub struct Credentials {
     hosts: Vec<String>,
     /// Set once the state is there, before anything is served.
     denies: Arc<OnceLock<DenialHook>>,
-    /// Agents' CA: names agents at enrolment and renewal.
+    /// The CA that issues agent certificates at enrolment and renewal.
     pub agent_issuer: Arc<IssuingCa>,
     coordinator_issuer: IssuingCa,
-    /// Whose certificates name agents.
+    /// The trusted roots for agent certificates.
     pub agent_roots: Roots,
-    /// What agents and operators trust.
+    /// The roots with which agents and operators verify coordinators.
     pub coordinator_roots: Roots,
     /// The operators' listener.
     pub operator: ServerTls,
@@ -42,21 +41,21 @@ pub struct Credentials {
     pub peer: ServerTls,
     /// The enrolment listener.
     pub enroll: ServerTls,
-    /// Towards peers.
+    /// Client TLS for connections to peers.
     pub client: ClientTls,
 }
 
-/// Why a node cannot show who it is.
+/// The reason why a node's credentials are unusable.
 #[derive(Debug, thiserror::Error)]
 pub enum CredentialsError {
-    /// A file is missing, looser than it may be, or not what it should be.
+    /// A file is missing, invalid or has loose permissions.
     #[error("{}: {problem}\n  mend: {mend}", path.display())]
     File {
         /// Which file or folder.
         path: PathBuf,
         /// What is wrong with it.
         problem: String,
-        /// What to do.
+        /// The suggested fix.
         mend: &'static str,
     },
     /// The certificate is somebody else's.
@@ -66,20 +65,20 @@ pub enum CredentialsError {
         folder.display()
     )]
     Other {
-        /// Where it is.
+        /// The identity folder.
         folder: PathBuf,
-        /// Whose it is.
+        /// The identity in the certificate.
         found: String,
-        /// Whose it should be.
+        /// The configured identity.
         expected: String,
     },
-    /// The certificate is over, and there is no new one.
+    /// The certificate has expired and cannot be renewed.
     #[error(
         "the certificate in {} has expired, and cannot be renewed: {problem}\n  mend: `cordon coordinator issue` makes a new one",
         folder.display()
     )]
     Expired {
-        /// Where it is.
+        /// The identity folder.
         folder: PathBuf,
         /// Why it is not renewed.
         problem: String,
@@ -89,7 +88,7 @@ pub enum CredentialsError {
         "the coordinator {0} was revoked\n  mend: remove it with `cordon cluster remove`, and add a member with another name"
     )]
     Revoked(String),
-    /// TLS cannot be configured with them.
+    /// The credentials do not form a valid TLS configuration.
     #[error("TLS cannot be configured: {0}")]
     Tls(String),
 }
@@ -114,7 +113,7 @@ impl Credentials {
         let issuers = config.home.join("issuers");
         let issuer = |role| IssuingCa::load(&issuers, role).map_err(|error| file(&issuers, &error));
         let coordinator_issuer = issuer(Role::Coordinator)?;
-        // The node was away for longer than its certificate holds.
+        // Reissue the certificate if it expired while the node was down.
         let date = SystemTime::now();
         let identity = match identity.not_after() > date {
             true => identity,
@@ -178,20 +177,19 @@ impl Credentials {
         Ok(())
     }
 
-    /// A new key helps if this certificate is revoked, but not the node's name.
+    /// Whether this certificate is revoked but the node's name is not, so that a new key restores access.
     fn is_revoked(&self, raft: &RaftHandle) -> bool {
         for_denylist(self.identity.leaf()).is_some_and(|own| {
             raft.with_state(|state| state.is_revoked(&own) && !state.is_revoked_for_good(own.party, &own.id))
         })
     }
 
-    /// Renews this node's own certificate, for ever, when half of its time is over: a new key, shown from
-    /// the next handshake on; connections that stand are not touched.
+    /// Renews this node's key and certificate at half their lifetime. Only new handshakes use them. Never returns.
     pub async fn keep_renewed(mut self, raft: RaftHandle) {
         loop {
             let date = raft.date();
-            // A certificate of a wrong date would be refused by the others, who could not say the right one any more. So
-            // before a majority has confirmed the date, only a certificate that is of no use is renewed.
+            // Peers would reject a misdated certificate and could then no longer supply the right date. Until a
+            // majority confirms the date, renew only an unusable certificate.
             let is_confirmed = raft.status().clock_ahead_ms.is_some();
             if self.has_ended(date)
                 || self.is_revoked(&raft)
@@ -213,7 +211,7 @@ impl Credentials {
         self.identity.not_after() <= date
     }
 
-    /// Half of its time is over, or it was issued by a clock that was ahead.
+    /// Whether the certificate is past half its lifetime, or was issued by a clock that was ahead.
     fn should_be_renewed(&self, date: SystemTime) -> bool {
         let (from, until) = (self.identity.not_before(), self.identity.not_after());
         let half = until.duration_since(from).unwrap_or_default() / 2;
@@ -231,7 +229,7 @@ impl Credentials {
     }
 }
 
-/// A new key and certificate for a node, in the place of the ones before.
+/// Issues and saves a new key and certificate, replacing the old ones.
 fn reissue(
     issuer: &IssuingCa,
     identity: &Identity,
@@ -269,7 +267,7 @@ fn own_hosts(config: &Config) -> Vec<String> {
     hosts
 }
 
-/// What the denylist looks at in a certificate. None for an agent's, which is revoked in the agent's record.
+/// The certificate fields that the denylist matches. `None` for agents, which are revoked in their own records.
 pub(crate) fn for_denylist(leaf: &Leaf) -> Option<Certificate> {
     Some(Certificate {
         party: match leaf.spiffe.role() {

@@ -4,8 +4,8 @@
 //! api, hub --Envelope--> control --> raft (fsync, majority) --> engine::State --effects--> hub, leader, watchers
 //! ```
 //! - `cli`, `app`, `config`, `identity`: the process. Config -> App -> run, with the listeners injected.
-//! - `control`: the one door to propose, read and watch. `peers`: the way to the other nodes. `attempt`, `clock`,
-//!   `protocol`: what its users share.
+//! - `control`: proposals, reads and watches. `peers`: clients for other nodes. `attempt`, `clock`,
+//!   `protocol`: shared types and limits.
 //! - `api`: operators, agents, enrolment, peers; who may call (`api::auth`); conversion at the edge.
 //! - `hub`: the sessions of this node's agents. `leader`: the IO of [`engine::leader::Leader`], on the leader only.
 //! - `evidence`: content-addressed bytes, on two nodes before they are acknowledged.

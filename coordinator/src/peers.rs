@@ -1,5 +1,5 @@
-//! Asking other coordinators. One connection per node, made when it is first needed and again after it
-//! failed; replication has connections of its own, so that a large copy never delays a heartbeat.
+//! Clients for the other coordinators. Each peer has one connection, opened on demand and reopened after a failure.
+//! Replication uses separate connections, so that a large copy never delays a heartbeat.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -23,10 +23,10 @@ use crate::reshape::{Reshape, ReshapeError};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the leader may take over a forwarded command.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(8);
-/// How long a question that reads no content may take.
+/// The timeout for requests that transfer no content.
 const STAT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The way to the other coordinators. Cheap to clone.
+/// Clients for the other coordinators. Cheap to clone.
 #[derive(Clone)]
 pub struct PeerClients {
     inner: Arc<Inner>,
@@ -46,10 +46,11 @@ pub enum ForwardError {
     /// The node asked does not lead.
     #[error("that node does not lead")]
     NotLeader,
-    /// The leader takes no more for now.
+    /// The leader is at capacity.
     #[error("the leader is busy")]
     Busy,
-    /// Too few members have room on their disks for new runs. These have none; nobody: the leader, which is older.
+    /// Too few members have disk space for new runs. Lists the full ones. An older leader sends an empty list, which
+    /// means its own disk.
     #[error("too little of the members' disks is free for a new run")]
     DiskFull(Vec<u64>),
     /// It may have been carried out.
@@ -75,15 +76,15 @@ pub enum PeerError {
     /// No connection.
     #[error("cannot connect to {endpoint}: {problem}")]
     Connect {
-        /// Where.
+        /// The peer's address.
         endpoint: String,
-        /// Why not.
+        /// The cause of the failure.
         problem: String,
     },
-    /// It answered with an error.
+    /// The peer returned an error.
     #[error("{}", .0.message())]
     Status(Box<tonic::Status>),
-    /// It answered something that makes no sense.
+    /// The peer's reply is invalid.
     #[error("{0}")]
     Answer(String),
 }
@@ -95,7 +96,7 @@ impl From<tonic::Status> for PeerError {
 }
 
 impl PeerClients {
-    /// With the members that are known so far.
+    /// Creates clients for the initially known members.
     pub fn new(node: NodeId, cluster: uuid::Uuid, tls: ClientTls, members: &[NodeInfo]) -> PeerClients {
         let clients = PeerClients {
             inner: Arc::new(Inner {
@@ -110,12 +111,12 @@ impl PeerClients {
         clients
     }
 
-    /// Takes the members' addresses from now on from here.
+    /// Replaces the address book.
     pub fn replace_book(&self, members: impl Iterator<Item = NodeInfo>) {
         *self.inner.book.lock() = members.map(|member| (member.node, member)).collect();
     }
 
-    /// The other members, nearest in id behind this node first, so that copies spread evenly.
+    /// The other members in ring order by id, starting after this node, so that copies spread evenly.
     pub fn others(&self) -> Vec<NodeId> {
         let this = self.inner.node;
         let mut others: Vec<_> = self
@@ -132,7 +133,7 @@ impl PeerClients {
         others
     }
 
-    /// The other members that answer within this time, each with why it is not to lead.
+    /// The other members that reply in time, each with its health problems.
     pub async fn health(&self, within: Duration) -> HashMap<NodeId, Vec<String>> {
         let asked = self.others().into_iter().map(async |node| {
             let answer = tokio::time::timeout(within, self.health_of(node)).await;
@@ -148,7 +149,7 @@ impl PeerClients {
             cluster_id: self.inner.cluster.to_string(),
         };
         match client.health(request).await {
-            // It is older than the question.
+            // The peer's version predates this RPC.
             Err(status) if status.code() == tonic::Code::Unimplemented => Ok(Vec::new()),
             answer => Ok(self.answered(node, answer)?.problems),
         }
@@ -186,7 +187,7 @@ impl PeerClients {
         }
     }
 
-    /// Has the leader make a change of the cluster's shape. The inner error is the leader's own decision.
+    /// Forwards a membership change or leadership transfer. The inner error comes from the leader.
     pub async fn reshape(
         &self,
         leader: NodeId,
@@ -219,7 +220,7 @@ impl PeerClients {
         }
     }
 
-    /// The size of an object there, if it is.
+    /// The size of an object on a peer, if the peer has it.
     pub async fn stat_blob(&self, node: NodeId, digest: &Digest) -> Result<Option<u64>, PeerError> {
         let mut client = self.client(node).await?;
         let mut request = tonic::Request::new(v1::StatBlobRequest {
@@ -231,7 +232,7 @@ impl PeerClients {
         Ok(answer.present.then_some(answer.size_bytes))
     }
 
-    /// The content of an object there, from an offset, unverified.
+    /// Streams an object from a peer, starting at an offset. The content is not verified.
     pub async fn get_blob(
         &self,
         node: NodeId,
@@ -248,7 +249,7 @@ impl PeerClients {
         Ok(stream.map_ok(|chunk| chunk.data).map_err(PeerError::from))
     }
 
-    /// Copies an object there. The other side hashes it and keeps it durably before it answers.
+    /// Copies an object to a peer, which hashes it and stores it durably before replying.
     pub async fn put_blob<E: std::fmt::Display + Send + 'static>(
         &self,
         node: NodeId,

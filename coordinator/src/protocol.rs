@@ -1,4 +1,4 @@
-//! What both ends of a connection agree on beside the messages: their sizes, and what accompanies an error.
+//! Message size limits and error metadata keys that both ends of a connection share.
 
 /// A control message: everything but chunks of content.
 pub const CONTROL_MESSAGE_BYTES_MAX: usize = 1 << 20;
@@ -13,7 +13,7 @@ pub const RAFT_MESSAGE_BYTES_MAX: usize = 16 << 20;
 
 /// The metadata key of an error's stable code.
 pub const CODE_KEY: &str = "cordon-code";
-/// The metadata key of how to mend an error, for people.
+/// The metadata key of an error's human-readable hint.
 pub const HINT_KEY: &str = "cordon-hint";
 /// The metadata key of the request that a change waits for.
 pub const APPROVAL_KEY: &str = "cordon-approval";

@@ -1,8 +1,6 @@
-//! Changing who the members are, and who leads, from any node: done here where this node leads, and asked of
-//! the leader elsewhere.
+//! Membership changes and leadership transfers from any node. Followers forward them to the leader.
 //!
-//! Done twice, each change is done once: a member that is added again is one already, and one that is removed
-//! again is none any more. So it can be asked again after an unknown outcome, by this node and by a person.
+//! Every change is idempotent, so this node or an operator can retry it after an unknown outcome.
 
 use std::time::Duration;
 
@@ -13,15 +11,15 @@ use crate::control::{Control, SubmitError};
 use crate::peers::ForwardError;
 use crate::raft::{Change, ChangeError, ChangeRefused, ProposeError, TransferError};
 
-/// How long a change is tried before its sender is told.
+/// How long a change is retried before it fails.
 pub const RESHAPE_DEADLINE: Duration = Duration::from_secs(10);
 /// The pause before it is tried again, unless the leader changes before.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
-/// A change of the cluster's shape. The numbers are raft ids.
+/// A membership change or leadership transfer. The numbers are Raft ids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reshape {
-    /// Adds a member that only listens; the leader gives it a vote when it has caught up.
+    /// Adds a learner. The leader promotes it once it has caught up.
     Add(u64),
     /// Takes a member out.
     Remove(u64),
@@ -29,7 +27,7 @@ pub enum Reshape {
     Lead(u64),
 }
 
-/// Why the cluster keeps its shape, as far as is known.
+/// The error of a membership change or leadership transfer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReshapeError {
     /// The leader refuses it as things stand; nothing was changed.
@@ -58,7 +56,7 @@ impl Control {
                 Some(leader) if NodeId(leader) == self.node() => self.reshape_here(reshape).await,
                 Some(leader) => tokio::select! {
                     asked = self.peers().reshape(NodeId(leader), reshape) => asked.unwrap_or_else(|error| Err(not_asked(error))),
-                    // A leader that was cut off would be waited for in vain.
+                    // Stop waiting when the leader changes. A partitioned leader would never reply.
                     _moved = role.wait_for(|role| role.leader != Some(leader)) => Err(SubmitError::OutcomeUnknown.into()),
                 },
                 None => Err(ReshapeError::NotLeader),
@@ -81,7 +79,7 @@ impl Control {
         }
     }
 
-    /// Makes a change here and no further, for who knows that this node leads.
+    /// Makes a change locally, without forwarding. This node must be the leader.
     pub async fn reshape_here(&self, reshape: Reshape) -> Result<(), ReshapeError> {
         let change = match reshape {
             Reshape::Add(id) => Change::AddLearner(id),
@@ -89,7 +87,7 @@ impl Control {
             Reshape::Lead(to) => return self.raft().transfer_leader(to).await.map_err(not_transferred),
         };
         match self.raft().change_membership(change).await {
-            // It hands over first, and is removed by the next leader.
+            // The leader transfers leadership first, and its successor removes it.
             Err(ChangeError::Refused(ChangeRefused::Leads(_)))
                 if let Some(target) = self.raft().status().transfer_target() =>
             {
@@ -118,7 +116,7 @@ fn not_changed(error: ChangeError) -> ReshapeError {
         ChangeError::Refused(refused) => ReshapeError::Refused(refused.to_string()),
         ChangeError::Proposal(ProposeError::NotLeader { .. }) => ReshapeError::NotLeader,
         ChangeError::Proposal(ProposeError::Busy) => SubmitError::Busy.into(),
-        // No change of the cluster's shape starts a run.
+        // Only new runs are refused for a full disk, so this is not expected here.
         ChangeError::Proposal(ProposeError::DiskFull { .. }) => SubmitError::Busy.into(),
         ChangeError::Proposal(ProposeError::OutcomeUnknown) => SubmitError::OutcomeUnknown.into(),
         ChangeError::Proposal(ProposeError::TooLarge { .. }) => SubmitError::TooLarge.into(),

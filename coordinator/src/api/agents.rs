@@ -1,4 +1,4 @@
-//! What agents call: the session, uploads of evidence, and evidence that their tasks name.
+//! The agent API: sessions, evidence uploads, and downloads of evidence that a task names.
 
 use bytes::Bytes;
 use engine::id::{AgentId, Digest};
@@ -24,7 +24,7 @@ pub struct Agents {
 }
 
 impl Agents {
-    /// Over the hub and the evidence of this node.
+    /// Creates the service.
     pub fn new(hub: Hub, evidence: Evidence, control: Control) -> Agents {
         Agents {
             hub,
@@ -33,7 +33,7 @@ impl Agents {
         }
     }
 
-    /// The agent of a call that is not a session, if its key is still the recorded one.
+    /// Returns the calling agent if its record still accepts its key. Used by calls outside a session.
     async fn enrolled<T>(&self, request: &Request<T>) -> Result<AgentId, ApiError> {
         let (agent, key) = auth::agent(request)?;
         let is_enrolled =
@@ -150,7 +150,7 @@ impl AgentService for Agents {
     }
 }
 
-/// A path longer than Linux has is not one.
+/// The longest path that Linux allows.
 const PATH_BYTES_MAX: usize = 4_096;
 
 fn header(header: v1::EvidenceHeader) -> Result<UploadHeader, ApiError> {

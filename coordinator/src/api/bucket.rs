@@ -1,4 +1,4 @@
-//! Token buckets by source address: how often an address may be refused before it is not heard.
+//! Token buckets that throttle a source address after too many refused requests.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -6,15 +6,15 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-/// Refusals that an address may collect at once.
+/// The size of the bucket, in refusals.
 pub const BURST: u32 = 10;
 /// One refusal is forgiven after this long.
 pub const REFILL: Duration = Duration::from_secs(6);
-/// Addresses remembered; beyond it the whole book is thinned of those that are forgiven.
+/// At this many tracked addresses, those whose buckets have refilled are dropped.
 const ADDRESSES_MAX: usize = 65_536;
 
-/// Who was refused how often lately. Charged for refusals only, so that a fleet behind one address
-/// enrols at full speed, while guesses do not.
+/// Recent refusals per address. Only refusals are charged, so a fleet behind one address enrols at full speed while
+/// token guessing is throttled.
 #[derive(Debug, Default)]
 pub struct Refusals {
     /// Per address, the time at which its last refusal will be forgiven.
@@ -22,7 +22,7 @@ pub struct Refusals {
 }
 
 impl Refusals {
-    /// Whether an address is heard.
+    /// Whether the address is within its limit.
     pub fn is_heard(&self, addr: IpAddr, now: Instant) -> bool {
         let until = self.until.lock().get(&key(addr)).copied();
         until.is_none_or(|until| until.saturating_duration_since(now) < BURST * REFILL)
@@ -39,7 +39,7 @@ impl Refusals {
     }
 }
 
-/// An IPv6 host commands a whole /64.
+/// Groups IPv6 addresses by /64, because one host controls the whole prefix.
 fn key(addr: IpAddr) -> IpAddr {
     match addr {
         IpAddr::V4(_) => addr,

@@ -1,4 +1,4 @@
-//! The state in the words of the wire, for operators. By hand, so that neither side's shape binds the other.
+//! Converts state to the wire types of the operator API. Written by hand, so each side can change independently.
 
 use std::collections::BTreeMap;
 
@@ -83,7 +83,7 @@ pub fn machine(machine: &Machine) -> v1::AgentMachine {
     }
 }
 
-/// A join token, without its secret, which nobody has.
+/// A join token without its secret, which is not stored.
 pub fn token(token: &Token) -> v1::EnrollToken {
     v1::EnrollToken {
         id: token.id.clone(),
@@ -96,21 +96,21 @@ pub fn token(token: &Token) -> v1::EnrollToken {
     }
 }
 
-/// How much of a run is told.
+/// The level of detail in a reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Detail {
     /// Everything.
     Full,
-    /// Without outputs and inputs: one of many.
+    /// Omits inputs and outputs, for listings.
     Listed,
 }
 
-/// Of the hosts that a step leaves out for one reason, so many are named.
+/// The maximum number of excluded hosts listed per step and reason.
 const LEFT_OUT_MAX: usize = 100;
-/// Of the runs that a run began, so many are told one by one.
+/// The maximum number of child runs listed per run.
 const CHILDREN_MAX: usize = 200;
 
-/// A run as it stands, with what it waits for. `now`: the cluster's time.
+/// A run's current state, including its waits. `now` is cluster time.
 pub fn run(state: &State, run: &Run, detail: Detail, now: Timestamp) -> v1::Run {
     let full = detail == Detail::Full;
     let steps = (0..run.steps.len() as u16)
@@ -246,7 +246,7 @@ pub fn left_out_there(left_out: LeftOut) -> v1::LeftOut {
     }
 }
 
-/// The wire counts what waits for its agent with what its agent has begun: handed out is running.
+/// Task counts. The wire format counts assigned tasks as running.
 fn counts(counts: &TaskCounts) -> v1::TaskCounts {
     v1::TaskCounts {
         total: counts.total(),
@@ -297,9 +297,9 @@ pub fn task(state: &State, run: &Run, view: &TaskView<'_>) -> v1::Task {
     }
 }
 
-/// Tasks of an approval in one answer.
+/// The maximum number of an approval's tasks in one reply.
 const APPROVAL_TASKS_MAX: usize = 1_000;
-/// And of their parameters so much text.
+/// The size limit for those tasks' parameters.
 const APPROVAL_BYTES_MAX: usize = 1 << 20;
 
 /// A request for people's approval, or a question; without its tasks.
@@ -443,7 +443,7 @@ pub fn approval_tasks(state: &State, approval: &Approval, from_item: u32) -> Vec
 }
 
 fn form_fields(form: &BTreeMap<String, Field>, defaults: &str) -> Vec<v1::FormField> {
-    // Made by the leader from JSON values: it parses.
+    // The leader serialised this from JSON values, so it always parses.
     let defaults: serde_json::Value = serde_json::from_str(defaults).unwrap_or_default();
     form.iter()
         .map(|(name, field)| v1::FormField {
@@ -482,7 +482,7 @@ pub fn evidence(state: &State, custody: &Custody) -> v1::EvidenceRecord {
     }
 }
 
-/// The record of what a person handed in.
+/// The custody record of a file that an operator submitted.
 pub fn handed_in(state: &State, record: &HandedIn) -> v1::EvidenceRecord {
     let name = |node: &engine::id::NodeId| {
         state
@@ -512,7 +512,7 @@ fn time(at: Option<Timestamp>) -> u64 {
     at.map_or(0, |at| at.0)
 }
 
-/// A host's path as text: what is not UTF-8, and what a terminal would act on, is escaped.
+/// A host's path as text, with invalid UTF-8 and control characters escaped.
 pub fn path_for_people(path: &[u8]) -> String {
     let mut text = String::with_capacity(path.len());
     for chunk in path.utf8_chunks() {

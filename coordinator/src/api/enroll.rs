@@ -1,5 +1,5 @@
-//! Enrolment: a join token and a proved key for an identity, or the key of an identity for its renewal. The only port
-//! without client certificates.
+//! Enrolment: issues an identity for a join token and proof of a key, and renews one for proof of its key. This is the
+//! only port without client certificates.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -25,23 +25,23 @@ use crate::identity::{Credentials, CredentialsError};
 
 /// A host name is at most this long.
 const HOSTNAME_BYTES_MAX: usize = 253;
-/// A token is far shorter.
+/// An upper bound. Real tokens are far shorter.
 const TOKEN_BYTES_MAX: usize = 256;
 
 /// The enrolment service.
 pub struct Enroll {
     control: Control,
     issuer: Arc<IssuingCa>,
-    /// What agents trust from now on.
+    /// The roots that enrolled agents will trust.
     coordinator_roots: Roots,
     lapsed: LapsedVerifier,
-    /// How long after its end a certificate is renewed.
+    /// How long after expiry a certificate can still be renewed.
     grace: Duration,
     refusals: Refusals,
 }
 
 impl Enroll {
-    /// With what this node shows and believes, and how long after its end a certificate is renewed.
+    /// Creates the service. `grace` is how long after expiry a certificate can still be renewed.
     ///
     /// # Errors
     /// When the agents' roots cannot be used.
@@ -95,7 +95,7 @@ impl Enroll {
         Ok(reply)
     }
 
-    /// A certificate that ran out vouches for the next one, as long as its key is the recorded one.
+    /// Renews an expired certificate, provided that its key is still the recorded one.
     async fn renew(
         &self,
         asked: v1::RenewIdentityRequest,
@@ -141,7 +141,7 @@ impl Enroll {
         Ok(reply)
     }
 
-    /// Commits what gives somebody an identity, and issues its certificate.
+    /// Commits an enrolment or renewal and issues the certificate.
     async fn certify(&self, command: Command, csr_der: &[u8]) -> Result<v1::EnrollReply, ApiError> {
         let envelope = Envelope {
             request: None,
@@ -215,7 +215,7 @@ impl EnrollService for Enroll {
             return Err(ApiError::TooMany.into());
         }
         let renewed = Enroll::renew(self, request.into_inner(), addr).await;
-        // Who proves an identity that is denied does not count: behind the same address may be a whole site.
+        // A proven but denied identity is not charged, because a whole site may share its address.
         if let Err(ApiError::Invalid { .. }) = &renewed {
             self.refusals.charge(addr.ip(), Instant::now());
         }
@@ -223,7 +223,7 @@ impl EnrollService for Enroll {
     }
 }
 
-/// What the state knows of a token: the hash of its secret half.
+/// The hash of a token's secret half. The state never stores the secret.
 pub fn token_hash(secret: &str) -> Digest {
     Digest(Sha256::digest(secret.as_bytes()).into())
 }

@@ -1,6 +1,6 @@
-//! Every error of the APIs, and the one match that makes a status of it.
+//! API errors and their mapping to gRPC statuses.
 //!
-//! A status carries `cordon-code`, stable, for programs, and `cordon-hint`, how to mend it, for people.
+//! Each status carries `cordon-code`, a stable code for programs, and `cordon-hint`, a suggested fix for people.
 
 use engine::Refusal;
 use engine::access::Denial;
@@ -15,7 +15,7 @@ use crate::evidence::EvidenceError;
 use crate::protocol::{APPROVAL_KEY, CODE_KEY, HINT_KEY};
 use crate::reshape::ReshapeError;
 
-/// Why a call is not answered.
+/// The error of an API call.
 #[derive(Debug, thiserror::Error)]
 pub enum ApiError {
     /// The table does not allow it, or the certificate is not one that may call.
@@ -43,35 +43,35 @@ pub enum ApiError {
     /// A field of the request does not parse.
     #[error("{field}: {problem}")]
     Invalid {
-        /// Which.
+        /// The field's name.
         field: &'static str,
         /// What is wrong with it.
         problem: String,
     },
-    /// The playbook does not compile, or cannot be planned: all problems, whole.
+    /// The playbook cannot be compiled or planned. Holds the full text of all problems.
     #[error("the playbook cannot be run as asked:\n{0}")]
     Playbook(String),
-    /// What was filled in is not what the form asks for: all problems, whole.
+    /// The answer does not match the form. Holds the full text of all problems.
     #[error("the answer is not what is asked for:\n{0}")]
     Form(String),
-    /// A set that decides where something above `collect` is done goes by what hosts say of themselves.
+    /// The target set of an action above `collect` depends on facts that hosts report about themselves.
     #[error(transparent)]
     FactsDecide(engine::plan::PlanError),
     /// A name that fits no host, or more than one.
     #[error(transparent)]
     Host(#[from] NoHost),
-    /// Only the host itself says that this is its name.
+    /// The name matches only the host's self-reported name or address.
     #[error("only {host} itself says that it is {name:?} (its host name or address)")]
     NamesItself {
         /// Its agent.
         host: AgentId,
-        /// How it was named.
+        /// The name as given.
         name: String,
     },
-    /// Nothing of that name.
+    /// The named object does not exist.
     #[error("there is no {what} {name}")]
     NotFound {
-        /// What kind of thing.
+        /// The kind of object.
         what: &'static str,
         /// Its name.
         name: String,
@@ -84,7 +84,7 @@ pub enum ApiError {
         "what listens takes too long over {events} events, and none of them was taken; longest took {longest}"
     )]
     TooCostly {
-        /// How many they are.
+        /// The number of events.
         events: usize,
         /// The slowest listeners, with their times.
         longest: String,
@@ -108,16 +108,16 @@ pub enum ApiError {
     /// The state machine refused.
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// It could not be committed.
+    /// The command could not be committed.
     #[error(transparent)]
     Submit(#[from] SubmitError),
     /// The state could not be read.
     #[error(transparent)]
     Query(#[from] QueryError),
-    /// Evidence.
+    /// An evidence operation failed.
     #[error(transparent)]
     Evidence(#[from] EvidenceError),
-    /// A change of membership, or of the leader, did not come about.
+    /// A membership change or leadership transfer failed.
     #[error("the cluster was not changed: {0}")]
     Reshape(String),
     /// A certificate could not be made.
@@ -152,7 +152,7 @@ impl From<ApiError> for Status {
     }
 }
 
-/// The status code, the stable code and the hint of an error. Exhaustive: a new error says all three.
+/// Maps an error to its status code, stable code and hint. The match is exhaustive, so a new error needs all three.
 fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
     match error {
         ApiError::NotAllowed => (

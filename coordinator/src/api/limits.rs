@@ -6,7 +6,7 @@ use std::time::Duration;
 pub(crate) use proto::limits::REQUEST_BYTES_MAX;
 use tonic::transport::Server;
 
-/// Which party a listener is for: each has its own bounds.
+/// The kind of client that a listener serves. Each kind has its own limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Party {
     /// People.
@@ -15,7 +15,7 @@ pub enum Party {
     Agent,
     /// Coordinators.
     Peer,
-    /// Endpoints-to-be.
+    /// Hosts that are enrolling.
     Enroll,
 }
 
@@ -27,7 +27,7 @@ pub fn server(party: Party) -> Server {
         Party::Peer => 256,
         Party::Enroll => 4,
     };
-    // A stream's window is what a sender may have under way, and so what a slow reader may cost.
+    // The stream window limits data in flight, and so the memory that a slow reader can cost.
     let (stream_window, connection_window) = match party {
         Party::Agent | Party::Enroll => (64 << 10, 256 << 10),
         Party::Operator => (256 << 10, 1 << 20),

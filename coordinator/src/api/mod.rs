@@ -1,5 +1,5 @@
-//! The APIs: one service per party, one place that decides who may call (`auth`), one that makes statuses
-//! of errors (`error`), one that holds the bounds of the listeners (`limits`). Wire types stay within `api` and `hub`.
+//! The APIs, with one service per kind of client. `auth` authorizes calls, `error` maps errors to statuses, and
+//! `limits` holds the listeners' limits. Wire types stay within `api` and `hub`.
 
 pub mod agents;
 pub mod auth;

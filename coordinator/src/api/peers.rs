@@ -19,7 +19,7 @@ use crate::evidence::partial::partial_name;
 use crate::raft::ProposeError;
 use crate::reshape::{Reshape, ReshapeError};
 
-/// The peers' service, replication apart.
+/// The peer service for everything except replication.
 pub struct Peers {
     cluster: uuid::Uuid,
     control: Control,
@@ -28,7 +28,7 @@ pub struct Peers {
 }
 
 impl Peers {
-    /// Over this node's control and evidence.
+    /// Creates the service.
     pub fn new(cluster: uuid::Uuid, control: Control, evidence: Evidence, size_bytes_max: u64) -> Peers {
         Peers {
             cluster,
@@ -38,8 +38,8 @@ impl Peers {
         }
     }
 
-    /// The caller must be a member, and mean this cluster. Before the address book is replicated, a
-    /// certificate of the peers' own CA has to do.
+    /// Checks that the caller is a member and addresses this cluster. Until the address book is replicated, a
+    /// certificate from the peers' CA is enough.
     fn check<T>(&self, request: &Request<T>, cluster_id: &str) -> Result<String, ApiError> {
         let name = self.member(request)?;
         self.check_cluster(cluster_id)?;
@@ -86,7 +86,7 @@ impl Peers {
         }
         store.check_room()?;
         let name = partial_name(&["copy", from, &digest.to_string()]);
-        // A copy always begins at its beginning.
+        // Copies are never resumed.
         store.partials().remove(&name).await?;
         let mut partial = store.partials().open_partial(&name).await?;
         partial.append(first.data, first.size_bytes).await?;
@@ -125,7 +125,7 @@ impl PeerService for Peers {
             field: "envelope",
             problem: error.to_string(),
         })?;
-        // Here and no further: a node that does not lead says so, and the sender looks for who does.
+        // Never forward twice. A non-leader returns an error, and the sender finds the leader.
         let result = match self.control.raft().propose(envelope).await {
             Ok((index, reply)) => Forwarded::Applied(v1::Forwarded {
                 index,

@@ -1,4 +1,4 @@
-//! Plans in the words of the wire.
+//! Converts plans to wire types.
 
 use std::collections::BTreeMap;
 
@@ -97,7 +97,7 @@ fn gate(gate: &PlannedGate) -> v1::PlannedGate {
     }
 }
 
-/// A number of hosts or tasks, which the engine bounds far below.
+/// Converts a count of hosts or tasks, which the engine keeps far below `u32::MAX`.
 fn whole(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }

@@ -1,4 +1,4 @@
-//! Refuses messages that are too large by the name of their limit.
+//! Refuses oversized messages with an error that names the limit.
 
 use std::task::{Context, Poll};
 
@@ -59,7 +59,7 @@ where
     }
 }
 
-/// What makes a request for this RPC large.
+/// Names the main payload of an RPC, for error messages.
 fn content_of(path: &str) -> &'static str {
     match path.rsplit('/').next() {
         Some("PlanRun" | "StartRun" | "TestPolicy") => "the playbook with its inputs",

@@ -1,4 +1,4 @@
-//! Looks at every value of a configuration and tells all that is wrong with it.
+//! Validates every value of a configuration and reports all problems.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -16,10 +16,10 @@ use super::{
 use crate::connect::ConnectionConfig;
 use crate::storage::DiskLimits;
 
-/// No time of a section is longer.
+/// The upper limit for durations in a section.
 const HOUR_MS: u64 = 3_600_000;
 
-/// Collects problems; a value with a problem is None, so that the rest is still looked at.
+/// Collects problems. An invalid value becomes `None`, so that checking can continue.
 pub(super) struct Check<'a> {
     pub(super) text: &'a str,
     pub(super) problems: Vec<Problem>,
@@ -73,7 +73,7 @@ impl Check<'_> {
         })
     }
 
-    /// A member list that contradicts itself or this node.
+    /// Reports a member list that contradicts itself or this node.
     fn membership(&mut self, raw: &RawConfig) {
         let mut ids = BTreeSet::new();
         let mut names = BTreeSet::new();
@@ -439,8 +439,7 @@ impl Check<'_> {
         self.add_at(self.line(at.span().start), key, what, mend);
     }
 
-    /// A problem with a key of a section: on the key's line where it has one, on the section's where it has its
-    /// default or the section is written in one line.
+    /// Records a problem at the key's line, or at the section's line if the key is absent or the section is inline.
     fn add_in<T>(&mut self, section: &Spanned<T>, key: &'static str, what: impl Into<String>, mend: &str) {
         let first = self.line(section.span().start);
         let name = key.rsplit_once('.').map_or(key, |(_, name)| name);

@@ -1,4 +1,4 @@
-//! `coordinator.toml`: read whole, checked whole, every problem told with its line and its cure.
+//! Loads and validates `coordinator.toml`. Every problem is reported with its line and a fix.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -20,7 +20,7 @@ mod check;
 /// A checked configuration. Every path in it is absolute or relative to the working directory.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The folder that holds `identity/`, `roots/` and `issuers/`: the one of the configuration file.
+    /// The configuration file's folder, which holds `identity/`, `roots/` and `issuers/`.
     pub home: PathBuf,
     /// The data folder.
     pub data: PathBuf,
@@ -40,13 +40,13 @@ pub struct Config {
     pub members: Vec<NodeInfo>,
     /// Where to listen.
     pub listen: Listen,
-    /// Raft's clockwork.
+    /// Raft timing.
     pub raft: Raft,
-    /// What agents are told, and how their sessions are bounded.
+    /// Timing of agent sessions and certificate renewal.
     pub agents: Agents,
     /// Bounds of evidence.
     pub evidence: Evidence,
-    /// What is refused on a disk that is almost full.
+    /// Thresholds for free disk space.
     pub disk: DiskLimits,
     /// How the leader begins its term.
     pub leader: Leader,
@@ -67,7 +67,7 @@ pub struct Listen {
     pub enroll: SocketAddr,
 }
 
-/// Raft's clockwork: the election timeout is `tick_ms * election_ticks`, drawn up to twice that.
+/// Raft timing. The election timeout is randomised between `tick_ms * election_ticks` and twice that.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Raft {
@@ -80,20 +80,20 @@ pub struct Raft {
     pub heartbeat_ticks: usize,
 }
 
-/// What agents are told, and how their sessions are bounded.
+/// Timing of agent sessions and certificate renewal.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Agents {
-    /// How often an agent gives a sign of life.
+    /// The interval between an agent's heartbeats.
     #[serde(deserialize_with = "values::config::milliseconds")]
     pub heartbeat_ms: u64,
-    /// Without word from the other side for this long, an agent goes elsewhere and a node closes the session.
+    /// After this much silence from the other side, an agent reconnects elsewhere and a node closes the session.
     #[serde(deserialize_with = "values::config::milliseconds")]
     pub lease_ms: u64,
     /// A node without word from a leader for this long sends its agents elsewhere.
     #[serde(deserialize_with = "values::config::milliseconds")]
     pub leaderless_ms: u64,
-    /// An agent that was away renews its certificate by itself until so many days after the certificate's end.
+    /// How many days after expiry an agent can still renew its certificate automatically.
     #[serde(deserialize_with = "values::config::days")]
     pub renewal_grace_days: u64,
 }
@@ -101,7 +101,7 @@ pub struct Agents {
 /// Bounds of evidence.
 #[derive(Clone, Copy, Debug)]
 pub struct Evidence {
-    /// No single piece is larger, whatever a task allows.
+    /// The size limit of one object, even if a task allows more.
     pub size_bytes_max: u64,
 }
 
@@ -109,11 +109,11 @@ pub struct Evidence {
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Leader {
-    /// How long a new leader listens to what agents say they are running before it dispatches. Short:
-    /// sessions live on every node and outlive the leader, so it only spares needless retries.
+    /// How long a new leader waits for agents to report running attempts before it dispatches. This can be short:
+    /// sessions outlive the leader, so the wait only avoids needless retries.
     #[serde(deserialize_with = "values::config::milliseconds")]
     pub grace_ms: u64,
-    /// Sessions of a node that is not heard of for this long are closed in its name.
+    /// After a node has been silent this long, the leader closes its sessions.
     #[serde(deserialize_with = "values::config::milliseconds")]
     pub node_lost_ms: u64,
 }
@@ -156,31 +156,31 @@ impl Default for Leader {
     }
 }
 
-/// A configuration that cannot be used: all that is wrong with it.
+/// The reasons why a configuration is unusable.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// The file cannot be read.
     #[error("cannot read {}: {source}\n  mend: give the path of a coordinator.toml with --config; `cordon init` writes one per node", file.display())]
     Read {
-        /// Which file.
+        /// The configuration file.
         file: PathBuf,
-        /// Why.
+        /// The underlying error.
         source: std::io::Error,
     },
     /// The file is not TOML of the right shape.
     #[error("{}: {message}\n  mend: correct the line shown; docs/configuration.md lists the keys, and `cordon-coordinator check --config FILE` tries again", file.display())]
     Syntax {
-        /// Which file.
+        /// The configuration file.
         file: PathBuf,
-        /// With line, column and excerpt.
+        /// The parser's message, with line, column and excerpt.
         message: String,
     },
     /// The values do not make sense.
     #[error("{}", Problems(file, problems))]
     Invalid {
-        /// Which file.
+        /// The configuration file.
         file: PathBuf,
-        /// All of them, by line.
+        /// All problems, sorted by line.
         problems: Vec<Problem>,
     },
 }
@@ -188,13 +188,13 @@ pub enum ConfigError {
 /// One thing that is wrong with a configuration.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Problem {
-    /// From 1.
+    /// The line number, starting at 1.
     pub line: usize,
-    /// Which key.
+    /// The offending key.
     pub key: &'static str,
     /// What is wrong with it.
     pub what: String,
-    /// How to mend it.
+    /// The suggested fix.
     pub mend: String,
 }
 
@@ -278,7 +278,7 @@ struct RawConfig {
 struct RawEvidence {
     #[serde(default, deserialize_with = "values::config::bytes")]
     size_bytes_max: Option<u64>,
-    /// Of earlier versions.
+    /// An obsolete key from earlier versions.
     free_percent_min: Option<toml::Value>,
 }
 
@@ -373,7 +373,7 @@ peer = "0.0.0.0:7402"
 enroll = "0.0.0.0:7403"
 "#;
 
-    /// What is told of a file that differs from the good one in these replacements.
+    /// The error text for the valid file after these replacements.
     fn problems(changes: &[(&str, &str)]) -> String {
         let text = changes.iter().fold(GOOD.to_owned(), |text, (from, to)| {
             assert!(text.contains(from), "{from:?} is not in the good file");

@@ -9,17 +9,17 @@ use sha2::{Digest as _, Sha256};
 
 use super::{Connection, Connections, Sent, failed, unknown};
 
-/// What of an answer's body is kept: with everything around it, less than a task's output may be.
+/// How much of a response body is kept. With the other fields, it fits the limit on task output.
 const KEPT_BYTES_MAX: usize = 48 << 10;
-/// A longer answer is broken off.
+/// Reading a response stops at this size.
 const BODY_BYTES_MAX: usize = 16 << 20;
 
-/// Sends one request and gives `{status, json | text, sha256, truncated}`.
+/// Sends one request and returns `{status, json | text, sha256, truncated}`.
 ///
-/// An answer that is no success fails with `rate_limited` (429), `unavailable` (502, 503, 504), `unauthorized` (401,
-/// 403), `not_found` (404) or `refused`, so that `retry.when` can tell them apart. Where no answer came, the request
-/// failed as `unreachable` if nothing was sent, or if it only reads; otherwise it ends unknown, as `answer_lost`: also a
-/// `PUT`, for that doing it twice is harmless does not say that it was not done.
+/// An unsuccessful response fails with `rate_limited` (429), `unavailable` (502, 503, 504), `unauthorized` (401, 403),
+/// `not_found` (404) or `refused`, so that `retry.when` can tell them apart. Without a response, the call fails as
+/// `unreachable` if nothing was sent or the request only reads. Otherwise it ends unknown, as `answer_lost`, as does a
+/// write that gets 502 or 504. This includes `PUT`: it is safe to repeat, but may still have taken effect.
 pub(super) async fn call(connections: &Connections, parameters: &Value, idempotency_key: &str) -> Outcome {
     let text = |name: &str| parameters.get(name).and_then(Value::as_str).unwrap_or_default();
     let connection = match connections.get(text("connection")) {
@@ -71,14 +71,14 @@ pub(super) async fn call(connections: &Connections, parameters: &Value, idempote
 }
 
 impl Connection {
-    /// A request with what every one has.
+    /// Builds a request with the common headers.
     pub(super) async fn request(
         &self,
         method: Method,
         url: Url,
         idempotency_key: &str,
     ) -> Result<(RequestBuilder, Option<Sent>), Box<Outcome>> {
-        // Small, and on this machine; it changes when an administrator changes it.
+        // Read the secret on each call to pick up rotations. The file is small and local.
         let secret = tokio::task::block_in_place(|| self.secret.header())
             .map_err(|why| Box::new(failed("no_secret", why.of(&self.name).to_string())))?;
         let mut request = self.client.request(method, url);
@@ -96,7 +96,8 @@ impl Connection {
     }
 }
 
-/// Sends, and waits for the head of the answer. `harmless`: it does not matter whether the other side did what was asked.
+/// Sends the request and waits for the response headers. `harmless` means that it does not matter whether the server
+/// acted on it.
 pub(super) async fn answer(request: RequestBuilder, harmless: bool) -> Result<Response, Box<Outcome>> {
     request.send().await.map_err(|error| {
         let nothing_sent = error.is_connect() || error.is_builder();
@@ -104,7 +105,7 @@ pub(super) async fn answer(request: RequestBuilder, harmless: bool) -> Result<Re
     })
 }
 
-/// The end of a request whose answer did not come, or not all of it.
+/// The outcome of a request whose response is missing or incomplete.
 fn lost(why: String, harmless: bool) -> Outcome {
     match harmless {
         true => failed("unreachable", why),
@@ -115,7 +116,7 @@ fn lost(why: String, harmless: bool) -> Outcome {
     }
 }
 
-/// The reason behind the reason is the one that helps.
+/// Formats an error with its chain of causes, which holds the useful detail.
 fn in_words(error: &reqwest::Error) -> String {
     let mut text = error.to_string();
     let mut cause = std::error::Error::source(error);
@@ -126,8 +127,8 @@ fn in_words(error: &reqwest::Error) -> String {
     text
 }
 
-/// The address of a path beneath the connection's own. What is rendered into a path may come from anywhere, so it
-/// cannot leave the host or what the connection's own path is.
+/// Appends a path to the connection's base URL. Paths may contain untrusted values, so the result must stay on the same
+/// host and under the base path.
 fn beneath(base: &Url, path: &str) -> Result<Url, String> {
     if !path.starts_with('/') || path.starts_with("//") {
         return Err(format!("the path {path:?} does not begin with one /"));
@@ -144,7 +145,7 @@ fn beneath(base: &Url, path: &str) -> Result<Url, String> {
     Ok(url)
 }
 
-/// It has a part `.` or `..`, also where a server finds that only when it decodes the path, even twice.
+/// Whether the path has a `.` or `..` segment after any number of percent-decodings.
 fn leads_up(path: &str) -> bool {
     let mut plain = path.to_owned();
     loop {
@@ -261,7 +262,7 @@ fn json_body(body: &[u8], is_truncated: bool) -> Result<Value, String> {
     values::json::parse(&text).map_err(|error| error.to_string())
 }
 
-/// The beginning of a text that has room in a task's output: what is no text takes several bytes for one.
+/// Returns a prefix that fits in a task's output after JSON escaping, which expands control characters.
 fn as_much_as_fits(text: &str) -> &str {
     let mut end = text.len();
     while Value::from(&text[..end]).to_string().len() > KEPT_BYTES_MAX + KEPT_BYTES_MAX / 8 {

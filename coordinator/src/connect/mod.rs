@@ -25,18 +25,18 @@ use reqwest::{Client, Url};
 use serde::Deserialize;
 use serde_json::Value;
 
-/// The connection itself must stand within this time; the whole call has its task's.
+/// The connect timeout. The task's timeout limits the whole call.
 const CONNECT_MAX: Duration = Duration::from_secs(10);
-/// A shorter secret is in every text by chance, and is not looked for in answers.
+/// Shorter secrets are not redacted from responses, because they would match by chance.
 const SECRET_LENGTH_MIN: usize = 6;
-/// What stands in its place.
+/// The replacement for a redacted secret.
 const HIDDEN: &str = "[secret]";
 
 /// One connection, as it is configured.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ConnectionConfig {
-    /// What paths are beneath: `https://host:port/base`, without a query.
+    /// The base URL: `https://host:port/base`, without a query.
     pub url: String,
     /// Sent as `Authorization: Bearer`.
     #[serde(default)]
@@ -53,10 +53,10 @@ pub struct ConnectionConfig {
     /// See `header`.
     #[serde(default)]
     pub header_file: Option<PathBuf>,
-    /// Certificates of the authorities that the other side may be of, PEM. None: those of this system.
+    /// The trusted CA certificates, in PEM. Defaults to the system's roots.
     #[serde(default)]
     pub ca_file: Option<PathBuf>,
-    /// Lets `http://` be used to another machine than this one: everybody between can read and change it.
+    /// Allows `http://` to remote hosts. Anyone on the path can read and modify that traffic.
     #[serde(default)]
     pub allow_plain: bool,
 }
@@ -64,10 +64,10 @@ pub struct ConnectionConfig {
 /// A connection that cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectionError {
-    /// One of its files.
+    /// One of the connection's files is unusable.
     #[error("connection {name}: {error}")]
     File {
-        /// Which connection.
+        /// The connection's name.
         name: String,
         /// What is wrong, and how to mend it.
         error: FileError,
@@ -75,7 +75,7 @@ pub enum ConnectionError {
     /// Anything else.
     #[error("connection {name}: {what}")]
     Invalid {
-        /// Which connection.
+        /// The connection's name.
         name: String,
         /// What is wrong.
         what: String,
@@ -96,7 +96,7 @@ struct Connection {
     client: Client,
 }
 
-/// What is sent to be let in.
+/// A connection's authentication method.
 #[derive(Debug)]
 enum Secret {
     None,
@@ -106,7 +106,7 @@ enum Secret {
 }
 
 impl Connections {
-    /// Builds the clients, and reads every secret once, so that what is missing is told at the start.
+    /// Builds the clients and reads every secret once, so that missing ones are reported at startup.
     pub fn load(
         home: &Path,
         configured: &BTreeMap<String, ConnectionConfig>,
@@ -122,7 +122,7 @@ impl Connections {
         })
     }
 
-    /// Carries a call out. The future may be dropped at any time: the call is then broken off where it is.
+    /// Executes a call. Dropping the future aborts the call at any point.
     pub async fn call(&self, call: &Assignment, idempotency_key: &str) -> Outcome {
         let parameters: Value = match serde_json::from_str(&call.parameters) {
             Ok(parameters) => parameters,
@@ -214,7 +214,7 @@ impl Connection {
     }
 }
 
-/// What is wrong with a connection's own values; its address otherwise.
+/// Validates a connection's settings and returns its URL.
 pub(crate) fn check(config: &ConnectionConfig) -> Result<Url, String> {
     let url = Url::parse(&config.url).map_err(|error| format!("{:?} is no URL: {error}", config.url))?;
     if url.query().is_some()
@@ -292,12 +292,12 @@ impl NoSecret {
 /// The authentication header, and the secrets that must be removed from the answer.
 struct Sent {
     header: (HeaderName, HeaderValue),
-    /// In all the ways in which they may be written.
+    /// The secrets in each encoding that a response may use.
     secrets: BTreeSet<String>,
 }
 
 impl Sent {
-    /// Takes the secrets out of what the other side says: some say what they were sent, and results are in the log.
+    /// Redacts secrets from an outcome. Some servers echo requests, and outcomes are stored in the log.
     fn hide_in(&self, outcome: Outcome) -> Outcome {
         Outcome {
             output: self.hide(outcome.output),
@@ -324,7 +324,7 @@ impl Sent {
     fn hide_text(&self, mut text: String) -> String {
         for secret in &self.secrets {
             text = text.replace(secret, HIDDEN);
-            // An answer that was cut may end within it.
+            // A truncated response may end in the middle of a secret.
             let ends = |end: &usize| secret.is_char_boundary(*end) && text.ends_with(&secret[..*end]);
             if let Some(end) = (SECRET_LENGTH_MIN..secret.len()).rev().find(ends) {
                 text.truncate(text.len() - end);
@@ -335,17 +335,17 @@ impl Sent {
     }
 }
 
-/// What an address has as it is.
+/// Percent-encodes everything except a URL's unreserved characters.
 const UNRESERVED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
     .remove(b'.')
     .remove(b'_')
     .remove(b'~');
 
-/// And a path of it.
+/// Like `UNRESERVED`, but also keeps `/`.
 const IN_PATH: &AsciiSet = &UNRESERVED.remove(b'/');
 
-/// A secret as an answer may have it: as it is, within JSON text (with `/` escaped or not), and within an address.
+/// The encodings of a secret: literal, JSON-escaped (with `/` escaped or not), and percent-encoded.
 fn written(secret: &str) -> BTreeSet<String> {
     let quoted = Value::from(secret).to_string();
     let json = &quoted[1..quoted.len() - 1];
@@ -378,7 +378,7 @@ impl Secret {
                 text.trim()
             };
             match text {
-                // Whoever replaces it may be about to write it.
+                // The file may be empty because it is being replaced.
                 "" => Err(NoSecret::Empty(file.to_owned())),
                 text => Ok(text.to_owned()),
             }

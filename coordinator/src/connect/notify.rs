@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::http::answer;
 use super::{Connections, failed};
 
-/// Why messages to `KIND:ADDRESS` are bound to fail; None: they are not.
+/// Returns the reason why messages to `KIND:ADDRESS` are certain to fail, if any.
 pub(super) fn lack(connections: &Connections, to: &str) -> Option<String> {
     match to.split_once(':')? {
         ("log", _) => None,
@@ -54,7 +54,7 @@ pub(super) async fn send(connections: &Connections, message: &Value, idempotency
                 "severity": message.get("severity"),
                 "task": idempotency_key,
             });
-            // A message that comes twice says so itself: the receiver knows it by the task.
+            // Retries are harmless, because the receiver can deduplicate by task.
             match answer(request.json(&body), true).await {
                 Err(outcome) => *outcome,
                 Ok(response) if response.status().is_success() => Outcome {

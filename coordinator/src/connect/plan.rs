@@ -1,5 +1,4 @@
-//! What of a plan is bound to fail: calls over connections that this node does not have, and messages to where no
-//! coordinator sends.
+//! Finds steps that are certain to fail because of a missing connection or an unsupported message destination.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +10,7 @@ use serde_json::Value;
 use super::{Connections, notify};
 
 impl Connections {
-    /// What people should know of a plan before they let it run. What only the run knows is not judged.
+    /// Returns warnings about a plan's calls and messages. Values known only at run time are not checked.
     pub(crate) fn warnings(&self, plan: &Plan) -> Vec<String> {
         let mut scope = Scope::new();
         scope.bind("inputs", &plan.inputs);
@@ -39,7 +38,7 @@ impl Connections {
         all
     }
 
-    /// What is to be said of a connection that this node does not have.
+    /// Returns a warning if this node has no connection with this name.
     pub(super) fn lack(&self, name: &str) -> Option<String> {
         let lacks = !self.by_name.contains_key(name);
         lacks.then(|| {
@@ -61,7 +60,7 @@ fn calls(step: &Step) -> impl Iterator<Item = &BTreeMap<String, Template>> {
         .map(|(_, with)| with)
 }
 
-/// To whom a step sends messages, also when it fails.
+/// The recipients of a step's messages, including its failure notifications.
 fn messages(step: &Step) -> impl Iterator<Item = &Template> {
     let told = match &step.kind {
         Kind::Notify { to, .. } => to.as_slice(),

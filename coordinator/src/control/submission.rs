@@ -1,19 +1,19 @@
-//! One command on its way into the log, as a machine without IO: whether it is tried again.
+//! The retry logic for submitting a command, without IO.
 //!
-//! It is, until a deadline. Where the outcome of a try is unknown that is harmless: with a request id the state answers a
-//! repeat with the first reply, and some commands are the same done twice.
+//! A command is retried until a deadline. Retrying after an unknown outcome is safe: either the command is idempotent,
+//! or it has a request id and the state returns the first reply.
 
 use engine::id::RequestId;
 use engine::{Command, Envelope, Reply};
 
 use super::SubmitError;
 
-/// How long a command is tried before its sender is told.
+/// How long a command is retried before it fails.
 const DEADLINE_MS: u64 = 10_000;
 /// The pause before a command is tried again, unless the leader changes before.
 pub const RETRY_PAUSE_MS: u64 = 20;
 
-/// A command and how it went so far.
+/// A command and its retry state.
 #[derive(Clone, Debug)]
 pub struct Submission {
     envelope: Envelope,
@@ -21,17 +21,17 @@ pub struct Submission {
     last: SubmitError,
 }
 
-/// How a try went that did not succeed.
+/// The failure of one try.
 #[derive(Clone, Debug)]
 pub enum Tried {
-    /// Another may succeed.
+    /// A retry may succeed.
     Again(SubmitError),
-    /// None will.
+    /// The failure is permanent.
     Final(SubmitError),
 }
 
 impl Submission {
-    /// Begins. `request`: names the command, so that a repeat does not do it twice.
+    /// Starts a submission. `request` generates an id if the command needs one to be retried safely.
     pub fn new(mut envelope: Envelope, request: impl FnOnce() -> RequestId, now_ms: u64) -> Submission {
         if envelope.request.is_none() && !is_idempotent(&envelope.command) {
             envelope.request = Some(request());
@@ -43,13 +43,13 @@ impl Submission {
         }
     }
 
-    /// What is proposed to the leader.
+    /// The envelope to propose.
     pub fn envelope(&self) -> &Envelope {
         &self.envelope
     }
 
-    /// Takes in how a try went; None: there was no leader to try. Gives the end, or None: it is to be tried again when there
-    /// is another leader, or after the pause.
+    /// Records the result of a try, or `None` if there was no leader. Returns the final result, or `None` if the caller
+    /// should retry after a leader change or the pause.
     pub fn tried(
         &mut self,
         now_ms: u64,
@@ -68,8 +68,8 @@ impl Submission {
 /// Whether doing it twice is the same as doing it once, replies included.
 fn is_idempotent(command: &Command) -> bool {
     match command {
-        // Each of these says what is to be, is matched against what is recorded (sessions and reports by
-        // their own ids, decisions by the run's revision), or gives the same key the same answer.
+        // Each of these sets a desired state, is checked against recorded state (sessions and reports by id, decisions
+        // by the run's revision), or returns the same reply for the same key.
         Command::Bootstrap { .. }
         | Command::PutNode(_)
         | Command::NodeLeaves { .. }

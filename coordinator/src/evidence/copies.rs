@@ -1,4 +1,4 @@
-//! Copies on other nodes: made before a receipt, found again when one is lost.
+//! Replicates evidence to another node before it is acknowledged, and repairs lost copies.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -10,20 +10,20 @@ use engine::id::{Digest, NodeId};
 use super::partial::partial_name;
 use super::{Evidence, EvidenceError};
 
-/// How often a node looks whether the members are still the same.
+/// The interval between checks for membership changes.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// How often it looks for missing copies while they are.
+/// The interval between repair passes while membership is unchanged.
 const REPAIR_EVERY: Duration = Duration::from_secs(60);
-/// How many missing copies one look mends, so that a replaced disk is filled gently.
+/// The maximum number of repairs per pass, so that a replaced disk fills gradually.
 const REPAIRS_MAX: usize = 64;
 
 impl Evidence {
-    /// Puts one more copy of an object of this node on another node, and gives who holds it now, this
-    /// node first. In a cluster of one that is this node alone.
+    /// Copies a local object to one other node and returns the holders, this node first. A single-node cluster makes no
+    /// copy.
     pub async fn make_copy(&self, digest: &Digest, size_bytes: u64) -> Result<Vec<NodeId>, EvidenceError> {
         let inner = &self.inner;
         let mut others = inner.peers.others();
-        // Whoever is about to be removed is the last choice.
+        // Try nodes that are being removed last.
         inner
             .control
             .local(|state| others.sort_by_key(|node| !state.stays(*node)));
@@ -101,8 +101,7 @@ impl Evidence {
         }
     }
 
-    /// Looks, for ever, for copies that the records promise and that are not there: every minute, and whenever a
-    /// member has come or gone.
+    /// Repairs missing copies every minute and after each membership change. Never returns.
     pub async fn keep_copies(self) {
         let mut every = tokio::time::interval(LOOK_EVERY);
         every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -133,8 +132,8 @@ impl Evidence {
         })
     }
 
-    /// Fetches what this node should hold, and copies what only this one of the members holds. What fails is told
-    /// and tried again at the next look; it keeps nothing else from being mended.
+    /// Fetches objects that this node should hold, and replicates those that no other member holds. A failure is logged
+    /// and retried on the next pass, without blocking other repairs.
     async fn repair(&self, members: &BTreeSet<NodeId>) {
         let mut mended = 0;
         for (digest, holders) in self.held_here() {
@@ -155,7 +154,7 @@ impl Evidence {
         }
     }
 
-    /// What this node should hold, with everyone who should by the same records.
+    /// The objects that custody records place on this node, each with all holders in those records.
     fn held_here(&self) -> BTreeMap<Digest, BTreeSet<NodeId>> {
         let mine: Vec<(Digest, Vec<NodeId>)> = self.inner.control.local(|state| {
             let mine = state
@@ -170,7 +169,7 @@ impl Evidence {
         held
     }
 
-    /// Whether anything had to be done for this object.
+    /// Repairs one object. Returns whether it needed repair.
     async fn repair_one(
         &self,
         digest: &Digest,

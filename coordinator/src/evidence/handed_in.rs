@@ -1,4 +1,4 @@
-//! A file that an operator hands in, from its first byte to its custody record.
+//! Receives a file that an operator submits and records its custody.
 
 use bytes::Bytes;
 use engine::Command;
@@ -8,25 +8,25 @@ use engine::id::Digest;
 use super::partial::{Partial, partial_name};
 use super::{Evidence, EvidenceError};
 
-/// A file under way. It is not resumed: one that breaks off is sent again from its beginning.
+/// A submission in progress. An interrupted one cannot be resumed and must be sent again.
 pub struct Handing {
     evidence: Evidence,
     partial: Partial,
     size_bytes_max: u64,
 }
 
-/// A file that is whole and hashed, and not yet evidence: what is in it can be looked at first.
+/// A complete, hashed file that can be inspected before it becomes evidence.
 pub struct Handed {
     evidence: Evidence,
     partial: Partial,
-    /// Its name.
+    /// The content's digest.
     pub sha256: Digest,
     /// Its size.
     pub size_bytes: u64,
 }
 
 impl Evidence {
-    /// Takes a file up, of at most so many bytes, if the disk has room.
+    /// Starts receiving a file of at most `size_bytes_max` bytes, if the disk has room.
     pub async fn begin_handing_in(&self, size_bytes_max: u64) -> Result<Handing, EvidenceError> {
         self.inner.store.check_room()?;
         let drawn = uuid::Uuid::now_v7().to_string();
@@ -40,12 +40,12 @@ impl Evidence {
 }
 
 impl Handing {
-    /// Takes some more.
+    /// Appends a chunk.
     pub async fn append(&mut self, data: Bytes) -> Result<(), EvidenceError> {
         self.partial.append(data, self.size_bytes_max).await
     }
 
-    /// Makes it durable here, and hashes it.
+    /// Syncs the file to the local disk and finishes its hash.
     pub async fn finish(mut self) -> Result<Handed, EvidenceError> {
         let sha256 = self.partial.finish().await?;
         Ok(Handed {
@@ -56,7 +56,7 @@ impl Handing {
         })
     }
 
-    /// Forgets it.
+    /// Discards the file.
     pub async fn give_up(self) -> Result<(), EvidenceError> {
         let partials = self.evidence.inner.store.partials();
         partials.remove(self.partial.name()).await
@@ -64,12 +64,12 @@ impl Handing {
 }
 
 impl Handed {
-    /// Its first bytes, at most so many.
+    /// Reads up to `bytes_max` bytes from the start of the file.
     pub async fn beginning(&self, bytes_max: u64) -> Result<Vec<u8>, EvidenceError> {
         self.partial.beginning(bytes_max).await
     }
 
-    /// Makes it evidence: on another node too, with its custody record. How many hold it. `record` gets its nodes here.
+    /// Stores and replicates the file, then commits `record` with the holders filled in. Returns the number of copies.
     pub async fn keep(self, record: HandedIn) -> Result<u32, EvidenceError> {
         let store = &self.evidence.inner.store;
         store.publish(self.partial.name(), &self.sha256).await?;
@@ -83,7 +83,7 @@ impl Handed {
         Ok(copies)
     }
 
-    /// Forgets it.
+    /// Discards the file.
     pub async fn give_up(self) -> Result<(), EvidenceError> {
         let partials = self.evidence.inner.store.partials();
         partials.remove(self.partial.name()).await

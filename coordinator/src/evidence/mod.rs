@@ -23,7 +23,7 @@ use crate::control::{Control, QueryError, SubmitError};
 use crate::peers::PeerClients;
 use store::Store;
 
-/// This node's evidence, and the way to the others'.
+/// Access to evidence on this node and its peers.
 #[derive(Clone)]
 pub struct Evidence {
     inner: Arc<Inner>,
@@ -39,7 +39,7 @@ struct Inner {
 }
 
 impl Evidence {
-    /// Over an opened store.
+    /// Wraps an open store.
     pub fn new(
         node: NodeId,
         store: Store,
@@ -59,7 +59,7 @@ impl Evidence {
         }
     }
 
-    /// Commits who holds what; a record that is there already gains holders.
+    /// Commits a custody record. An existing record gains the new holders.
     async fn record_custody(&self, command: Command) -> Result<(), EvidenceError> {
         let envelope = Envelope {
             request: None,
@@ -78,7 +78,7 @@ impl Evidence {
     }
 }
 
-/// Why a piece of evidence was not taken or given.
+/// An error in storing or reading evidence.
 #[derive(Debug, thiserror::Error)]
 pub enum EvidenceError {
     /// The attempt named is not assigned to the agent that names it.
@@ -90,15 +90,15 @@ pub enum EvidenceError {
     /// The attempt's parameters do not name that evidence, or no operator handed it in.
     #[error("the task names no evidence {0} that an operator handed in and the run's requester may read")]
     NotNamed(Digest),
-    /// The upload's id is outside its grammar.
+    /// The upload id is malformed.
     #[error("{0:?} is no upload id: 1 to 63 of a-z, 0-9 and -")]
     UploadId(String),
-    /// The upload does not go on where this node stands.
+    /// The upload's offset differs from the size of this node's partial file.
     #[error("the upload goes on at byte {have}, not at {asked}")]
     Offset {
-        /// What this node has.
+        /// The number of bytes that this node holds.
         have: u64,
-        /// What the agent began with.
+        /// The agent's offset.
         asked: u64,
     },
     /// More bytes than the task, or this cluster, allows.
@@ -107,17 +107,17 @@ pub enum EvidenceError {
         /// The bound that was hit.
         limit: u64,
     },
-    /// What arrived is not what was read on the host.
+    /// The received content differs from the content that the host read.
     #[error("{what} of the received content is {found}, the host read {expected}")]
     Mismatch {
         /// Size or hash.
         what: &'static str,
-        /// Of what arrived.
+        /// The value for the received content.
         found: String,
-        /// As the host says.
+        /// The value that the host reported.
         expected: String,
     },
-    /// The same upload came again on another stream, which goes on with it.
+    /// Another stream has taken over this upload.
     #[error("the same upload was taken up by another stream")]
     TakenOver,
     /// The disk is too full.
@@ -125,28 +125,28 @@ pub enum EvidenceError {
         "only {free_percent} % of this node's disk is free, and evidence is refused below {limit_percent} %"
     )]
     DiskLow {
-        /// What is free.
+        /// The free share of the disk.
         free_percent: u64,
-        /// The bound.
+        /// The required minimum.
         limit_percent: u64,
     },
     /// No other node took a copy.
     #[error("no second node could take a copy: {0}")]
     NoSecondCopy(String),
-    /// No record of it.
+    /// No custody record has this digest.
     #[error("there is no evidence {0}")]
     NotFound(Digest),
     /// There is a record, but no node that answers holds it.
     #[error("no node that can be reached holds {0}")]
     Unreachable(Digest),
-    /// What is on a disk is not what its name says.
+    /// A stored copy does not match its digest.
     #[error("the copy of {digest} on node {node} is damaged: {problem}")]
     Damaged {
-        /// Its name.
+        /// The expected digest.
         digest: Digest,
-        /// Where.
+        /// The node that holds the copy.
         node: String,
-        /// How.
+        /// A description of the damage.
         problem: String,
     },
     /// The custody record was refused.
@@ -161,9 +161,9 @@ pub enum EvidenceError {
     /// The disk failed.
     #[error("cannot {what}: {source}")]
     Io {
-        /// What was tried.
+        /// The failed operation.
         what: &'static str,
-        /// Why not.
+        /// The underlying error.
         source: std::io::Error,
     },
     /// The object store failed.
@@ -171,7 +171,7 @@ pub enum EvidenceError {
     Store(#[from] object_store::Error),
 }
 
-/// Runs file work where it may block.
+/// Runs file IO on a blocking thread.
 pub(crate) async fn blocking<T: Send + 'static>(
     what: &'static str,
     work: impl FnOnce() -> std::io::Result<T> + Send + 'static,

@@ -1,4 +1,4 @@
-//! Partial files: what has arrived of an upload, resumable after any death but this disk's.
+//! Partial files hold the bytes received so far. An upload can resume after any failure except the loss of this disk.
 
 use std::collections::HashMap;
 use std::fs::{File, OpenOptions};
@@ -19,7 +19,7 @@ use super::{EvidenceError, blocking};
 /// A partial file that nobody wrote to for this long is given up.
 pub const ABANDONED_AFTER: Duration = Duration::from_secs(24 * 3600);
 
-/// The folder of partial files, and who writes to which.
+/// The folder of partial files and their current writers.
 #[derive(Clone)]
 pub struct Partials {
     folder: PathBuf,
@@ -39,15 +39,15 @@ pub struct Partial {
     path: PathBuf,
     body: Option<(File, Sha256)>,
     size_bytes: u64,
-    /// The file is an object already (they are one file with two names): nothing may be added to it.
+    /// The file is hard-linked to a published object, so it must not grow.
     sealed: bool,
     taken_over: CancellationToken,
-    // Fields drop in order: the lock is free before the writer is struck off the list.
+    // Fields drop in order, so the lock is released before the writer is unregistered.
     _lock: tokio::sync::OwnedMutexGuard<()>,
     _listed: Listed,
 }
 
-/// Strikes a stream off the list of writers.
+/// Unregisters a writer on drop.
 struct Listed {
     name: String,
     writers: Arc<Mutex<HashMap<String, Writer>>>,
@@ -65,8 +65,7 @@ impl Drop for Listed {
     }
 }
 
-/// The name of the partial file of whatever these parts name: a hash, so that no text of an agent
-/// becomes a path, and no two agents share a file.
+/// Hashes `parts` into a file name, so that agent-supplied text never becomes a path and no two agents share a file.
 pub fn partial_name(parts: &[&str]) -> String {
     let mut hasher = Sha256::new();
     for part in parts {
@@ -102,8 +101,8 @@ impl Partials {
         .await
     }
 
-    /// Opens a file for writing on from its end, hashing what is there. Another stream that writes to
-    /// it is stopped first: its connection is most likely dead and does not know yet.
+    /// Opens a file for appending and hashes its existing content. Cancels any other writer first, because its
+    /// connection is probably dead.
     pub async fn open_partial(&self, name: &str) -> Result<Partial, EvidenceError> {
         let taken_over = CancellationToken::new();
         let lock = {
@@ -151,13 +150,13 @@ impl Partials {
         })
     }
 
-    /// Forgets an upload. One that is not here is forgotten already.
+    /// Removes a partial file, if it exists.
     pub async fn remove(&self, name: &str) -> Result<(), EvidenceError> {
         let path = self.folder.join(name);
         blocking("remove a partial upload", move || remove_file(&path)).await
     }
 
-    /// Removes what was abandoned; gives how many.
+    /// Removes abandoned files and returns their number.
     pub async fn sweep(&self) -> Result<usize, EvidenceError> {
         let folder = self.folder.clone();
         blocking("sweep the partial uploads", move || {
@@ -187,12 +186,12 @@ impl Partial {
         self.size_bytes
     }
 
-    /// Whether it was published before: it and the object are one file.
+    /// Whether the file is already published, and so hard-linked to an object.
     pub fn is_sealed(&self) -> bool {
         self.sealed
     }
 
-    /// Writes on. More than `limit` in all is refused before anything is written.
+    /// Appends a chunk. Fails without writing if the total would exceed `limit`.
     pub async fn append(&mut self, data: Bytes, limit: u64) -> Result<(), EvidenceError> {
         if self.taken_over.is_cancelled() {
             return Err(EvidenceError::TakenOver);
@@ -236,7 +235,7 @@ impl Partial {
         .await
     }
 
-    /// Its first bytes, at most so many, read again.
+    /// Reads up to `bytes_max` bytes from the start of the file.
     pub async fn beginning(&self, bytes_max: u64) -> Result<Vec<u8>, EvidenceError> {
         let path = self.path.clone();
         blocking("read a partial upload", move || {
@@ -247,7 +246,7 @@ impl Partial {
         .await
     }
 
-    /// A body that is gone was lost in a write that failed.
+    /// Takes the file and its hasher. They are missing after a failed write.
     fn take_body(&mut self) -> Result<(File, Sha256), EvidenceError> {
         self.body.take().ok_or_else(|| EvidenceError::Io {
             what: "write a partial upload",

@@ -11,23 +11,23 @@ use sha2::{Digest as _, Sha256};
 use super::{Evidence, EvidenceError};
 use crate::attempt::NamedAttempt;
 
-/// An object's content: its size, then its bytes. The stream ends with an error when the whole does
-/// not hash to its name; what came before the error must then not be used.
+/// An object's size and content. The stream ends with an error if the digest does not match. The caller must then
+/// discard the bytes that it has read.
 pub struct Content {
-    /// Of the whole.
+    /// The size of the whole object.
     pub size_bytes: u64,
-    /// From the offset asked for.
+    /// The bytes from the requested offset.
     pub data: BoxStream<'static, Result<Bytes, EvidenceError>>,
 }
 
-/// One node's copy, read again.
+/// The result of verifying one node's copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CopyCheck {
-    /// Where.
+    /// The node that should hold the copy.
     pub node: NodeId,
-    /// It is there.
+    /// Whether the copy was found.
     pub present: bool,
-    /// It hashes to its name.
+    /// Whether the copy matches its digest.
     pub verified: bool,
     /// What is wrong, if anything.
     pub problem: Option<String>,
@@ -66,8 +66,8 @@ impl Evidence {
         Err(EvidenceError::Unreachable(digest))
     }
 
-    /// The content of what an operator handed in and the parameters of this agent's attempt name. An agent is given
-    /// nothing else: other hosts' evidence is none of its business.
+    /// Reads an operator-submitted file that the parameters of this agent's attempt name. Agents can read nothing else,
+    /// in particular no evidence from other hosts.
     pub async fn read_named(
         &self,
         agent: &AgentId,
@@ -75,7 +75,7 @@ impl Evidence {
         digest: Digest,
     ) -> Result<Content, EvidenceError> {
         let assignment = self.assigned(agent, attempt).await?;
-        // A parameter may come from what a host said, so what hosts gave is never named by one.
+        // Parameters may derive from host output, so they never grant access to evidence collected from hosts.
         let control = &self.inner.control;
         // A task may use only what the requester of its run may read. Rule sets are part of playbooks, and open to all.
         let is_handed_in = |state: &engine::State| {
@@ -94,7 +94,7 @@ impl Evidence {
         self.read(digest, 0).await
     }
 
-    /// Reads every copy again.
+    /// Verifies every copy against the digest.
     pub async fn verify(&self, digest: Digest) -> Result<Vec<CopyCheck>, EvidenceError> {
         let inner = &self.inner;
         let (size_bytes, holders) = self.holders(&digest).await?;
@@ -145,7 +145,7 @@ impl Evidence {
         Ok(checks)
     }
 
-    /// The size and the holders by the record that are members still, linearizably.
+    /// Returns the size and the recorded holders that are still members, from a linearizable read.
     async fn holders(&self, digest: &Digest) -> Result<(u64, Vec<NodeId>), EvidenceError> {
         let found = self
             .inner
@@ -167,8 +167,7 @@ impl Evidence {
     }
 }
 
-/// Whether one of these parameters is the name of the evidence: not a part of a longer text, which others may have
-/// written.
+/// Whether a parameter equals the evidence's name. Substrings do not count, because longer text may be untrusted.
 fn names(parameters: &str, digest: &Digest) -> bool {
     let parameters: BTreeMap<String, serde_json::Value> =
         serde_json::from_str(parameters).unwrap_or_default();
@@ -176,7 +175,7 @@ fn names(parameters: &str, digest: &Digest) -> bool {
     parameters.values().any(|value| *value == name)
 }
 
-/// Passes on what lies behind `offset`, hashes everything, and fails at the end unless it is right.
+/// Yields the bytes from `offset` while hashing the whole stream. Fails at the end if the digest differs.
 fn verified(
     digest: Digest,
     node: NodeId,

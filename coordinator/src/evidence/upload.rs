@@ -9,42 +9,42 @@ use super::partial::{Partial, partial_name};
 use super::{Evidence, EvidenceError};
 use crate::attempt::NamedAttempt;
 
-/// What the first message of an upload says.
+/// The first message of an upload.
 #[derive(Clone, Debug)]
 pub struct UploadHeader {
-    /// Which attempt collects.
+    /// The collecting attempt.
     pub attempt: NamedAttempt,
     /// The agent's name for this upload.
     pub upload_id: String,
-    /// Where it goes on.
+    /// The offset at which the upload resumes.
     pub offset_bytes: u64,
     /// The path on the host, as the host's bytes.
     pub path: Vec<u8>,
-    /// What the agent expects at most.
+    /// The agent's own size limit, or 0 for none.
     pub size_bytes_max: u64,
 }
 
-/// What the last message of an upload says.
+/// The last message of an upload.
 #[derive(Clone, Debug)]
 pub struct UploadTrailer {
-    /// Of the whole content, as read on the host.
+    /// The digest of the whole content, as read on the host.
     pub sha256: Digest,
-    /// Of the whole content.
+    /// The size of the whole content.
     pub size_bytes: u64,
-    /// By the host's clock.
+    /// The time of the read, by the host's clock.
     pub read_at: Timestamp,
     /// The file changed while it was read.
     pub changed_during_read: bool,
 }
 
-/// What the agent gets: from now on the cluster has it.
+/// Confirms to the agent that the cluster has stored the upload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Receipt {
-    /// Its name.
+    /// The content's digest.
     pub sha256: Digest,
     /// Its size.
     pub size_bytes: u64,
-    /// Who holds it.
+    /// The nodes that hold a copy.
     pub nodes: Vec<NodeId>,
 }
 
@@ -74,7 +74,7 @@ impl Evidence {
             .await
     }
 
-    /// Takes an upload up, if the agent may make it and the disk has room.
+    /// Starts or resumes an upload, if the agent is authorized and the disk has room.
     pub async fn begin_upload(&self, agent: AgentId, header: UploadHeader) -> Result<Upload, EvidenceError> {
         let name = upload_name(&agent, &header.upload_id)?;
         let assignment = self.assignment(&agent, &header.attempt).await?;
@@ -105,7 +105,7 @@ impl Evidence {
         })
     }
 
-    /// The attempt, if it is this agent's, and collects or may give a list that is longer than an answer.
+    /// Returns the assignment if it belongs to this agent and its action collects files or can return a long list.
     async fn assignment(&self, agent: &AgentId, attempt: &NamedAttempt) -> Result<Assignment, EvidenceError> {
         let found = self.assigned(agent, attempt).await?;
         if found.impact != catalogue::Impact::Collect && !gives_whole_lists(&found.action) {
@@ -132,12 +132,12 @@ impl Evidence {
 }
 
 impl Upload {
-    /// Takes some more.
+    /// Appends a chunk.
     pub async fn append(&mut self, data: Bytes) -> Result<(), EvidenceError> {
         self.partial.append(data, self.size_bytes_max).await
     }
 
-    /// Checks the whole, copies it to another node, commits its custody record.
+    /// Verifies the content, copies it to another node and commits its custody record.
     pub async fn complete(mut self, trailer: UploadTrailer) -> Result<Receipt, EvidenceError> {
         let store = &self.evidence.inner.store;
         let digest = self.partial.finish().await?;
@@ -150,7 +150,7 @@ impl Upload {
             None
         };
         if let Some((what, found, expected)) = mismatch {
-            // Nothing of it can be trusted: the next try begins at 0.
+            // The partial file cannot be trusted, so the retry starts at offset 0.
             store.partials().remove(self.partial.name()).await?;
             return Err(EvidenceError::Mismatch {
                 what,
@@ -158,7 +158,7 @@ impl Upload {
                 expected,
             });
         }
-        // An upload that comes back for its receipt only is an object already.
+        // An upload that is retried only for its receipt is already published.
         if !self.partial.is_sealed() {
             store.publish(self.partial.name(), &digest).await?;
         }
@@ -202,7 +202,7 @@ fn allowed_bytes(assignment: &Assignment, path: &[u8]) -> Option<u64> {
     catalogue::parse_size(parameters.get("max_bytes")?).ok()
 }
 
-/// The partial file of an upload, named by a hash over the agent and its word.
+/// The partial file's name: a hash of the agent id and the upload id.
 fn upload_name(agent: &AgentId, upload_id: &str) -> Result<String, EvidenceError> {
     // Upload ids and agent ids have the same grammar.
     match upload_id.parse::<AgentId>() {

@@ -1,4 +1,4 @@
-//! Gathering items into batches: at once when there is little to do, patiently when there is much.
+//! Adaptive batching: batches leave immediately when idle and linger under load.
 
 use std::time::Duration;
 
@@ -11,17 +11,16 @@ const BUSY_ITEMS: usize = 16;
 /// Bounds of a batch.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// Items.
+    /// The maximum number of items.
     pub items_max: usize,
-    /// Their weight in all. A single heavier item goes alone.
+    /// The maximum total weight. A heavier item forms its own batch.
     pub weight_max: usize,
-    /// How long a batch waits for company while there is much to do.
+    /// How long a batch waits for more items under load.
     pub linger: Duration,
 }
 
-/// Batches out of a channel. One batch is out at a time: whoever takes it commits it before it asks for
-/// the next, so that what one sender said in an order is committed in that order, and the time that a
-/// commit takes gathers the next batch by itself.
+/// Reads batches from a channel. The consumer commits each batch before it takes the next. This preserves each sender's
+/// order, and the next batch accumulates during the commit.
 pub struct Gather<T> {
     items: mpsc::Receiver<T>,
     weigh: fn(&T) -> usize,
@@ -31,7 +30,7 @@ pub struct Gather<T> {
 }
 
 impl<T> Gather<T> {
-    /// Out of this channel, with these bounds.
+    /// Creates a batcher for a channel.
     pub fn new(items: mpsc::Receiver<T>, weigh: fn(&T) -> usize, bounds: Bounds) -> Gather<T> {
         Gather {
             items,

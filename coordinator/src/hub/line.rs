@@ -1,4 +1,4 @@
-//! The line to a session: how other tasks reach it.
+//! The mailbox through which other tasks reach a session.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -10,9 +10,9 @@ use super::core::updates::{Update, Updates};
 
 /// One session, as the rest of the node sees it.
 pub struct Line {
-    /// Whose.
+    /// The session's agent.
     pub agent: AgentId,
-    /// Which: greater than every earlier one of this node.
+    /// The session number, which increases on each node.
     pub session: u64,
     wake: Notify,
     updates: Mutex<Updates>,
@@ -20,7 +20,7 @@ pub struct Line {
 }
 
 impl Line {
-    /// The line to a session that begins, with its assignments to be looked at.
+    /// Creates the mailbox with an assignment check pending.
     pub fn new(agent: AgentId, session: u64) -> Line {
         let mut updates = Updates::default();
         updates.add(Update::Assignments);
@@ -33,7 +33,7 @@ impl Line {
         }
     }
 
-    /// Has the session look at something.
+    /// Queues an update and wakes the session.
     pub fn send(&self, update: Update) {
         self.updates.lock().add(update);
         self.wake.notify_one();
@@ -44,17 +44,17 @@ impl Line {
         self.ended.store(true, Ordering::Relaxed);
     }
 
-    /// Whether it is.
+    /// Whether the session's stream has ended.
     pub fn has_ended(&self) -> bool {
         self.ended.load(Ordering::Relaxed)
     }
 
-    /// Takes what is new; for the session only.
+    /// Takes the pending updates. Only the session calls this.
     pub fn take(&self) -> Updates {
         std::mem::take(&mut *self.updates.lock())
     }
 
-    /// Waits until there may be something to take; for the session only.
+    /// Waits until updates may be pending. Only the session calls this.
     pub async fn changed(&self) {
         self.wake.notified().await;
     }

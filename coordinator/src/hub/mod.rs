@@ -1,9 +1,8 @@
-//! The agents that are attached to this node: the IO around what `core` decides.
+//! Serves the agents attached to this node. This is the IO shell around `core`.
 //!
-//! Each session's stream (`stream`) is one task, fed by its agent and by its line (`line`). It hands out what this node's own
-//! applied state assigns to its agent, and passes on what the agent says: reports (`reports`) and presence (`presence`), each
-//! batched (`batch`) into log entries. So a change of the leader moves no agent. Absent on purpose: any memory of tasks that
-//! is not in the state.
+//! Each session (`stream`) is one task, fed by its agent and its mailbox (`line`). It dispatches assignments from this
+//! node's own applied state, so agents stay connected through a leader change. Agent input (`reports`, `presence`) is
+//! batched (`batch`) into log entries. The hub deliberately keeps no task state outside the replicated state.
 
 mod batch;
 pub mod core;
@@ -99,7 +98,7 @@ impl Hub {
     ) -> Hub {
         Hub {
             inner: Arc::new(Inner {
-                // Milliseconds leave room for a thousand sessions each, so that a restarted node goes on above.
+                // Allow 1,024 sessions per millisecond, so that numbers keep increasing across restarts.
                 sessions: Mutex::new(Sessions::new(control.node(), clock::wall().0 << 10)),
                 control,
                 presence,
@@ -112,7 +111,7 @@ impl Hub {
         }
     }
 
-    /// Passes on what applied entries ask, watches the lease, keeps the record of presence true. For ever.
+    /// Dispatches effects, watches the lease and reconciles recorded sessions. Never returns.
     pub async fn run(self) {
         tokio::join!(self.dispatch(), self.watch_lease(), presence::reconcile(&self));
     }
@@ -195,7 +194,7 @@ impl Hub {
     }
 }
 
-/// Commits a batch, and tells its sessions what became of it.
+/// Commits a batch and delivers the results to its sessions.
 async fn commit<B: Batch<Arc<Line>>>(batch: B, control: &Control) {
     let mut batches = VecDeque::from([batch]);
     while let Some(batch) = batches.pop_front() {

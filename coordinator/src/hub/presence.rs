@@ -1,4 +1,4 @@
-//! Who is attached: openings, closings and new facts of this node's sessions, on their way into the log in batches.
+//! Batches this node's session openings, closings and host updates into log entries.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use super::core::{Node as _, batches::Change};
 use super::line::Line;
 use crate::control::Control;
 
-/// Changes that may wait; beyond it openings wait, and closings are found again by reconciling.
+/// The queue's capacity. When it is full, openings wait and closings are left to reconciliation.
 const QUEUE_MAX: usize = 16_384;
 /// Bounds of one entry.
 const BOUNDS: Bounds = Bounds {
@@ -21,16 +21,16 @@ const BOUNDS: Bounds = Bounds {
     weight_max: 256 << 10,
     linger: Duration::from_millis(20),
 };
-/// How often the record is compared with the sessions that there are.
+/// The interval between comparisons of recorded and live sessions.
 const RECONCILE_EVERY: Duration = Duration::from_secs(10);
 
-/// Where sessions say that they come, change and go.
+/// The sending end of the presence queue.
 #[derive(Clone)]
 pub struct Presence {
     changes: mpsc::Sender<Change<Arc<Line>>>,
 }
 
-/// The other end, for [`run`].
+/// The receiving end, for [`run`].
 pub struct PresenceQueue(Gather<Change<Arc<Line>>>);
 
 impl Presence {
@@ -43,14 +43,13 @@ impl Presence {
         )
     }
 
-    /// A session began, or something is new of its agent.
+    /// Queues a session opening or a host update.
     pub async fn changed(&self, change: Change<Arc<Line>>) {
         // It fails only while the node stops.
         let _stopping = self.changes.send(change).await;
     }
 
-    /// A session ended. Never waits, because streams end in destructors; what does not fit is found by
-    /// reconciling.
+    /// Queues a closing without waiting, because streams end in destructors. Reconciliation covers a full queue.
     pub fn closed(&self, closed: SessionClosed) {
         let session = closed.session;
         if self.changes.try_send(Change::Closed(closed)).is_err() {
@@ -62,7 +61,7 @@ impl Presence {
     }
 }
 
-/// Commits what sessions say, batch by batch, until every session and the hub are gone.
+/// Commits presence changes in batches until all senders are dropped.
 pub async fn run(mut queue: PresenceQueue, control: Control) {
     while let Some(changes) = queue.0.next().await {
         super::commit(batches::Presence::new(changes), &control).await;
@@ -90,7 +89,7 @@ fn weigh_status(status: &HostStatus) -> usize {
     allowed.map(String::len).chain(problems).map(|len| len + 16).sum()
 }
 
-/// Keeps the record true where a change was lost.
+/// Periodically repairs the session records after lost changes.
 pub(super) async fn reconcile(hub: &Hub) {
     let control = &hub.inner.control;
     let mut every = tokio::time::interval(RECONCILE_EVERY);
@@ -98,7 +97,7 @@ pub(super) async fn reconcile(hub: &Hub) {
     loop {
         every.tick().await;
         if !control.raft().has_lease() {
-            // Try soon: at the start of a node it matters.
+            // Retry soon, because a restarted node has stale sessions to close.
             every.reset_after(Duration::from_millis(200));
             continue;
         }

@@ -8,7 +8,7 @@ use super::Hub;
 use super::core::updates::Answer;
 
 impl Hub {
-    /// Records an agent's next key and certifies it. An error is why not.
+    /// Records an agent's next key and issues its certificate.
     pub(super) async fn renew(
         &self,
         agent: &AgentId,

@@ -11,9 +11,9 @@ use super::core::batches::HandedIn;
 use super::line::Line;
 use crate::control::Control;
 
-/// Reports that may wait on this node.
+/// The maximum number of queued reports on this node.
 const QUEUE_MAX: usize = 8_192;
-/// And what they may weigh, in KiB.
+/// The maximum total size of pending reports, in KiB.
 const QUEUE_KIB_MAX: u32 = 64 << 10;
 /// Bounds of one entry.
 const BOUNDS: Bounds = Bounds {
@@ -22,17 +22,17 @@ const BOUNDS: Bounds = Bounds {
     linger: Duration::from_millis(5),
 };
 
-/// Where sessions hand in reports.
+/// The sending end of the report queue.
 #[derive(Clone)]
 pub struct Reports {
     queue: mpsc::Sender<Item>,
     room: Arc<Semaphore>,
 }
 
-/// The other end, for [`run`].
+/// The receiving end, for [`run`].
 pub struct ReportQueue(Gather<Item>);
 
-/// A report, and the room that it takes until it is committed.
+/// A report and the queue capacity that it holds until it is committed.
 struct Item {
     report: HandedIn<Arc<Line>>,
     weight: usize,
@@ -53,7 +53,7 @@ impl Reports {
         )
     }
 
-    /// Hands a report in; it is answered on its session's line. Waits while too much is under way on this node.
+    /// Queues a report, waiting while the queue is full. The reply goes to the session's mailbox.
     pub async fn hand_in(&self, report: HandedIn<Arc<Line>>, weight: usize) {
         let weight = weight + 128;
         let kib = u32::try_from(weight >> 10)
@@ -61,7 +61,7 @@ impl Reports {
             .clamp(1, QUEUE_KIB_MAX);
         let room = self.room.clone().acquire_many_owned(kib).await.ok();
         let item = Item { report, weight, room };
-        // It fails only while the node stops; the agent says it again elsewhere.
+        // Sending fails only during shutdown. The agent then resends to another node.
         let _stopping = self.queue.send(item).await;
     }
 }

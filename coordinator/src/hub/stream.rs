@@ -1,5 +1,5 @@
-//! The stream of one agent's session, which is one task: the response stream itself. Polled by the connection, it does what
-//! the session decides (`core::session`); dropped, it says goodbye for its agent.
+//! A session's response stream, which also drives the session. Polling it executes the decisions of `core::session`,
+//! and dropping it detaches the agent.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -28,7 +28,7 @@ struct Attached {
     hub: Hub,
     session: Session,
     inbound: Inbound,
-    /// From when the session is attached until it ends.
+    /// Set while the session is attached.
     line: Option<Arc<Line>>,
     is_over: bool,
 }
@@ -124,7 +124,7 @@ impl Attached {
         Ok(())
     }
 
-    /// Does what the session asks for. The agent is not listened to meanwhile.
+    /// Executes one session output. The inbound stream is not read meanwhile.
     async fn carry_out(&mut self, output: Output) {
         let agent = self.session.agent().clone();
         let inner = &self.hub.inner;
@@ -183,8 +183,8 @@ impl Attached {
 }
 
 impl Hub {
-    /// Gives an agent a new certificate over its live stream. In a task of its own: committing the key takes longer than
-    /// the agent's other business should wait.
+    /// Renews an agent's certificate over its live stream. Runs in a separate task, so that committing the key does not
+    /// delay other messages.
     fn renew_soon(&self, line: Arc<Line>, current: Digest, csr_der: Vec<u8>) {
         let hub = self.clone();
         tokio::spawn(async move {

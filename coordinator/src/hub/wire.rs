@@ -1,4 +1,4 @@
-//! Conversion between the wire and the house, for what agents and coordinators say to each other. By hand.
+//! Hand-written conversions between internal types and the agent protocol.
 
 use std::net::SocketAddr;
 
@@ -14,7 +14,7 @@ use sha2::{Digest as _, Sha256};
 use super::core::updates::{Answer, Close};
 use crate::attempt::NamedAttempt;
 
-/// What an agent observes on its host. Its length is bounded by the state machine.
+/// Converts an agent's host status. The state machine limits its size.
 pub fn host_status(status: v1::HostStatus) -> HostStatus {
     HostStatus {
         isolation: status.isolation.map(|isolation| ReportedIsolation {
@@ -33,8 +33,8 @@ pub fn host_status(status: v1::HostStatus) -> HostStatus {
     }
 }
 
-/// What tells the machine of a session from a copy of it. `boot_id`: stands in for the life that agents of earlier versions
-/// do not draw. `next_mark`: empty, where none is given.
+/// Converts the data that distinguishes a machine from its clones. `boot_id` substitutes for `life`, which older agents
+/// do not send. `next_mark` is empty if no mark is issued.
 pub fn machine(machine: v1::Machine, boot_id: &str, addr: SocketAddr, next_mark: &str) -> ShownMachine {
     let cut = |text: String| text.chars().take(MACHINE_CHARS_MAX).collect::<String>();
     ShownMachine {
@@ -50,7 +50,7 @@ pub fn machine(machine: v1::Machine, boot_id: &str, addr: SocketAddr, next_mark:
     }
 }
 
-/// The state holds no mark, so that nobody who reads it can pass for a machine.
+/// The state stores only hashes of marks, so its readers cannot impersonate a machine.
 fn hashed(mark: &str) -> Option<Digest> {
     (!mark.is_empty()).then(|| Digest(Sha256::digest(mark.as_bytes()).into()))
 }
@@ -58,11 +58,11 @@ fn hashed(mark: &str) -> Option<Digest> {
 /// The version of the protocol that this node speaks.
 pub const PROTOCOL: u32 = 1;
 
-/// Of each text that a machine says of itself.
+/// The length limit for each self-reported machine field.
 const MACHINE_CHARS_MAX: usize = 128;
 
-/// Of a step's name, bytes: a playbook's has 63 at most, and what undoes it says so before it and counts behind it
-/// (`undo-NAME-2`), as only those have a dash.
+/// The size limit for a step name: 63 bytes, plus an undo step's prefix and counter (`undo-NAME-2`). Only undo steps
+/// have a dash in their name.
 const STEP_BYTES_MAX: usize = 63 + 16;
 
 /// An attempt's name, parsed.
@@ -112,12 +112,11 @@ fn named(key: &AttemptKey, step: &str) -> v1::AttemptKey {
     }
 }
 
-/// An assignment. `start_by` is the leader's time; the agent's clock may be anything, so it gets what is
-/// left of it by this node's.
+/// Converts an assignment. The agent's clock may be wrong, so `start_by` is sent as the time remaining from `now`.
 pub fn assign(assignment: &Assignment, now: Timestamp) -> v1::CoordinatorMessage {
     let start_within_ms = match assignment.start_by {
         None => 0,
-        // 0 would mean no bound: what is too late may start within a millisecond, that is, not.
+        // 0 means no deadline, so an overdue assignment gets 1 ms and effectively expires.
         Some(by) => by.0.saturating_sub(now.0).max(1),
     };
     message(Body::Assign(v1::Assign {
@@ -133,7 +132,7 @@ pub fn assign(assignment: &Assignment, now: Timestamp) -> v1::CoordinatorMessage
     }))
 }
 
-/// The end of an assignment.
+/// The message that cancels an attempt.
 pub fn cancel(key: &AttemptKey, step: &str, reason: String) -> v1::CoordinatorMessage {
     message(Body::Cancel(v1::Cancel {
         key: Some(named(key, step)),
@@ -141,7 +140,7 @@ pub fn cancel(key: &AttemptKey, step: &str, reason: String) -> v1::CoordinatorMe
     }))
 }
 
-/// Answers, gathered into as few messages as there are kinds.
+/// Converts replies to messages, merging all report acknowledgements into one.
 pub fn answers(answers: Vec<Answer>) -> Vec<v1::CoordinatorMessage> {
     let mut committed = v1::ReportsCommitted::default();
     let mut others = Vec::new();
@@ -188,12 +187,12 @@ pub fn refused(key: Option<v1::AttemptKey>, reason: String) -> v1::CoordinatorMe
     }))
 }
 
-/// A sign of life: what a heartbeat is answered with.
+/// The reply to a heartbeat.
 pub fn sign_of_life() -> v1::CoordinatorMessage {
     message(Body::Committed(v1::ReportsCommitted::default()))
 }
 
-/// The last word of a session.
+/// The final message of a session.
 pub fn goodbye(close: Close) -> v1::CoordinatorMessage {
     message(Body::Goodbye(v1::Goodbye {
         reason: close.reason,

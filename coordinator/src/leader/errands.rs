@@ -1,4 +1,4 @@
-//! The leader's slow work: calls to other systems, drawing runs and loading long lists.
+//! The leader's background work: calling other systems, planning runs and loading long lists.
 
 use std::collections::HashMap;
 
@@ -13,7 +13,7 @@ use super::LoadList;
 use crate::connect::Connections;
 use crate::control::Control;
 
-/// Everything that is under way. Dropped, it breaks all of it off.
+/// The background tasks in progress. Dropping this aborts them all.
 pub(super) struct Errands {
     control: Control,
     connections: Connections,
@@ -47,14 +47,14 @@ impl Errands {
         self.calls.insert(key, making);
     }
 
-    /// Breaks a call off.
+    /// Aborts a call.
     pub fn abort(&mut self, attempt: AttemptKey) {
         if let Some(making) = self.calls.remove(&attempt) {
             making.abort();
         }
     }
 
-    /// Draws a run, on threads of their own: calls are answered, and the log is applied, meanwhile.
+    /// Plans a run on separate threads, so that requests and log application continue.
     pub fn draw(&mut self, request: RunRequest) {
         let (id, control) = (request.id(), self.control.clone());
         self.done.spawn(async move {
@@ -71,7 +71,7 @@ impl Errands {
         self.done.spawn(async move { Done::Loaded(id, loading.await) });
     }
 
-    /// The next thing that is done; None while nothing is under way.
+    /// Waits for the next result. Returns `None` if no task is running.
     pub async fn next(&mut self) -> Option<Input<'static>> {
         loop {
             let done = self.done.join_next().await?;
@@ -81,7 +81,7 @@ impl Errands {
         }
     }
 
-    /// The next thing that is done already.
+    /// Returns a result that is already available.
     pub fn try_next(&mut self) -> Option<Input<'static>> {
         loop {
             let done = self.done.try_join_next()?;
@@ -91,7 +91,7 @@ impl Errands {
         }
     }
 
-    /// A call that was broken off has no end to report.
+    /// Converts a task's result to leader input. An aborted task yields none.
     fn note(&mut self, done: Result<Done, JoinError>) -> Option<Input<'static>> {
         match done.ok()? {
             Done::Called(ended) => {
@@ -114,11 +114,11 @@ async fn draw(control: &Control, request: RunRequest) -> Result<Drawn, JoinError
     tokio::task::spawn_blocking(move || bound.draw(&ground, run)).await
 }
 
-/// What tells the other side that a call is made again: the same for all attempts of a task.
+/// The key with which the server detects retries. All attempts of a task share it.
 fn idempotency_key(call: &Assignment) -> String {
     let task = format!("{}/{}/{}", call.key.task.run, call.step, call.key.task.item);
     match call.is_probe {
-        // It asks what became of the task: the task's own answer, kept under its key, is not wanted.
+        // A probe needs its own key, or the server could replay the task's cached response.
         true => format!("{task}/probe-{}", call.probes),
         false => task,
     }

@@ -1,4 +1,4 @@
-//! The members, as the leader hears of them, and learners that have caught up and get their vote.
+//! Detects silent members and promotes learners that have caught up.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ pub(super) fn silent(control: &Control) -> BTreeSet<NodeId> {
         .collect()
 }
 
-/// Gives learners their vote, for ever. One that lags is refused, and asked again at the next look.
+/// Promotes learners to voters. A lagging learner is refused and retried at the next tick. Never returns.
 pub(super) async fn promote_learners(control: &Control) {
     let mut every = tokio::time::interval(MEMBERS_LOOK);
     every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);

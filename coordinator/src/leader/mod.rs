@@ -1,7 +1,7 @@
-//! The leader's IO. What a leader does is decided by [`engine::leader::Leader`], a machine without IO; this carries it out
-//! for as long as the node leads: it proposes, makes calls, draws runs, and watches the members.
+//! The IO shell around [`engine::leader::Leader`]. While this node leads, it proposes commands, makes calls, plans runs
+//! and watches the members.
 //!
-//! All that it knows beyond the state is lost with leadership, on purpose.
+//! Everything outside the replicated state is deliberately discarded when leadership ends.
 
 mod errands;
 mod members;
@@ -27,7 +27,7 @@ use crate::control::Control;
 use crate::raft::ProposeError;
 use errands::Errands;
 
-/// The longest sleep: clocks may be set.
+/// The longest sleep, limited because clocks can jump.
 const SLEEP_MAX: Duration = Duration::from_secs(1);
 /// How often the members are looked at.
 const MEMBERS_LOOK: Duration = Duration::from_millis(500);
@@ -44,7 +44,7 @@ pub struct Leader {
     load_list: LoadList,
 }
 
-/// Leadership is over, or this node is.
+/// The node has lost leadership or halted.
 struct Over;
 
 impl Leader {
@@ -63,7 +63,7 @@ impl Leader {
         }
     }
 
-    /// Waits for leadership, serves it, and again, for ever.
+    /// Waits for leadership and serves each term, until the node stops.
     pub async fn run(self) {
         let mut role = self.control.raft().role();
         loop {
@@ -92,9 +92,9 @@ impl Leader {
         }
     }
 
-    /// One term.
+    /// Serves one term.
     async fn serve(&self) -> Over {
-        // Before the first look at the state, so that no change falls between.
+        // Subscribe before the first read of the state, so that no change is missed.
         let mut effects = self.control.watch();
         let began = Instant::now();
         let now = || Now {
@@ -143,7 +143,7 @@ impl Leader {
                 }
                 () = tokio::time::sleep(sleep) => {}
             }
-            // What else has happened by now is looked at together.
+            // Drain the other ready inputs, so that they are handled in one round.
             while let Some(Some((id, answer))) = proposals.next().now_or_never() {
                 match answer {
                     Ok(answer) => machine.handle(now(), Input::Answered(id, answer)),
@@ -160,7 +160,7 @@ impl Leader {
     }
 
     fn settings(&self) -> Settings {
-        // A node that joins a cluster founds none.
+        // A joining node never bootstraps a cluster.
         let founding = (!self.config.join).then(|| Command::Bootstrap {
             cluster: self.config.cluster,
             trust_domain: self.config.trust_domain.clone(),

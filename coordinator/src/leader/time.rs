@@ -1,5 +1,5 @@
-//! The leader sets the cluster's time back where it ran ahead (docs/adr/0014): by the clocks of an earlier version's leader,
-//! or of all members.
+//! Sets cluster time back when it is ahead of the date (docs/adr/0014). A fast clock on a leader of an older version,
+//! or on all members, can cause that.
 
 use std::time::Duration;
 
@@ -10,14 +10,14 @@ use crate::control::Control;
 
 /// How often the time is compared with the date.
 const LOOK: Duration = Duration::from_secs(1);
-/// Looks in a row at which it must be ahead: clocks are set while they are compared.
+/// The number of consecutive checks that must find the time ahead, because clocks may be set during a comparison.
 const LOOKS_AHEAD: u32 = 5;
 
-/// Watches the time for a term. It is corrected only while all members tell their clocks: a member of an earlier version does
-/// not, and would halt at the entry.
+/// Monitors cluster time for one term. Corrects it only while all members report their clocks: older versions do not,
+/// and would halt on the correcting entry.
 pub(super) async fn keep_right(control: &Control) {
     let raft = control.raft();
-    // Since when it is ahead without a jump.
+    // The start of the period in which the time has been ahead without a jump.
     let mut since = None;
     let mut looks = 0;
     let mut every = tokio::time::interval(LOOK);
@@ -42,7 +42,7 @@ pub(super) async fn keep_right(control: &Control) {
             actor: Actor::Leader,
             command: Command::SetTimeBack(SetBack { since, by_ms }),
         };
-        // Whatever became of it, the next look shows it.
+        // The next check shows whether the correction took effect.
         match raft.propose(envelope).await {
             Ok((index, Reply::Done)) => {
                 tracing::warn!(

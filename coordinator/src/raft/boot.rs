@@ -1,11 +1,11 @@
-//! What a replica starts from.
+//! Recovers a replica's initial state from disk.
 
 use engine::State;
 
 use super::io::Halt;
 use crate::storage::{Checkpoint, CheckpointMeta, LogStore, Recovered, StorageError};
 
-/// The log and the checkpoint of a node, fitted together.
+/// A node's log and checkpoint, reconciled with each other.
 #[derive(Debug)]
 pub struct Boot {
     pub(super) log: Recovered,
@@ -22,15 +22,15 @@ pub enum BootError {
     /// The checkpoint cannot be decoded.
     #[error("the checkpoint: {0}")]
     State(#[from] engine::state::SnapshotError),
-    /// The disk.
+    /// A storage operation failed.
     #[error(transparent)]
     Storage(#[from] StorageError),
 }
 
 impl Boot {
-    /// Reads the log and fits it to the checkpoint: [`Checkpoint::founding`] at a founding member's first start,
-    /// none at the first start of a member that joins. Where a crash came between a checkpoint that was installed
-    /// and the log that it replaces, the log is replaced here, durably.
+    /// Loads the log and reconciles it with the checkpoint. On first start, the checkpoint is [`Checkpoint::founding`]
+    /// for a founding member and `None` for a joining one. If the node crashed between installing a checkpoint and
+    /// resetting the log, this completes the reset durably.
     pub fn load(log: &mut dyn LogStore, checkpoint: Option<Checkpoint>) -> Result<Boot, BootError> {
         let mut recovered = log.load()?;
         let Some(checkpoint) = checkpoint else {

@@ -1,5 +1,5 @@
-//! Raft's view of the log: everything since the last compaction, in memory, so that raft never waits for
-//! the disk. What is here may not be durable yet; raft is told separately what is.
+//! Raft's in-memory view of the log since the last compaction, so that Raft never waits for the disk. Entries here may
+//! not be durable yet. Durability is reported to Raft separately.
 
 use std::cell::Cell;
 use std::collections::VecDeque;
@@ -19,7 +19,7 @@ pub(super) struct Cache {
     conf: ConfState,
     /// The last durable checkpoint: what a follower that fell behind is sent.
     checkpoint: Option<CheckpointMeta>,
-    /// A follower needs a snapshot and the checkpoint does not know it as a member yet.
+    /// A follower needs a snapshot, but the checkpoint is too old or does not list it as a member.
     snapshot_missing: Cell<bool>,
 }
 
@@ -48,7 +48,7 @@ impl Cache {
         self.entries.extend(entries.iter().cloned());
     }
 
-    /// A snapshot took the log's place.
+    /// Resets the log to an installed snapshot.
     pub(super) fn reset(&mut self, meta: &CheckpointMeta) {
         self.entries.clear();
         self.start_index = meta.index;
@@ -172,7 +172,7 @@ impl Storage for Cache {
 
     fn snapshot(&self, request_index: u64, to: u64) -> raft::Result<Snapshot> {
         match &self.checkpoint {
-            // A node refuses a snapshot that does not know it.
+            // A node rejects a snapshot that does not list it as a member.
             Some(meta) if meta.index >= request_index && meta.conf.contains(to) => Ok(snapshot_of(meta)),
             _ => {
                 self.snapshot_missing.set(true);

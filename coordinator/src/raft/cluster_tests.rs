@@ -9,7 +9,7 @@ use engine::{Actor, Command, Envelope, Timestamp};
 use super::*;
 use crate::storage::{Checkpoint, LogStore, MemoryLog};
 
-/// The date at the beginning of a world, and what a round adds to it.
+/// The initial date of a simulated world, and the length of a round.
 const BEGINS_MS: u64 = 1_767_225_600_000;
 const ROUND_MS: u64 = 50;
 const DAY_MS: u64 = 86_400_000;
@@ -384,7 +384,8 @@ fn a_member_whose_disk_was_emptied_halts_with_the_reason() {
     );
 }
 
-/// Three members of which one has committed what the two others, one emptied and one late, then forget.
+/// Builds three members where only one still holds some committed entries. One of the others lost its log, and the
+/// other never received them.
 fn undone(committed_alone: usize) -> (World, u64) {
     let mut world = World::new(3, 1_000);
     world.commit(3);
@@ -453,8 +454,8 @@ fn a_member_halts_that_remembers_otherwise_than_a_longer_leader() {
     assert!(matches!(halt, Halt::Contradicted { .. }), "{halt:?}");
 }
 
-/// A leader that lost touch with a member begins again where that one acknowledged last: what it says may come twice
-/// before the first of it is written.
+/// After losing contact, a leader resumes from the member's last acknowledgement. The same append may then arrive twice
+/// before the first is written.
 #[test]
 fn a_leader_may_say_twice_what_replaces_entries() {
     let mut world = World::new(3, 1_000);
@@ -519,7 +520,7 @@ fn a_leader_whose_disk_hangs_hands_over_and_gives_up_its_reads() {
     let ill = world.leader().unwrap();
     world.nodes.get_mut(&ill).unwrap().slow_disk = true;
     let lost = world.propose(ill);
-    // The others commit it. What is read after that waits for this disk.
+    // The others commit the entry. Later reads wait for this node's disk.
     world.settle();
     world.step(ill, Input::Read { id: 1 });
     world.until("another one leads", |w| {
@@ -552,7 +553,7 @@ fn a_member_whose_disk_is_full_leads_only_where_all_are() {
             .is_some_and(|leader| leader != first && leader != second)
     });
     let third = world.leader().unwrap();
-    // One that is ill does not take over, though it is asked.
+    // An unhealthy member refuses a leadership transfer.
     world.step(third, Input::TransferLeader { to: first });
     for _ in 0..20 {
         world.round();
@@ -607,7 +608,7 @@ fn a_snapshot_that_cannot_be_fetched_is_announced_again() {
     world.crash(lagging);
     world.commit(100);
     world.start(lagging);
-    // The first one is lost on the way: nothing but the leader's own patience ends it.
+    // Drop the first announcement. Only the leader's timeout recovers from that.
     world.until("it is announced", |w| {
         w.network.iter().any(|m| m.is_snapshot()) || w.applied(lagging) > 20
     });

@@ -1,9 +1,9 @@
-//! When each peer was last heard of, in ticks, and its election priority: the lease and the choice of the next leader
-//! depend on them.
+//! Tracks each peer's last contact, in ticks, and its election priority. The lease and the choice of the next leader
+//! depend on both.
 
 use std::collections::BTreeMap;
 
-/// What each peer said last in the present term.
+/// The last contact with each peer in the current term.
 #[derive(Debug, Default)]
 pub(super) struct Contact {
     now: u64,
@@ -27,7 +27,7 @@ impl Contact {
         self.now
     }
 
-    /// A peer of this election priority sent something in `term`. What was heard in an older term no longer counts.
+    /// Records a message from a peer. A newer term discards all earlier contacts.
     pub(super) fn hear(&mut self, peer: u64, term: u64, priority: i64) {
         if term > self.term {
             self.term = term;
@@ -39,7 +39,7 @@ impl Contact {
         }
     }
 
-    /// How many ticks ago a peer was heard of.
+    /// The ticks since the last message from a peer.
     pub(super) fn age(&self, peer: u64, term: u64) -> Option<u64> {
         (term == self.term).then_some(())?;
         self.heard.get(&peer).map(|heard| self.now - heard.at)
@@ -51,7 +51,7 @@ impl Contact {
         self.heard.get(&peer).map(|heard| heard.priority)
     }
 
-    /// How many ticks ago a majority of `voters` (with `me`) was last heard of, all within that time.
+    /// The shortest window, in ticks, that contains contact with a majority of `voters`, counting `me`.
     pub(super) fn quorum_age(&self, me: u64, voters: &[u64], term: u64) -> Option<u64> {
         let mut ages: Vec<u64> = voters
             .iter()

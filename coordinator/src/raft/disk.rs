@@ -13,15 +13,15 @@ use super::handle::{Event, Shared};
 use super::io::{CheckpointJob, Halted, Write};
 use crate::storage::{CheckpointStore, DiskLimits, LogStore, StorageError, Wal};
 
-/// Writes that wait for the log's thread. When it is that far behind, the driver waits for it. A leader sends a follower
-/// 256 messages ahead, so a disk that hangs does not come this far.
+/// The capacity of the log thread's queue. The driver blocks when it is full. A leader has at most 256 messages in
+/// flight per follower, so a hung disk does not fill it.
 const WRITES_MAX: usize = 1_024;
 /// How often the free space is measured.
 const ROOM_EVERY: Duration = Duration::from_secs(1);
 /// The pause before the driver's full queue is tried again.
 const FULL_PAUSE: Duration = Duration::from_millis(5);
 
-/// What the log's thread is told.
+/// A job for the log thread.
 pub(super) enum LogJob {
     Write(Write),
     Compact(u64),
@@ -162,7 +162,8 @@ fn write_checkpoints(
             bytes = checkpoint.meta.size_bytes,
             "checkpoint written"
         );
-        // Waits for room: losing it would end checkpoints for good. But not for a driver that waits for this thread.
+        // Retry while the queue is full, because losing this event would stop all future checkpoints. Give up on
+        // shutdown, when the driver is waiting for this thread.
         let mut event = Event::CheckpointDurable(checkpoint.meta);
         while let Err(TrySendError::Full(back)) = shared.send(event) {
             if shared.stop.load(Ordering::Acquire) || shared.halted.borrow().is_some() {
@@ -175,8 +176,8 @@ fn write_checkpoints(
     Ok(())
 }
 
-/// Measures the free space of `folder` again and again, until the sender is dropped, and tells the driver whether it is
-/// too little for new runs. On a thread that nobody waits for: a disk that hangs may hold it for ever.
+/// Periodically reports to the driver whether `folder` has space for new runs, until the sender is dropped. The thread
+/// is never joined, because a hung disk could block it forever.
 pub(super) fn measure_room(
     folder: PathBuf,
     limits: DiskLimits,
@@ -189,7 +190,7 @@ pub(super) fn measure_room(
             match crate::storage::free_percent(&folder) {
                 Ok(free_percent) => {
                     let is_full = !limits.has_room_for_runs(free_percent);
-                    // If the driver's queue is full, it hears the next one.
+                    // If the driver's queue is full, the next measurement replaces this one.
                     let _ = measured.send(Event::Room { is_full });
                 }
                 Err(error) => tracing::debug!(%error, "free space"),

@@ -26,7 +26,7 @@ use super::transport::RaftService;
 use crate::clock;
 use crate::storage::{Checkpoint, CheckpointStore, Owner, StorageError, Wal, WalConfig};
 
-/// Writes under way of which new proposals wait for one to end.
+/// With this many writes in flight, new proposals wait for one to finish.
 const PIPELINED_WRITES: usize = 2;
 /// Events taken in one round.
 const ROUND_EVENTS_MAX: usize = 4_096;
@@ -34,16 +34,16 @@ const ROUND_EVENTS_MAX: usize = 4_096;
 /// Why a node cannot start to replicate.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// The disk.
+    /// A storage operation failed.
     #[error(transparent)]
     Storage(#[from] StorageError),
-    /// What is on it.
+    /// The stored log or checkpoint is unusable.
     #[error(transparent)]
     Boot(#[from] BootError),
     /// Raft refuses the configuration.
     #[error(transparent)]
     Replica(#[from] Halt),
-    /// No threads.
+    /// A thread could not be spawned.
     #[error("cannot start a thread: {0}")]
     Thread(#[from] std::io::Error),
 }
@@ -103,7 +103,7 @@ pub async fn start(
     thread("raft", &shared, {
         let shared = Arc::clone(&shared);
         move || {
-            // Told even if the driver panics: whoever waits for the stop must not wait for ever.
+            // Signal the stop even if the driver panics, so that waiters do not hang.
             let _stopped = Stopped(Arc::clone(&shared));
             driver.run(&incoming)
         }
@@ -173,7 +173,7 @@ struct Driver {
     /// Numbers of the writes under way.
     writing: Vec<u64>,
     state_hash: Option<(u64, engine::id::Digest)>,
-    /// Members whose clock is off, as it was logged.
+    /// The members whose clock skew has been logged.
     clocks_off: BTreeSet<u64>,
 }
 
@@ -202,7 +202,7 @@ impl Driver {
             }
             let now = Instant::now();
             let ticked = now >= next_tick;
-            // After a long pause a few ticks are enough: time that this thread did not run is nobody's silence.
+            // Limit catch-up ticks after a long pause, so that a local stall is not mistaken for silent peers.
             for _ in 0..self.election_ticks.div_ceil(2) {
                 if now < next_tick {
                     break;
@@ -264,7 +264,7 @@ impl Driver {
             Event::CheckpointDurable(meta) => Input::CheckpointDurable(meta),
             Event::Room { is_full } => Input::Room { is_full },
             Event::Entries(reply) => {
-                // Who asked may have gone.
+                // The caller may have stopped waiting.
                 let _ = reply.send(self.replica.applied_entries());
                 return Ok(());
             }
@@ -286,14 +286,14 @@ impl Driver {
         Ok(())
     }
 
-    /// Does an output, in the order of its fields. A disk thread that has ended has halted the node: what it
-    /// was to write goes nowhere, and the loop ends at its next round.
+    /// Executes an output in field order. If a disk thread has exited, it has already halted the node: its writes are
+    /// dropped and the loop ends in the next round.
     fn perform(&mut self, output: Output) -> Result<(), Halt> {
-        // Before anybody hears of an entry that has set the time back.
+        // Update the clock before publishing any entry that sets the time back.
         self.shared.clock.set(self.replica.now(), self.replica.wall());
         self.peers.queue(output.messages, output.hash);
         if !self.writing.is_empty() || output.write.is_some() {
-            // What a follower can write meanwhile should be on its way before this node's own write.
+            // Send before the local write, so that followers write in parallel.
             self.peers
                 .flush(|to, snapshot| self.replica.step(Input::Unreachable { to, snapshot }))?;
         }
@@ -304,11 +304,11 @@ impl Driver {
         let last = output.applied.last().map(|applied| applied.index);
         for applied in output.applied {
             if !applied.effects.is_empty() {
-                // No listener is no error.
+                // Having no subscribers is fine.
                 let _ = self.shared.effects.send(applied.effects);
             }
             if let Some(reply) = applied.proposal.and_then(|id| self.proposals.remove(&id)) {
-                // Who asked may have gone.
+                // The caller may have stopped waiting.
                 let _ = reply.send(Ok((applied.index, applied.reply)));
             }
         }
@@ -374,7 +374,7 @@ impl Driver {
         }
     }
 
-    /// Says once of a member that its clock is off, and once that it is right again.
+    /// Logs once when a member's clock becomes skewed, and once when it recovers.
     fn log_clocks(&mut self) {
         for (member, ahead_ms) in self.replica.clocks() {
             if !is_off(Some(*ahead_ms)) {

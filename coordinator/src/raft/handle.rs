@@ -22,14 +22,14 @@ use crate::storage::{CheckpointMeta, CheckpointStore, DiskLimits, StorageError};
 
 /// Proposals of this node that wait for their outcome. More are refused as busy.
 pub const PROPOSALS_MAX: usize = 8_192;
-/// Events that wait for the driver. Beyond: proposals are refused, peers' messages dropped.
+/// The capacity of the driver's queue. When it is full, proposals are refused and peer messages are dropped.
 pub(super) const EVENTS_MAX: usize = 32_768;
-/// Applied entries whose effects a slow listener may fall behind.
+/// How many entries a subscriber may lag before it loses effects.
 pub(super) const EFFECTS_MAX: usize = 4_096;
 
 /// Times that a voter is asked to take over leadership, one election timeout apart.
 const TRANSFER_TRIES: u32 = 3;
-/// Raft counts the election timeout in ticks of its own.
+/// Extra waiting time, because Raft measures the election timeout in its own ticks.
 const TRANSFER_SLACK: Duration = Duration::from_millis(100);
 
 /// How a node replicates.
@@ -41,7 +41,7 @@ pub struct RaftConfig {
     pub cluster_id: uuid::Uuid,
     /// Where the log and the checkpoint are. Made if it is not there.
     pub data_dir: PathBuf,
-    /// The founding members, at the first start of one of them; None: this node joins a cluster that stands.
+    /// The founding members, used on a founder's first start. `None` if this node joins an existing cluster.
     pub bootstrap_voters: Option<Vec<u64>>,
     /// Length of a tick.
     pub tick_ms: u64,
@@ -49,11 +49,11 @@ pub struct RaftConfig {
     pub election_ticks: usize,
     /// Ticks between a leader's heartbeats.
     pub heartbeat_ticks: usize,
-    /// Of each segment of the log.
+    /// The size of each log segment.
     pub segment_bytes: usize,
-    /// Entries since the last checkpoint that ask for a new one.
+    /// The number of new entries that triggers a checkpoint.
     pub checkpoint_entries: u64,
-    /// Bytes since the last checkpoint that ask for a new one.
+    /// The number of new log bytes that triggers a checkpoint.
     pub checkpoint_bytes: u64,
     /// Entries below a checkpoint that are kept for followers that lag a little.
     pub retained_entries: u64,
@@ -100,10 +100,10 @@ pub enum ProposeError {
     /// Not proposed: this node does not lead.
     #[error("this node does not lead")]
     NotLeader {
-        /// Who does, if known.
+        /// The current leader, if known.
         leader: Option<u64>,
     },
-    /// Not proposed: more is under way than the disks take.
+    /// Not proposed: too many proposals are in flight.
     #[error("too much is under way")]
     Busy,
     /// Not proposed: a new run, for which too few members have room on their disks.
@@ -115,12 +115,12 @@ pub enum ProposeError {
     /// It may be applied later, or never.
     #[error("leadership was lost while it was under way")]
     OutcomeUnknown,
-    /// Not proposed.
+    /// Not proposed: the entry exceeds the size limit.
     #[error("the command takes {size_bytes} bytes; an entry has at most {limit_bytes}")]
     TooLarge {
-        /// Of the encoded entry.
+        /// The size of the encoded entry.
         size_bytes: usize,
-        /// What is allowed.
+        /// The size limit.
         limit_bytes: usize,
     },
     /// This node has stopped.
@@ -145,22 +145,22 @@ pub enum ReadError {
     Halted,
 }
 
-/// What this node still knows of how its state came about.
+/// The retained checkpoint and entries from which this node's state can be replayed.
 #[derive(Debug)]
 pub struct History {
-    /// The state as of the oldest checkpoint behind which no entry is missing: [`State::encode`].
+    /// The oldest checkpoint that the log continues without a gap, encoded by [`State::encode`].
     pub base: Bytes,
-    /// The bytes of each entry behind it that is applied here, in order; empty where it has no command.
+    /// The applied entries after that checkpoint, in order. Entries without a command are empty.
     pub entries: Vec<(u64, Bytes)>,
 }
 
-/// Why it cannot be told.
+/// An error in reading the history.
 #[derive(Debug, thiserror::Error)]
 pub enum HistoryError {
     /// Too much is under way, or this node has stopped.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// The disk.
+    /// A storage operation failed.
     #[error(transparent)]
     Storage(#[from] StorageError),
 }
@@ -168,10 +168,10 @@ pub enum HistoryError {
 /// Why a membership change was not made, as far as is known.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeError {
-    /// It cannot be made.
+    /// The leader rejected the change.
     #[error(transparent)]
     Refused(#[from] ChangeRefused),
-    /// As for any proposal.
+    /// Proposing the change failed.
     #[error(transparent)]
     Proposal(#[from] ProposeError),
 }
@@ -179,13 +179,13 @@ pub enum ChangeError {
 /// Why leadership was not handed over.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TransferError {
-    /// Only the leader can.
+    /// Only the leader can transfer leadership.
     #[error("this node does not lead; node {leader:?} does")]
     NotLeader {
-        /// Who does, if known.
+        /// The current leader, if known.
         leader: Option<u64>,
     },
-    /// It did not take over in time.
+    /// The target did not take over in time.
     #[error(
         "node {0} did not take over, though asked several times: is it a voter, up and caught up, and does `cordon cluster status` name no problem of it?"
     )]
@@ -195,12 +195,12 @@ pub enum TransferError {
     Halted,
 }
 
-/// What a node knows of replication.
+/// A node's replication status.
 #[derive(Clone, Debug, Default)]
 pub struct RaftStatus {
     /// This node.
     pub id: u64,
-    /// Who leads, if known.
+    /// The current leader, if known.
     pub leader: Option<u64>,
     /// The present term.
     pub term: u64,
@@ -212,24 +212,24 @@ pub struct RaftStatus {
     pub first_index: u64,
     /// The index of the last durable checkpoint.
     pub checkpoint: u64,
-    /// The last hash over the state: (as of this index, the hash).
+    /// The latest state hash, with its log index.
     pub state_hash: Option<(u64, Digest)>,
-    /// How far this node's clock is ahead of what a majority of the members says; None: no majority agrees.
+    /// How far this node's clock is ahead of the majority's. `None` if no majority agrees.
     pub clock_ahead_ms: Option<i64>,
     /// How far the members' clocks are apart, where this node leads and no majority agrees.
     pub clock_disagreement_ms: Option<u64>,
-    /// Why this node is not to lead.
+    /// The reason why this node is unfit to lead, if any.
     pub problem: Option<Problem>,
-    /// Its disk hangs and the cluster goes on: what is known here grows old.
+    /// The disk hangs while the cluster advances, so local state is falling behind.
     pub is_stale: bool,
-    /// The voters whose disks have no room for new runs: all of them, if this node leads.
+    /// The voters without disk space for new runs. Only the leader knows about other nodes.
     pub voters_with_full_disks: Vec<u64>,
     /// Every member but this one.
     pub peers: Vec<PeerStatus>,
 }
 
 impl RaftStatus {
-    /// Who could lead best after this node, which leads now.
+    /// The best successor to this leader.
     pub fn transfer_target(&self) -> Option<u64> {
         let candidates = self
             .peers
@@ -247,9 +247,9 @@ pub struct PeerStatus {
     pub id: u64,
     /// The greatest index it is known to hold durably. 0 unless this node leads.
     pub matched: u64,
-    /// It votes.
+    /// Whether the member votes.
     pub is_voter: bool,
-    /// It only listens.
+    /// Whether the member replicates without voting.
     pub is_learner: bool,
     /// Heard of within an election timeout. False unless this node leads.
     pub recently_active: bool,
@@ -257,7 +257,7 @@ pub struct PeerStatus {
     pub clock_ahead_ms: Option<i64>,
 }
 
-/// Who waits for a proposal.
+/// The channel for a proposal's result.
 pub(super) type ProposalReply = oneshot::Sender<Result<(u64, Reply), ProposeError>>;
 
 /// Everything that reaches the driver.
@@ -308,7 +308,7 @@ pub(super) struct Shared {
     /// This node leads, and too few members have room for new runs.
     pub(super) refuses_runs: AtomicBool,
     pub(super) status: Mutex<RaftStatus>,
-    /// None once this node has stopped: the folder is free then, whoever still holds a service.
+    /// Cleared when the node stops, which releases the folder even if a service is still alive.
     pub(super) store: RwLock<Option<CheckpointStore>>,
     pub(super) election_timeout: Duration,
 }
@@ -318,7 +318,7 @@ impl Shared {
         self.events.try_send(event)
     }
 
-    /// Ends this node's replication, for the first reason that is given.
+    /// Halts replication. Only the first reason is kept.
     pub(super) fn halt(&self, why: Halted) {
         self.halted.send_if_modified(|halted| {
             let first = halted.is_none();
@@ -378,7 +378,8 @@ impl RaftHandle {
         outcome.await.unwrap_or(Err(ProposeError::OutcomeUnknown))
     }
 
-    /// Gives an index once this node has applied everything that was committed when this was called, on any node.
+    /// Waits until this node has applied everything committed before the call, and returns the index. Works on any
+    /// node.
     pub async fn read_index(&self) -> Result<u64, ReadError> {
         if self.shared.is_halted() {
             return Err(ReadError::Halted);
@@ -393,7 +394,7 @@ impl RaftHandle {
         outcome.await.unwrap_or(Err(ReadError::Halted))
     }
 
-    /// The log as far as this node keeps it, from the oldest checkpoint on that it continues. Waits for the disk.
+    /// Returns the retained log and the oldest checkpoint that it continues. Reads from disk.
     pub async fn history(&self) -> Result<History, HistoryError> {
         let (reply, entries) = oneshot::channel();
         self.shared
@@ -429,24 +430,24 @@ impl RaftHandle {
         self.shared.effects.subscribe()
     }
 
-    /// What this node is.
+    /// Watches this node's role.
     pub fn role(&self) -> watch::Receiver<Role> {
         self.shared.role.subscribe()
     }
 
-    /// Whether this node has heard of its leader (or, leading, of a majority) within the last election timeout.
+    /// Whether this node had contact with its leader, or as leader with a majority, within the last election timeout.
     pub fn has_lease(&self) -> bool {
         let shared = &self.shared;
         let now_ms = shared.started.elapsed().as_millis() as u64;
         !shared.is_halted() && now_ms < shared.lease_until_ms.load(Ordering::Acquire)
     }
 
-    /// The cluster's time: by it deadlines are counted, and the next entry is stamped.
+    /// Cluster time, used for deadlines and entry timestamps.
     pub fn now(&self) -> Timestamp {
         self.shared.clock.now()
     }
 
-    /// The date, as a majority of the members says: which is shown to agents.
+    /// The date according to a majority of the members. Agents receive this date.
     pub fn wall(&self) -> Timestamp {
         self.shared.clock.wall()
     }
@@ -456,7 +457,7 @@ impl RaftHandle {
         SystemTime::UNIX_EPOCH + Duration::from_millis(self.wall().0)
     }
 
-    /// How far the cluster's time is ahead of the date, if it is by more than a clock may be off.
+    /// How far cluster time is ahead of the date, if that exceeds the tolerated skew.
     pub fn ahead_ms(&self) -> Option<u64> {
         let ahead_ms = self.now().0.saturating_sub(self.wall().0);
         is_off(Some(ahead_ms as i64)).then_some(ahead_ms)
@@ -467,7 +468,7 @@ impl RaftHandle {
         !self.shared.refuses_runs.load(Ordering::Relaxed)
     }
 
-    /// What this node knows; at most a tick old.
+    /// The replication status, at most one tick old.
     pub fn status(&self) -> RaftStatus {
         self.shared.status.lock().clone()
     }
@@ -496,8 +497,8 @@ impl RaftHandle {
         if !is_leader {
             return Err(TransferError::NotLeader { leader });
         }
-        // A voter that has not applied its own promotion yet, or is not up, lets the first request pass; raft gives
-        // it up after an election timeout.
+        // A voter that is down or has not applied its own promotion ignores the request. Raft abandons the transfer
+        // after an election timeout, so retry.
         for _ in 0..TRANSFER_TRIES {
             self.shared
                 .send(Event::Transfer(to))

@@ -14,7 +14,7 @@ use crate::storage::{
     Checkpoint, CheckpointMeta, ConfState, HardState, LogEntry, LogStore, REPLACE, StorageError,
 };
 
-/// The caller's id of a proposal or of a membership change: drawn by the caller, not reused while open.
+/// Identifies a proposal or membership change. The caller chooses it and must not reuse it while it is pending.
 pub type ProposalId = u64;
 
 /// Every input of a replica.
@@ -22,54 +22,54 @@ pub type ProposalId = u64;
 pub enum Input {
     /// One tick of the clock has passed.
     Tick,
-    /// What this machine's clocks say. Given before other inputs, as often as time is to be exact: this is what the
-    /// replica knows of it.
+    /// A reading of the local clocks, which the replica never reads itself. Send it before other inputs, as often as
+    /// precision requires.
     Clock(Reading),
-    /// A peer said something. (The caller has checked that the peer is who it says.)
+    /// A message from a peer that the caller has authenticated.
     Message(PeerMessage),
     /// Put a command into the log.
     Propose {
-        /// For the answer.
+        /// Identifies the result.
         id: ProposalId,
-        /// What.
+        /// The command to propose.
         envelope: Box<Envelope>,
     },
-    /// Tell when this node has applied everything that was committed when this was asked.
+    /// Report when this node has applied everything committed before this request.
     Read {
-        /// For the answer.
+        /// Identifies the result.
         id: ReadId,
     },
     /// The write of this number, and all before it, are durable.
     Persisted(u64),
     /// The snapshot that was wanted has been fetched and its hash verified.
     SnapshotArrived(Box<Fetched>),
-    /// The snapshot that was wanted cannot be had now.
+    /// Fetching the requested snapshot failed.
     SnapshotFailed {
         /// Its index.
         index: u64,
     },
-    /// A peer asked for bytes of a snapshot: it is still at it.
+    /// A peer requested snapshot bytes, so its transfer is still active.
     SnapshotServed {
-        /// Which peer.
+        /// The peer's id.
         to: u64,
     },
     /// A message to a peer was dropped.
     Unreachable {
-        /// Which peer.
+        /// The peer's id.
         to: u64,
         /// The message announced a snapshot.
         snapshot: bool,
     },
     /// Change the membership.
     ChangeMembership {
-        /// For the answer.
+        /// Identifies the result.
         id: ProposalId,
-        /// How.
+        /// The change to make.
         change: Change,
     },
-    /// Hand leadership to a voter. Seen in the role, or not at all after an election timeout.
+    /// Transfer leadership to a voter. Success shows as a role change. The transfer lapses after an election timeout.
     TransferLeader {
-        /// To whom.
+        /// The target voter.
         to: u64,
     },
     /// The disk's free space was measured.
@@ -81,9 +81,9 @@ pub enum Input {
     CheckpointDurable(CheckpointMeta),
     /// A peer's hash over its state at an index.
     PeerHash {
-        /// Whose.
+        /// The peer's id.
         from: u64,
-        /// As of.
+        /// The log index of the hashed state.
         index: u64,
         /// The hash.
         hash: Digest,
@@ -99,13 +99,13 @@ pub struct Fetched {
     pub state: State,
 }
 
-/// What a replica wants done. The order of the fields is the order in which to do it; all of it, each time.
+/// Work for the replica's driver, which must execute every field, in order.
 #[derive(Debug, Default)]
 pub struct Output {
-    /// Send these now; to a peer's queue that is full: drop, and say [`Input::Unreachable`].
+    /// Send these now. If a peer's queue is full, drop its messages and report [`Input::Unreachable`].
     pub messages: Vec<PeerMessage>,
-    /// Write this, in the order of the numbers, and say [`Input::Persisted`] when it is durable. It may take
-    /// as long as it takes: more outputs can be asked for meanwhile.
+    /// Write this in number order, and report [`Input::Persisted`] once it is durable. The driver may keep polling for
+    /// outputs meanwhile.
     pub write: Option<Write>,
     /// Commands that were applied, in the order of the log.
     pub applied: Vec<AppliedEntry>,
@@ -117,34 +117,34 @@ pub struct Output {
     pub reads: Vec<(ReadId, u64)>,
     /// Reads that were given up: no leader could be asked in time.
     pub reads_failed: Vec<ReadId>,
-    /// The role, where it changed.
+    /// The new role, if it changed.
     pub role: Option<Role>,
-    /// The members, where they changed.
+    /// The new membership, if it changed.
     pub conf: Option<ConfState>,
-    /// Fetch this snapshot (stop fetching another), check its hash, and say [`Input::SnapshotArrived`] or
+    /// Fetch this snapshot, cancelling any other fetch, and verify its hash. Report [`Input::SnapshotArrived`] or
     /// [`Input::SnapshotFailed`].
     pub fetch: Option<SnapshotWanted>,
-    /// Write this checkpoint behind everything else and say [`Input::CheckpointDurable`].
+    /// Write this checkpoint in the background and report [`Input::CheckpointDurable`].
     pub checkpoint: Option<CheckpointJob>,
     /// The log may forget entries up to here ([`LogStore::compact`]).
     pub compact: Option<u64>,
     /// Tell the peers the hash over this node's state at this index.
     pub hash: Option<(u64, Digest)>,
-    /// This node was removed, for good: [`Halt::Removed`], once all of this is done.
+    /// This node was removed permanently. Finish this output, then stop with [`Halt::Removed`].
     pub removed: bool,
 }
 
 /// One write to the disk.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Write {
-    /// Counts up by at least one.
+    /// A strictly increasing sequence number. It may have gaps.
     pub number: u64,
     /// A snapshot that takes the place of the state and of the log. Make the checkpoint durable first, then
     /// write the rest.
     pub install: Option<Checkpoint>,
-    /// To append.
+    /// The entries to append.
     pub entries: Vec<LogEntry>,
-    /// To replace the hard state with, behind the entries.
+    /// The new hard state, written after the entries.
     pub hard_state: HardState,
 }
 
@@ -168,9 +168,9 @@ pub struct AppliedEntry {
     pub index: u64,
     /// Which proposal it was, if this node proposed it in the present term.
     pub proposal: Option<ProposalId>,
-    /// For the proposer.
+    /// The reply to the proposer.
     pub reply: Reply,
-    /// For the node.
+    /// The side effects for this node to execute.
     pub effects: Arc<Vec<Effect>>,
 }
 
@@ -179,16 +179,16 @@ pub struct AppliedEntry {
 pub enum Refused {
     /// Not in the log: this node does not lead.
     NotLeader {
-        /// Who does, if known.
+        /// The current leader, if known.
         leader: Option<u64>,
     },
     /// Not in the log: too much is under way.
     Busy,
     /// Not in the log: larger than an entry may be.
     TooLarge {
-        /// Of the encoded entry.
+        /// The size of the encoded entry.
         size_bytes: usize,
-        /// What is allowed.
+        /// The size limit.
         limit_bytes: usize,
     },
     /// Leadership was lost while it was under way: it may be applied later, or never.
@@ -197,12 +197,12 @@ pub enum Refused {
     Change(ChangeRefused),
 }
 
-/// Why a member is not to lead.
+/// The reason why a member is unfit to lead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Problem {
-    /// Its disk.
+    /// The disk hangs or is nearly full.
     Disk(DiskProblem),
-    /// Its clock is off what a majority of the members says.
+    /// The clock disagrees with the majority's.
     Clock,
 }
 
@@ -215,12 +215,12 @@ pub enum DiskProblem {
     Full,
 }
 
-/// What this node is.
+/// This node's Raft role.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Role {
-    /// Who leads, if known.
+    /// The current leader, if known.
     pub leader: Option<u64>,
-    /// This node does.
+    /// Whether this node is the leader.
     pub is_leader: bool,
     /// This node leads and has applied an entry of its own term: its state holds all that was ever committed.
     pub ready: bool,
@@ -231,9 +231,9 @@ pub struct Role {
 /// A snapshot that must be fetched from a peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotWanted {
-    /// Who announced it.
+    /// The peer that announced the snapshot.
     pub from: u64,
-    /// What was announced.
+    /// The announced metadata.
     pub meta: CheckpointMeta,
 }
 
@@ -251,7 +251,7 @@ pub struct CheckpointJob {
 }
 
 impl CheckpointJob {
-    /// Encodes the state: the expensive part, for another thread than the replica's.
+    /// Encodes the state. This is expensive, so call it off the replica's thread.
     pub fn encode(&self) -> Checkpoint {
         Checkpoint::new(
             self.index,
@@ -273,14 +273,14 @@ pub struct ReplicaConfig {
     pub election_ticks: u32,
     /// Ticks between a leader's heartbeats.
     pub heartbeat_ticks: u32,
-    /// What a member said of its clock counts for so long. It says it with each heartbeat.
+    /// How long a member's clock report stays valid. Every heartbeat carries one.
     pub clocks_count_for: Duration,
     /// Fixes the election timeout, which raft otherwise draws from `election_ticks..2 * election_ticks`: for
     /// identical replays, distinct per node.
     pub election_ticks_fixed: Option<u32>,
-    /// Entries since the last checkpoint that ask for a new one.
+    /// The number of new entries that triggers a checkpoint.
     pub checkpoint_entries: u64,
-    /// Bytes since the last checkpoint that ask for a new one.
+    /// The number of new log bytes that triggers a checkpoint.
     pub checkpoint_bytes: u64,
     /// Entries below a checkpoint that are kept for followers that lag a little.
     pub retained_entries: u64,
@@ -306,7 +306,7 @@ impl ReplicaConfig {
     }
 }
 
-/// Why a replica cannot go on: the node must stop.
+/// A fatal replica error. The node must stop.
 #[derive(Debug, thiserror::Error)]
 pub enum Halt {
     /// A committed entry that this version cannot read.
@@ -314,7 +314,7 @@ pub enum Halt {
         "entry {index} of the log cannot be decoded: {why}. This node is older than the one that wrote it: upgrade it"
     )]
     Entry {
-        /// Which.
+        /// The entry's index.
         index: u64,
         /// What is wrong.
         why: String,
@@ -325,9 +325,9 @@ pub enum Halt {
          data folder for analysis, and {REPLACE}"
     )]
     Diverged {
-        /// Where.
+        /// The index at which the hashes differ.
         index: u64,
-        /// Whose hash differs.
+        /// The leader's id.
         leader: u64,
     },
     /// This node's disk lost what it had acknowledged.
@@ -338,12 +338,12 @@ pub enum Halt {
     Forgot {
         /// The log's last index.
         last_index: u64,
-        /// What this node had acknowledged.
+        /// The index that this node had acknowledged.
         acknowledged: u64,
-        /// To whom.
+        /// The leader that received the acknowledgement.
         leader: u64,
     },
-    /// The cluster went on without what it had committed.
+    /// The cluster lost a committed entry and continued without it.
     #[error(
         "entry {index} of the log, which this node knows to be committed, is another one in the log of its leader \
          {leader}: members that held it lost it (a data folder that was emptied or put back from a copy), and the \
@@ -353,16 +353,16 @@ pub enum Halt {
     Contradicted {
         /// The first entry that differs.
         index: u64,
-        /// Who says otherwise.
+        /// The leader whose log conflicts.
         leader: u64,
     },
-    /// This node is no member any more.
+    /// This node is no longer a member.
     #[error(
         "this node was removed from the cluster, for good: its raft id is spent. Switch it off, or, to bring it back, \
          {REPLACE}"
     )]
     Removed,
-    /// Raft itself gave up.
+    /// The Raft library returned a fatal error.
     #[error("raft: {0}")]
     Raft(#[from] raft::Error),
     /// The log and the checkpoint do not fit each other.
@@ -378,12 +378,12 @@ pub enum Halt {
     },
 }
 
-/// That a node has halted, and why.
+/// The reason why a node halted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Halted {
-    /// With what to do about it.
+    /// A description that includes the remedy.
     pub reason: String,
-    /// Its data folder is to blame, and starting again on it changes nothing.
+    /// The data folder is the cause, so a restart will not help.
     pub of_data: bool,
 }
 

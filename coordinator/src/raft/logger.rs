@@ -1,8 +1,8 @@
-//! Raft's log lines, as events of ours.
+//! Forwards Raft's log output to `tracing`.
 
 use slog::{Drain, Level, Logger, OwnedKVList, Record};
 
-/// A logger for raft that feeds `tracing`. Raft's "info" is our debug: its elections are told by the driver.
+/// A Raft logger that feeds `tracing`. Info maps to debug, because the driver logs elections itself.
 pub(super) fn logger() -> Logger {
     Logger::root(ToTracing, slog::o!())
 }

@@ -1,5 +1,5 @@
-//! Membership, one step at a time: a learner, caught up, a voter. A leader hands over before it removes
-//! itself.
+//! Single-step membership changes. A node joins as a learner and becomes a voter once it has caught up. A leader
+//! transfers leadership before it is removed.
 
 use bytes::Bytes;
 use raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfChangeV2};
@@ -14,7 +14,7 @@ pub const MEMBERS_MAX: usize = 9;
 /// One change of the membership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// Adds a member that only listens. Its id must never have been a member's before.
+    /// Adds a non-voting member. Its id must never have been used before.
     AddLearner(u64),
     /// Gives a learner that has caught up a vote.
     Promote(u64),
@@ -25,24 +25,24 @@ pub enum Change {
 /// Why a change is not made.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeRefused {
-    /// One at a time.
+    /// Another change is in progress.
     #[error("another membership change is not finished yet: wait for it and try again")]
     Pending,
-    /// It is one already.
+    /// The node is already a member.
     #[error("node {0} is a member already")]
     Member(u64),
-    /// It is none.
+    /// The node is not a member.
     #[error("node {0} is not a member")]
     NotMember(u64),
     /// Only learners are promoted.
     #[error("node {0} is not a learner: add it as one first")]
     NotLearner(u64),
-    /// Not yet.
+    /// The learner has not caught up.
     #[error("node {id} lacks {lacks} entries of the log: wait until it has caught up")]
     Behind {
-        /// Which.
+        /// The learner's id.
         id: u64,
-        /// How many.
+        /// The number of entries that it lacks.
         lacks: u64,
     },
     /// The leader must hand over first.
@@ -51,7 +51,7 @@ pub enum ChangeRefused {
     /// A cluster without voters is lost for good.
     #[error("node {0} is the last voter")]
     LastVoter(u64),
-    /// Too many.
+    /// The cluster is at its member limit.
     #[error("a cluster has at most {MEMBERS_MAX} members")]
     TooMany,
     /// Ids are numbers from 1.
@@ -60,8 +60,7 @@ pub enum ChangeRefused {
 }
 
 impl Change {
-    /// Checks the change against the members as the leader knows them. `lacks`: how many entries the node
-    /// concerned lacks of the leader's log.
+    /// Checks the change against the leader's membership. `lacks` returns how many entries a node is behind the leader.
     pub(super) fn check(
         self,
         conf: &ConfState,

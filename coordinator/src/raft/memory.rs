@@ -1,8 +1,7 @@
-//! What a follower remembers against what its leader says of it: where the two cannot both be true, a disk lost what
-//! it had acknowledged, and the node halts instead of voting and serving on.
+//! Checks a follower's log against its leader's messages. A contradiction means that a disk lost acknowledged data, so
+//! the node halts instead of continuing to vote and serve.
 //!
-//! Raft itself takes its memory for granted: to entries below its commit index it answers that it holds them,
-//! whatever they are.
+//! Raft itself trusts its storage: it acknowledges entries below its commit index without comparing them.
 
 use raft::RaftLog;
 use raft::eraftpb::{Entry, EntryType, Message};
@@ -41,7 +40,7 @@ pub(super) fn leader_holds_what_was_committed(
     for (index, term) in std::iter::once(before).chain(entries) {
         is_committed_as(log, index, term, append.from)?;
     }
-    // Two leaders of one term are what a forgotten vote can lead to.
+    // A lost vote can produce two leaders in one term, so compare the data too.
     let commands = append
         .entries
         .iter()
@@ -57,7 +56,8 @@ pub(super) fn leader_holds_what_was_committed(
     Ok(())
 }
 
-/// What this node holds at `index`. What a leader has just replaced is in the store still, until the new is written.
+/// This node's entry at `index`. Unstable entries take precedence, because the store keeps replaced entries until the
+/// new ones are written.
 fn own_entry(log: &RaftLog<Cache>, index: u64) -> Option<&Entry> {
     match index.checked_sub(log.unstable.offset) {
         Some(offset) => log.unstable.entries.get(offset as usize),
@@ -65,14 +65,14 @@ fn own_entry(log: &RaftLog<Cache>, index: u64) -> Option<&Entry> {
     }
 }
 
-/// What this node has committed at `index`, if it has, is of `term`, as the leader says.
+/// Checks that the entry at `index`, if committed here, has the term that the leader claims.
 pub(super) fn is_committed_as(log: &RaftLog<Cache>, index: u64, term: u64, leader: u64) -> Result<(), Halt> {
     if index > log.committed {
         return Ok(());
     }
     let compacted = log.first_index() - 1;
     let own = log.term(index.max(compacted))?;
-    // Of what is compacted the last term is still known, and terms only grow.
+    // Only the last term of the compacted prefix is known, but terms never decrease.
     let agrees = if index < compacted {
         term <= own
     } else {

@@ -18,11 +18,11 @@ const DESCRIPTION_BYTES: usize = 40;
 #[derive(Clone, Debug, PartialEq)]
 pub struct PeerMessage {
     pub(super) raft: eraftpb::Message,
-    /// With messages for which [`PeerMessage::tells_time`].
+    /// The sender's clock report, on messages for which [`PeerMessage::tells_time`] is true.
     pub(super) time: Option<ClockReport>,
 }
 
-/// A message from the wire that is none.
+/// The reason why a wire message is invalid.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadMessage {
     /// A type that this version does not know, or that only a node itself may step.
@@ -44,7 +44,7 @@ impl PeerMessage {
         PeerMessage { raft, time: None }
     }
 
-    /// Whether it is one of the small messages that are sent all the time, and tell the sender's time.
+    /// Whether this message carries a clock report. Heartbeats and votes do, because they are small and routine.
     pub(super) fn tells_time(&self) -> bool {
         use eraftpb::MessageType as T;
         matches!(
@@ -58,12 +58,12 @@ impl PeerMessage {
         )
     }
 
-    /// Whom it is for.
+    /// The recipient's id.
     pub fn to(&self) -> u64 {
         self.raft.to
     }
 
-    /// Who sent it.
+    /// The sender's id.
     pub fn from(&self) -> u64 {
         self.raft.from
     }
@@ -83,7 +83,7 @@ impl PeerMessage {
         self.raft.msg_type == eraftpb::MessageType::MsgSnapshot
     }
 
-    /// Roughly what it takes on the wire.
+    /// The approximate size on the wire.
     pub fn size_bytes(&self) -> usize {
         64 + self
             .raft
@@ -93,7 +93,7 @@ impl PeerMessage {
             .sum::<usize>()
     }
 
-    /// For the wire.
+    /// Converts to the wire type.
     pub fn to_wire(&self) -> wire::RaftMessage {
         let m = &self.raft;
         wire::RaftMessage {
@@ -280,7 +280,7 @@ pub(super) fn snapshot_of(meta: &CheckpointMeta) -> eraftpb::Snapshot {
     snapshot
 }
 
-/// The inverse of [`snapshot_of`]; None if the data is no description of ours.
+/// The inverse of [`snapshot_of`]. Returns `None` if the description is malformed.
 pub(super) fn describe(snapshot: &eraftpb::Snapshot) -> Option<CheckpointMeta> {
     let (size, sha256) = snapshot.data.split_first_chunk::<8>()?;
     let metadata = snapshot.get_metadata();

@@ -1,14 +1,13 @@
-//! Replication (docs/adr/0010, 0011, 0012): raft behind a replica without IO, and the one task that drives it.
+//! Replication (docs/adr/0010, 0011, 0012): Raft inside a replica without IO, and the thread that drives it.
 //!
-//! - [`replica`]: raft and the state machine, sans IO. Its module doc says how to drive it.
-//! - `driver`: the one thread that owns a replica; `disk`: the threads that wait for the disk; `peers` and
-//!   `transport`: the streams to and from the other members; `handle`: what the rest of the coordinator sees.
-//! - `io`: every input and output of a replica. `message`: the wire, by hand. `membership`: who votes.
-//!   `memory`: what a follower must find confirmed in what its leader says. `time`: the cluster's time, and whose clock is
-//!   off (docs/adr/0014).
+//! - [`replica`]: Raft and the state machine. Its module doc explains how to drive it.
+//! - `driver`: the thread that owns a replica. `disk`: the threads for blocking IO. `peers` and `transport`: the
+//!   streams to and from other members. `handle`: the interface for the rest of the coordinator.
+//! - `io`: a replica's inputs and outputs. `message`: wire conversions. `membership`: voters and learners. `memory`:
+//!   detection of lost log data. `time`: cluster time and clock skew (docs/adr/0014).
 //!
-//! Absent on purpose: raft's types outside this folder, raft's protobuf decoder on bytes from outside, reads
-//! by lease, and forwarding of proposals by raft (`crate::control` forwards, and keeps the waiter).
+//! Absent on purpose: Raft's types outside this folder, Raft's protobuf decoder on external bytes, lease reads, and
+//! proposal forwarding by Raft (`crate::control` forwards, and keeps the waiter).
 
 mod boot;
 mod cache;

@@ -1,4 +1,4 @@
-//! The way to the other members: one long-lived stream each, and the fetching of snapshots.
+//! Outbound replication: one long-lived stream per member, and snapshot fetching.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use super::message::PeerMessage;
 use super::transport::says_removed;
 use crate::storage::Checkpoint;
 
-/// Batches that wait for a peer's stream. Beyond, they are dropped and raft is told.
+/// The maximum number of queued batches per peer. Further ones are dropped and reported to Raft.
 const QUEUE_MAX: usize = 512;
 /// A batch, and a frame of several, is closed when it has grown beyond this. (One message may be 1 MiB, so a frame stays
 /// below 4 MiB; servers take 16 MiB.)
@@ -33,7 +33,7 @@ const BACKOFF_MIN: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
 /// The largest state that is fetched.
 const SNAPSHOT_BYTES_MAX: u64 = 4 << 30;
-/// Tries to go on with a snapshot that broke off, without a byte of progress in between.
+/// The limit on consecutive tries to resume a snapshot without progress.
 const SNAPSHOT_TRIES: u32 = 5;
 const WINDOW_BYTES: u32 = 4 << 20;
 
@@ -42,8 +42,8 @@ const WINDOW_BYTES: u32 = 4 << 20;
 pub struct PeerDirectory {
     tls: ClientTls,
     members: Arc<RwLock<BTreeMap<u64, Member>>>,
-    /// Those who spoke to this node and are not in the list: added while it was away. What they say is what brings the
-    /// list forward, so they are heard and answered; certificates say who they are.
+    /// Peers that contacted this node but are not listed, because they joined while it was down. Their messages bring
+    /// the list up to date, so they are accepted and answered. Their certificates identify them.
     heard: Arc<RwLock<BTreeMap<u64, Member>>>,
 }
 
@@ -65,7 +65,7 @@ impl PeerDirectory {
         directory
     }
 
-    /// Replaces the list. Streams that stand are not touched; new ones use it.
+    /// Replaces the list. New streams use the new addresses.
     pub fn set(&self, members: Vec<(u64, String, String)>) {
         let members = members
             .into_iter()
@@ -74,8 +74,8 @@ impl PeerDirectory {
         self.heard.write().clear();
     }
 
-    /// Notes a coordinator of this name that speaks as a member which the list does not have (yet). False: the list has
-    /// that member by another name, or it does not say where it is.
+    /// Records a coordinator that claims an id that is not listed yet. Returns false if the id is already listed or the
+    /// endpoint is empty.
     pub(super) fn hear(&self, id: u64, name: &str, endpoint: &str) -> bool {
         if self.members.read().contains_key(&id) || endpoint.is_empty() {
             return false;
@@ -129,7 +129,7 @@ impl PeerDirectory {
     }
 }
 
-/// What waits for a peer's stream.
+/// Messages queued for a peer's stream.
 struct Batch {
     messages: Vec<PeerMessage>,
     hash: Option<(u64, Digest)>,
@@ -203,8 +203,7 @@ impl Peers {
     }
 }
 
-/// The messages in their order, in parts that a frame can hold: to a peer that comes back after a while raft has much
-/// to say at once.
+/// Splits messages, in order, into parts that fit a frame. Raft sends a large backlog to a returning peer.
 fn in_parts(messages: Vec<PeerMessage>) -> Vec<Vec<PeerMessage>> {
     let mut parts = vec![Vec::new()];
     let mut bytes = 0;
@@ -238,7 +237,8 @@ impl Peer {
                     tracing::debug!(peer = self.to, "connected");
                     let connected = Instant::now();
                     let error = self.stream(client, Arc::clone(&batches)).await;
-                    // A peer that refuses what it is sent does so at once: that is no better than no connection.
+                    // Reset the backoff only if the stream lasted. An immediate rejection counts as a failed
+                    // connection.
                     if connected.elapsed() >= BACKOFF_MAX {
                         (backoff, told) = (BACKOFF_MIN, false);
                     }
@@ -319,7 +319,7 @@ impl Peer {
         }
     }
 
-    /// Drops what comes in for some time. False: there is nothing more to come.
+    /// Discards incoming batches for `time`. Returns false if the queue has closed or the node has stopped.
     async fn discard(&self, batches: &Mutex<mpsc::Receiver<Batch>>, time: Duration) -> bool {
         let mut queue = batches.lock().await;
         let end = tokio::time::Instant::now() + time;
@@ -366,7 +366,7 @@ impl Fetcher {
         }
     }
 
-    /// Begins, instead of what is being fetched.
+    /// Starts a fetch and aborts any previous one.
     pub(super) fn fetch(&mut self, wanted: SnapshotWanted) {
         if let Some(running) = self.running.take() {
             running.abort();

@@ -26,7 +26,7 @@ pub(super) struct Reads {
     sequence: u64,
     waiting: Vec<(ReadId, u32)>,
     rounds: VecDeque<Round>,
-    /// (index, read): applied state must reach the index.
+    /// Reads with a confirmed index that the applied state must still reach.
     confirmed: Vec<(u64, ReadId)>,
     retry_ticks: u32,
     timeout_ticks: u32,
@@ -95,7 +95,7 @@ impl Reads {
         finished
     }
 
-    /// Gives every read up.
+    /// Abandons all pending reads and returns their ids.
     pub(super) fn give_up(&mut self) -> Vec<ReadId> {
         let rounds = self.rounds.drain(..).flat_map(|round| round.reads);
         let waiting = self.waiting.drain(..).chain(rounds).map(|(read, _)| read);
@@ -103,7 +103,7 @@ impl Reads {
         waiting.chain(confirmed).collect()
     }
 
-    /// Time passes: requests are made again, and reads that waited too long are given up.
+    /// Advances one tick, retries unanswered requests and returns the reads that timed out.
     pub(super) fn tick(&mut self) -> Vec<ReadId> {
         let mut again = std::mem::take(&mut self.waiting);
         for round in &mut self.rounds {

@@ -54,20 +54,20 @@ use super::snapshots::{Arriving, Leaving};
 use super::time::ClusterTime;
 use crate::storage::{CheckpointMeta, ConfState, HardState};
 
-/// Entries of one append message.
+/// The size limit for the entries of one append message.
 const MESSAGE_BYTES_MAX: u64 = 512 << 10;
 /// Append messages under way to a follower.
 const INFLIGHT_MESSAGES_MAX: usize = 256;
 /// Proposals under way, in bytes. More are refused as busy.
 const UNCOMMITTED_BYTES_MAX: u64 = 32 << 20;
-/// Commands applied in one round, in bytes: other inputs wait that long.
+/// The maximum bytes of commands applied per round. This limits how long other inputs wait.
 const APPLY_BYTES_MAX: u64 = 256 << 10;
-/// Reads under way. More are given up at once.
+/// The maximum number of pending reads. Further ones fail immediately.
 const READS_MAX: usize = 65_536;
 /// Hashes of this node's own state that are kept to be compared with the leader's.
 const HASHES_KEPT: usize = 16;
 
-/// See the module.
+/// Raft and the state machine, without IO. The module doc describes the drive loop.
 pub struct Replica {
     config: ReplicaConfig,
     node: RawNode<Cache>,
@@ -77,7 +77,7 @@ pub struct Replica {
 
     /// Proposals since the last round: (id, encoded entry).
     proposals: Vec<(ProposalId, Bytes)>,
-    /// Proposals in the log, in the order of their indices, of `waiters_term`.
+    /// Pending proposals from `waiters_term`, in index order.
     waiters: VecDeque<Waiter>,
     waiters_term: u64,
     change: Option<Waiter>,
@@ -116,7 +116,7 @@ pub struct Replica {
 /// A write under way.
 struct Writing {
     number: u64,
-    /// It changes term or vote.
+    /// Whether the write changes the term or the vote.
     votes: bool,
     /// The tick at which it was asked for.
     since: u64,
@@ -192,7 +192,7 @@ impl Replica {
         })
     }
 
-    /// Takes an input. What it leads to comes out of [`Replica::ready`].
+    /// Handles an input. [`Replica::ready`] returns the resulting work.
     pub fn step(&mut self, input: Input) -> Result<(), Halt> {
         match input {
             Input::Tick => self.tick(),
@@ -206,7 +206,7 @@ impl Replica {
             Input::Persisted(number) => self.persisted(number),
             Input::SnapshotArrived(fetched) => {
                 if self.is_installing() || self.node.snap().is_some() {
-                    // One at a time; the leader announces it again.
+                    // Install one snapshot at a time. The leader will announce this one again.
                     self.arriving.failed(fetched.checkpoint.meta.index);
                 } else if let Some(message) = self.arriving.arrived(*fetched) {
                     self.raft_step(message)?;
@@ -273,8 +273,8 @@ impl Replica {
         Some(self.node.raft.leader_id).filter(|&id| id != 0)
     }
 
-    /// A snapshot has taken the log's place in memory and is not durable yet. Raft must not start an election
-    /// meanwhile (it would look for entries that are gone), so it hears of neither time nor messages.
+    /// Whether a snapshot has replaced the log in memory but is not durable yet. Raft gets no ticks or messages
+    /// meanwhile, because an election would look for entries that are gone.
     fn is_installing(&self) -> bool {
         self.installing.is_some()
     }
@@ -374,7 +374,7 @@ impl Replica {
         }
     }
 
-    /// Tells raft how far the disk is, and lets go of the messages that waited for it.
+    /// Reports the durable position to Raft and releases the messages that waited for it.
     fn advance_persisted(&mut self) {
         let durable = match self.writing.front() {
             Some(next) => next.number - 1,
@@ -456,10 +456,10 @@ impl Replica {
 
     fn send(&mut self, messages: Vec<Message>, to: &mut Vec<PeerMessage>) {
         for mut message in messages {
-            // Candidates say it by themselves; answers tell a leader who is fit to take over.
+            // Raft sets the priority only on vote requests. On replies, it shows the leader which peers can take over.
             message.priority = self.node.raft.priority;
             let message = PeerMessage::new(message);
-            // A proposal or transfer that raft forwards is none of ours.
+            // Drop proposals and transfers that Raft tries to forward. The coordinator forwards these itself.
             if matches!(
                 message.raft.msg_type,
                 MessageType::MsgPropose | MessageType::MsgTransferLeader
@@ -554,8 +554,8 @@ impl Replica {
         })?;
         let conf = conf_from_raft(&self.node.apply_conf_change(&change.to_raft())?);
         self.node.mut_store().set_conf(conf.clone());
-        // Raft 0.7 panics in a leader that is no member. It hands over before it is removed; should an old
-        // change remove it all the same, it steps down here.
+        // Raft 0.7 panics in a leader that is not a member. A leader normally transfers leadership before its removal.
+        // If an old change removes it anyway, it steps down here.
         if self.is_leader() && !conf.voters.contains(&self.config.id) {
             let term = self.node.raft.term;
             self.node.raft.become_follower(term, 0);
@@ -616,7 +616,7 @@ impl Replica {
         if self.checkpoint().is_some_and(|c| c.index >= meta.index) {
             return;
         }
-        // The log goes on from the checkpoint before this one: a run that has just ended can always be replayed.
+        // Keep the log back to the previous checkpoint, so that a run that has just ended can always be replayed.
         let before = self.checkpoint().map_or(0, |c| c.index);
         let below = meta
             .index

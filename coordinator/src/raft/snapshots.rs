@@ -7,7 +7,7 @@ use raft::eraftpb::Message;
 use super::io::{Fetched, SnapshotWanted};
 use crate::storage::CheckpointMeta;
 
-/// The snapshot that a leader announced and that this node fetches: the message waits here until it is whole.
+/// An incoming snapshot. The leader's announcement is held here until the fetch completes.
 #[derive(Default)]
 pub(super) struct Arriving {
     parked: Option<(Message, CheckpointMeta)>,
@@ -15,7 +15,7 @@ pub(super) struct Arriving {
 }
 
 impl Arriving {
-    /// A snapshot was announced. Gives what to fetch, unless it is being fetched.
+    /// Records an announcement and returns the snapshot to fetch, unless that fetch is already running.
     pub(super) fn announced(&mut self, message: Message, meta: CheckpointMeta) -> Option<SnapshotWanted> {
         let from = message.from;
         let same = self
@@ -26,7 +26,7 @@ impl Arriving {
         (!same).then_some(SnapshotWanted { from, meta })
     }
 
-    /// It has been fetched: gives the message to step, if it is the one that is waited for.
+    /// Records a completed fetch. Returns the held announcement to step, if it matches.
     pub(super) fn arrived(&mut self, fetched: Fetched) -> Option<Message> {
         let (message, _) = self
             .parked
@@ -35,19 +35,19 @@ impl Arriving {
         Some(message)
     }
 
-    /// It cannot be had: the leader will announce it, or a newer one, again.
+    /// Records a failed fetch. The leader will announce this or a newer snapshot again.
     pub(super) fn failed(&mut self, index: u64) {
         self.parked.take_if(|(_, meta)| meta.index == index);
     }
 
-    /// What arrived, for raft's next ready: raft restored it, or did not want it any more.
+    /// Takes the fetched snapshot for Raft's next ready, whether Raft restored or ignored it.
     pub(super) fn take(&mut self) -> Option<Fetched> {
         self.arrived.take()
     }
 }
 
-/// Followers that a snapshot was announced to. Raft sends them nothing else until they have it, or until it is
-/// told that they will not: that must happen in the end, whatever was lost on the way.
+/// Followers with an announced snapshot. Raft sends them no entries until the transfer succeeds or is reported as
+/// failed, so idle transfers must time out even if messages are lost.
 pub(super) struct Leaving {
     idle_ticks: BTreeMap<u64, u32>,
     idle_ticks_max: u32,
@@ -75,7 +75,8 @@ impl Leaving {
         self.idle_ticks.remove(&to);
     }
 
-    /// Time passes. Gives the followers that stopped fetching; `still`: raft still waits for this one.
+    /// Advances one tick and returns the followers that stopped fetching. `still` returns whether Raft is still waiting
+    /// for a follower.
     pub(super) fn tick(&mut self, still: impl Fn(u64) -> bool) -> Vec<u64> {
         let mut failed = Vec::new();
         self.idle_ticks.retain(|&to, ticks| {

@@ -1,49 +1,49 @@
-//! The cluster's time, as one member keeps it (docs/adr/0014). No clock is read here: [`Reading`]s are passed in.
+//! One member's view of cluster time (docs/adr/0014). No clock is read here: [`Reading`]s are passed in.
 //!
-//! The leader stamps entries with [`ClusterTime::now`]. It goes on at the rate of the leader's monotonic clock from the time
-//! that the leader found, follows the latest time that a majority of the voters says has come, and slows down where it is
-//! ahead of that. So no single wall clock moves it, and it never stands still.
+//! The leader stamps entries with [`ClusterTime::now`]. This time advances from its inherited value at the rate of the
+//! leader's monotonic clock. It catches up to the latest time that a majority of the voters has reached, and slows down
+//! when it is ahead of that. No single wall clock can move it, and it never stops.
 //!
-//! Members tell their wall clocks in small messages that raft sends anyway. The leader compares them, and tells the others
-//! the cluster's time and whose clock is off.
+//! Members attach their wall clocks to small Raft messages. The leader compares them and distributes the cluster time
+//! and each member's skew.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use engine::Timestamp;
 
-/// A clock further than this from what a majority says is off: its member does not lead.
+/// A member whose clock differs from the majority's by more than this is unfit to lead.
 const CLOCK_OFF_MS: u64 = 10_000;
-/// Messages of a member of which the fastest counts: what a message says is too old by the time it was under way.
+/// The number of samples kept per member. The least delayed one is used, because transit time makes a report stale.
 const SAMPLES: usize = 8;
-/// A wall clock that moved by more than this against its own monotonic clock was set: what it said before counts no more.
+/// A wall clock that shifts by more than this against its monotonic clock was set. Its earlier samples are discarded.
 const SET_MS: u64 = 100;
-/// Where the cluster's time is ahead by more than this, it loses one part in [`SLOWED_BY`]. What members say of their clocks
-/// is older than this only on a bad network.
+/// When cluster time is ahead by more than this, it slows by one part in [`SLOWED_BY`]. Clock reports are delayed this
+/// long only on a bad network.
 const AHEAD_MAX: Duration = Duration::from_millis(100);
 const SLOWED_BY: u32 = 16;
 
 /// The clocks of this machine at one moment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Reading {
-    /// Since any moment before this node started; only goes forward, and no change of the date moves it.
+    /// The time since an arbitrary origin. It never decreases and is unaffected by date changes.
     pub monotonic: Duration,
     /// The date.
     pub wall: Timestamp,
 }
 
-/// What a member tells another about time.
+/// The clock data that one member sends to another.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct ClockReport {
     /// The sender's wall clock.
     pub wall: Timestamp,
-    /// What its wall clock says of the moment at which its monotonic clock began. It changes when the clock is set.
+    /// The wall time of the sender's monotonic origin. It changes when the wall clock is set.
     pub began: Timestamp,
     /// From a leader only.
     pub cluster: Option<LeaderReport>,
 }
 
-/// What a leader tells about time.
+/// The additional clock data that a leader sends.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct LeaderReport {
     /// The cluster's time.
@@ -52,16 +52,16 @@ pub(super) struct LeaderReport {
     pub clocks: BTreeMap<u64, i64>,
 }
 
-/// See the module.
+/// One member's view of cluster time. The module doc describes the algorithm.
 #[derive(Debug)]
 pub(super) struct ClusterTime {
     me: u64,
-    /// What a member said counts for so long.
+    /// How long a clock report stays valid.
     counts_for: Duration,
     reading: Reading,
-    /// Since 1970.
+    /// Cluster time since the Unix epoch.
     now: Duration,
-    /// `now` is the leader's: this node leads, or its leader has told it.
+    /// Whether `now` is authoritative: this node leads, or received it from its leader.
     is_known: bool,
     heard: BTreeMap<u64, PeerClock>,
     clocks: BTreeMap<u64, i64>,
@@ -69,14 +69,14 @@ pub(super) struct ClusterTime {
     disagreement_ms: Option<u64>,
 }
 
-/// What a member said of its clock.
+/// Recent clock samples from one member.
 #[derive(Debug, Default)]
 struct PeerClock {
     /// See [`ClockReport::began`].
     began: Timestamp,
     /// Its wall clock less this node's monotonic clock, in milliseconds.
     offsets_ms: VecDeque<i64>,
-    /// On the monotonic clock.
+    /// The monotonic time of the last report.
     last: Duration,
 }
 
@@ -94,8 +94,8 @@ impl ClusterTime {
         }
     }
 
-    /// Time has passed. `applied`: the time of the state, which may have been told by entries only. `voters`: given while
-    /// this node leads.
+    /// Advances to a new clock reading. `applied` is the state's time, which may be known from entries alone. `voters`
+    /// is set while this node leads.
     pub fn read(&mut self, reading: Reading, applied: Timestamp, voters: Option<&[u64]>) {
         let passed = match self.reading == Reading::default() {
             // The first reading: a monotonic clock may have begun long before this node.
@@ -126,7 +126,8 @@ impl ClusterTime {
         self.now = self.now.max(majority).max(Duration::from_millis(applied.0));
     }
 
-    /// A member said something in a message that has just come in. `leads`: it is this node's leader.
+    /// Records the clock report of a message that has just arrived. `leads` means that the sender is this node's
+    /// leader.
     pub fn hear(&mut self, from: u64, told: Option<&ClockReport>, leads: bool) {
         if let Some(told) = told {
             let heard = self.heard.entry(from).or_default();
@@ -145,7 +146,7 @@ impl ClusterTime {
         if !leads {
             return;
         }
-        // A leader of an older version tells nothing: what another said before it is not known any more.
+        // An older leader sends no report, which invalidates the previous leader's data.
         let cluster = told.and_then(|told| told.cluster.as_ref());
         self.is_known = cluster.is_some();
         self.clocks = cluster.map(|cluster| cluster.clocks.clone()).unwrap_or_default();
@@ -159,7 +160,7 @@ impl ClusterTime {
         self.now = Duration::from_millis(to.0);
     }
 
-    /// What to tell the other members.
+    /// Builds this node's clock report.
     pub fn tell(&self, leads: bool) -> ClockReport {
         ClockReport {
             wall: self.reading.wall,
@@ -171,7 +172,7 @@ impl ClusterTime {
         }
     }
 
-    /// The cluster's time. Of a member that nobody has told it: as leaders of older versions have it, its wall clock's.
+    /// Cluster time. Until a leader reports it, it is at least the local wall clock, as on leaders of older versions.
     pub fn now(&self) -> Timestamp {
         let now = Timestamp(self.now.as_millis() as u64);
         match self.is_known {
@@ -180,13 +181,13 @@ impl ClusterTime {
         }
     }
 
-    /// The date, as a majority of the members says, or as this machine does where there is none.
+    /// The date according to a majority of the members, or the local date if no majority agrees.
     pub fn wall(&self) -> Timestamp {
         let ahead_ms = self.clocks.get(&self.me).copied().unwrap_or_default();
         Timestamp(self.reading.wall.0.saturating_add_signed(-ahead_ms))
     }
 
-    /// How far each member's clock is ahead of what a majority says, in milliseconds. Empty unless a majority agrees.
+    /// How far each member's clock is ahead of the majority's, in milliseconds. Empty unless a majority agrees.
     pub fn clocks(&self) -> &BTreeMap<u64, i64> {
         &self.clocks
     }
@@ -201,7 +202,8 @@ impl ClusterTime {
         is_off(self.clocks.get(&member).copied())
     }
 
-    /// The latest time that a majority says has come, as an offset from the monotonic clock. Who is silent says nothing.
+    /// The latest time that a majority has reached, as an offset from the monotonic clock. Silent voters do not count
+    /// towards that majority.
     fn majority_ms(&self, voters: &[u64]) -> Option<i64> {
         let mut said: Vec<i64> = voters.iter().filter_map(|voter| self.offset_of(*voter)).collect();
         said.sort_unstable_by(|a, b| b.cmp(a));
@@ -236,7 +238,7 @@ impl ClusterTime {
     }
 }
 
-/// Whether a clock that is so far ahead of what a majority says is too wrong for its member to lead. None: no majority agrees.
+/// Whether this skew makes a member unfit to lead. `None` means that no majority agrees.
 pub fn is_off(ahead_ms: Option<i64>) -> bool {
     ahead_ms.is_some_and(|ahead_ms| ahead_ms.unsigned_abs() > CLOCK_OFF_MS)
 }
@@ -253,7 +255,7 @@ mod tests {
     const DAY_MS: i64 = 86_400_000;
     const COUNTS_FOR: Duration = Duration::from_secs(2);
 
-    /// A leader (1) of members whose clocks are ahead by so much, for each time at which it looks.
+    /// A test leader with id 1, whose members have adjustable clock skews.
     struct Leader {
         time: ClusterTime,
         at_ms: u64,
@@ -279,8 +281,8 @@ mod tests {
             }
         }
 
-        /// Lets some time pass; `ahead_ms` has this leader's clock first, then those of the others that are heard.
-        /// Gives how far the cluster's time is ahead.
+        /// Advances time and returns how far cluster time is ahead. `ahead_ms` lists the leader's skew, then those of
+        /// the reachable peers.
         fn pass(&mut self, ms: u64, ahead_ms: &[i64]) -> i64 {
             for _ in 0..ms.div_ceil(100) {
                 self.at_ms += 100;

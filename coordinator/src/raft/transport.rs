@@ -1,4 +1,4 @@
-//! What the peers call: who they are is checked here, before anything reaches the replica.
+//! The inbound Raft service. It authenticates peers before their messages reach the replica.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use super::message::PeerMessage;
 use super::peers::PeerDirectory;
 use crate::protocol::CODE_KEY;
 
-/// The stable code of a refusal: who calls was a member and is none any more.
+/// The stable error code for a caller that was removed from the cluster.
 const REMOVED: &str = "removed";
 /// Chunks of a snapshot that are read ahead.
 const CHUNKS_AHEAD: usize = 2;
@@ -40,7 +40,7 @@ impl RaftService {
         }
     }
 
-    /// The raft id of who calls, by the certificate that the handshake verified.
+    /// The caller's Raft id, from its verified certificate.
     fn caller<T>(&self, request: &Request<T>) -> Result<u64, Status> {
         let name = coordinator(request)?;
         // The directory follows the state with a delay.
@@ -51,8 +51,8 @@ impl RaftService {
             .ok_or_else(|| no_member(&name))
     }
 
-    /// Whether a node that knows what is in its frame was a member once, and is none any more. It was in the address
-    /// book before it was a member, so this node has seen it there if it has applied as much as that one has committed.
+    /// Whether the frame's sender is a former member. Nodes enter the address book before they join. So if this node
+    /// has applied up to the sender's commit index and does not list it, the sender was removed.
     fn was_removed(&self, frame: &wire::RaftMessages) -> bool {
         let commit = frame.messages.iter().map(|message| message.commit).max();
         let commit = commit.unwrap_or(0);
@@ -88,7 +88,7 @@ impl RaftService {
             if self.was_removed(&frame) {
                 return Err(removed(frame.from));
             }
-            // Raft hears whoever has a newer log, member or not: this node may be the one that is behind.
+            // Accept unlisted senders, as Raft does: this node may be the one that is behind.
             if !self.directory.hear(frame.from, caller.id(), &frame.from_endpoint) {
                 return Err(no_member(caller));
             }
@@ -204,7 +204,7 @@ fn send_chunks(
 ) -> Result<(), Status> {
     let gone = || Status::not_found("that snapshot has been replaced by a newer one");
     let internal = |error: crate::storage::StorageError| Status::internal(error.to_string());
-    // Taken anew for each piece: a caller that is slow must not keep the folder of a node that has stopped.
+    // Acquire the store per chunk, so that a slow caller cannot keep a stopped node's folder open.
     let store = || {
         let store = shared.store.read().clone();
         store.ok_or_else(|| Status::unavailable("this node has stopped"))

@@ -14,7 +14,7 @@ use super::error::{REPLACE, StorageError};
 use super::types::{Checkpoint, CheckpointMeta, ConfState};
 use super::wal::Owner;
 
-/// In the folder of the log, and made after it.
+/// The database file. It is created in the log's folder, after the log.
 pub(super) const FILE_NAME: &str = "checkpoint.redb";
 /// The state is stored and sent in pieces of this size.
 pub const CHUNK_BYTES: usize = 1 << 20;
@@ -110,7 +110,7 @@ impl CheckpointStore {
         read().map_err(|e| error(&self.path, "read", &e))
     }
 
-    /// What checkpoint `index` is; None if it is not here any more.
+    /// The metadata of checkpoint `index`, if it is still stored.
     pub fn meta(&self, index: u64) -> Result<Option<CheckpointMeta>, StorageError> {
         let read = || -> Result<Option<Vec<u8>>, redb::Error> {
             let transaction = self.database.begin_read()?;

@@ -1,4 +1,4 @@
-//! One suite for every log, and what only a log on a disk can get wrong.
+//! A conformance suite for all log implementations, plus tests of on-disk failures.
 
 use std::path::Path;
 
@@ -41,7 +41,7 @@ fn hard_state(term: u64, commit: u64) -> HardState {
     }
 }
 
-/// Makes a log, and makes it again from what was durable.
+/// Opens a log, and reopens it from its durable data after a crash.
 trait Suite {
     type Log: LogStore;
     fn open(&mut self) -> Self::Log;
@@ -258,7 +258,7 @@ fn a_log_that_is_gone_is_no_new_one() {
     let (file, _) = written(folder.path(), 3);
     CheckpointStore::open(folder.path(), OWNER).unwrap();
     std::fs::remove_file(&file).unwrap();
-    // The refusal must not make the log that the next start would take for one.
+    // A refused open must not create a log that the next start would accept.
     for _ in 0..2 {
         let error = reopen(folder.path()).unwrap_err();
         assert!(matches!(error, StorageError::Corrupt { .. }), "{error}");
@@ -268,8 +268,8 @@ fn a_log_that_is_gone_is_no_new_one() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
-    /// Whatever is overwritten with whatever: every acknowledged entry is there, or the log is refused; only
-    /// the last frame may go, and only if it could be a torn one.
+    /// After any overwrite, the log either has every acknowledged entry or is refused. Only the last frame may be lost,
+    /// and only if it looks torn.
     #[test]
     fn an_overwritten_stretch_loses_at_most_the_last_record(
         start in FRAMES_AT..3000usize,

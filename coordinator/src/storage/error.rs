@@ -9,24 +9,24 @@ pub enum StorageError {
     /// A system call failed.
     #[error("cannot {operation} {}: {source}{}", path.display(), hint_of(source))]
     Io {
-        /// What was tried.
+        /// The failed operation.
         operation: &'static str,
-        /// On what.
+        /// The affected path.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
     /// Something that had been written safely can no longer be read.
     #[error("{} is damaged at byte {offset}: {what}. To go on, {hint}", file.display())]
     Corrupt {
-        /// Where.
+        /// The damaged file.
         file: PathBuf,
-        /// Where in the file.
+        /// The byte offset of the damage.
         offset: u64,
         /// What is wrong.
         what: String,
-        /// How to go on.
+        /// The recovery advice.
         hint: &'static str,
     },
     /// The folder belongs to another member.
@@ -38,13 +38,13 @@ pub enum StorageError {
     OtherOwner {
         /// The folder.
         path: PathBuf,
-        /// Whose it is.
+        /// The cluster id stored in the folder.
         found_cluster: uuid::Uuid,
-        /// Whose it is.
+        /// The node id stored in the folder.
         found_node: u64,
-        /// Who asks.
+        /// The configured cluster id.
         cluster: uuid::Uuid,
-        /// Who asks.
+        /// The configured node id.
         node: u64,
     },
     /// Another process works on the folder.
@@ -59,11 +59,11 @@ pub enum StorageError {
     /// Written by a newer version.
     #[error("{} has format version {found}, this build reads version {supported}: upgrade this node", path.display())]
     Version {
-        /// What.
+        /// The file.
         path: PathBuf,
-        /// In the file.
+        /// The file's format version.
         found: u32,
-        /// By this build.
+        /// The version that this build reads.
         supported: u32,
     },
     /// The checkpoint's database failed.
@@ -71,21 +71,21 @@ pub enum StorageError {
     Checkpoint {
         /// The database.
         path: PathBuf,
-        /// What was tried.
+        /// The failed operation.
         operation: &'static str,
-        /// What it said.
+        /// The database's error message.
         message: String,
-        /// How to go on.
+        /// The recovery advice.
         hint: &'static str,
     },
 }
 
-/// What to do with a node whose disk lost something: its copy is lost, the cluster's is not.
+/// The recovery advice for a node that lost data. The rest of the cluster still has it.
 pub const REPLACE: &str = "replace this member by a new one (docs/operations.md): `cordon cluster remove RAFT_ID` if \
      `cordon cluster status` lists it, `cordon coordinator issue DIR --replace NAME` where the CAs are kept, the folder \
      that it makes put in the place of this one and started, then `cordon cluster add`";
 
-/// Wraps an IO error with what was tried on what.
+/// Wraps an IO error with its operation and path.
 pub(super) fn io_error(operation: &'static str, path: &Path) -> impl FnOnce(io::Error) -> StorageError {
     let path = path.to_owned();
     move |source| StorageError::Io {

@@ -1,8 +1,8 @@
-//! A member starts without a log once. An emptied one has forgotten what it voted and acknowledged,
-//! and under its old raft id it could help to undo what the cluster has committed.
+//! A member may start without a log only once. A wiped member has lost its votes and acknowledgements, so under its old
+//! Raft id it could help to undo committed entries.
 //!
-//! The right to begin empty is a file beside the configuration, outside the data folder: whoever makes the
-//! member's folder puts it there, and the first start spends it.
+//! A marker file beside the configuration, outside the data folder, permits the empty start. It is created with the
+//! member's folder, and the first start removes it.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -22,7 +22,7 @@ pub struct FirstStart {
 /// Why a node does not start on its data folder.
 #[derive(Debug, thiserror::Error)]
 pub enum FirstStartError {
-    /// No log, and the right to begin without one is spent.
+    /// There is no log, and the first-start marker is gone.
     #[error(
         "{} holds no log, and this member has been started before (its first start removed {}): what it voted and acknowledged is forgotten, and under its old raft id it could undo what the cluster has committed\n  mend: if the folder was moved, say where with the key `data`; otherwise {REPLACE}",
         data.display(), file.display()
@@ -30,26 +30,26 @@ pub enum FirstStartError {
     Forgotten {
         /// The folder.
         data: PathBuf,
-        /// What is not there.
+        /// The missing marker file.
         file: PathBuf,
     },
     /// The data folder cannot be looked into.
     #[error(transparent)]
     Storage(#[from] StorageError),
-    /// Disk trouble.
+    /// The marker file could not be checked or removed.
     #[error("cannot {what} {}: {source}\n  mend: the coordinator's user needs to remove that file once, from a folder that it may write to", path.display())]
     Io {
-        /// What was tried.
+        /// The failed operation.
         what: &'static str,
-        /// Where.
+        /// The affected path.
         path: PathBuf,
-        /// Why not.
+        /// The underlying error.
         source: std::io::Error,
     },
 }
 
 impl FirstStart {
-    /// Looks whether the node of this home may start on this folder of its log.
+    /// Checks that `log` holds data or `home` still holds the first-start marker.
     pub fn check(home: &Path, log: &Path) -> Result<FirstStart, FirstStartError> {
         let file = home.join(FIRST_START_FILE);
         let unspent = file.try_exists().map_err(io("look for", &file))?;
@@ -62,7 +62,7 @@ impl FirstStart {
         Ok(FirstStart { file, unspent })
     }
 
-    /// Spends the right, durably. To be called once the log is on the disk.
+    /// Durably removes the marker. Call this once the log exists on disk.
     pub fn spend(self) -> Result<(), FirstStartError> {
         if !self.unspent {
             return Ok(());
@@ -97,11 +97,11 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let log = home.path().join("data/raft");
         std::fs::write(home.path().join(FIRST_START_FILE), "").unwrap();
-        // A start that died before it wrote anything costs nothing.
+        // A start that crashes before writing anything keeps the marker.
         FirstStart::check(home.path(), &log).unwrap();
         let first = FirstStart::check(home.path(), &log).unwrap();
         std::fs::create_dir_all(&log).unwrap();
-        // What lies there before the log does is no memory.
+        // Files created before the first segment do not count as data.
         for early in ["LOCK", "spare-0"] {
             std::fs::write(log.join(early), "").unwrap();
         }
@@ -114,7 +114,7 @@ mod tests {
         std::fs::remove_file(&segment).unwrap();
         let error = FirstStart::check(home.path(), &log).unwrap_err();
         assert!(matches!(error, FirstStartError::Forgotten { .. }), "{error}");
-        // A checkpoint without a log is told by the log, as damage.
+        // A checkpoint without a log passes here. Opening the log reports it as corruption.
         std::fs::write(log.join("checkpoint.redb"), "x").unwrap();
         FirstStart::check(home.path(), &log).unwrap();
         std::fs::remove_dir_all(home.path().join("data")).unwrap();

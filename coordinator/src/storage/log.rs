@@ -6,13 +6,13 @@ use super::types::{HardState, LogEntry};
 /// What a log holds when it is opened.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Recovered {
-    /// The last one that was written.
+    /// The last hard state written.
     pub hard_state: HardState,
     /// The index just below the first entry.
     pub start_index: u64,
     /// The term of the entry at `start_index`; 0 for index 0.
     pub start_term: u64,
-    /// Without gaps, from `start_index + 1`.
+    /// Contiguous entries, starting at `start_index + 1`.
     pub entries: Vec<LogEntry>,
 }
 
@@ -32,22 +32,20 @@ impl Recovered {
     }
 }
 
-/// A durable log. Nothing is promised before `sync` has returned; after a crash, what was written since the
-/// last `sync` may be there from the front, in part, or not at all. An error is final: the caller ends the
-/// process, and a failed `sync` is never tried again.
+/// A durable log. Writes are durable only once `sync` returns. After a crash, any prefix of the unsynced writes may
+/// survive. Errors are fatal: the caller ends the process and never retries a failed `sync`.
 pub trait LogStore {
-    /// What is there. Called once, before anything else.
+    /// Returns the stored contents. Called once, before any other method.
     fn load(&mut self) -> Result<Recovered, StorageError>;
 
-    /// Appends entries without gaps. If the first one's index is not behind the last entry, what is there
-    /// from that index on is replaced.
+    /// Appends contiguous entries, replacing any existing entries from the first new index onward.
     fn append(&mut self, entries: &[LogEntry]) -> Result<(), StorageError>;
 
     /// Replaces the hard state.
     fn set_hard_state(&mut self, hard_state: HardState) -> Result<(), StorageError>;
 
-    /// Forgets every entry: the log starts again behind `index`, whose term is `term`. (A snapshot, already
-    /// durable, took their place.)
+    /// Discards all entries and restarts the log after `index`, whose term is `term`. A durable snapshot must already
+    /// have replaced them.
     fn reset(&mut self, index: u64, term: u64) -> Result<(), StorageError>;
 
     /// Entries up to `index` may be forgotten; a store may keep some of them.

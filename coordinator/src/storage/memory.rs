@@ -9,7 +9,7 @@ use super::log::{LogStore, Recovered};
 use super::record::{self, HEADER_BYTES, Item, Parsed};
 use super::types::{HardState, LogEntry};
 
-/// Where a torn record is said to stand: in the first segment, behind nothing.
+/// The segment number of a simulated torn record, which has no preceding frame.
 const SEGMENT: u64 = 1;
 
 #[derive(Clone, Debug)]
@@ -33,7 +33,7 @@ impl Write {
             Item::Entry(entry) => Some(Write::Append(vec![entry])),
             Item::HardState(hard_state) => Some(Write::HardState(hard_state)),
             Item::Reset(index, term) => Some(Write::Reset(index, term)),
-            // Only a segment has one.
+            // Base items occur only in real segments.
             Item::Base(..) => None,
         }
     }
@@ -47,21 +47,21 @@ pub struct MemoryLog {
 }
 
 impl MemoryLog {
-    /// An empty one.
+    /// Creates an empty log.
     pub fn new() -> MemoryLog {
         MemoryLog::default()
     }
 
-    /// Loses what was not synced, but for the first `kept` writes.
+    /// Discards all unsynced writes except the first `kept`.
     pub fn crash(&mut self, kept: usize) {
         let lost = self.written.split_off(kept.min(self.written.len()));
         drop(lost);
         self.flush();
     }
 
-    /// Loses what was not synced, but for the first `kept` writes and what arrived of the next one: `tear` gets
-    /// its bytes as the real log writes them, and makes zero what never arrived. It is then read as the real log
-    /// reads its tail. True: it was torn, and is cut off.
+    /// Keeps the first `kept` unsynced writes, tears the next and discards the rest. `tear` receives that write in the
+    /// on-disk format and zeroes the lost bytes. The result is parsed like the real log's tail. Returns true if the
+    /// write was torn and dropped.
     pub fn crash_torn(&mut self, kept: usize, tear: impl FnOnce(&mut [u8])) -> Result<bool, StorageError> {
         let next = self.written.get(kept).cloned();
         self.crash(kept);

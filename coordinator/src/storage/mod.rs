@@ -1,15 +1,13 @@
-//! What a coordinator keeps on its disk for replication: the log and the checkpoint.
+//! A coordinator's durable replication state: the log and the checkpoint.
 //!
-//! - [`LogStore`] is the log: entries and the hard state, durable after [`LogStore::sync`]. [`Wal`] is the
-//!   real one, [`MemoryLog`] the one of tests and of the simulation; `conformance` holds both to the same
-//!   rules.
-//! - [`CheckpointStore`] is the state as it was at some index, written behind the log by its own thread.
+//! - [`LogStore`] holds entries and the hard state, durable after [`LogStore::sync`]. [`Wal`] is the on-disk
+//!   implementation, and [`MemoryLog`] serves tests and the simulation. `conformance` tests both.
+//! - [`CheckpointStore`] holds the state at some index, written by a background thread.
 //!
-//! Restart is: read the checkpoint, read the log, replay what is behind the checkpoint. The log is
-//! compacted only below a durable checkpoint.
+//! A restart loads the checkpoint and replays the later entries. The log is compacted only below a durable checkpoint.
 //!
-//! Absent on purpose: raft's types (only `crate::raft` names them), retries of a failed write or sync (the
-//! process ends), and any way to go on with a log that lost something which had been acknowledged.
+//! Absent on purpose: Raft's types (only `crate::raft` uses them), retries of a failed write or sync (the process
+//! ends), and any way to continue with a log that lost acknowledged data.
 
 mod checkpoint;
 mod error;

@@ -29,7 +29,7 @@ const MAGIC: [u8; 4] = *b"CFRM";
 const END: [u8; 8] = *b"CORD-END";
 const SECTOR_BYTES: usize = 512;
 
-/// What stands at an offset of a segment.
+/// The result of parsing a segment at an offset.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Parsed<'a> {
     /// A whole frame.
@@ -70,7 +70,7 @@ pub(super) fn seal(buffer: &mut Vec<u8>, segment: u64, previous: u32) -> u32 {
     chain
 }
 
-/// Reads what stands at `at` in the bytes of a whole segment.
+/// Parses the frame at offset `at` of a whole segment.
 pub(super) fn parse(bytes: &[u8], at: usize, segment: u64, previous: u32) -> Parsed<'_> {
     let rest = &bytes[at.min(bytes.len())..];
     let Some(header) = rest.first_chunk::<HEADER_BYTES>() else {
@@ -114,7 +114,7 @@ pub(super) fn parse(bytes: &[u8], at: usize, segment: u64, previous: u32) -> Par
     }
 }
 
-/// The offset of a whole header behind `at`, if there is one.
+/// The offset of the first valid header after `at`, if any.
 pub(super) fn find_header(bytes: &[u8], at: usize, segment: u64) -> Option<usize> {
     let first = (at + 1).next_multiple_of(ALIGN);
     (first..bytes.len().saturating_sub(HEADER_BYTES - 1))
@@ -150,16 +150,16 @@ fn u32_at(bytes: &[u8], at: usize) -> u32 {
     u32::from_le_bytes(bytes[at..at + 4].try_into().expect("four bytes"))
 }
 
-/// One thing that a frame says.
+/// One log operation within a frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Item {
-    /// Append; what is there from its index on is replaced.
+    /// Append an entry, replacing any from its index onward.
     Entry(LogEntry),
     /// Replace the hard state.
     HardState(HardState),
-    /// Forget every entry and start behind (index, term).
+    /// Discard all entries and restart after (index, term).
     Reset(u64, u64),
-    /// At the start of a segment: where the log ended when it was begun.
+    /// Starts a segment with the log's last (index, term) at the time of its creation.
     Base(u64, u64),
 }
 
@@ -183,7 +183,7 @@ impl Item {
         }
     }
 
-    /// Every item of a payload; None if it is not one of ours.
+    /// Decodes all items of a payload. Returns `None` if it is malformed.
     pub(super) fn read_all(payload: &Bytes) -> Option<Vec<Item>> {
         let mut items = Vec::new();
         let mut at = 0;

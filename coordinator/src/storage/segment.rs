@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use super::error::{REPLACE, StorageError, io_error};
 use super::wal::Owner;
 
-/// Where the first frame stands.
+/// The offset of the first frame.
 pub(super) const FRAMES_AT: usize = 512;
 const MAGIC: &[u8; 8] = b"CORDWAL\n";
 const VERSION: u32 = 1;
@@ -38,8 +38,8 @@ pub(super) fn number_of(name: &str) -> Option<u64> {
         .flatten()
 }
 
-/// Makes a zero-filled file and makes the zeros durable: later, only data is written into blocks that exist, so
-/// that an fdatasync is one write and a full disk is met here, before anything was promised.
+/// Creates and syncs a zero-filled file. Later writes reuse its blocks, so an fdatasync is one write, and a full disk
+/// is detected here, before anything is acknowledged.
 pub(super) fn make_spare(path: &Path, size: usize) -> Result<(), StorageError> {
     static ZEROS: [u8; 64 << 10] = [0; 64 << 10];
     let mut file = OpenOptions::new()
@@ -59,7 +59,7 @@ pub(super) fn make_spare(path: &Path, size: usize) -> Result<(), StorageError> {
 }
 
 impl Segment {
-    /// Makes a spare file segment `number`: header first, durable, then the name.
+    /// Turns a spare file into segment `number`. The header is synced before the file gets its name.
     pub(super) fn publish(
         folder: &Path,
         spare: &Path,
@@ -97,7 +97,7 @@ impl Segment {
         })
     }
 
-    /// Reads a whole segment. Gives it, its bytes, and the chain value that it starts with.
+    /// Reads a whole segment. Returns its handle, its bytes and its initial chain value.
     pub(super) fn open(
         path: &Path,
         number: u64,
@@ -161,7 +161,7 @@ impl Segment {
         Ok((segment, bytes, chain))
     }
 
-    /// Writes a frame behind the last one. Not durable.
+    /// Appends a frame without syncing.
     pub(super) fn write(&mut self, frame: &[u8]) -> Result<(), StorageError> {
         self.file
             .write_all_at(frame, self.offset as u64)

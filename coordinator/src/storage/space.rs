@@ -1,4 +1,4 @@
-//! How much room a folder's file system has left, and what is refused when it is little.
+//! Measures free disk space and defines the thresholds for refusing work.
 
 use std::path::Path;
 
@@ -6,14 +6,13 @@ use serde::Deserialize;
 
 use super::error::{StorageError, io_error};
 
-/// Below which share of free space what is refused. Results, cancels, releases and revocations are taken at
-/// every level.
+/// The minimum free space for new work. Results, cancellations, releases and revocations are always accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct DiskLimits {
-    /// New evidence, in percent; 0 never refuses.
+    /// The minimum for new evidence, in percent. 0 disables the check.
     pub evidence_free_percent_min: u64,
-    /// New runs, in percent; 0 never refuses.
+    /// The minimum for new runs, in percent. 0 disables the check.
     pub runs_free_percent_min: u64,
 }
 
@@ -27,12 +26,12 @@ impl Default for DiskLimits {
 }
 
 impl DiskLimits {
-    /// Whether new evidence is taken where this share is free, in whole percent.
+    /// Whether new evidence is accepted with this percentage free.
     pub fn has_room_for_evidence(&self, free_percent: u64) -> bool {
         free_percent >= self.evidence_free_percent_min
     }
 
-    /// Whether new runs are.
+    /// Whether new runs are accepted with this percentage free.
     pub fn has_room_for_runs(&self, free_percent: u64) -> bool {
         free_percent >= self.runs_free_percent_min
     }

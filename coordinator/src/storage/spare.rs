@@ -10,7 +10,7 @@ use super::segment::make_spare;
 /// What a spare's name starts with.
 const PREFIX: &str = "spare-";
 
-/// The maker of spares: one lies ready, at most.
+/// Preallocates spare segments and keeps at most one ready.
 #[derive(Debug)]
 pub(super) struct Spares {
     folder: PathBuf,
@@ -21,7 +21,7 @@ pub(super) struct Spares {
 }
 
 impl Spares {
-    /// Removes what an earlier process left and begins.
+    /// Removes spares left by an earlier process and starts the thread.
     pub(super) fn start(folder: &Path, size: usize) -> Result<Spares, StorageError> {
         for file in std::fs::read_dir(folder).map_err(io_error("list", folder))? {
             let file = file.map_err(io_error("list", folder))?;
@@ -77,7 +77,7 @@ impl Drop for Spares {
     fn drop(&mut self) {
         self.ready = None;
         if let Some(maker) = self.maker.take() {
-            // It returns its errors; a panic would have shown up as a closed channel.
+            // The thread reports errors through the channel, and a panic closes the channel.
             let _ = maker.join();
         }
     }

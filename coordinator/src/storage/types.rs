@@ -1,4 +1,4 @@
-//! What is stored, in types of our own: neither raft's nor the wire's.
+//! The stored types, independent of Raft's and the wire's.
 
 use bytes::Bytes;
 
@@ -26,7 +26,7 @@ pub enum EntryKind {
     Membership,
 }
 
-/// What raft must never forget.
+/// The Raft state that must survive a restart.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HardState {
     /// The greatest term seen.
@@ -40,9 +40,9 @@ pub struct HardState {
 /// The members, each list sorted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ConfState {
-    /// Who votes.
+    /// The voting members.
     pub voters: Vec<u64>,
-    /// Who only listens.
+    /// The non-voting members.
     pub learners: Vec<u64>,
 }
 
@@ -62,16 +62,16 @@ pub struct CheckpointMeta {
     pub term: u64,
     /// The members as of that entry.
     pub conf: ConfState,
-    /// Of the encoded state.
+    /// The size of the encoded state.
     pub size_bytes: u64,
-    /// Of the encoded state.
+    /// The hash of the encoded state.
     pub sha256: [u8; 32],
 }
 
 /// The state as of an index.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Checkpoint {
-    /// What it is.
+    /// The checkpoint's metadata.
     pub meta: CheckpointMeta,
     /// `engine::State::encode`.
     pub state: Bytes,
@@ -91,8 +91,8 @@ impl Checkpoint {
         Checkpoint { meta, state }
     }
 
-    /// The checkpoint that every founding member starts from: index 1 of term 1, so that a later member,
-    /// whose log is empty, can only get there by a snapshot, which also tells it the members.
+    /// The initial checkpoint of every founding member, at index 1 and term 1. A later member with an empty log must
+    /// therefore catch up by snapshot, which also gives it the membership.
     pub fn founding(mut voters: Vec<u64>) -> Checkpoint {
         voters.sort_unstable();
         voters.dedup();

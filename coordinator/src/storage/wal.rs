@@ -18,7 +18,7 @@ use super::types::{HardState, LogEntry};
 /// A frame is closed, and synced, when it has grown beyond this.
 const FRAME_BYTES_MAX: usize = 4 << 20;
 
-/// Whose log it is: another one's is refused.
+/// The node that a log belongs to. Opening another node's log fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Owner {
     /// The cluster's id.
@@ -30,7 +30,7 @@ pub struct Owner {
 /// How a log is laid out.
 #[derive(Clone, Copy, Debug)]
 pub struct WalConfig {
-    /// Of each segment. Twice that is taken on an idle node: the current one and a spare.
+    /// The size of each segment. An idle node uses twice this: the current segment and a spare.
     pub segment_bytes: usize,
 }
 
@@ -42,7 +42,7 @@ impl Default for WalConfig {
     }
 }
 
-/// See the module.
+/// The on-disk write-ahead log.
 #[derive(Debug)]
 pub struct Wal {
     folder: PathBuf,
@@ -52,11 +52,11 @@ pub struct Wal {
     /// Older segments with the greatest index that each needs to be kept for.
     closed: VecDeque<(PathBuf, u64)>,
     chain: u32,
-    /// The frame being gathered, behind room for its header.
+    /// The frame being built, with space reserved for its header.
     frame: Vec<u8>,
-    /// As written.
+    /// The end of the log, including the open frame.
     end: End,
-    /// As of the last frame that was closed.
+    /// The end of the log as of the last closed frame.
     closed_end: End,
     /// The greatest index that the current segment has held.
     current_last: u64,
@@ -167,7 +167,7 @@ impl Wal {
         Ok(())
     }
 
-    /// Begins another segment. The frame that did not fit becomes its first, with the state before it in front.
+    /// Starts a new segment with the frame that did not fit, prefixed by the preceding log position and hard state.
     fn roll(&mut self) -> Result<(), StorageError> {
         let payload = self.frame.split_off(HEADER_BYTES);
         let before = self.closed_end;
@@ -215,7 +215,7 @@ impl LogStore for Wal {
         (self.end.index, self.end.term) = (index, term);
         self.put(&Item::Reset(index, term))?;
         self.sync()?;
-        // What the older segments held is replaced.
+        // The older segments' entries are now obsolete.
         for (_, last) in &mut self.closed {
             *last = 0;
         }
@@ -257,13 +257,13 @@ impl LogStore for Wal {
 struct Replay {
     log: Recovered,
     begun: bool,
-    /// The log starts in the middle: what stands before the first segment was compacted.
+    /// Whether the entries before the first segment were compacted.
     from_base: bool,
     segment_last: u64,
 }
 
 impl Replay {
-    /// None: the item does not fit what was read before.
+    /// Replays an item. Returns `None` if it is inconsistent with the earlier ones.
     fn take(&mut self, item: Item) -> Option<()> {
         match item {
             // Here the log was cut back into a segment that has been compacted since, so nothing up to that
@@ -305,7 +305,7 @@ impl Replay {
     }
 }
 
-/// Replays a segment. Gives the chain value behind its last frame.
+/// Replays a segment and returns the chain value after its last frame.
 fn read_segment(
     segment: &mut Segment,
     bytes: &[u8],
@@ -366,8 +366,8 @@ fn corrupt(path: &Path, at: usize, what: &str) -> StorageError {
     }
 }
 
-/// Whether a node has ever kept anything in `folder`: a segment of its log, or a checkpoint. The lock and the spares
-/// are made before the first segment, and remember nothing.
+/// Whether `folder` holds a log segment or a checkpoint. The lock and the spares do not count, because they are created
+/// earlier and hold no data.
 pub(super) fn remembers_anything(folder: &Path) -> Result<bool, StorageError> {
     match std::fs::exists(folder).map_err(io_error("look for", folder))? {
         true => Ok(!segments(folder)?.is_empty() || folder.join(checkpoint::FILE_NAME).exists()),

@@ -9,7 +9,7 @@ use engine::id::{AgentId, Digest};
 
 use crate::api::error::ApiError;
 
-/// Who calls: what the verified certificate says, and nothing that the request says.
+/// The caller's identity. It comes from the verified certificate, never from the request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Caller {
     /// A person.
@@ -31,7 +31,7 @@ pub enum Caller {
     },
     /// No certificate.
     Nobody {
-        /// From where.
+        /// The source address.
         addr: SocketAddr,
     },
 }
@@ -53,7 +53,7 @@ impl Caller {
     }
 }
 
-/// The caller of a request that passed the choke point. Without one the request did not, and is denied.
+/// Returns the caller that the authorization layer recorded. A request without one is denied.
 pub fn caller<T>(request: &tonic::Request<T>) -> Result<Caller, ApiError> {
     request
         .extensions()

@@ -21,7 +21,7 @@ impl<S> Layer<S> for Authorizer {
     }
 }
 
-/// A server behind the choke point.
+/// A service behind the authorization layer.
 #[derive(Clone)]
 pub struct Authorized<S> {
     authorizer: Authorizer,

@@ -44,7 +44,7 @@ pub struct Authorizer {
 }
 
 impl Authorizer {
-    /// Over this node's state.
+    /// Creates an authorizer that reads this node's state.
     pub fn new(control: Control) -> Authorizer {
         Authorizer {
             control,
@@ -107,7 +107,7 @@ impl Authorizer {
             .local(|state| state.permits(leaf.spiffe.id(), permission))?)
     }
 
-    /// Queues an error for the audit, if it is a refusal at the door. `caller`: `operator/ID` or `coordinator/NAME`.
+    /// Queues an error for the audit if it denies access. `caller` is `operator/ID` or `coordinator/NAME`.
     pub(crate) fn audit(&self, caller: &str, call: &str, error: &ApiError) {
         let host = match error {
             ApiError::Denied(Denial::Scope { host, .. }) => host.as_ref(),

@@ -1,6 +1,6 @@
-//! Brings refusals at the door into the audit, without letting a refused caller flood it.
+//! Records access denials in the audit without letting a caller flood it.
 //!
-//! The first refusal of a caller and a call is recorded at once. Repeats are counted, and recorded once a minute.
+//! The first refusal per caller and RPC is recorded at once. Repeats are counted and recorded once a minute.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -19,9 +19,9 @@ const REPEATS_EVERY: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// Pairs of caller and call that are counted at once. Further ones go to this node's log.
 const PAIRS_MAX: usize = 1_024;
-/// Hosts that one record names.
+/// The maximum number of hosts in one record.
 const HOSTS_MAX: usize = 8;
-/// Characters of a reason.
+/// The maximum length of a reason, in characters.
 const REASON_MAX: usize = 300;
 
 #[derive(Default)]
@@ -101,7 +101,7 @@ impl Refusals {
     }
 }
 
-/// Waits out a time without a leader. Further refusals are counted meanwhile.
+/// Retries until the entry commits, even without a leader. Further refusals are counted meanwhile.
 async fn commit(control: &Control, envelope: Envelope) {
     loop {
         match control.submit(envelope.clone()).await {

@@ -135,7 +135,7 @@ const fn is_same(mut left: &[u8], mut right: &[u8]) -> bool {
     left.is_empty() && right.is_empty()
 }
 
-/// What a person needs for a method of the operators' service.
+/// The permission that a method of the operator service requires.
 pub(crate) fn permission_of(method: &str) -> Option<Permission> {
     match row(&format!("/cordon.v1.OperatorService/{method}")) {
         Some(Person(permission)) => Some(permission),

@@ -1,5 +1,5 @@
-//! What waits for people, and their answers. The types of a form are checked here; who may answer what is checked in
-//! the apply of the answer, where nothing can come between.
+//! Approval requests and their answers. Form types are checked here. The right to answer is checked in `apply`,
+//! atomically with the answer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use crate::api::convert::{self, Detail};
 use crate::api::error::ApiError;
 use crate::control::Control;
 
-/// Changes that one look at the state tells a watcher about. More are told at the next.
+/// The maximum number of pending approvals that a watcher reads in one scan of the state.
 const CHANGES_MAX: usize = 1_000;
 
 impl Operators {
@@ -109,7 +109,7 @@ impl Operators {
         found.await?.ok_or_else(|| not_found("approval", id))
     }
 
-    /// What a form holds once this is filled in, checked against its types.
+    /// Merges an answer with the form's defaults and checks its types.
     async fn filled_in(&self, operator: &str, id: ApprovalId, output_json: &str) -> Result<Value, ApiError> {
         let given: Value = match output_json {
             "" => Value::Object(serde_json::Map::new()),
@@ -129,7 +129,7 @@ impl Operators {
             Some((form, defaults))
         });
         let (form, defaults) = asked.await?.ok_or_else(|| not_found("approval", id))?;
-        // A gate has no form: the state says that it takes no answer of this kind.
+        // A gate has no form. The state machine refuses this kind of answer for it.
         let Some(defaults) = defaults else {
             return Ok(given);
         };
@@ -167,7 +167,7 @@ impl Operators {
         &self,
         operator: String,
     ) -> Result<BoxStream<'static, Result<v1::Approval, Status>>, ApiError> {
-        // Before the first look, so that no change falls between.
+        // Subscribe before the first read, so that no change is missed.
         let effects = self.control.watch();
         let now = self.control.raft().now();
         let waiting = self.control.query(|state| waiting(state, &operator, now)).await?;
@@ -185,7 +185,7 @@ impl Operators {
     }
 }
 
-/// What differs when there is news about an approval.
+/// The fields that are compared to detect a change in an approval.
 type Mark = (bool, u32, bool, engine::id::Digest);
 
 fn mark(approval: &engine::state::Approval) -> Mark {
@@ -197,7 +197,7 @@ fn mark(approval: &engine::state::Approval) -> Mark {
     )
 }
 
-/// Everything that waits, the oldest first.
+/// The newest pending approvals that the operator may see, ordered oldest first.
 fn waiting(state: &State, operator: &str, now: Timestamp) -> Vec<(ApprovalId, Mark, v1::Approval)> {
     let mut all: Vec<_> = state
         .approvals_newest_first()
@@ -214,7 +214,7 @@ struct Watch {
     operator: String,
     control: Control,
     effects: Receiver<Arc<Vec<Effect>>>,
-    /// What was last sent of each that waits.
+    /// The last version sent of each pending approval.
     sent: BTreeMap<ApprovalId, Mark>,
     queue: std::collections::VecDeque<v1::Approval>,
 }
@@ -234,7 +234,7 @@ impl Watch {
         }
     }
 
-    /// Notes what has changed since the last look: what waits, and what waited.
+    /// Queues the approvals that appeared, changed or ended since the last scan.
     fn look(&mut self) {
         let sent = &mut self.sent;
         let queue = &mut self.queue;
@@ -268,7 +268,7 @@ impl Watch {
     }
 }
 
-/// What the fields of a form take.
+/// The input declarations of a form's fields.
 fn inputs(form: &BTreeMap<String, Field>) -> impl Iterator<Item = (&String, &Input)> {
     form.iter().map(|(name, field)| (name, &field.input))
 }

@@ -12,7 +12,7 @@ use super::{Operators, fill, page, parse};
 use crate::api::error::ApiError;
 use crate::control::Control;
 
-/// Records that are searched while the state is held. The log is applied in between.
+/// The number of records searched per hold of the state lock. The log is applied in between.
 const SEARCHED_AT_ONCE: usize = 256;
 /// Hosts that one record lists.
 const HOSTS_MAX: usize = 1_000;

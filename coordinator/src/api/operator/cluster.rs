@@ -12,13 +12,13 @@ use super::{Operators, parse};
 use crate::api::error::ApiError;
 use crate::reshape::{Reshape, ReshapeError};
 
-/// How long the members are waited for as the whole cluster knows them, before they are told as this node does.
+/// How long to wait for a linearizable read before falling back to local state.
 const FRESH_WITHIN: Duration = Duration::from_secs(1);
 
 impl Operators {
     pub(super) async fn status(&self, operator: String) -> Result<v1::StatusReply, ApiError> {
         let raft = self.control.raft().status();
-        // A node may hear a leader that does not hear it. Clients choose their member by this answer.
+        // The link to the leader may work in one direction only. Clients choose a member by this reply.
         let is_unheard = raft.leader.is_some()
             && tokio::time::timeout(FRESH_WITHIN, self.control.query(|_| ()))
                 .await
@@ -47,7 +47,7 @@ impl Operators {
 
     pub(super) async fn cluster_status(&self) -> Result<v1::ClusterStatusReply, ApiError> {
         if self.control.raft().status().leader.is_some() {
-            // Without a quorum this fails or waits, and then what this node knows is what there is to show.
+            // Without a quorum this fails or times out, and the reply shows local state.
             let _stale = tokio::time::timeout(FRESH_WITHIN, self.control.query(|_| ())).await;
         }
         let this = self.control.node().0;
@@ -60,7 +60,8 @@ impl Operators {
                 let id = node.node.0;
                 let peer = raft.peers.iter().find(|peer| peer.id == id);
                 let problems = health.get(&node.node);
-                // The leader knows whom it reaches. One whose disk hangs is silent to it, and says so when it is asked.
+                // The leader tracks which peers are active. A peer with a hung disk is silent in Raft, but still
+                // reports the problem in a health check.
                 let is_reached = match (leads, peer) {
                     (true, Some(peer)) => {
                         peer.is_learner || peer.recently_active || problems.is_some_and(|all| !all.is_empty())
@@ -108,8 +109,8 @@ impl Operators {
         })
     }
 
-    /// First the address book, so that the others can reach it; then raft, as a learner. The leader gives
-    /// it a vote when it has caught up.
+    /// Adds the node to the address book, so that the others can reach it, and then to Raft as a learner. The leader
+    /// promotes it once it has caught up.
     pub(super) async fn add_member(
         &self,
         operator: String,
@@ -130,7 +131,7 @@ impl Operators {
         Ok(v1::AddMemberReply {})
     }
 
-    /// First raft, so that a member that is gone from the book never votes.
+    /// Removes the node from Raft before the address book, so that an unlisted member never votes.
     pub(super) async fn remove_member(
         &self,
         operator: String,
@@ -144,7 +145,7 @@ impl Operators {
         };
         self.submit(operator.clone(), "", leaves).await?;
         if let Err(error) = self.control.reshape(Reshape::Remove(asked.raft_id)).await {
-            // It surely stays: what it holds counts again.
+            // The removal definitely failed, so the node's evidence copies count again.
             if let (ReshapeError::Refused(_), Some(info)) = (&error, info) {
                 self.submit(operator, "", Command::PutNode(info)).await?;
             }

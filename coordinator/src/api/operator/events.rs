@@ -1,4 +1,4 @@
-//! Events of other systems: checked here, weighed against what listens, then committed.
+//! Events from other systems: validated, matched against listeners, then committed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,9 +14,9 @@ use super::plans::{CpuPermit, apart};
 use super::{Operators, request};
 use crate::api::error::ApiError;
 
-/// How often events are weighed again because something else began to listen meanwhile.
+/// The maximum number of evaluations of one request. Events are evaluated again if the listeners change meanwhile.
 const WEIGHED_MAX: usize = 20;
-/// How long the events of one request may be weighed at once. Clients wait longer.
+/// The time limit for one evaluation of a request's events. Client timeouts are longer.
 const WEIGHING_MAX: Duration = Duration::from_secs(5);
 /// The slowest listeners that an error names.
 const NAMED_MAX: usize = 5;
@@ -36,7 +36,7 @@ impl Operators {
                 ),
             });
         }
-        // Without an id of the sender's, a proposal whose answer is lost is still made once.
+        // Generate an id if the sender gave none, so that a retry after a lost reply is applied only once.
         let id = request(&asked.request_id)?.unwrap_or_else(|| RequestId(uuid::Uuid::now_v7()));
         let wait_ms = asked.wait_ms;
         let read = apart(move || Ok(read_all(&asked))).await?;
@@ -61,7 +61,7 @@ impl Operators {
         })
     }
 
-    /// Weighs events and commits the result, until nothing else has begun to listen in between.
+    /// Matches events against listeners and commits the result. Retries if the listeners changed in between.
     pub(super) async fn take(
         &self,
         operator: String,
@@ -88,7 +88,7 @@ impl Operators {
                 Ok(asked) => self
                     .control
                     .local(|state| asked.weighed(state, self.control.raft().now())),
-                // Sent again under other ids it would be taken twice.
+                // The request is already committed. After an error, the sender could duplicate it under new ids.
                 Err(TooLong(_)) if before.is_some() => Weighed {
                     command: None,
                     matched: vec![Matched::default(); events.len()],
@@ -131,7 +131,7 @@ impl Operators {
     }
 }
 
-/// The time for weighing is over. Names the slowest listeners.
+/// The evaluation timed out. Names the slowest listeners.
 struct TooLong(String);
 
 /// Measures how long each listener takes over the events of one request.

@@ -12,7 +12,7 @@ use super::{Operators, parse};
 use crate::api::convert;
 use crate::api::error::ApiError;
 
-/// Records in one answer; ask by run or by agent for the others.
+/// The maximum number of records in one reply. Filter by run or agent to see the rest.
 const RECORDS_MAX: usize = 5_000;
 
 impl Operators {
@@ -42,7 +42,7 @@ impl Operators {
                 let view = state.view_of(&operator);
                 let wanted = wanted.filter(|record| view.has_host(&record.agent));
                 let collected = wanted.map(|record| convert::evidence(state, record));
-                // What people handed in is of no run and no host.
+                // Submitted files belong to no run or host.
                 let all = run.is_none() && agent.is_none();
                 let handed_in = state.handed_in().filter(|file| all && view.has_handed_in(file));
                 let handed_in = handed_in.map(|record| convert::handed_in(state, record));
@@ -70,7 +70,7 @@ impl Operators {
             .data
             .map_ok(move |data| v1::EvidenceData { data, size_bytes });
         let data = data.map_err(|error| Status::from(ApiError::from(error)));
-        // The size comes at once, also of what is empty.
+        // The first message carries the size, even for an empty file.
         Ok(futures::stream::once(async { Ok(first) }).chain(data).boxed())
     }
 

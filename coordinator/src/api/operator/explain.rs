@@ -1,4 +1,4 @@
-//! Why a run, a step or a task is as it is: the sentence is the engine's, over the state as it is at the call.
+//! Explains the status of a run, step or task. The engine writes the explanation from the current state.
 
 use engine::explain::{About, explain, find_task, status};
 use engine::id::RunId;
@@ -21,7 +21,7 @@ impl Operators {
                 problem: "a task is one of a step: name that too".to_owned(),
             });
         }
-        // An item's value may look like a host's name: what names no host is asked for as it is written.
+        // An item's value may look like a host name. If no host matches, look it up literally.
         let host = match asked.task.as_str() {
             "" => None,
             name => self.agent_named(name, For::Looking).await.ok(),

@@ -1,4 +1,4 @@
-//! Hosts as people name them: here a name becomes an agent's id, before anything else sees it.
+//! Resolves host names from operators to agent ids, before any other processing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,17 +11,17 @@ use super::Operators;
 use super::plans::apart;
 use crate::api::error::ApiError;
 
-/// What a name is for.
+/// The purpose of a host lookup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum For {
     /// To look at the host.
     Looking,
-    /// To change something about it: what only the host itself reports is no name then.
+    /// To change the host. Self-reported names are not accepted.
     Changing,
 }
 
 impl Operators {
-    /// The agent of the host that a person means.
+    /// Resolves a host name to its agent id.
     pub(super) async fn agent_named(&self, name: &str, why: For) -> Result<AgentId, ApiError> {
         if let Ok(id) = name.parse::<AgentId>() {
             let is_known = |state: &State| state.agent(&id).is_some();
@@ -54,7 +54,7 @@ fn unquoted(value: &str) -> &str {
     inner.filter(|inner| !inner.is_empty()).unwrap_or(value)
 }
 
-/// Several labels were joined by commas, and the criticality is one of them. Other values may contain commas.
+/// Detects several labels joined by commas where one is the criticality. Other values may contain commas.
 fn hides_criticality(key: &str, value: &str) -> bool {
     let further = value
         .split(',')
@@ -64,7 +64,7 @@ fn hides_criticality(key: &str, value: &str) -> bool {
     names.any(|name| name.trim().eq_ignore_ascii_case(CRITICAL_LABEL.0))
 }
 
-/// Labels as they are kept: without blanks or quotes around them. `before`: what the host has already stays as it is.
+/// Strips surrounding whitespace and quotes from labels. Labels already in `before` stay unchanged.
 ///
 /// # Errors
 /// A label without a name or a value.
@@ -88,7 +88,7 @@ pub(super) fn trimmed(
             (key, value) if hides_criticality(key, value) => Err(invalid(format!(
                 "{key}={value} would be one label, and the host not critical: give each label by itself, without commas"
             ))),
-            // Gates ask for this name to the letter.
+            // Gates match this label name exactly.
             (key, value) if key.eq_ignore_ascii_case(CRITICAL_LABEL.0) => {
                 Ok((CRITICAL_LABEL.0.to_owned(), unquoted(value).to_owned()))
             }

@@ -1,4 +1,4 @@
-//! What operators call, split by noun. `service` hands each call to its noun.
+//! The operator API, with one module per resource. `service` dispatches the calls.
 
 mod agents;
 mod approvals;
@@ -44,16 +44,16 @@ use crate::control::Control;
 use crate::evidence::Evidence;
 use crate::peers::PeerClients;
 
-/// Answers of a list carry at most this much text, whatever limit is asked for.
+/// The size limit of a page, regardless of the requested limit.
 const PAGE_BYTES_MAX: usize = 1 << 20;
-/// Things in an answer when no limit is asked for.
+/// The default number of items per page.
 const PAGE_DEFAULT: usize = 100;
-/// Things in an answer, whatever limit is asked for.
+/// The maximum number of items per page.
 const PAGE_MAX: usize = 1_000;
 
-/// Plans that are drawn at once on one node.
+/// The maximum number of plans that one node builds concurrently.
 const PLANS_DRAWN_MAX: usize = 2;
-/// Requests whose events are weighed at once on one node.
+/// The maximum number of event requests that one node evaluates concurrently.
 const EVENTS_WEIGHED_MAX: usize = 2;
 
 /// The operators' service.
@@ -64,7 +64,7 @@ pub struct Operators {
     connections: Connections,
     authorizer: Authorizer,
     about: About,
-    /// Drawing a plan over a large fleet takes a processor for seconds: so many at once, others wait.
+    /// Limits concurrent planning, which takes seconds of CPU on a large fleet.
     drawing: Arc<Semaphore>,
     /// Published playbooks are checked one at a time, apart from plans.
     publishing: Arc<Semaphore>,
@@ -76,7 +76,7 @@ pub struct Operators {
     replaying: Arc<Semaphore>,
 }
 
-/// What does not change while a node runs.
+/// Node information that is constant for the life of the process.
 pub struct About {
     /// The cluster's id.
     pub cluster: uuid::Uuid,
@@ -89,7 +89,7 @@ pub struct About {
 }
 
 impl Operators {
-    /// Over this node's control, evidence and connections.
+    /// Creates the service.
     pub fn new(
         control: Control,
         evidence: Evidence,
@@ -144,7 +144,7 @@ impl Operators {
     }
 }
 
-/// How many things a page holds.
+/// The page size for a requested limit.
 fn page(limit: u32) -> usize {
     match limit {
         0 => PAGE_DEFAULT,
@@ -152,7 +152,7 @@ fn page(limit: u32) -> usize {
     }
 }
 
-/// Takes things for a page until it is full, by number or by weight; then the second value is true.
+/// Fills a page up to its count or size limit. The flag is true if items remain.
 fn fill<T>(things: impl Iterator<Item = T>, limit: usize, weigh: impl Fn(&T) -> usize) -> (Vec<T>, bool) {
     let mut page = Vec::new();
     let mut weight = 0;
@@ -166,7 +166,7 @@ fn fill<T>(things: impl Iterator<Item = T>, limit: usize, weigh: impl Fn(&T) -> 
     (page, false)
 }
 
-/// A client's request id; none is drawn here for it, so that a repeat without one is a new request.
+/// Parses a client's request id. None is generated here, so a repeat without an id is a new request.
 fn request(id: &str) -> Result<Option<RequestId>, ApiError> {
     if id.is_empty() {
         return Ok(None);

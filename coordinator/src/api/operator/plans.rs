@@ -1,4 +1,4 @@
-//! Plans: compiled, bound, resolved and frozen over a copy of the state, away from the threads that answer.
+//! Builds plans from a copy of the state, off the threads that serve requests.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,18 +16,18 @@ use super::scope::Object;
 use crate::api::error::ApiError;
 use crate::api::plan;
 
-/// A plan, and what the compiler and this node's connections have to say besides.
+/// A plan, with warnings from the compiler and about this node's connections.
 pub(super) struct Drawn {
     pub plan: Plan,
     pub warnings: Vec<String>,
 }
 
-/// What is asked for, before the cluster is looked at.
+/// A compiled playbook with bound inputs, before its targets are resolved.
 struct Asked {
     draft: Draft,
-    /// Of the compiler.
+    /// The compiler's warnings.
     warnings: Vec<String>,
-    /// What steps scan with, as far as it is known.
+    /// The YARA rules that steps use, where known before the run.
     rules: Vec<YaraRules>,
 }
 
@@ -43,8 +43,8 @@ impl Operators {
         Ok(plan::plan(&drawn.plan, drawn.warnings))
     }
 
-    /// What a run would do, over the state as it is at the call or later. `request`: the one that is to start it; if it
-    /// has, its own run is not in its way.
+    /// Builds a plan from a linearizable read of the state. `request` identifies the start request, so that a retry
+    /// does not conflict with the run that it has already started.
     pub(super) async fn draw(
         &self,
         operator: String,

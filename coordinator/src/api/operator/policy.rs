@@ -1,4 +1,4 @@
-//! The cluster's policy, and the question whether a person may make a call.
+//! The cluster's policy, and dry runs of authorization.
 
 use engine::access::{Permission, PolicyChange};
 use engine::command::AccessCommand;
@@ -20,7 +20,7 @@ impl Operators {
     ) -> Result<v1::GetPolicyReply, ApiError> {
         let now = self.control.raft().now();
         let reply = |state: &State| {
-            // With roles off, this is the policy that would begin.
+            // With roles off, show the policy that would apply once they are on.
             let policy = state.policy().cloned().unwrap_or_default();
             v1::GetPolicyReply {
                 roles_off: state.policy().is_none(),
@@ -70,7 +70,7 @@ impl Operators {
     ) -> Result<v1::TestPolicyReply, ApiError> {
         let person = name(&asked.operator_id);
         let needed = match asked.rpc.as_str() {
-            // The question is about a file that starts something.
+            // Assume that the file would trigger a run.
             "Submit" => Permission::Automate,
             rpc => permission_of(rpc).ok_or_else(|| not_found("RPC", format!("{rpc:.80}")))?,
         };
@@ -90,7 +90,7 @@ impl Operators {
         Ok(v1::TestPolicyReply { allowed, why, notes })
     }
 
-    /// Makes the checks of a call without the call. Returns what would wait all the same.
+    /// Authorizes a call without making it. Returns notes on anything that would still have to wait.
     async fn rehearse(
         &self,
         person: &str,
@@ -131,7 +131,7 @@ impl Operators {
     }
 }
 
-/// The answer about somebody else could tell of hosts outside the asker's scope.
+/// Restricts queries about other people, which could reveal hosts outside the caller's scope.
 fn check_may_ask(state: &State, asker: &str, person: &str) -> Result<(), ApiError> {
     let view = state.view_of(asker);
     match asker == person {

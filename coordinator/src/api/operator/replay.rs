@@ -1,4 +1,4 @@
-//! A run, decided again from this node's log.
+//! Replays a run's decisions from this node's log.
 
 use engine::State;
 use engine::id::RunId;
@@ -18,7 +18,7 @@ impl Operators {
         asked: v1::ReplayRunRequest,
     ) -> Result<v1::ReplayRunReply, ApiError> {
         let id: RunId = parse("run_id", &asked.run_id)?;
-        // It takes a processor, and a second copy of the state.
+        // A replay needs a CPU core and a second copy of the state.
         let _turn = self
             .replaying
             .acquire()

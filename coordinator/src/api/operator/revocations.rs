@@ -165,7 +165,7 @@ fn to_wire(entry: &Revoked) -> v1::Revocation {
     }
 }
 
-/// A serial number as certificates are compared by it. Another spelling would revoke nothing.
+/// Normalises a serial number. Any other spelling would match no certificate.
 fn serial(typed: &str) -> Option<String> {
     let digits = hex_digits(typed);
     let bytes = hex::decode(format!("{}{digits}", "0".repeat(digits.len() % 2))).ok()?;

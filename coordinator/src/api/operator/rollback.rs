@@ -1,4 +1,4 @@
-//! What a rollback would do, and the rollback, which does that or nothing.
+//! Plans and starts rollbacks. A rollback starts as planned or not at all.
 
 use std::collections::BTreeSet;
 
@@ -37,7 +37,7 @@ impl Operators {
         let plan = self.control.query(plan).await?;
         let (plan, revision, offline, waits_ms) = plan.ok_or_else(|| not_found("run", run))?;
         let plan_sha256 = hash_of(&plan);
-        // The first tasks of all; how many there are is told of each step.
+        // List one page of tasks across all steps. Each step still reports its total.
         let all = (0..)
             .zip(&plan)
             .flat_map(|(number, undo)| undo.tasks.iter().map(move |task| (number, task)));
@@ -73,7 +73,7 @@ impl Operators {
         let request = super::request(&asked.request_id)?;
         let now = self.control.raft().now();
         let plan = |state: &engine::State| {
-            // What was answered gets its answer again, though the plan is another by now.
+            // A repeated request gets its first reply, even though the plan has changed since.
             let again = request.is_some_and(|request| state.answer_to(&request).is_some());
             let found = state
                 .run(&run)
@@ -135,7 +135,7 @@ fn hash_of(plan: &[UndoView]) -> String {
     hex::encode(sha2::Sha256::digest(text))
 }
 
-/// How long what undoes a step waits for a host that is away: as long as the step may.
+/// How long an undo task waits for an offline host: the original step's queue timeout.
 fn waits_ms(run: &Run, step: &str) -> u64 {
     let declared = run.step_number(step).map(|number| run.declared(number));
     let queue_ms = declared.and_then(|declared| declared.timeout.queue_ms);

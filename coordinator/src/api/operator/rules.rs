@@ -15,11 +15,11 @@ use super::plans::apart;
 use super::{Operators, parse};
 use crate::api::error::ApiError;
 
-/// Sets that are remembered with what came of them.
+/// The maximum number of cached compilation results.
 const REMEMBERED_MAX: usize = 256;
 
-/// What is known of sets of rules, by the SHA-256 of their text. It is locked while one is compiled: that takes up to
-/// a processor and a lot of memory, so one is compiled at a time.
+/// Compilation results, keyed by the SHA-256 of the rule text. The lock is held during compilation, because each one
+/// can take a core and a lot of memory.
 #[derive(Default)]
 pub(super) struct Checked(Arc<Mutex<BTreeMap<Digest, Result<(), CompileError>>>>);
 
@@ -50,7 +50,7 @@ impl Operators {
         }
     }
 
-    /// The compiler's errors quote the text, so a plan must be no way to read evidence.
+    /// Checks read access to the rules. Compiler errors quote the text, so planning could otherwise leak evidence.
     fn check_may_compile(&self, operator: &str, sha256: Digest) -> Result<(), Denial> {
         self.control.local(|state| {
             // Stored rules are part of playbooks, which everybody may plan.
@@ -81,7 +81,7 @@ impl Operators {
                 Err(error) => return Ok(Err(error)),
             },
         };
-        // The lock is held until the child has ended, also when who asked has hung up.
+        // Hold the lock until the child exits, even if the caller disconnects.
         apart(move || {
             let checked = yara::child::check(&text).map_err(|error| ApiError::Internal(error.to_string()))?;
             if known.len() >= REMEMBERED_MAX {
@@ -93,7 +93,7 @@ impl Operators {
         .await
     }
 
-    /// The text that is evidence.
+    /// Reads rule text from the evidence store.
     async fn text_of(&self, digest: Digest) -> Result<Result<String, CompileError>, ApiError> {
         let content = self.evidence.read(digest, 0).await?;
         if content.size_bytes > yara::TEXT_BYTES_MAX as u64 {

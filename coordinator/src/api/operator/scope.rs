@@ -23,7 +23,7 @@ use crate::control::Control;
 /// How often the caller of a silent stream is checked.
 const CHECK_EVERY: Duration = Duration::from_millis(100);
 
-/// What a call is about, as its request names it. An empty name is a filter that is not set.
+/// The object that a request names. An empty name is an unset filter.
 #[derive(Clone, Debug)]
 pub(super) enum Object {
     Host(String),

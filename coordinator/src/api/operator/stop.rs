@@ -32,7 +32,7 @@ impl Operators {
         operator: String,
         asked: v1::LiftStopRequest,
     ) -> Result<v1::LiftStopReply, ApiError> {
-        // Counted before, because short runs are over at once.
+        // Count first, because short runs end as soon as the stop is lifted.
         let runs = self
             .control
             .local(|state| state.emergency_stop().map_or(0, |stop| stop.runs() as u32));

@@ -1,4 +1,4 @@
-//! Files that are handed in: kept as evidence first, then weighed as an event.
+//! Submitted files: stored as evidence, then evaluated as an event.
 
 use std::sync::Arc;
 

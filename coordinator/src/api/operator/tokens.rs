@@ -13,7 +13,7 @@ use crate::api::convert;
 use crate::api::enroll::token_hash;
 use crate::api::error::ApiError;
 
-/// How long a token works when nothing is said.
+/// The default lifetime of a token.
 const TTL_MS_DEFAULT: u64 = 10 * 60 * 1_000;
 
 impl Operators {
@@ -59,8 +59,8 @@ impl Operators {
                 });
             }
         };
-        // No request id of the client's: a repeat could not show the first secret again, so it makes a new
-        // token, and the lost one expires unused.
+        // Use no client request id. A retry cannot return the first secret, so it creates a new token and the lost one
+        // expires unused.
         self.submit(operator, "", command).await?;
         let enroll_endpoints = self.control.local(|state| {
             state

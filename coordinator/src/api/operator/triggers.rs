@@ -1,4 +1,4 @@
-//! Triggers: what starts playbooks by itself, and what came of it.
+//! Triggers, which start playbooks automatically, and their results.
 
 use std::collections::BTreeMap;
 
@@ -51,7 +51,7 @@ impl Operators {
     }
 }
 
-/// How much of what each trigger set off has not become a run yet.
+/// Counts each trigger's firings that have not become runs yet.
 fn waiting(state: &State) -> BTreeMap<&TriggerId, u32> {
     let mut waiting = BTreeMap::new();
     for firing in state.triggers().firings() {
@@ -95,7 +95,7 @@ fn convert(trigger: &Trigger, waiting: &BTreeMap<&TriggerId, u32>) -> v1::Trigge
     }
 }
 
-/// What a trigger waits for: the word of the language, and the rest.
+/// Describes a trigger's condition as its playbook keyword and details.
 fn in_words(on: &TriggerOn) -> (&'static str, String) {
     let when = |when: &Option<playbook::manifest::Expression>| {
         when.as_ref()
@@ -135,7 +135,7 @@ fn in_words(on: &TriggerOn) -> (&'static str, String) {
     }
 }
 
-/// A number that the engine bounds far below.
+/// Converts a count that the engine keeps far below `u32::MAX`.
 fn whole(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }

@@ -121,7 +121,7 @@ fn user(state: &State, id: &str) -> v1::User {
     }
 }
 
-/// Where a change of a person does less than it seems to.
+/// Warns when a change to a user has less effect than it seems to.
 fn warnings(state: &State, id: &str) -> Vec<String> {
     let mut warnings = Vec::new();
     if state.policy().is_none() {
@@ -139,7 +139,7 @@ fn warnings(state: &State, id: &str) -> Vec<String> {
     warnings
 }
 
-/// What a person has set going continues without the person.
+/// Warns about a user's runs and triggers, which continue after the user loses access.
 pub(super) fn left_running(state: &State, id: &str) -> Vec<String> {
     let mut warnings = Vec::new();
     let runs = state.active_runs().filter(|run| run.requester == id).count();
@@ -175,7 +175,7 @@ pub(super) fn name(typed: &str) -> String {
     typed.trim().to_ascii_lowercase()
 }
 
-/// The same of a list, without repeats.
+/// Normalises a list of names and removes duplicates.
 pub(super) fn names(typed: &[String]) -> Vec<String> {
     let names: BTreeSet<String> = typed.iter().map(|typed| name(typed)).collect();
     names.into_iter().collect()

@@ -1,5 +1,5 @@
-//! Watching a run: as it stands, then every change, until it has ended. On any node, because every node
-//! applies every entry; a watcher whose node dies goes on at another with the last revision that it saw.
+//! Streams a run's current state and then its changes until it ends. Every node applies every entry, so a watcher whose
+//! node fails can resume on another from its last revision.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::api::convert::{self, Detail};
 use crate::api::error::ApiError;
 use crate::control::Control;
 
-/// Changes closer together than this are told as one; the end is told at once.
+/// Changes within this interval are sent as one. The end of a run is sent immediately.
 const COALESCE: Duration = Duration::from_millis(50);
 
 struct Watch {
@@ -38,7 +38,7 @@ impl Operators {
         asked: v1::WatchRunRequest,
     ) -> Result<BoxStream<'static, Result<v1::RunEvent, Status>>, ApiError> {
         let run: RunId = parse("run_id", &asked.run_id)?;
-        // Before the first look, so that no change falls between.
+        // Subscribe before the first read, so that no change is missed.
         let effects = self.control.watch();
         if !self.control.query(|state| state.run(&run).is_some()).await? {
             return Err(not_found("run", run));
@@ -66,7 +66,7 @@ impl Watch {
             let look = |state: &engine::State| {
                 let run = state.run(&self.run)?;
                 let is_over = run.status.is_end();
-                // Who resumes behind the last change of an ended run still hears how it ended.
+                // A watcher that resumes after a run's last change still gets the final state.
                 let is_news = run.revision > seen || is_over;
                 Some((
                     is_over,
@@ -85,7 +85,7 @@ impl Watch {
         None
     }
 
-    /// Waits until the run may have changed, and a moment longer for company unless it has ended.
+    /// Waits until the run may have changed, then briefly coalesces further changes unless it has ended.
     async fn changed(&mut self) -> Option<()> {
         let mut is_news = false;
         loop {

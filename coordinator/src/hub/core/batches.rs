@@ -1,4 +1,4 @@
-//! What sessions have for the log, in batches: their commands, and what follows from the answers. `S` names a session.
+//! Turns batches of session input into commands, and their replies into session updates. `S` identifies a session.
 
 use engine::command::{HostStatus, Report, ReportBody, SessionClosed, SessionOpened};
 use engine::id::{AgentId, NodeId};
@@ -9,24 +9,24 @@ use super::updates::{Answer, Close, Update};
 use crate::attempt::NamedAttempt;
 use crate::control::SubmitError;
 
-/// What follows from the answer to a batch.
+/// The actions to take after the reply to a batch.
 #[derive(Debug)]
 pub struct Settled<S, B> {
-    /// What sessions are told.
+    /// The updates to deliver to sessions.
     pub updates: Vec<(S, Update)>,
-    /// What is to be committed next, before any later batch, one after the other.
+    /// Follow-up batches to commit in order, before any later batch.
     pub next: Vec<B>,
 }
 
-/// Something that sessions hand in, which is committed in batches.
+/// Session input that is committed as one command.
 pub trait Batch<S>: Sized {
-    /// What is proposed.
+    /// The command to propose.
     fn command(&self, node: NodeId) -> Command;
 
-    /// What follows from the answer. `has_ended`: the stream of a session is over.
+    /// Handles the reply. `has_ended` returns whether a session's stream has closed.
     fn settle(self, answer: Result<Reply, SubmitError>, has_ended: impl Fn(&S) -> bool) -> Settled<S, Self>;
 
-    /// The command in the node's name. It needs no request id: the state takes what it records once.
+    /// Wraps the command with the node as actor. The command is idempotent, so it needs no request id.
     fn envelope(&self, node: NodeId) -> Envelope {
         Envelope {
             request: None,
@@ -36,7 +36,7 @@ pub trait Batch<S>: Sized {
     }
 }
 
-/// A session that showed a key which its agent no longer uses: the state refuses it as the node did, and notes it.
+/// Builds the entry for a session that presented a superseded key. The state refuses it too, and records the attempt.
 pub fn refused_session(node: NodeId, opened: SessionOpened) -> Envelope {
     let command = Command::Sessions {
         node,
@@ -58,7 +58,7 @@ pub struct Reports<S> {
     items: Vec<HandedIn<S>>,
 }
 
-/// A report and the session that has it from its agent.
+/// A report and the session that received it.
 #[derive(Debug)]
 pub struct HandedIn<S> {
     session: S,
@@ -67,7 +67,7 @@ pub struct HandedIn<S> {
 }
 
 impl<S> HandedIn<S> {
-    /// By the session of this agent.
+    /// Pairs a validated report with its session and agent.
     pub fn new(session: S, agent: AgentId, checked: CheckedReport) -> HandedIn<S> {
         let CheckedReport {
             attempt, key, body, ..
@@ -90,7 +90,7 @@ impl<S> HandedIn<S> {
 }
 
 impl<S> Reports<S> {
-    /// All of these, in their order.
+    /// Creates a batch that keeps the reports' order.
     pub fn new(items: Vec<HandedIn<S>>) -> Reports<S> {
         Reports { items }
     }
@@ -119,7 +119,7 @@ impl<S> Batch<S> for Reports<S> {
                 let mut late = Vec::new();
                 for (mut item, refused) in self.items.into_iter().zip(verdicts) {
                     match (&refused, item.report.body) {
-                        // The task may have been given up as `unknown`: then this is how it ended.
+                        // The task may already be marked `unknown`, so record this as its late outcome.
                         (Some(_), ReportBody::Ended(outcome)) => {
                             item.report.body = ReportBody::EndedLate(outcome);
                             late.push(item);
@@ -148,7 +148,7 @@ impl<S> Batch<S> for Reports<S> {
                 vec![self, Reports::new(second)]
             }
             Err(SubmitError::TooLarge) => return self.refused("it is larger than a log entry may be"),
-            // The agents keep what is not answered, and say it again to a node that works.
+            // Agents keep unacknowledged reports and resend them to a healthy node.
             Err(SubmitError::Halted) => Vec::new(),
             // Committing it twice does no harm: retry until it is committed.
             Err(
@@ -165,40 +165,40 @@ impl<S> Batch<S> for Reports<S> {
     }
 }
 
-/// Sessions that come, change and go, on their way into the log.
+/// A batch of session openings, updates and closings.
 #[derive(Debug)]
 pub struct Presence<S> {
     opened: Vec<SessionOpened>,
-    /// Whose openings these are, in the same order, and the marks that their agents get.
+    /// The session and the new mark for each entry of `opened`, in the same order.
     sessions: Vec<(S, String)>,
     closed: Vec<SessionClosed>,
     facts: Vec<(AgentId, String)>,
     statuses: Vec<(AgentId, HostStatus)>,
 }
 
-/// A change of who is attached, and of what is known of them.
+/// A change in an agent's session, facts or status.
 #[derive(Debug)]
 pub enum Change<S> {
     /// A session began. Once that is recorded, its agent gets the mark.
     Opened {
-        /// Which.
+        /// The session's handle.
         session: S,
-        /// What is recorded.
+        /// The record to commit.
         opened: Box<SessionOpened>,
-        /// What its agent shows in its next session.
+        /// The mark that the agent presents in its next session.
         mark: String,
     },
     /// A session ended.
     Closed(SessionClosed),
     /// An agent's facts changed.
     Facts(AgentId, String),
-    /// What an agent observes on its host changed.
+    /// An agent's host status changed.
     Status(AgentId, HostStatus),
 }
 
 impl<S> Presence<S> {
-    /// All of these. Within one entry openings are applied before closings, so order is kept whatever the mix: a session
-    /// closes after it opened, and a newer one is not touched by an older one's end.
+    /// Creates a batch. Within an entry, openings are applied before closings. Any mix is safe: a session closes after
+    /// it opens, and closing an old session does not affect a newer one.
     pub fn new(changes: Vec<Change<S>>) -> Presence<S> {
         let mut batch = Presence {
             opened: Vec::new(),
@@ -235,8 +235,8 @@ impl<S> Presence<S> {
         }
     }
 
-    /// Drops the sessions that ended while there was no leader: their agents are attached elsewhere by now, and would be
-    /// taken for copies of themselves.
+    /// Drops sessions that ended while there was no leader. Their agents have reconnected elsewhere and would be
+    /// mistaken for clones.
     fn forget_ended(&mut self, has_ended: impl Fn(&S) -> bool) {
         let opened = std::mem::take(&mut self.opened).into_iter();
         let sessions = std::mem::take(&mut self.sessions).into_iter();

@@ -1,4 +1,4 @@
-//! What an agent may say of itself in Hello and in heartbeats.
+//! Validates the data that an agent reports about itself in Hello and heartbeats.
 
 use engine::id::AgentId;
 use proto::v1;
@@ -6,17 +6,17 @@ use proto::v1;
 use crate::api::error::ApiError;
 use crate::hub::wire;
 
-/// Of host facts (JSON).
+/// The size limit for host facts, as JSON.
 const FACTS_BYTES_MAX: usize = 16 << 10;
-/// Of short texts that an agent says of itself.
+/// The size limit for short self-reported strings.
 const TEXT_BYTES_MAX: usize = 128;
-/// Attempts that an agent may say it is at.
+/// The maximum number of running attempts that an agent may report.
 const RUNNING_MAX: usize = 1_024;
 
-/// What a host says of itself must be what its certificate says, and of a reasonable size.
+/// Checks that Hello matches the certificate and is within the size limits.
 pub(super) fn check(hello: &v1::Hello, agent: &AgentId, trust_domain: &str) -> Result<(), ApiError> {
     if hello.agent_id != agent.as_str() || hello.trust_domain != trust_domain {
-        // What it claims to be is the host's text and stays out of the log; who it is does not.
+        // Log only the certified identity. The claimed one is untrusted text.
         tracing::warn!(%agent, "ALARM: an agent says that it is another than its certificate says; refused");
         return Err(invalid(
             "identity",

@@ -1,10 +1,10 @@
-//! What a node decides about its agents, as machines without IO: no clock, no randomness, no tasks, no network. The hub
-//! carries it out over real streams, the simulation over those that it breaks.
+//! Agent session logic as state machines without IO: no clock, randomness, tasks or network. The hub drives them over
+//! real streams, and the simulation over streams with injected faults.
 //!
-//! - `session`: one agent's stream, from Hello (`hello`) to the end; `outbox`: what it hands out; `report`: what it takes.
-//! - `batches`: reports and presence on their way into the log, and what their senders are answered.
-//! - `sessions`: which sessions there are; whom a change concerns; what is closed.
-//! - `updates`: what the node has for a session.
+//! - `session`: one agent's stream. `hello` and `report` validate its input, and `outbox` tracks sent assignments.
+//! - `batches`: commands for reports and presence changes, and the replies to their senders.
+//! - `sessions`: the session registry, which routes effects and closes sessions.
+//! - `updates`: events from the node to a session.
 
 pub mod batches;
 mod hello;
@@ -19,11 +19,11 @@ use engine::{State, Timestamp};
 
 use crate::config;
 
-/// What a session may look at: its node, now.
+/// A session's read-only view of its node.
 pub trait Node {
     /// Reads the applied state, which may be behind. Short closures only: apply waits for them.
     fn local<R>(&self, read: impl FnOnce(&State) -> R) -> R;
-    /// Whether the node has heard of a leader lately.
+    /// Whether the node has had recent contact with a leader.
     fn has_lease(&self) -> bool;
     /// The cluster's time, by which deadlines are counted.
     fn now(&self) -> Now;
@@ -31,6 +31,6 @@ pub trait Node {
     fn date(&self) -> Timestamp;
     /// The node's name, for agents.
     fn name(&self) -> &str;
-    /// How sessions are bounded.
+    /// The session timeouts.
     fn settings(&self) -> &config::Agents;
 }

@@ -1,10 +1,11 @@
-//! What a session has handed out: nothing twice, nothing above `observe` without a lease or to a copied machine.
+//! Tracks the assignments sent in a session. None is sent twice, and none above `observe` is sent without a lease or to
+//! a cloned machine.
 
 use catalogue::Impact;
 use engine::Assignment;
 use engine::id::AttemptKey;
 
-/// What one session has sent of the assignments of its agent.
+/// The assignments that one session has sent to its agent.
 #[derive(Clone, Debug, Default)]
 pub struct Outbox {
     sent: Vec<Sent>,
@@ -17,22 +18,22 @@ struct Sent {
     key: AttemptKey,
     step: String,
     cancelled: bool,
-    /// The agent said that it has ended.
+    /// The agent has reported the attempt's outcome.
     ended: bool,
 }
 
-/// Something to send.
+/// An instruction for the agent.
 #[derive(Debug, PartialEq)]
 pub enum Order {
-    /// Begin this.
+    /// Start an attempt.
     Assign(Assignment),
-    /// Stop this, and say how it ended.
+    /// Stop an attempt and report its outcome.
     Cancel {
         /// The attempt.
         key: AttemptKey,
         /// Its step's name.
         step: String,
-        /// For the agent.
+        /// The reason sent to the agent.
         reason: String,
     },
 }
@@ -48,18 +49,18 @@ impl Outbox {
         });
     }
 
-    /// Notes that the agent said how an attempt ended: when the cluster drops it, that is why.
+    /// Records that the agent reported an outcome, so no cancel is sent when the assignment disappears.
     pub fn note_ended(&mut self, key: &AttemptKey) {
         if let Some(sent) = self.sent.iter_mut().find(|sent| sent.key == *key) {
             sent.ended = true;
         }
     }
 
-    /// What to send, given the agent's assignments as they are now. An attempt is assigned once and
-    /// cancelled once per session. One that is being cancelled before this session sent it is only
-    /// cancelled: the agent knows it from an earlier session, or says that it never began. One that the
-    /// agent is at and that is assigned no more has ended for the cluster: it is cancelled too. Unless it `may_act`, what is
-    /// above `observe` is held back.
+    /// Returns the orders for the agent's current assignments.
+    ///
+    /// Each attempt is assigned and cancelled at most once per session. An attempt cancelled before this session sent
+    /// it gets only the cancel: the agent knows it from an earlier session, or reports that it never started. A running
+    /// attempt that is no longer assigned is cancelled too. Actions above `observe` are withheld unless `may_act`.
     pub fn orders(&mut self, assignments: Vec<Assignment>, may_act: bool) -> Vec<Order> {
         let mut orders = Vec::new();
         self.sent.retain(|sent| {
@@ -92,8 +93,8 @@ impl Outbox {
                     self.note_running(key, step);
                     orders.push(Order::Assign(assignment));
                 }
-                // Without a lease this node cannot know whether that was given to someone else since; and of a machine that
-                // was copied nobody knows which of the two this is.
+                // Without a lease, the task may have been reassigned unnoticed. With a cloned machine, it is unknown
+                // which copy this session belongs to.
                 (None, None) => {}
             }
         }

@@ -1,4 +1,4 @@
-//! What an agent says of an attempt: that it began, or how it ended.
+//! Validates an agent's reports that an attempt started or ended.
 
 use engine::command::{Outcome, OutcomeStatus, ReportBody, TaskError};
 use engine::id::{AgentId, AttemptKey};
@@ -13,19 +13,19 @@ use crate::hub::wire;
 
 /// The largest output that goes into the log.
 const OUTPUT_BYTES_MAX: usize = 64 << 10;
-/// Of an error message of an agent, so much is kept.
+/// An agent's error message is truncated to this size.
 const ERROR_MESSAGE_BYTES_MAX: usize = 2 << 10;
 
 /// A report that parsed, with the state's key of its attempt.
 #[derive(Clone, Debug)]
 pub struct CheckedReport {
-    /// As the agent names it.
+    /// The attempt's wire identifier.
     pub attempt: NamedAttempt,
-    /// As the state does.
+    /// The attempt's key in the state.
     pub key: AttemptKey,
-    /// What is said.
+    /// The report's content.
     pub body: ReportBody,
-    /// Roughly what it takes in the log, in bytes.
+    /// The approximate size in the log, in bytes.
     pub weight: usize,
 }
 
@@ -36,8 +36,7 @@ pub(super) struct Found {
     action: Option<&'static catalogue::Action>,
 }
 
-/// Looks up the attempt of a report; None: this node's state has none like it. An error is why the report will never be
-/// taken.
+/// Looks up a report's attempt. Returns `None` if the local state lacks it. An error is a permanent rejection.
 pub(super) fn find(node: &impl Node, report: &v1::Report) -> Result<Option<Found>, String> {
     let attempt = wire::attempt(report.key.as_ref().ok_or("it names no attempt")?)?;
     Ok(node.local(|state| {
@@ -63,8 +62,8 @@ pub(super) fn find(node: &impl Node, report: &v1::Report) -> Result<Option<Found
     }))
 }
 
-/// Checks one report of an agent: its output fits the schema and the size. An output that does not makes the attempt a
-/// failed one with the code `bad_output`, because the task did end. An error is why the report will never be taken.
+/// Checks a report's output against the schema and the size limit. Invalid output fails the attempt with `bad_output`,
+/// because the task did end. An error is a permanent rejection.
 pub(super) fn check(found: Found, agent: &AgentId, report: v1::Report) -> Result<CheckedReport, String> {
     let Found { attempt, key, action } = found;
     let (body, weight) = match report.body.ok_or("it says nothing of the attempt")? {
@@ -136,7 +135,7 @@ fn output(
     if !value.is_object() {
         return Err("it is no JSON object".into());
     }
-    // What a task that did not succeed leaves behind is for people; no step reads it by its schema.
+    // An unsuccessful task's output is only diagnostic, so no step relies on its schema.
     match status {
         OutcomeStatus::Succeeded => checked(value, action),
         _ => Ok(value),
@@ -151,7 +150,7 @@ fn checked(value: Value, action: Option<&'static catalogue::Action>) -> Result<V
     }
 }
 
-/// The attempt ended, but what it gave cannot be used. A claim of `unknown` stays one: it may have acted.
+/// The outcome of an attempt with unusable output. `unknown` is preserved, because the action may have taken effect.
 fn bad_output(problem: &str, json: &str, status: OutcomeStatus) -> Outcome {
     let sha256 = hex::encode(Sha256::digest(json.as_bytes()));
     Outcome {
@@ -170,7 +169,7 @@ fn bad_output(problem: &str, json: &str, status: OutcomeStatus) -> Outcome {
     }
 }
 
-/// Playbooks match on codes, so a code outside the grammar becomes one that says so.
+/// Replaces a malformed error code with `unnamed`, because playbooks match on codes.
 fn code(code: &str) -> String {
     let is_code = (1..=63).contains(&code.len()) && code.bytes().all(|b| b.is_ascii_lowercase() || b == b'_');
     if is_code {
@@ -180,7 +179,7 @@ fn code(code: &str) -> String {
     }
 }
 
-/// At most this many bytes, cut between characters.
+/// Truncates to at most `bytes_max` bytes, at a character boundary.
 fn cut(text: &str, bytes_max: usize) -> &str {
     let mut end = text.len().min(bytes_max);
     while !text.is_char_boundary(end) {

@@ -1,8 +1,8 @@
-//! One agent's session as a machine without IO, from the first message to the last.
+//! One agent's session as a state machine without IO.
 //!
-//! Its shell reports what the agent says ([`Session::hear`]), what the node has for it ([`Session::update`]), the end of a
-//! read ([`Session::read`]) and that time has passed ([`Session::wake`]). It carries out what the session asks for
-//! ([`Session::poll_output`]), in order, before it lets the agent say more.
+//! The shell feeds it agent messages ([`Session::hear`]), node updates ([`Session::update`]), completed reads
+//! ([`Session::read`]) and timer expiries ([`Session::wake`]). The shell executes all outputs
+//! ([`Session::poll_output`]) in order before it reads the next message.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -27,36 +27,36 @@ use crate::protocol::{CHUNK_BYTES_MAX, CONTROL_MESSAGE_BYTES_MAX};
 
 /// How long a new stream may stay silent.
 const HELLO_WITHIN_MS: u64 = 10_000;
-/// Reports of one session that may be under way; beyond it the stream is not read.
+/// The limit on unacknowledged reports per session. At the limit, the stream is not read.
 const UNANSWERED_MAX: usize = 256;
 
-/// Who opened a stream, as the TLS acceptor has verified it.
+/// The TLS-verified identity of a stream's client.
 #[derive(Clone, Debug)]
 pub struct Caller {
     /// The agent that the certificate names.
     pub agent: AgentId,
-    /// And its trust domain.
+    /// The certificate's trust domain.
     pub trust_domain: String,
-    /// The key that this stream has proved: the certificate's, or the one of a renewal over it.
+    /// The key that this stream has proved: the certificate's, or the new key after a renewal.
     pub key: Digest,
-    /// From where the agent is attached.
+    /// The agent's source address.
     pub addr: SocketAddr,
     /// When the certificate ends, and the session with it, on the node's monotonic clock.
     pub certified_until_ms: Option<u64>,
 }
 
-/// Something to do.
+/// An action for the shell to execute.
 #[derive(Debug)]
 pub enum Output {
     /// Send this to the agent.
     Send(v1::CoordinatorMessage),
-    /// The session is attached: number it, and have it recorded. Once it is, the agent gets the mark.
+    /// Number the attached session and record it. The agent gets the mark after the commit.
     Open(Box<SessionOpened>, String),
-    /// Have this report committed, and answer it.
+    /// Commit this report and acknowledge it.
     Report(Box<CheckedReport>),
     /// Record new facts of the host.
     Facts(String),
-    /// Record what the agent observes on its host now.
+    /// Record the host's current status.
     Status(HostStatus),
     /// Record and certify the agent's next key, and answer it.
     Renew {
@@ -65,10 +65,9 @@ pub enum Output {
         /// The request for a certificate.
         csr_der: Vec<u8>,
     },
-    /// Read the state as it is now or later, and then call [`Session::read`].
+    /// Perform a linearizable read, then call [`Session::read`].
     Read,
-    /// Have the state refuse this session too, which shows a key that its agent no longer uses: it notes from where, and raises
-    /// an alarm.
+    /// Record a session that was refused for a superseded key. The state notes its source and raises an alarm.
     NoteRefused(Box<SessionOpened>),
     /// The stream is over; an error is given to the agent.
     End(Option<ApiError>),
@@ -78,17 +77,17 @@ pub enum Output {
 #[derive(Debug)]
 pub struct Session {
     caller: Caller,
-    /// Drawn at random: what the agent shows in its next session.
+    /// The random mark that the agent must present in its next session.
     next_mark: String,
     /// The hash of that mark, by which the state knows this session. None: the agent keeps no marks.
     mark_hash: Option<Digest>,
     stage: Stage,
     outputs: VecDeque<Output>,
-    /// Reports that are not looked at yet.
+    /// Reports that await validation.
     reports: VecDeque<v1::Report>,
-    /// Reports that are not answered.
+    /// The number of unacknowledged reports.
     unanswered: usize,
-    /// The cluster's record has this session: only then is it known of which machine it is.
+    /// Whether the session is committed. Its machine is identified only then.
     is_recorded: bool,
     is_renewing: bool,
     silent_until_ms: u64,
@@ -96,7 +95,7 @@ pub struct Session {
 
 #[derive(Debug)]
 enum Stage {
-    /// Nothing was said.
+    /// Waiting for Hello.
     Silent,
     /// Hello waits for a newer state, in which this agent may be enrolled.
     AwaitsState(Box<(v1::Hello, ShownMachine)>),
@@ -105,7 +104,7 @@ enum Stage {
 }
 
 impl Session {
-    /// A stream was opened. `next_mark` is drawn at random.
+    /// Creates the session for a new stream. `next_mark` must be random.
     pub fn new(caller: Caller, next_mark: String, node: &impl Node) -> Session {
         Session {
             caller,
@@ -121,7 +120,7 @@ impl Session {
         }
     }
 
-    /// Whose it is.
+    /// The session's agent.
     pub fn agent(&self) -> &AgentId {
         &self.caller.agent
     }
@@ -131,7 +130,7 @@ impl Session {
         self.outputs.pop_front()
     }
 
-    /// Whether the next message may be heard now.
+    /// Whether the session is ready for another message.
     pub fn takes_messages(&self) -> bool {
         let is_waiting =
             matches!(self.stage, Stage::AwaitsState(_) | Stage::Over) || !self.reports.is_empty();
@@ -146,7 +145,7 @@ impl Session {
         }
     }
 
-    /// The agent said something.
+    /// Handles a message from the agent.
     pub fn hear(&mut self, node: &impl Node, message: v1::AgentMessage) {
         let heard = match self.stage {
             Stage::Silent => self.begin(node, message),
@@ -163,7 +162,7 @@ impl Session {
         self.end(None);
     }
 
-    /// Time has passed.
+    /// Ends the session if its deadline has passed.
     pub fn wake(&mut self, node: &impl Node) {
         let now_ms = node.now().monotonic_ms;
         if now_ms < self.deadline_ms() {
@@ -188,7 +187,7 @@ impl Session {
         }
     }
 
-    /// The node has something for the session.
+    /// Handles updates from the node.
     pub fn update(&mut self, node: &impl Node, updates: Updates) {
         if !matches!(self.stage, Stage::Attached(_)) {
             return;
@@ -208,25 +207,25 @@ impl Session {
         }
     }
 
-    /// The read that was asked for has ended.
+    /// Handles the completion of a requested read.
     pub fn read(&mut self, node: &impl Node, read: Result<(), QueryError>) {
         match (&self.stage, read) {
             (Stage::AwaitsState(_), Ok(())) => self.recheck_enrolment(node),
             (Stage::AwaitsState(_), Err(error)) => self.end(Some(error.into())),
             (Stage::Attached(_), Ok(())) => self.take_reports(node, true),
-            // The reports may be good. The agent keeps them, and says them again to a node that can tell.
+            // The reports may be valid. The agent keeps them and resends them to a node that can check.
             (Stage::Attached(_), Err(error)) => self.close(Close::elsewhere(error.to_string())),
             (Stage::Silent | Stage::Over, _) => {}
         }
     }
 
-    /// Takes Hello in.
+    /// Handles the first message, which must be Hello.
     fn begin(&mut self, node: &impl Node, message: v1::AgentMessage) -> Result<(), ApiError> {
         let Some(Said::Hello(hello)) = message.body else {
             return Err(invalid("hello", "the first message of a session is Hello".into()));
         };
         hello::check(&hello, &self.caller.agent, &self.caller.trust_domain)?;
-        // Agents of earlier versions tell nothing of their machine, and keep no mark.
+        // Older agents send no machine information and keep no mark.
         if hello.machine.is_none() {
             self.next_mark.clear();
         }
@@ -235,14 +234,14 @@ impl Session {
         if self.is_enrolled(node, &machine) {
             self.attach(node, hello, machine);
         } else {
-            // This node may be behind: only what is not there even linearizably is refused.
+            // This node may lag, so refuse only after a linearizable read.
             self.stage = Stage::AwaitsState(Box::new((hello, machine)));
             self.outputs.push_back(Output::Read);
         }
         Ok(())
     }
 
-    /// The key must be one that the agent's record holds, and the machine not one that has an identity of its own.
+    /// Whether the agent's record holds this key and the machine has not been split off under its own identity.
     fn is_enrolled(&self, node: &impl Node, machine: &ShownMachine) -> bool {
         node.local(|state| {
             let agent = state.agent(&self.caller.agent);
@@ -316,9 +315,9 @@ impl Session {
         }));
     }
 
-    /// Takes in what an attached agent says.
+    /// Handles a message from an attached agent.
     fn take(&mut self, node: &impl Node, message: v1::AgentMessage) -> Result<(), ApiError> {
-        // The agents' service takes chunks, which are larger than anything that a session may say.
+        // The service's size limit allows for evidence chunks. Session messages have a lower one.
         if prost::Message::encoded_len(&message) > CONTROL_MESSAGE_BYTES_MAX {
             return Err(too_large());
         }
@@ -346,14 +345,14 @@ impl Session {
                 });
             }
             Some(Said::Hello(_)) => return Err(invalid("hello", "Hello is said once a session".into())),
-            // One renewal goes on. A newer agent may say what this node does not know; it is told nothing, and goes on.
+            // Ignore a renewal while one is in progress, and unknown messages from newer agents.
             Some(Said::Renew(_)) | None => {}
         }
         Ok(())
     }
 
-    /// Checks the reports that were heard, up to one whose attempt this node does not know. `is_current`: the state was read
-    /// after they were heard, so that what is not there does not exist.
+    /// Validates queued reports, pausing for a read at the first unknown attempt. `is_current` means that the state was
+    /// read after the reports arrived, so an unknown attempt does not exist.
     fn take_reports(&mut self, node: &impl Node, is_current: bool) {
         while let Some(report) = self.reports.pop_front() {
             let key = report.key.clone();
@@ -384,7 +383,7 @@ impl Session {
         }
     }
 
-    /// Sends what this node's state assigns to the agent and this session has not sent.
+    /// Sends the agent's assignments that this session has not sent yet.
     fn hand_out(&mut self, node: &impl Node) {
         let Stage::Attached(outbox) = &mut self.stage else {
             return;
@@ -394,7 +393,7 @@ impl Session {
             let is_copied = state.agent(agent).is_some_and(|agent| agent.machines.is_copied());
             (state.assignments(agent), is_copied)
         });
-        // Without a leader no session is recorded: the lease matters for those that were.
+        // No new session is recorded without a leader. The lease check covers those recorded earlier.
         let is_served = node.has_lease() && self.is_recorded || Fault::IgnoreLease.is_planted();
         let may_act = is_served && !is_copied;
         let now = node.now().wall;
@@ -416,7 +415,7 @@ impl Session {
             Answer::Renewed { key, .. } => {
                 self.caller.key = *key;
                 self.is_renewing = false;
-                // What is certified from now on is the new key, which this stream has proved.
+                // The session now lasts as long as the new certificate, whose key this stream has proved.
                 let until_ms = node.now().monotonic_ms + certs::AGENT_VALIDITY.as_millis() as u64;
                 self.caller.certified_until_ms = self.caller.certified_until_ms.map(|_| until_ms);
             }
@@ -446,7 +445,7 @@ impl Session {
     }
 }
 
-/// The attempts that an agent says it is at, those that exist, each with its step's name.
+/// Resolves the attempts that an agent reports as running, with their step names. Skips unknown ones.
 fn running(state: &State, keys: &[v1::AttemptKey]) -> Vec<(AttemptKey, String)> {
     let named = keys.iter().filter_map(|key| wire::attempt(key).ok());
     named
@@ -454,7 +453,7 @@ fn running(state: &State, keys: &[v1::AttemptKey]) -> Vec<(AttemptKey, String)> 
         .collect()
 }
 
-/// The error for a message that no session may say.
+/// The error for an oversized session message.
 pub(in crate::hub) fn too_large() -> ApiError {
     invalid(
         "message",

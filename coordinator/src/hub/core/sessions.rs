@@ -1,4 +1,4 @@
-//! The sessions of a node: which there are, whom a change concerns, and which must end. `S` stands for a session.
+//! A node's session registry. It routes effects and decides which sessions must end. `S` is a session handle.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,7 @@ struct Attached<S> {
 }
 
 impl<S: Clone> Sessions<S> {
-    /// None yet. `first`: greater than the number of any session of an earlier life of this node.
+    /// Creates an empty registry. `first` must exceed every session number from earlier runs of this node.
     pub fn new(node: NodeId, first: u64) -> Sessions<S> {
         Sessions {
             node,
@@ -38,19 +38,19 @@ impl<S: Clone> Sessions<S> {
         }
     }
 
-    /// How many there are.
+    /// The number of attached sessions.
     pub fn count(&self) -> usize {
         self.by_number.len()
     }
 
-    /// Every one.
+    /// All attached sessions.
     pub fn all(&self) -> Vec<S> {
         let attached = self.by_number.values();
         attached.map(|attached| attached.session.clone()).collect()
     }
 
-    /// Numbers a session that begins, and says what an earlier one of the agent is told: its agent has come back before the
-    /// old stream was known to be dead.
+    /// Numbers and registers a new session. If the agent reconnected before its old stream was detected as dead, also
+    /// returns the update that closes the old session.
     pub fn attach(
         &mut self,
         agent: &AgentId,
@@ -80,11 +80,11 @@ impl<S: Clone> Sessions<S> {
         }
     }
 
-    /// Whom an effect of an applied entry concerns, and what they are told.
+    /// Maps an effect to the affected session and its update.
     pub fn recipient(&self, effect: &Effect) -> Option<(&S, Update)> {
         let (number, update) = match effect {
             Effect::Assignments(agent) => (self.newest_of.get(agent)?, Update::Assignments),
-            // Each node counts its own: another's may have the same number.
+            // Session numbers are unique only per node.
             Effect::CloseSession {
                 node,
                 session,
@@ -102,8 +102,8 @@ impl<S: Clone> Sessions<S> {
         Some((&self.by_number.get(number)?.session, update))
     }
 
-    /// Compares the cluster's record with the sessions that there are, where a change was lost: gives the recorded ones that
-    /// do not exist (after a restart: all), and those that the record does not know, whose agents are to come again.
+    /// Compares recorded and live sessions to recover from lost changes. Returns recorded sessions that no longer exist
+    /// (all of them after a restart), and unrecorded ones whose agents must reconnect.
     pub fn reconcile(&self, state: &State, now_ms: u64) -> Differences<S> {
         let recorded: BTreeMap<u64, &AgentId> = state
             .sessions_of(self.node)
@@ -131,31 +131,31 @@ impl<S: Clone> Sessions<S> {
     }
 }
 
-/// How the cluster's record differs from the sessions that there are.
+/// The differences between recorded and live sessions.
 #[derive(Debug)]
 pub struct Differences<S> {
-    /// Recorded, and over: to be recorded as closed.
+    /// Ended sessions that must still be recorded as closed.
     pub gone: Vec<SessionClosed>,
-    /// Not recorded, and what they are told.
+    /// Live but unrecorded sessions, with the updates that close them.
     pub unknown: Vec<(S, Update)>,
 }
 
-/// The lease rule: a node that hears of no leader hands out nothing above `observe` (each session asks for itself), and after
-/// a while sends its agents to nodes that do.
+/// Tracks loss of the leader lease. Without it, a node dispatches nothing above `observe` (each session checks this),
+/// and eventually redirects its agents to other nodes.
 #[derive(Debug)]
 pub struct Lease {
     lost_since_ms: Option<u64>,
 }
 
 impl Lease {
-    /// A node that starts has none.
+    /// A node starts without a lease.
     pub fn new(now_ms: u64) -> Lease {
         Lease {
             lost_since_ms: Some(now_ms),
         }
     }
 
-    /// What every session is told, given whether the node has its lease now.
+    /// Records the lease status and returns the update for all sessions, if any.
     pub fn look(&mut self, has_lease: bool, leaderless_ms_max: u64, now_ms: u64) -> Option<Update> {
         match (has_lease, self.lost_since_ms) {
             (true, Some(_)) => {

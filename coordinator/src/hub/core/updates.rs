@@ -1,33 +1,33 @@
-//! What a node has for a session. Bounded: a session is answered only what it asked, and the rest are flags, not queues.
+//! Updates from a node to a session. They are bounded: each reply matches a request, and all others are flags.
 
 use engine::id::Digest;
 
 use crate::attempt::NamedAttempt;
 
-/// Something new for one session.
+/// An event for one session.
 #[derive(Clone, Debug)]
 pub enum Update {
-    /// Its assignments, or what it may hand out, may have changed.
+    /// The assignments, or the permission to dispatch them, may have changed.
     Assignments,
-    /// An answer to what its agent said.
+    /// A reply to an agent's message.
     Answer(Answer),
-    /// It must end.
+    /// The session must end.
     Close(Close),
 }
 
-/// What is new for a session that has not looked yet.
+/// A session's pending updates.
 #[derive(Debug, Default)]
 pub struct Updates {
-    /// Its assignments, or what it may hand out, may have changed.
+    /// The assignments, or the permission to dispatch them, may have changed.
     pub assignments: bool,
-    /// Answers to what its agent said.
+    /// Replies to the agent's messages.
     pub answers: Vec<Answer>,
-    /// It must end.
+    /// Set if the session must end.
     pub close: Option<Close>,
 }
 
 impl Updates {
-    /// Adds one. Of several reasons to end, the first counts.
+    /// Adds an update. The first reason to close wins.
     pub fn add(&mut self, update: Update) {
         match update {
             Update::Assignments => self.assignments = true,
@@ -38,22 +38,22 @@ impl Updates {
         }
     }
 
-    /// There is nothing new.
+    /// Whether no update is pending.
     pub fn is_empty(&self) -> bool {
         !self.assignments && self.answers.is_empty() && self.close.is_none()
     }
 }
 
-/// The answer to something that an agent said.
+/// A reply to an agent's message.
 #[derive(Clone, Debug)]
 pub enum Answer {
     /// A report is committed, or never will be.
     Report {
-        /// Of which attempt.
+        /// The report's attempt.
         attempt: NamedAttempt,
-        /// It said that the attempt began, not that it ended.
+        /// True for a start report, false for an outcome.
         is_started: bool,
-        /// Why the cluster will never take it.
+        /// The reason for a permanent rejection, if any.
         refused: Option<String>,
     },
     /// A new certificate, leaf first.
@@ -63,9 +63,9 @@ pub enum Answer {
         /// The key that it certifies.
         key: Digest,
     },
-    /// The session stands in the cluster's record.
+    /// The session is recorded in the replicated state.
     Recorded {
-        /// What the agent shows in its next session.
+        /// The mark that the agent presents in its next session.
         mark: String,
     },
     /// No new certificate.
@@ -75,14 +75,14 @@ pub enum Answer {
 /// Why a session ends.
 #[derive(Clone, Debug)]
 pub struct Close {
-    /// For the agent.
+    /// The reason sent to the agent.
     pub reason: String,
-    /// Another node will do better.
+    /// Whether the agent should try another node.
     pub retry_elsewhere: bool,
 }
 
 impl Close {
-    /// The agent may come again, here too.
+    /// Closes the session and lets the agent reconnect to any node, including this one.
     pub fn here(reason: impl Into<String>) -> Close {
         Close {
             reason: reason.into(),
@@ -90,7 +90,7 @@ impl Close {
         }
     }
 
-    /// The agent does better elsewhere.
+    /// Closes the session and directs the agent to another node.
     pub fn elsewhere(reason: impl Into<String>) -> Close {
         Close {
             reason: reason.into(),

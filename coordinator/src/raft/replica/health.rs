@@ -25,7 +25,7 @@ pub(super) struct LeadershipTransfer {
 }
 
 impl Replica {
-    /// Why this node is not to lead.
+    /// The reason why this node is unfit to lead, if any.
     pub fn problem(&self) -> Option<Problem> {
         match self.disk_problem() {
             Some(problem) => Some(Problem::Disk(problem)),
@@ -36,7 +36,7 @@ impl Replica {
     /// What is wrong with this node's disk.
     pub fn disk_problem(&self) -> Option<DiskProblem> {
         let hang_ticks = HANG_ELECTIONS * u64::from(self.config.election_ticks);
-        // A snapshot may take its time.
+        // A slow snapshot installation does not count as a hang.
         let oldest = self.writing.front().filter(|_| !self.is_installing());
         match oldest {
             Some(write) if self.contact.now() - write.since >= hang_ticks => Some(DiskProblem::Hangs),
@@ -45,14 +45,14 @@ impl Replica {
         }
     }
 
-    /// The disk hangs while the cluster goes on, so what is known here grows old. A leader that has applied all that is
-    /// committed is not behind: nothing new is committed as long as nobody takes over.
+    /// Whether a hung disk makes this node fall behind the cluster. A leader that has applied all committed entries is
+    /// not stale, because nothing new commits until another node takes over.
     pub fn is_stale(&self) -> bool {
         let is_up_to_date = self.is_leader() && self.applied_index() == self.commit_index();
         self.disk_problem() == Some(DiskProblem::Hangs) && !is_up_to_date
     }
 
-    /// The voters whose disks are nearly full, as far as this node knows: a leader knows of all that it hears of.
+    /// The voters known to have nearly full disks. Only the leader knows about other nodes.
     pub fn voters_with_full_disks(&self) -> Vec<u64> {
         let term = self.node.raft.term;
         let is_full = |id: &u64| match *id == self.config.id {
@@ -77,7 +77,7 @@ impl Replica {
             Some(Problem::Disk(DiskProblem::Hangs)) => PRIORITY_HANGING_DISK,
         });
         if self.is_stale() {
-            // What they wait for is not applied here before the disk answers.
+            // Pending reads cannot complete until the disk recovers.
             self.reads_failed.append(&mut self.reads.give_up());
         }
         let now = self.contact.now();
@@ -94,8 +94,7 @@ impl Replica {
         }
     }
 
-    /// The voter to hand over to: healthy, heard of just now, and of those the one with the longest log. Another one than
-    /// the last time, if there is one.
+    /// Picks the healthy, recently active voter with the longest log. Avoids the previous target if possible.
     fn transfer_target(&self, problem: Problem) -> Option<u64> {
         let term = self.node.raft.term;
         let fresh = u64::from(self.config.election_ticks / 2);
@@ -108,7 +107,7 @@ impl Replica {
         };
         let voters = &self.conf().voters;
         let healthy: Vec<u64> = voters.iter().copied().filter(is_healthy).collect();
-        // The vote of a disk that hangs does not count: without a majority of others nothing would be won.
+        // A node with a hung disk cannot vote, so a transfer helps only if the healthy others form a majority.
         if problem == Problem::Disk(DiskProblem::Hangs) && healthy.len() <= voters.len() / 2 {
             return None;
         }

@@ -1,4 +1,4 @@
-//! Proposals on their way into the log, and who waits for them.
+//! Appends proposals to the log and tracks their waiters.
 
 use engine::{Command, Entry, Envelope};
 use raft::eraftpb::{self, Message, MessageType};
@@ -10,10 +10,10 @@ use crate::raft::membership::{Change, ChangeRefused};
 
 /// The largest entry. (The rule for commands is 64 KiB; plans and manifests may be larger.)
 pub const ENTRY_BYTES_MAX: usize = 1 << 20;
-/// Committed entries that are not applied, of which no more proposals are taken.
+/// Proposals are refused when more than this many committed entries are unapplied.
 const APPLY_LAG_MAX: u64 = 10_000;
 
-/// Who waits for an entry to be applied.
+/// A proposal that waits for its entry to be applied.
 pub(super) struct Waiter {
     pub(super) index: u64,
     pub(super) id: ProposalId,
@@ -25,7 +25,7 @@ impl Replica {
             let leader = self.leader();
             return self.refused.push((id, Refused::NotLeader { leader }));
         }
-        // The cluster's time goes on from where it was, which a leader knows once it has applied its predecessors' entries.
+        // Cluster time must be continuous. A leader knows it only after applying its predecessors' entries.
         let knows_time = self.role.ready && self.set_back.is_none();
         if !knows_time || self.commit_index() - self.applied_index() > APPLY_LAG_MAX {
             return self.refused.push((id, Refused::Busy));
@@ -44,7 +44,7 @@ impl Replica {
         self.proposals.push((id, bytes.into()));
     }
 
-    /// Puts the batch into the log, as one message for each part of it that fits.
+    /// Appends the pending proposals, split into messages within the size limit.
     pub(super) fn flush_proposals(&mut self) -> Result<(), Halt> {
         let mut batch = std::mem::take(&mut self.proposals).into_iter().peekable();
         while batch.peek().is_some() {
@@ -122,7 +122,7 @@ impl Replica {
         }
     }
 
-    /// Whoever waits for an entry of a term that is over is told that its outcome is not known.
+    /// Fails waiters from an ended term with an unknown outcome.
     pub(super) fn settle_waiters(&mut self) {
         if self.is_leader() && self.node.raft.term == self.waiters_term {
             return;

@@ -1,4 +1,4 @@
-//! The cluster's time within a replica: what it hears and tells of clocks.
+//! A replica's cluster time and its exchange of clock reports.
 
 use std::collections::BTreeMap;
 
@@ -16,12 +16,12 @@ impl Replica {
         self.time.now()
     }
 
-    /// The date, as a majority of the members says.
+    /// The date according to a majority of the members.
     pub fn wall(&self) -> Timestamp {
         self.time.wall()
     }
 
-    /// How far each member's clock is ahead of what a majority says, in milliseconds. Empty unless a majority agrees.
+    /// How far each member's clock is ahead of the majority's, in milliseconds. Empty unless a majority agrees.
     pub fn clocks(&self) -> &BTreeMap<u64, i64> {
         self.time.clocks()
     }
@@ -31,7 +31,8 @@ impl Replica {
         self.time.disagreement_ms()
     }
 
-    /// Entries behind the one that sets time back must be stamped with what it makes of the time: none is taken meanwhile.
+    /// Clears a pending time correction once it is applied or refused. Proposals are refused until then, because later
+    /// entries must carry the corrected time.
     pub(super) fn settle_set_back(&mut self, output: &Output) {
         let is_over = |id: &mut ProposalId| {
             let mut refused = output.refused.iter().map(|(refused, _)| refused);
@@ -47,7 +48,7 @@ impl Replica {
         self.time.read(reading, applied, voters);
     }
 
-    /// Takes what a message of the present term, or a newer one, tells about time.
+    /// Records the clock report in a message of the current or a newer term.
     pub(super) fn hear_time(&mut self, message: &PeerMessage) {
         let is_from_leader = message.raft.msg_type == MessageType::MsgHeartbeat;
         if message.tells_time() {
@@ -56,7 +57,7 @@ impl Replica {
         }
     }
 
-    /// Adds the time to messages that leave now: before, they may have waited for the disk.
+    /// Adds clock reports just before sending, because the messages may have waited for the disk.
     pub(super) fn tell_time(&self, messages: &mut [PeerMessage]) {
         for message in messages.iter_mut().filter(|message| message.tells_time()) {
             message.time = Some(self.time.tell(self.is_leader()));

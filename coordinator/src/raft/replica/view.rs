@@ -1,4 +1,4 @@
-//! What a replica shows of itself.
+//! Read-only accessors of a replica.
 
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ impl Replica {
         self.config.id
     }
 
-    /// What this node is.
+    /// This node's Raft role.
     pub fn role(&self) -> Role {
         self.role
     }
@@ -92,8 +92,8 @@ impl Replica {
         peers
     }
 
-    /// How many more ticks the lease lasts: this node has heard of its leader (or, leading, of a majority)
-    /// within the last election timeout. 0: no lease, as for a node that is stale.
+    /// The ticks left on the lease. It lasts one election timeout from the last contact with the leader, or as leader
+    /// with a majority. Returns 0 without a lease or on a stale node.
     pub fn lease_ticks(&self) -> u32 {
         if self.is_stale() {
             return 0;
