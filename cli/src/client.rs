@@ -1,8 +1,7 @@
 //! The operators' API, through whichever coordinator answers.
 //!
-//! Any node takes any request that has a leader, so one that has is looked for first ([`member`]). A call that finds its
-//! node gone is made again on another endpoint with the same request id, so that what was done already is answered and
-//! not done twice.
+//! Any node that has a leader accepts any request, so the client looks for such a node first ([`member`]). If the node
+//! fails, the call is retried on another endpoint with the same request id, so it takes effect only once.
 
 use std::time::Duration;
 
@@ -27,7 +26,7 @@ const PATIENCE: Duration = Duration::from_secs(20);
 const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long to wait after every endpoint was tried once.
 const PAUSE: Duration = Duration::from_millis(300);
-/// How long an election may take. After that, a member without a leader is asked all the same.
+/// How long to wait for an election. After that, the request goes to a member without a leader.
 const ELECTION: Duration = Duration::from_secs(2);
 
 /// A connection to the cluster that moves from endpoint to endpoint.
@@ -42,7 +41,7 @@ impl Client {
     /// Reads the identity and the roots; connects when first used.
     ///
     /// # Errors
-    /// When a file does not hold, or the certificate has expired.
+    /// A file is invalid, or the certificate has expired.
     pub fn new(context: &Context) -> Result<Client> {
         let identity = Identity::load(&context.identity).map_err(|error| {
             CliError::invalid(error.to_string()).with_hint(
@@ -67,7 +66,7 @@ impl Client {
         })
     }
 
-    /// Makes a call, moving on until a node answers or patience ends. `call` may run several times.
+    /// Makes a call, with failover until a node replies or the deadline passes. `call` may run several times.
     ///
     /// # Errors
     /// The cluster's answer, or why no endpoint could be reached.
@@ -78,7 +77,7 @@ impl Client {
         self.call_within(CALL_TIMEOUT, call).await
     }
 
-    /// The same, with as long as this for each try.
+    /// Like `call`, with the given timeout for each try.
     ///
     /// # Errors
     /// The cluster's answer, or why no endpoint could be reached.
@@ -129,7 +128,7 @@ impl Client {
         }
     }
 
-    /// What the member that is asked says of itself, also without a leader.
+    /// The status of the connected member. It needs no leader.
     ///
     /// # Errors
     /// The cluster's answer, or why no endpoint could be reached.
@@ -144,7 +143,7 @@ impl Client {
             .await
     }
 
-    /// The connection that stands, or a new one to the first member that can serve, from the endpoint whose turn it is.
+    /// Returns the open connection, or connects to the first member that can serve, from the current endpoint on.
     ///
     /// # Errors
     /// Why no endpoint can be used.
@@ -152,7 +151,7 @@ impl Client {
         self.led().await.map_err(|unusable| unusable.error)
     }
 
-    /// The same. While no member has a leader, the end of an election is waited for.
+    /// Returns a connection like `api`, but waits for an election while no member has a leader.
     async fn led(&mut self) -> std::result::Result<Api, Unusable> {
         let elected_by = Instant::now() + ELECTION;
         loop {
@@ -185,7 +184,7 @@ impl Client {
         &self.endpoints[self.at]
     }
 
-    /// What a failed call means, once TLS has been asked whether the server refused this certificate.
+    /// Converts a failed call to an error. Checks with the TLS layer whether the server refused this certificate.
     pub fn judge(&self, status: Status) -> CliError {
         member::judge(&self.tls, status)
     }
@@ -208,12 +207,12 @@ impl Client {
 
 /// Whether another node, or the same one a moment later, may answer instead.
 pub fn is_transient(status: &Status) -> bool {
-    // A status with a cause was made on this side, by a connection that broke.
+    // A status with a source error is local: the connection broke.
     let broken = std::error::Error::source(status).is_some();
     broken || matches!(status.code(), Code::Unavailable | Code::DeadlineExceeded)
 }
 
-/// An id for a request that changes something; a repeat with it changes nothing more.
+/// A new request id. It makes retries of a change idempotent.
 pub fn request_id() -> String {
     uuid::Uuid::now_v7().to_string()
 }

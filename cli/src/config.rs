@@ -1,4 +1,4 @@
-//! The configuration file: contexts, each a cluster and an identity to meet it with.
+//! The configuration file. Each context names a cluster and the identity to connect with.
 //!
 //! ```toml
 //! current = "default"
@@ -35,7 +35,7 @@ struct File {
     context: BTreeMap<String, Context>,
 }
 
-/// A cluster and how to meet it. The paths are absolute, or relative to the working folder.
+/// The connection settings for a cluster. The paths are absolute, or relative to the working folder.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Context {
@@ -195,7 +195,7 @@ fn pick(file: File, path: &Path, wanted: Option<&str>) -> Result<Context> {
 }
 
 fn default_path() -> Result<PathBuf> {
-    // Set to nothing is not set.
+    // An empty variable counts as unset.
     if let Some(path) = env::var_os("CORDON_CONFIG").filter(|path| !path.is_empty()) {
         return Ok(path.into());
     }

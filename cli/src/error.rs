@@ -11,12 +11,12 @@ use tonic::{Code, Status};
 
 use crate::{exit_codes, output::clean};
 
-/// What ends a command. `what` is a sentence without a full stop; `hint` says how to mend it.
+/// An error that ends a command. `what` is a sentence without a full stop; `hint` suggests a fix.
 #[derive(Debug)]
 pub struct CliError {
     pub what: String,
     pub hint: Option<String>,
-    /// The server's stable word for it, for programs.
+    /// The server's stable error code, for scripts.
     pub server_code: Option<String>,
     /// The approval that the requested change waits for, if any.
     pub approval_id: Option<u64>,
@@ -26,7 +26,7 @@ pub struct CliError {
 /// The server's code for a revoked certificate.
 const REVOKED: &str = "revoked";
 
-/// The largest text file that is read. No coordinator takes as much.
+/// The largest text file that is read. It exceeds what any coordinator accepts.
 const TEXT_BYTES_MAX: u64 = 8 << 20;
 
 pub type Result<T> = std::result::Result<T, CliError>;
@@ -111,7 +111,7 @@ impl CliError {
 
 impl fmt::Display for CliError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // The text can hold what a server or an agent said.
+        // The message can contain untrusted text from a server or an agent.
         write!(f, "error: {}", clean_lines(&self.what))?;
         if let Some(code) = &self.server_code {
             write!(f, "\n  code: {}", clean(code))?;
@@ -123,14 +123,14 @@ impl fmt::Display for CliError {
     }
 }
 
-/// What a coordinator answered, in the terms of the exit codes.
+/// Maps a coordinator's error status to an exit code.
 impl From<Status> for CliError {
     fn from(status: Status) -> CliError {
         // A certificate that the server refuses shows up here, on the first call of a connection.
         if let Some(explained) = certs::tls::explain(&status) {
             return CliError::denied(explained);
         }
-        // A status with a cause was made on this side: no coordinator said it, the connection broke.
+        // A status with a source error is local: the connection broke.
         if let Some(cause) = last_cause(&status) {
             return CliError::new(exit_codes::CONNECTION, format!("the connection broke: {cause}"));
         }

@@ -6,7 +6,7 @@ pub const OK: u8 = 0;
 pub const FAILED: u8 = 1;
 /// The command line is not understood.
 pub const USAGE: u8 = 2;
-/// What was asked for does not exist.
+/// The requested object does not exist.
 pub const NOT_FOUND: u8 = 3;
 /// No coordinator could be reached, or none has a leader.
 pub const CONNECTION: u8 = 4;

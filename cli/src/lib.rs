@@ -12,8 +12,8 @@
 //! | `shape` | the JSON shapes, stable: `docs/json.md` |
 //! | `error`, `exit_codes` | what happened, why, how to mend it, and the code for scripts |
 //!
-//! What is deliberately absent: any state of its own but the configuration file, any trust that the
-//! configuration does not name, and every decision: the cluster makes those.
+//! By design, the command keeps no state but its configuration file, and trusts only the roots named there. The cluster
+//! makes all decisions.
 
 mod args;
 mod client;
@@ -33,7 +33,7 @@ use clap::{CommandFactory, Parser};
 
 use crate::args::Cli;
 
-/// Runs the command line of this process and says how it ended.
+/// Runs the command line of this process and returns the exit code.
 pub fn main() -> ExitCode {
     if let Some(code) = hidden() {
         return code;
@@ -41,8 +41,7 @@ pub fn main() -> ExitCode {
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
         Err(problem) => {
-            // clap prints help to standard output and problems to standard error; when even that fails, the
-            // exit code still tells.
+            // clap prints help to standard output and errors to standard error. If that fails, the exit code remains.
             let _ = problem.print();
             return ExitCode::from(if problem.use_stderr() {
                 exit_codes::USAGE
@@ -65,9 +64,9 @@ pub fn command() -> clap::Command {
     Cli::command()
 }
 
-/// The other programs that this executable is, under hidden first arguments: the child processes of the agent and of the rule
-/// compiler, the helpers of a test bed, and the agent and the coordinator themselves. None: it is none of them. An executable that
-/// starts a test bed must call this first: some of these programs need that no thread has been started.
+/// Runs the program that a hidden first argument selects: a child process of the agent or the rule compiler, a test bed
+/// helper, the agent, or the coordinator. None: the argument selects none. An executable that starts a test bed must
+/// call this first, because some of these programs need a single-threaded process.
 pub fn hidden() -> Option<ExitCode> {
     #[cfg(feature = "demo")]
     if let Some(code) = demo::hidden() {

@@ -1,6 +1,6 @@
-//! Finds a coordinator that can serve. One that is gone, frozen, without a leader or ill is left at once for the next.
+//! Finds a coordinator that can serve. Unreachable, frozen, leaderless and unhealthy members are skipped at once.
 //!
-//! Whoever is asked only says how it is: nothing that changes anything is sent before one member is chosen.
+//! Only status requests are sent until one member is chosen.
 
 use std::time::Duration;
 
@@ -23,9 +23,9 @@ use crate::{
 const HEAD_START: Duration = Duration::from_millis(300);
 /// How long an endpoint may take in all, when there is no better one.
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
-/// How long a better member is waited for when one has answered that cannot serve.
+/// How long to wait for a better member after a reply from one that cannot serve.
 const BETTER_WITHIN: Duration = Duration::from_secs(1);
-/// How often the connection is tested, and how long the answer may take: a member that freezes is left for the next.
+/// The keepalive interval and timeout, which detect a frozen member.
 const KEEPALIVE: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(3));
 
 /// A member that answers.
@@ -33,12 +33,12 @@ pub struct Member {
     /// Its place in the list of endpoints.
     pub at: usize,
     pub api: Api,
-    /// What it said of itself; None: it refuses to, or was not asked.
+    /// The member's status. None: it refused the request, or was not asked.
     pub status: Option<StatusReply>,
 }
 
 impl Member {
-    /// It has a leader, and what it tells is up to date.
+    /// Whether the member has a leader and is up to date.
     pub fn can_serve(&self) -> bool {
         let status = self.status.as_ref();
         status.is_none_or(|status| !status.leader_id.is_empty() && !status.stale)
@@ -48,14 +48,14 @@ impl Member {
 /// Why an endpoint cannot be used.
 pub struct Unusable {
     pub error: CliError,
-    /// It may be usable a moment later.
+    /// Whether the failure may be transient.
     pub passes: bool,
 }
 
-/// The first member that can serve, from the endpoint `first` on; else one that answers at least.
+/// Finds the first member that can serve, starting at endpoint `first`. Falls back to any member that replies.
 ///
 /// # Errors
-/// Why no endpoint can be used: what a coordinator says of itself, before that another one is not there.
+/// No endpoint is usable. An error from a coordinator takes precedence over a connection failure.
 pub async fn find(endpoints: &[String], first: usize, tls: &ClientTls) -> Result<Member, Unusable> {
     let mut waiting = (0..endpoints.len()).map(|n| (first + n) % endpoints.len());
     let mut asked = FuturesUnordered::new();
@@ -101,7 +101,7 @@ pub async fn find(endpoints: &[String], first: usize, tls: &ClientTls) -> Result
     }
 }
 
-/// What a call that failed on the way means, once TLS has been asked whether the server refused this certificate.
+/// Converts a failed call to an error. Checks with the TLS layer whether the server refused this certificate.
 pub fn judge(tls: &ClientTls, status: Status) -> CliError {
     match tls.refusal() {
         Some(why) if is_transient(&status) => CliError::denied(why),
@@ -126,7 +126,7 @@ async fn ask(endpoints: &[String], at: usize, tls: &ClientTls) -> Result<Member,
             })?;
         let mut api =
             OperatorServiceClient::new(channel).max_decoding_message_size(proto::limits::ANSWER_BYTES_MAX);
-        // Where there is no choice, the question itself is the best one.
+        // With a single endpoint there is nothing to choose, so skip the status request.
         let status = match endpoints.len() {
             1 => None,
             _ => match api.status(StatusRequest {}).await {

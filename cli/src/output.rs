@@ -1,4 +1,4 @@
-//! What is printed: tables for people, JSON for programs, and nothing in either that drives a terminal.
+//! Prints tables for people and JSON for programs, both without terminal control characters.
 //!
 //! A command makes both forms of its answer and `Output` picks. Text from the cluster may have come from a
 //! hostile endpoint, so every control and direction character is shown escaped.
@@ -13,11 +13,11 @@ use crate::{
     exit_codes,
 };
 
-/// Between two columns.
+/// The gap between two columns.
 const GAP: u16 = 2;
-/// Before the second line of a row, and those below it.
+/// The indent of a row's continuation lines.
 const INDENT: u16 = 4;
-/// So much of a word stays on one line, where a column wraps: ids and hashes are copied from there.
+/// Words up to this length are never wrapped, so that ids and hashes can be copied.
 const WORD_MAX: usize = 64;
 
 /// The form of the answer.
@@ -31,7 +31,7 @@ pub enum Format {
     Jsonl,
 }
 
-/// Where answers go and how.
+/// The output settings of a command.
 #[derive(Clone, Copy, Debug)]
 pub struct Output {
     pub format: Format,
@@ -171,7 +171,7 @@ fn on_several_lines(header: &[String], rows: &[Vec<String>], least: &[u16], widt
             table.add_row(cells);
             for (at, column) in table.column_iter_mut().enumerate() {
                 column.set_padding((0, GAP));
-                // The last one has all that is left.
+                // The last column gets the remaining width.
                 let own = match line.start + at + 1 == line.end {
                     true => {
                         let before: u16 = least[line.start..line.start + at].iter().sum();
@@ -200,7 +200,7 @@ pub fn plural(count: u32, one: &str) -> String {
     }
 }
 
-/// Says a line on standard error. A reader that has gone does not want to hear it.
+/// Prints a line on standard error. A closed pipe is ignored.
 pub fn tell(text: impl std::fmt::Display) {
     let _ = writeln!(io::stderr(), "{text}");
 }
@@ -218,7 +218,7 @@ pub fn clean(text: &str) -> String {
     clean
 }
 
-/// JSON that is safe to look at: what serde leaves as it is but a terminal would obey is written `\uXXXX`.
+/// Formats JSON safely for a terminal. Control characters that serde leaves unescaped are written as `\uXXXX`.
 fn json_text(value: &Value, pretty: bool) -> String {
     // Serialising a Value cannot fail: its keys are strings.
     let text = if pretty {

@@ -6,7 +6,7 @@
 use proto::v1;
 use serde_json::{Value, json};
 
-/// JSON text as a value; text that is none stays text, and nothing is null.
+/// Parses JSON text. Invalid JSON stays a string, and empty text becomes null.
 pub fn parsed(text: &str) -> Value {
     if text.is_empty() {
         return Value::Null;
@@ -14,7 +14,7 @@ pub fn parsed(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_else(|_| Value::String(text.to_owned()))
 }
 
-/// `problems`: of any member, in words.
+/// The cluster's status. `problems` describes the problems of all members.
 pub fn status(status: &v1::StatusReply, problems: &[String]) -> Value {
     json!({
         "cluster_id": status.cluster_id, "trust_domain": status.trust_domain, "node_id": status.node_id,
@@ -154,7 +154,7 @@ fn planned_step(step: &v1::PlannedStep) -> Value {
     })
 }
 
-/// Hosts to which a step does not come.
+/// The hosts that a step leaves out.
 fn left_out(left_out: &v1::LeftOut) -> Value {
     json!({"reason": left_out.reason, "hosts": left_out.hosts, "agent_ids": left_out.agent_ids})
 }

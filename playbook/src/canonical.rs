@@ -10,7 +10,7 @@ pub fn canonical_json(value: &Value) -> String {
     text
 }
 
-/// The same value with its keys in order, where the map that holds them keeps one.
+/// A copy of the value with sorted keys, for builds whose maps keep insertion order.
 pub fn sorted(value: &Value) -> Value {
     match value {
         Value::Object(entries) => {

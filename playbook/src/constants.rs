@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::eval::{self, Fact, Facts};
 use crate::manifest::{Expression, Kind, OnFailure, Over, Step, Template};
 
-/// What a step reads below `config` without asking for it (`has`), and is not there: `config.firewalls`, each once.
+/// The missing `config` paths, such as `config.firewalls`, that a step reads without a `has` guard.
 pub fn missing_constants(step: &Step, config: &Value) -> BTreeSet<String> {
     let mut missing = BTreeSet::new();
     let mut look = |expression: &Expression, asked: &Facts| {
@@ -23,7 +23,7 @@ pub fn missing_constants(step: &Step, config: &Value) -> BTreeSet<String> {
         Some(parsed)
     };
     let reads_any = |expression: &&Expression| expression.0.contains("config");
-    // What the step's condition asks for is there wherever the rest is evaluated.
+    // A `has` in the step's condition guards all its other expressions.
     let when = step.when.as_ref().filter(reads_any);
     let when = when.and_then(|when| look(when, &Facts::new()));
     let asked = when.map_or(Facts::new(), |when| eval::implied(&when, true));
@@ -33,7 +33,7 @@ pub fn missing_constants(step: &Step, config: &Value) -> BTreeSet<String> {
     missing
 }
 
-/// The path as far as to the first name that is not there.
+/// The path up to its first missing name.
 fn absent<'p>(path: &'p [String], config: &Value) -> Option<&'p [String]> {
     let (_, names) = path.split_first().filter(|(root, _)| *root == "config")?;
     let mut value = config;

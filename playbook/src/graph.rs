@@ -1,8 +1,8 @@
 //! A picture of a playbook: its steps and what they wait for, as a Mermaid flowchart or as SVG.
 //!
-//! Mermaid (<https://mermaid.js.org/syntax/flowchart.html>) is what code hosts and wikis draw by themselves; the SVG is
-//! drawn here (`layout`, `svg`), for reports and browsers. Everything that a playbook says is escaped; a label can
-//! neither end itself nor become markup.
+//! Code hosts and wikis render Mermaid (<https://mermaid.js.org/syntax/flowchart.html>) themselves. The SVG is drawn
+//! here (`layout`, `svg`), for reports and browsers. All playbook text is escaped, so it cannot break out of a label or
+//! become markup.
 
 mod layout;
 mod shown;
@@ -44,7 +44,7 @@ fn draw(
     for step in &steps {
         for &(needed, state) in &step.needs {
             let needed = &steps[needed];
-            // A plain need is the usual way; the others are told apart by word and by line.
+            // Needs other than success get a label and their own line style.
             let arrow = match state {
                 NeedState::Succeeded => "-->",
                 NeedState::Done => "-.->|done|",
@@ -81,7 +81,7 @@ fn draw(
     Ok(())
 }
 
-/// Ends and states of a step with the colours of their ground and their text: on light and on dark paper.
+/// The background and text colour for each step status. They work on light and dark pages.
 const COLOURS: &[(&str, &str, &str)] = &[
     ("succeeded", "#2e7d32", "#fff"),
     ("undone", "#00838f", "#fff"),
@@ -93,12 +93,12 @@ const COLOURS: &[(&str, &str, &str)] = &[
     ("running", "#1565c0", "#fff"),
 ];
 
-/// Apart from the words of Mermaid, such as `end`, which cannot be the id of a node.
+/// A node id that cannot collide with Mermaid's keywords, such as `end`.
 fn id(step: &Shown<'_>) -> String {
     format!("s_{}", step.name)
 }
 
-/// What is said of a step, line by line, not escaped yet. The first is its name.
+/// The unescaped lines of a step's label. The first is its name.
 fn lines(step: &Step) -> Vec<String> {
     let mut lines = vec![step.name.clone()];
     lines.push(match &step.kind {
@@ -158,7 +158,7 @@ fn cut(condition: &str) -> String {
     }
 }
 
-/// Letters, digits and what is harmless stay; everything else becomes an entity of Mermaid's, by its number.
+/// Replaces all but letters, digits and harmless characters by Mermaid's numeric entities.
 fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
@@ -204,7 +204,7 @@ finally:
         let drawn = mermaid(&manifest, &Loops::default(), |step| match step {
             "end" | "cut" => Some("succeeded".to_owned()),
             "again" => Some("skipped".to_owned()),
-            // A status that nobody knows yet has no colour.
+            // An unrecognised status has no colour.
             "report" => Some("paused".to_owned()),
             _ => None,
         });

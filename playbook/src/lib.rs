@@ -12,8 +12,8 @@
 //! - [`YaraRules`]: the rules that a playbook scans with, for whoever compiles them.
 //! - [`yaml`], [`nearest`]: YAML reading and spelling hints, also for the test files of a playbook.
 //!
-//! Absent on purpose: clocks, files, randomness, and text templates over results. What a host returned is a
-//! value; nothing here ever parses it.
+//! By design there are no clocks, files, randomness, or text templates over results. A host's output is a value, and is
+//! never parsed here.
 
 mod bind;
 pub mod cacao;

@@ -1,5 +1,5 @@
-//! The loops of a playbook as people wrote them. A manifest has the steps of each of their rounds instead, under names that
-//! nobody wrote (docs/adr/0023-loops-are-unrolled.md).
+//! The loops of a playbook as written. A manifest has only their unrolled steps, under generated names
+//! (docs/adr/0023-loops-are-unrolled.md).
 
 use std::collections::BTreeMap;
 
@@ -10,23 +10,23 @@ pub struct Loops {
     by_name: BTreeMap<String, Unrolled>,
 }
 
-/// One of them.
+/// One loop.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Loop {
-    /// It ends after as many.
+    /// The most rounds that the loop runs.
     pub rounds_max: u32,
-    /// While this holds; with the loop's own `when`, where it has one.
+    /// The `while` condition, with the loop's own `when` if it has one.
     pub condition: String,
 }
 
 /// A step that a loop was unrolled to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unrolled {
-    /// The loop.
+    /// The loop's name.
     pub of: String,
-    /// From 1.
+    /// The round, counted from 1.
     pub round: u32,
-    /// The step of the loop's body; None: it asks whether the round is made.
+    /// The step of the loop's body. None: this step decides whether the round runs.
     pub body: Option<String>,
 }
 
@@ -49,13 +49,13 @@ impl Loops {
         self.loops.get(name)
     }
 
-    /// What a step of the manifest is in its loop; None: it was written as it is, or gathers what a loop came to.
+    /// The loop and round of a manifest step. None: the step is not unrolled, or it gathers a loop's output.
     pub fn find(&self, step: &str) -> Option<&Unrolled> {
         self.by_name.get(step)
     }
 
-    /// Whether a step of the manifest is shown where each step is to be there once: not those of later rounds, nor what
-    /// gathers them. The first question of a loop stands for the loop.
+    /// Whether a manifest step appears in views that show each step once. Later rounds and the gathering step do not.
+    /// The first round's condition represents the loop.
     pub fn is_shown(&self, step: &str) -> bool {
         match self.find(step) {
             Some(unrolled) => unrolled.round == 1,
@@ -63,12 +63,12 @@ impl Loops {
         }
     }
 
-    /// The positions of the steps that do what this one was written for: of a loop those of its body, in all rounds.
+    /// The positions of the steps that a written step stands for. For a loop, these are its body steps in all rounds.
     pub(crate) fn meant_by(&self, step: usize, names: &[String]) -> Vec<usize> {
         if self.get(&names[step]).is_none() {
             return vec![step];
         }
-        // What gathers a loop stands right behind its rounds.
+        // A loop's gathering step directly follows its rounds.
         let is_made = |at: &usize| self.find(&names[*at]).is_some_and(|made| made.of == names[step]);
         let rounds = (0..step).rev().take_while(is_made);
         let mut steps: Vec<usize> = rounds
@@ -78,12 +78,12 @@ impl Loops {
         steps
     }
 
-    /// Nobody wrote this name.
+    /// Whether unrolling generated this name.
     pub(crate) fn is_unrolled(&self, name: &str) -> bool {
         self.by_name.contains_key(name)
     }
 
-    /// The step is of a round behind the first one.
+    /// Whether the step belongs to a round after the first.
     pub(crate) fn is_later_round(&self, name: &str) -> bool {
         self.by_name.get(name).is_some_and(|unrolled| unrolled.round > 1)
     }
@@ -104,7 +104,7 @@ impl Loops {
         written
     }
 
-    /// The steps that can be named by a step, or at the top, as they were written.
+    /// The written step names that `reader`, or the top level, can refer to.
     pub(crate) fn known_to<'a>(&'a self, reader: Option<&str>, names: &'a [String]) -> Vec<&'a str> {
         let own = reader.and_then(|reader| self.by_name.get(reader));
         let mut known = Vec::new();
@@ -127,7 +127,7 @@ impl Loops {
         known
     }
 
-    /// A text, as an expression or a message, in which steps have the names that they were written with.
+    /// Replaces unrolled step names in an expression or a message by their written names.
     pub fn text(&self, text: String) -> String {
         if self.by_name.is_empty() {
             return text;
@@ -141,7 +141,7 @@ impl Loops {
         written
     }
 
-    /// The first name of a loop's own making that an expression reads as a step.
+    /// The first generated step name that an expression reads.
     pub(crate) fn read_by<'a>(&self, source: &'a str) -> Option<&'a str> {
         if self.by_name.is_empty() {
             return None;
@@ -155,7 +155,7 @@ impl Loops {
 }
 
 impl Unrolled {
-    /// Where all steps of a playbook stand beside each other, those of a loop are named with it: `poll.look`.
+    /// The step's name qualified by its loop, such as `poll.look`.
     pub fn whole_name(&self) -> String {
         match &self.body {
             Some(body) => format!("{}.{body}", self.of),

@@ -32,17 +32,17 @@ pub use self::trigger::{Dedupe, Trigger, TriggerOn};
 /// The number is in the manifest's hash, by which runs and published playbooks name it: to keep that hash stable, a playbook
 /// compiles to the lowest format that has all of its features.
 pub const FORMAT: u32 = 6;
-/// Without a `notify` that goes over items.
+/// The format for playbooks without a `notify` over items.
 pub const FORMAT_COUNTED: u32 = 5;
-/// Also without a `retry`, without groups of tasks that are asked one by one whether they are skipped, and without steps that wait
-/// for all hosts of others over the same ones.
+/// The format for playbooks that also have no `retry`, no task groups with a per-task condition, and no step that waits
+/// for all hosts of another step on the same set.
 pub const FORMAT_PROBED: u32 = 4;
-/// Also without a probe.
+/// The format for playbooks that also have no probe.
 pub const FORMAT_FOLLOWED: u32 = 3;
-/// Also without steps that follow others host by host.
+/// The format for playbooks that also have no step that follows another host by host.
 pub const FORMAT_WHOLE: u32 = 2;
 
-/// Steps of one run, `finally` included.
+/// The most steps of one run, `finally` included.
 pub const STEPS_MAX: usize = 1_000;
 /// The deepest nesting of child runs, not counting the root run.
 pub const DEPTH_MAX: u32 = 16;
@@ -50,7 +50,7 @@ pub const DEPTH_MAX: u32 = 16;
 /// A compiled playbook.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Manifest {
-    /// [`FORMAT`] at the time of compiling, or an older one that says the same.
+    /// [`FORMAT`] at compile time, or an older format that can express the playbook.
     pub format: u32,
     /// `[a-z0-9-]{1,63}`.
     pub playbook: String,
@@ -61,14 +61,14 @@ pub struct Manifest {
     /// The triggers that start the playbook.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub triggers: Vec<Trigger>,
-    /// By name.
+    /// The declared inputs, by name.
     pub inputs: BTreeMap<String, Input>,
     /// Bounds of the whole run.
     pub limits: Limits,
     /// Named sets of hosts, resolved when the run is planned, then frozen.
     pub targets: BTreeMap<String, TargetSet>,
-    /// In the order of the text. `needs` refer to positions in this list; a step's number in a task key
-    /// is its position here, with `finally` counted on behind.
+    /// The steps in source order. `needs` and task keys refer to positions in this list. The numbers of `finally`
+    /// continue after it.
     pub steps: Vec<Step>,
     /// Always run, one after another, when no step is left; cannot fail the run.
     pub finally: Vec<Step>,
@@ -85,7 +85,7 @@ impl Manifest {
         hex::encode(Sha256::digest(bytes))
     }
 
-    /// The step with this number: `steps` first, `finally` counted on behind.
+    /// The step with this number. `steps` are numbered first, then `finally`.
     pub fn step(&self, number: u16) -> Option<&Step> {
         let number = usize::from(number);
         self.steps

@@ -10,7 +10,7 @@ pub fn nearest<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str>) ->
         .map(|(_, candidate)| candidate)
 }
 
-/// The candidates that are as near as [`nearest`] asks for, the nearest first, at most so many.
+/// Up to `max` candidates within the distance that [`nearest`] allows, the nearest first.
 pub fn all_near<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str>, max: usize) -> Vec<&'a str> {
     let near = candidates
         .into_iter()
@@ -24,7 +24,7 @@ pub fn all_near<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str>, m
         .collect()
 }
 
-/// How a hint begins where no name is near.
+/// The prefix of a hint that lists all candidates.
 pub(crate) const LISTED: &str = "there is: ";
 
 /// A hint that names the nearest candidate, or lists them all.

@@ -1,13 +1,13 @@
-//! What is wrong with a playbook, where, and how to mend it.
+//! Errors and warnings in a playbook, with their positions and suggested fixes.
 
 use std::fmt;
 
 /// A place in the text, from line 1 and column 1 (in characters).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
-    /// 0: nowhere in particular.
+    /// The line. 0: no particular position.
     pub line: u32,
-    /// Of the first character.
+    /// The column of the first character.
     pub column: u32,
 }
 
@@ -16,15 +16,15 @@ pub struct Place {
 pub struct Problem {
     /// Stable: `E0xxx`, or `W0xxx` for a warning; [`crate::explain`] says what it means.
     pub code: &'static str,
-    /// Where.
+    /// The position in the text.
     pub place: Place,
-    /// What, and why.
+    /// The problem and its reason.
     pub message: String,
-    /// How to mend it; empty where nothing can be proposed.
+    /// A suggested fix. Empty if there is none.
     pub hint: String,
 }
 
-/// All that is wrong with one text, and what is only worth a look beside it. Its display shows each with its line.
+/// All errors and warnings of one text. Its display shows each with its line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problems {
     /// Sorted by place; never empty.
@@ -78,12 +78,12 @@ impl fmt::Display for Problems {
 }
 
 impl Problem {
-    /// A playbook with it is valid.
+    /// Whether the problem is a warning, which leaves the playbook valid.
     pub fn is_warning(&self) -> bool {
         self.code.starts_with('W')
     }
 
-    /// What it says in one line, without how grave it is.
+    /// The problem in one line, without its severity.
     pub fn in_line(&self) -> String {
         let (Place { line, column }, message) = (self.place, clean(&self.message));
         format!("{message} (line {line}, column {column}; {})", self.code)

@@ -1,7 +1,7 @@
 //! When a schedule is due: five fields of cron in a time zone.
 //!
-//! Where clocks change it goes as in Vixie cron. A time of the day that is left out comes when the clocks have changed, and
-//! one that comes twice is taken once; what goes by `*`, by ranges or steps follows the clock as it is.
+//! Clock changes are handled as in Vixie cron. A fixed time that is skipped fires right after the change, and one that
+//! repeats fires once. Fields with `*`, ranges or steps follow the wall clock.
 
 use chrono::DateTime;
 use chrono_tz::Tz;
@@ -9,10 +9,10 @@ use croner::Cron;
 use croner::errors::CronError;
 use croner::parser::{CronParser, Seconds};
 
-/// A schedule that can be asked for its times.
+/// A parsed schedule.
 #[derive(Clone, Debug)]
 pub struct Schedule {
-    /// It is due whenever one of these is.
+    /// The schedule is due whenever one of these is.
     any: Vec<Cron>,
     zone: Tz,
 }
@@ -21,7 +21,7 @@ impl Schedule {
     /// Minute, hour, day of month, month, day of week; an IANA name of a time zone.
     ///
     /// # Errors
-    /// What is wrong with either, for people.
+    /// A message that explains the invalid expression or time zone.
     pub fn parse(cron: &str, time_zone: &str) -> Result<Schedule, String> {
         let fields: Vec<&str> = cron.split_whitespace().collect();
         let &[minutes, hours, ref days @ ..] = fields.as_slice() else {
@@ -35,7 +35,7 @@ impl Schedule {
             .map_err(|_| format!("{time_zone:?} is no time zone: write it as in Europe/Zurich, or UTC"))?;
         let days = days.join(" ");
         let parser = CronParser::builder().seconds(Seconds::Disallowed).build();
-        // Whole first: an error tells of what is written.
+        // Parse the whole expression first, so that an error refers to the text as written.
         let whole = parser
             .parse(&fields.join(" "))
             .map_err(|error| what_is_wrong(&parser, &fields, error))?;
@@ -53,7 +53,7 @@ impl Schedule {
         }
     }
 
-    /// The first time behind this one, both in milliseconds since 1970; None: never again.
+    /// The next due time after `ms`, both in milliseconds since 1970. None: there is none.
     pub fn next_after(&self, ms: i64) -> Option<i64> {
         let from = DateTime::from_timestamp_millis(ms)?.with_timezone(&self.zone);
         let next = |cron: &Cron| cron.find_next_occurrence(&from, false).ok();
@@ -64,7 +64,8 @@ impl Schedule {
 
 const FIELDS: &str = "it has five fields: minute, hour, day of month, month, day of week";
 
-/// Each time, where both fields are numbers or lists of numbers: one alone is known as a time of the day.
+/// Every pair of minute and hour, if both fields are numbers or lists. The cron library treats only a single pair as a
+/// fixed time of day.
 fn times_of_day<'a>(minutes: &'a str, hours: &'a str) -> Option<impl Iterator<Item = (&'a str, &'a str)>> {
     let is_list = |field: &str| field.bytes().all(|byte| byte.is_ascii_digit() || byte == b',');
     let times = move || {
@@ -75,7 +76,7 @@ fn times_of_day<'a>(minutes: &'a str, hours: &'a str) -> Option<impl Iterator<It
     (is_list(minutes) && is_list(hours)).then(times)
 }
 
-/// Names the field that cannot be read by itself, if one cannot.
+/// Describes a parse error, naming the invalid field if one fails by itself.
 fn what_is_wrong(parser: &CronParser, fields: &[&str], error: CronError) -> String {
     let names = [
         ("minute", "0 to 59"),
@@ -177,7 +178,7 @@ mod tests {
             times("30 2 * * *", forth, 2),
             ["2027-03-28T01:00:00Z", "2027-03-29T00:30:00Z"]
         );
-        // Every half an hour is every half an hour.
+        // An interval keeps its length across a clock change.
         assert_eq!(
             times("*/30 * * * *", "2027-10-31T00:10:00Z", 4),
             [

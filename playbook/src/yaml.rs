@@ -1,4 +1,4 @@
-//! YAML to a tree in which every node knows its place.
+//! Parses YAML into a tree with source positions.
 
 mod cut;
 mod plain;
@@ -13,25 +13,25 @@ use serde_saphyr::Error;
 
 use crate::problem::{Place, Problem};
 
-/// Nodes of one text: a playbook of a few hundred steps has a few thousand.
+/// The most nodes in one text. A playbook of a few hundred steps has a few thousand.
 const NODES_MAX: usize = 50_000;
-/// Nesting of one text.
+/// The deepest nesting in one text.
 const DEPTH_MAX: usize = 32;
-/// `*name` in one text.
+/// The most aliases (`*name`) in one text.
 const ALIASES_MAX: usize = 256;
-/// `&name` in one text.
+/// The most anchors (`&name`) in one text.
 const ANCHORS_MAX: usize = 64;
 
 /// A node and its place.
 #[derive(Clone, Debug)]
 pub struct Node {
-    /// Of its first character.
+    /// The position of the first character.
     pub place: Place,
-    /// What stands there.
+    /// The node's value.
     pub data: Data,
 }
 
-/// What a node holds.
+/// The value of a node.
 #[derive(Clone, Debug)]
 pub enum Data {
     /// Nothing.
@@ -42,7 +42,7 @@ pub enum Data {
     Int(i64),
     /// Another number.
     Float(f64),
-    /// Everything else that is one value.
+    /// Any other scalar.
     Text(String),
     /// Its items.
     List(Vec<Node>),
@@ -53,7 +53,7 @@ pub enum Data {
 /// A map's key and its place.
 #[derive(Clone, Debug)]
 pub struct Key {
-    /// Of its first character.
+    /// The position of the first character.
     pub place: Place,
     /// The key itself.
     pub name: String,
@@ -62,7 +62,7 @@ pub struct Key {
 /// Reads one document.
 ///
 /// # Errors
-/// What makes it no YAML, or more than a text may be.
+/// The text is not valid YAML, or exceeds a limit.
 pub fn read(text: &str) -> Result<Node, Box<Problem>> {
     let raw = parse(text).map_err(|error| {
         let place = error.location().map_or(Place { line: 1, column: 1 }, |at| Place {
@@ -97,8 +97,8 @@ fn parse(text: &str) -> Result<Spanned<Raw>, Error> {
     serde_saphyr::from_str_with_options(text, options)
 }
 
-/// What is wrong and, where that follows from its kind, how to mend it. Of the reader's own words only those about the syntax are kept: the others
-/// speak of its options.
+/// The message and, if known, the fix for a parser error. Only syntax errors keep the parser's wording, because its
+/// other messages refer to its options.
 fn in_words(error: &serde_saphyr::Error) -> (String, Option<&'static str>) {
     use serde_saphyr::budget::BudgetBreach;
     let mut inner = error.without_snippet();
@@ -135,7 +135,7 @@ fn in_words(error: &serde_saphyr::Error) -> (String, Option<&'static str>) {
     (message, Some(hint))
 }
 
-/// The reader's own words, with the place.
+/// The parser's own message, with the position.
 fn said(error: &Error) -> String {
     let whole = error.to_string();
     let first = whole.lines().next().unwrap_or("not YAML");
@@ -167,7 +167,7 @@ impl Node {
         }
     }
 
-    /// The same without places.
+    /// The value as JSON, without positions.
     pub fn to_json(&self) -> Value {
         match &self.data {
             Data::Null => Value::Null,

@@ -21,7 +21,7 @@ const EVIDENCE: &str = "sha256:";
 /// Rules that a step scans with.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct YaraRules {
-    /// What the step gives as `rules`: their text, or `sha256:HEX` of evidence that has it.
+    /// The step's `rules` parameter: the text, or `sha256:HEX` of evidence that contains it.
     pub text: String,
     /// The step, as it is written.
     pub step: String,
@@ -31,8 +31,8 @@ impl YaraRules {
     /// The submission under which `cordon` stores long sets of rules.
     pub const SUBMISSION: &str = "yara-rules";
 
-    /// The rules of every step for which these values are enough, each text once. Steps that these values skip
-    /// scan with nothing. `config`: the cluster's constants, where they are known.
+    /// The distinct rule texts that can be rendered from these values. Steps that the values skip are ignored. `config`
+    /// has the cluster's constants, if they are known.
     pub fn of(manifest: &Manifest, loops: &Loops, inputs: &Value, config: Option<&Value>) -> Vec<YaraRules> {
         let mut scope = Scope::new();
         scope.bind("inputs", inputs);
@@ -52,7 +52,7 @@ impl YaraRules {
                 .when
                 .as_ref()
                 .is_some_and(|when| scope.test(when) == Ok(false));
-            // What cannot be rendered yet depends on the run.
+            // Rules that cannot be rendered yet depend on the run.
             let Ok(Value::String(text)) = scope.render(rules) else {
                 continue;
             };
@@ -80,7 +80,7 @@ impl YaraRules {
         rules
     }
 
-    /// The inputs that steps scan with as they are. Their texts may be long: evidence can be named in their place.
+    /// The inputs that are passed unchanged as rules. A long text may be replaced by a reference to evidence.
     pub fn inputs(manifest: &Manifest) -> BTreeSet<&str> {
         manifest.inputs_passed_to(SCAN.0, SCAN.1)
     }
@@ -95,8 +95,8 @@ impl YaraRules {
         self.text.strip_prefix(EVIDENCE)
     }
 
-    /// What is wrong with these rules, as a problem of the playbook: at its place in the playbook's text where the
-    /// rules are written there. `line` and `column` count from 1 within the rules.
+    /// Converts an error in these rules to a playbook problem, at its position if the rules are inline. `line` and
+    /// `column` count from 1 within the rules.
     pub fn problem(&self, playbook: &str, line: u32, column: u32, message: &str) -> Problem {
         let place = yaml::read(playbook)
             .ok()
@@ -163,8 +163,8 @@ fn find(node: &Node, wanted: &str) -> Option<Place> {
     }
 }
 
-/// The place in the playbook of a place in a text that begins at `start`. Only a text that stands there line by line, as in a
-/// `|` block or on one line, has such a place; of the others it is where they begin.
+/// Maps a position within a text that begins at `start` to the playbook. This needs text that appears line by line, as
+/// in a `|` block or on one line. Otherwise the result is `start`.
 fn place_within(playbook: &str, start: Place, text: &str, within: Place) -> Place {
     let rows: Vec<&str> = playbook.lines().collect();
     // A block begins on the line below its `|`.

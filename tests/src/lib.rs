@@ -1,3 +1,3 @@
-//! What the tests share. `sim` is a whole cluster with its disks, network and agents in one deterministic world.
+//! Shared test support. `sim` simulates a whole cluster deterministically, with its disks, network and agents.
 
 pub mod sim;

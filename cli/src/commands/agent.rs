@@ -17,10 +17,10 @@ use crate::{
     shape,
 };
 
-/// Agents in one answer; the list goes on page by page.
+/// Agents per page.
 const PAGE: u32 = 500;
 
-/// Runs that isolate a host and are named.
+/// The most isolating runs that are named for one host.
 const RUNS_NAMED_MAX: usize = 5;
 
 pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8> {
@@ -119,7 +119,7 @@ async fn start(out: Output, client: &mut Client, asked: PlanArgs, confirm: bool)
     super::run::start(out, client, start).await
 }
 
-/// The ids that wait for an admin's word, once a person has said that they are the hosts of those names.
+/// Returns the ids of unconfirmed agents, after the operator confirms that the hosts are who they claim to be.
 async fn unconfirmed(client: &mut Client, is_confirmed: bool) -> Result<Vec<String>> {
     let agents = all(client, false, false).await?;
     let waiting = agents
@@ -229,7 +229,7 @@ async fn list(out: Output, client: &mut Client, online_only: bool, isolated_only
 pub fn isolated(agent: &v1::Agent, now_ms: u64) -> Option<String> {
     let left_ms = agent.isolation.as_ref()?.until_ms.saturating_sub(now_ms);
     let left = match left_ms {
-        // Nobody looks at the rules of a host without its agent, and one that is off counts no time.
+        // The time left is unknown: only the agent checks the rules, and no time counts while a host is off.
         _ if !agent.online => "when last seen".to_owned(),
         0 => "0s".to_owned(),
         60_000.. => catalogue::format_duration(left_ms / 60_000 * 60_000),
@@ -252,7 +252,7 @@ async fn get(client: &mut Client, id: &str) -> Result<v1::Agent> {
         .await
 }
 
-/// Who isolated a host, and why: the runs that want it, in words. A run that is not kept any more is named by its id.
+/// Describes the runs that hold a host isolated: who started each, and why. A pruned run is shown by its id.
 async fn isolating_runs(client: &mut Client, agent: &v1::Agent) -> Vec<String> {
     let ids = agent.isolation.iter().flat_map(|isolation| &isolation.run_ids);
     let mut runs = Vec::new();
@@ -323,7 +323,7 @@ fn show(out: Output, agent: &v1::Agent, isolating: &[String]) -> Result<()> {
     out.one(&text, &shape::agent(agent))
 }
 
-/// Whose word the id is, where that is to be mended; otherwise empty.
+/// A hint to confirm an id that the host chose itself. Empty for a confirmed id.
 fn id_chosen_by(agent: &v1::Agent) -> String {
     match agent.unconfirmed {
         true => format!(
@@ -356,7 +356,7 @@ async fn split(out: Output, client: &mut Client, request: SplitAgentRequest) -> 
 /// The RPC replaces all labels, so what is there already is read first.
 async fn label(client: &mut Client, id: String, changes: &[String]) -> Result<v1::Agent> {
     let agent = get(client, &id).await?;
-    // What only finds a host to look at it must not change it: the server is asked for the name that was typed.
+    // A loose match may show a host but must not change it, so the request uses the name as it was typed.
     let mut labels = agent.labels;
     for change in changes {
         match (change.split_once('='), change.strip_suffix('-')) {

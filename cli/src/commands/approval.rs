@@ -1,4 +1,4 @@
-//! `approval list|show|approve|deny|answer|watch`: what waits for people, in words, and their answers.
+//! `approval list|show|approve|deny|answer|watch`: shows and answers approval requests.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use crate::{
     shape,
 };
 
-/// Approvals in one answer.
+/// Approvals per page.
 const PAGE: u32 = 200;
 /// How long a watch looks for a node that answers.
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -51,14 +51,14 @@ pub fn report_waiting(out: Output, mut error: CliError) -> Result<u8> {
     Err(error)
 }
 
-/// An approval with those of its tasks, from this item on, that one answer holds.
+/// Fetches an approval with one page of its tasks, starting at `from_item`.
 async fn get(client: &mut Client, id: u64, from_item: u32) -> Result<v1::Approval> {
     client
         .call(async |mut api| api.get_approval(GetApprovalRequest { id, from_item }).await)
         .await
 }
 
-/// An approval with all of its tasks: nobody can approve what he is not shown.
+/// Fetches an approval with all of its tasks, because approvers must see everything that they approve.
 async fn whole(client: &mut Client, id: u64) -> Result<v1::Approval> {
     let mut approval = get(client, id, 0).await?;
     while let Some(last) = approval.tasks.last().map(|task| task.item)
@@ -69,7 +69,7 @@ async fn whole(client: &mut Client, id: u64) -> Result<v1::Approval> {
             let message = format!("what approval {id} asks changed while it was read");
             return Err(CliError::new(exit_codes::REFUSED, message).with_hint("look again"));
         }
-        // An older coordinator tells the first ones again.
+        // An older coordinator returns the first page again.
         if more.tasks.first().is_none_or(|task| task.item <= last) {
             break;
         }
@@ -151,7 +151,7 @@ async fn say_it(out: Output, client: &mut Client, say: Say, verdict: &str, set: 
     out.one(&text, &shape::approval(&approval))
 }
 
-/// The fields that are given. JSON where the field's type asks for it; a list may be given by its elements.
+/// Parses the given form fields. A value is JSON if its type needs that. A list may be given item by item.
 fn filled_in(asked: &v1::Approval, set: &[String]) -> Result<Value> {
     let mut fields: Map<String, Value> = Map::new();
     for text in set {
@@ -163,7 +163,7 @@ fn filled_in(asked: &v1::Approval, set: &[String]) -> Result<Value> {
         let kind = kind.map_or("", |field| field.r#type.as_str());
         let inner = kind.strip_prefix("list<").and_then(|rest| rest.strip_suffix('>'));
         let value = match inner {
-            // An IPv6 address in brackets is no list.
+            // An IPv6 address in brackets is not a list.
             Some(inner) if !value.starts_with('[') || values::parse(values::Kind::Cidr, value).is_ok() => {
                 let element = typed(name, inner, value)?;
                 match fields.remove(name) {
@@ -208,7 +208,7 @@ async fn watch(out: Output, client: &mut Client) -> Result<()> {
                         give_up = Instant::now() + PATIENCE;
                         match out.format {
                             Format::Table => out.line(&clean(&line_of_run(&approval)))?,
-                            // There is no end at which a whole document could be closed.
+                            // The stream never ends, so it cannot be one JSON document.
                             Format::Json | Format::Jsonl => {
                                 let out = Output {
                                     format: Format::Jsonl,
@@ -265,7 +265,7 @@ pub fn line(approval: &v1::Approval) -> String {
     }
 }
 
-/// The same where approvals of other runs stand beside it.
+/// Like `line`, for a list that covers several runs.
 pub fn line_of_run(approval: &v1::Approval) -> String {
     if is_change(approval) {
         return line(approval);
@@ -279,7 +279,7 @@ pub fn line_of_run(approval: &v1::Approval) -> String {
     )
 }
 
-/// What it is for, in few words.
+/// A short description of the approval's subject.
 fn what(approval: &v1::Approval) -> String {
     match approval.kind.as_str() {
         "change" => approval.text.clone(),
@@ -300,7 +300,7 @@ fn tasks(approval: &v1::Approval) -> String {
     }
 }
 
-/// How long people have; empty where it is over.
+/// The time left to answer. Empty if the request has ended.
 fn left(approval: &v1::Approval) -> String {
     if approval.status != "waiting" {
         return String::new();
@@ -317,7 +317,7 @@ fn left(approval: &v1::Approval) -> String {
     }
 }
 
-/// Stands behind the time that is left where it does not pass.
+/// The suffix for the time left while the deadline is paused.
 fn paused(approval: &v1::Approval) -> &'static str {
     match approval.paused_at_ms {
         0 => "",
@@ -416,7 +416,7 @@ fn who_must_answer(approval: &v1::Approval, say: &mut impl FnMut(String)) {
         1 => format!("One person with the role {}", roles.join(" or ")),
         many => format!("{many} different people with the role {}", roles.join(" or ")),
     };
-    // A coordinator that does not say who is barred knows the requester only.
+    // A coordinator that does not report `barred` bars only the requester.
     let but = match (approval.not_requester, approval.barred.as_str()) {
         (false, _) => String::new(),
         (true, _) if is_change(approval) => format!(", but not {}, who asked for it", approval.requester),
@@ -506,7 +506,7 @@ fn effect(approval: &v1::Approval, say: &mut impl FnMut(String)) {
         say(format!("  on {place}{item}  {}", labels.join(" "))
             .trim_end()
             .to_owned());
-        // Hosts often share them: they are said again where they differ.
+        // Hosts often share parameters, so they are printed only when they change.
         if before != Some(&task.parameters_json) {
             for (name, value) in shape::parsed(&task.parameters_json)
                 .as_object()

@@ -11,7 +11,7 @@ use crate::{
     shape,
 };
 
-/// Records in one answer.
+/// Records per page.
 const PAGE: u32 = 500;
 /// Hosts that a row names; `-o json` has more.
 const HOSTS_SHOWN: usize = 3;
@@ -42,7 +42,7 @@ pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8>
         until_ms: until.unwrap_or(0),
         ..ListAuditRequest::default()
     };
-    // Programs go on from what they had last, which began with the oldest.
+    // Scripts page forward from the oldest record, so only tables default to the newest.
     let newest = newest || (after.is_none() && out.format == Format::Table);
     let found = match newest {
         true => newest_of(client, limit, &filter).await?,
@@ -89,7 +89,7 @@ pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8>
     Ok(exit_codes::OK)
 }
 
-/// Up to so many records that pass the filter, the oldest first, as one page.
+/// Fetches up to `limit` records that match the filter, oldest first, as one page.
 pub async fn records_after(
     client: &mut Client,
     mut after: u64,
@@ -135,7 +135,7 @@ async fn newest_of(client: &mut Client, limit: u32, filter: &ListAuditRequest) -
             .call(async |mut api| api.list_audit(request.clone()).await)
             .await?;
         (found.first_sequence, found.first_at_ms) = (page.first_sequence, page.first_at_ms);
-        // A coordinator of before this could be asked begins with the oldest each time.
+        // An older coordinator cannot page backwards and returns the oldest records each time.
         if page
             .records
             .last()

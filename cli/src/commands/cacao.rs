@@ -19,10 +19,10 @@ use crate::{
 /// The author of an export without `--created-by`.
 const EXPORTER: &str = "cordon";
 
-/// Reads a document, and shows or writes what it is in our language.
+/// Converts a CACAO document to a Cordon playbook, and prints or writes it.
 ///
 /// # Errors
-/// What the document violates, and a signature that does not hold.
+/// The document violates the standard, or a signature is invalid.
 pub fn import(out: Output, args: &Import) -> Result<u8> {
     let name = args.file.display().to_string();
     let bytes = read_document(&args.file)?;
@@ -275,7 +275,7 @@ fn signer(path: &Path) -> Result<PublicKey> {
     })
 }
 
-/// What people should know beside the text. On standard error, so that the text alone can be redirected.
+/// Prints notes for the reviewer on standard error, so that the playbook alone can be redirected.
 fn report(imported: &Imported, verdicts: &[Verdict]) {
     for verdict in verdicts {
         let signee = clean(&verdict.signature.signee);
@@ -333,7 +333,7 @@ fn beside(to: &Path, ending: &str) -> PathBuf {
     to.with_extension(ending)
 }
 
-/// New files only: what is there may be somebody's work.
+/// Creates new files only, because an existing file may be somebody's work.
 fn write_all(files: &[(PathBuf, &[u8])]) -> Result<()> {
     for (path, _) in files {
         if path.exists() {

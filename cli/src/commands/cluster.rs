@@ -162,7 +162,7 @@ pub fn problems(members: &[Member]) -> Vec<String> {
     members.iter().filter_map(of_member).collect()
 }
 
-/// An index; 0 is one that the node which answers does not know.
+/// Formats a log index. 0 means that the replying node does not know it.
 fn known(index: u64) -> String {
     match index {
         0 => String::new(),

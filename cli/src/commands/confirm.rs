@@ -1,4 +1,4 @@
-//! Asking a person before something grave. Where nobody can be asked, `--confirm` is the answer.
+//! Confirmation prompts for disruptive commands. Without a terminal, `--confirm` is required.
 
 use std::io::{self, BufRead, IsTerminal, Write};
 
@@ -8,7 +8,7 @@ use crate::{
     output::clean,
 };
 
-/// Whether somebody sits there.
+/// Whether the session is interactive.
 pub fn can_ask() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }

@@ -78,7 +78,7 @@ pub async fn control(out: Output, client: &mut Client, command: Control) -> Resu
     Ok(exit_codes::OK)
 }
 
-/// Says which task that was, by what it is for and not only by its number: a mistake is to be seen at once.
+/// Settles a task. The output names the task's subject as well as its number, so that a mistake is obvious.
 async fn settle(
     out: Output,
     client: &mut Client,

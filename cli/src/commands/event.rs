@@ -21,9 +21,9 @@ use crate::{
     output::{Output, clean, tell},
 };
 
-/// Events of one request.
+/// The most events in one request.
 const BATCH_MAX: usize = 500;
-/// The text after which a request takes no further event.
+/// The size at which a batch is closed.
 const BATCH_BYTES_MAX: usize = 1 << 20;
 /// How long a request waits for more events once it has one.
 const GATHER: Duration = Duration::from_millis(50);

@@ -21,7 +21,7 @@ use crate::{
     shape,
 };
 
-/// How often a transfer that broke goes on at the next endpoint without a byte in between.
+/// The most failovers in a row during which a transfer receives no data.
 const STALLS_MAX: u32 = 8;
 
 pub async fn run(out: Output, client: &mut Client, command: Evidence) -> Result<u8> {
@@ -188,7 +188,7 @@ async fn fetch(client: &mut Client, sha256: &str, mut write: impl FnMut(&[u8]) -
     }
 }
 
-/// Where the bytes go: a new file beside its final name until the hash is known, or standard output.
+/// The destination of a download: standard output, or a temporary file until the hash is verified.
 struct Sink {
     file: Option<(fs::File, PathBuf, PathBuf)>,
     hash: Sha256,
@@ -211,7 +211,7 @@ impl Sink {
         let mut name = to.file_name().unwrap_or_default().to_owned();
         name.push(".part");
         let part = to.with_file_name(name);
-        // Evidence can be malware: not executable, and for its fetcher's eyes only.
+        // Evidence can be malware, so the file is not executable and only its owner can read it.
         let file = OpenOptions::new()
             .write(true)
             .create(true)
@@ -237,7 +237,7 @@ impl Sink {
         }
     }
 
-    /// Puts the file in its place if the hash holds; says whether there is a file.
+    /// Verifies the hash and moves the file to its final name. Returns whether a file was written.
     fn finish(mut self, sha256: &str) -> Result<bool> {
         let found = hex::encode(std::mem::take(&mut self.hash).finalize());
         if !found.eq_ignore_ascii_case(sha256) {

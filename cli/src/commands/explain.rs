@@ -21,7 +21,7 @@ pub fn run(out: Output, code: Option<&str>) -> Result<u8> {
     Ok(exit_codes::OK)
 }
 
-/// Those of playbooks, then those of their tests.
+/// All explanations: playbook codes first, then test codes.
 fn all() -> impl Iterator<Item = &'static Explanation> {
     explain::all().chain(rehearse::codes::ALL)
 }

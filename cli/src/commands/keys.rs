@@ -72,7 +72,7 @@ pub fn install(out: Output, global: &Global, file: &Path, key_file: Option<&Path
     Ok(exit_codes::OK)
 }
 
-/// What the signer and the person both see, to compare it.
+/// The summary that the signer and the key's owner compare.
 fn describe(out: Output, signed: &Signed) -> Result<(String, Value)> {
     let leaf = &signed.leaf;
     let until_ms = unix_ms(leaf.not_after)?;
@@ -93,7 +93,7 @@ fn describe(out: Output, signed: &Signed) -> Result<(String, Value)> {
     ))
 }
 
-/// Writes a request or an answer to its file. Without a file it takes standard output, and the text goes aside.
+/// Writes a request or a reply to its file. Without a file it goes to standard output, and `text` to standard error.
 fn deliver(out: Output, to: Option<&Path>, pem: &str, text: &str, mut value: Value) -> Result<u8> {
     let to = to.filter(|path| path.as_os_str() != "-");
     value["pem"] = json!(pem);

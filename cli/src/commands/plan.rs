@@ -18,10 +18,10 @@ use crate::{
     shape,
 };
 
-/// Hosts that are named one by one; `-o json` has all.
+/// The most hosts listed by name. `-o json` has all.
 const NAMED_MAX: usize = 20;
 
-/// A longer value of a parameter is shown once, however many steps have it: characters.
+/// A parameter value with more characters is shown only once, however many steps use it.
 const SHOWN_AGAIN_MAX: usize = 200;
 
 /// A playbook that compiles, and its inputs.

@@ -1,4 +1,4 @@
-//! `playbook validate` and `playbook graph`, offline, and what the command knows of a playbook before it sends it.
+//! `playbook validate` and `playbook graph`, offline, and the local checks before a playbook is sent.
 
 use std::path::Path;
 
@@ -13,14 +13,14 @@ use crate::{
     output::{Format, Output, clean},
 };
 
-/// What a name of the library begins with.
+/// The prefix of a library playbook's name.
 pub(super) const LIBRARY: &str = "library:";
 
-/// What the name of a test file ends with.
+/// The suffix of a test file's name.
 pub(super) const TEST: &str = ".test.yaml";
 
-/// Checks every file and shows all problems of all of them, those included that cannot be read; the exit code says whether there
-/// was any. Files with tests, which lie beside playbooks, are named and skipped.
+/// Reports all problems of all files, including unreadable files. The exit code shows whether there was any. Test files
+/// are listed and skipped.
 pub fn validate(out: Output, playbooks: &[String]) -> Result<u8> {
     let mut items = Vec::new();
     let mut all_valid = true;
@@ -101,10 +101,10 @@ pub fn schema(out: Output) -> Result<u8> {
     Ok(exit_codes::OK)
 }
 
-/// Draws a playbook; with a run of it, coloured by how its steps stand.
+/// Draws a playbook. With a run, the steps are coloured by status.
 ///
 /// # Errors
-/// The playbook's problems; a run of something else.
+/// The playbook is invalid, or the run belongs to another playbook.
 pub fn graph(out: Output, name: &str, yaml: &str, format: GraphFormat, run: Option<&v1::Run>) -> Result<u8> {
     let compiled = playbook::compile(yaml).map_err(|problems| invalid(name, &problems))?;
     let (manifest, loops) = (compiled.manifest, compiled.loops);

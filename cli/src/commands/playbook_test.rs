@@ -14,10 +14,10 @@ use crate::{
     output::{Format, Output, clean},
 };
 
-/// What the name of a playbook's file ends with.
+/// The suffix of a playbook's file name.
 const PLAYBOOK: &str = ".yaml";
 
-/// What is asked for beside the files.
+/// The options of `playbook test`.
 pub struct Asked<'a> {
     /// Only the case of this name.
     pub case: Option<&'a str>,
@@ -27,16 +27,16 @@ pub struct Asked<'a> {
     pub min_coverage: Option<u8>,
 }
 
-/// What the cases of one file came to.
+/// The results of one test file.
 struct Played<'a> {
     name: &'a str,
     suite: Suite,
-    /// Each with how long it took, in microseconds.
+    /// The report of each case, with its duration in microseconds.
     reports: Vec<(CaseReport, u64)>,
     coverage: Coverage,
-    /// Fakes and answers that no case used; None also where not all cases were carried out.
+    /// Fakes and answers that no case used. Always None if only some cases ran.
     unused: Option<Problems>,
-    /// The share of the branches that is too little.
+    /// The required branch coverage, if it was missed.
     short_of: Option<u8>,
 }
 
@@ -95,7 +95,7 @@ fn play<'a>(name: &'a str, asked: &Asked<'_>) -> Result<Played<'a>> {
             reports.push((report, begun.elapsed().as_micros() as u64));
         }
     }
-    // One case alone is not meant to use or take everything.
+    // A single case is not expected to use every fake or cover every branch.
     let unused = match asked.case {
         None => suite.unused(&coverage),
         Some(_) => None,
@@ -201,7 +201,7 @@ fn text(played: &Played<'_>, asked: &Asked<'_>) -> String {
     text
 }
 
-/// What was taken, and where that stands which never was.
+/// Formats the branch coverage, with the location of each missed branch.
 fn branches(played: &Played<'_>, asked: &Asked<'_>) -> String {
     let coverage = &played.coverage;
     let (total, missed) = (coverage.total(), coverage.missed().count());

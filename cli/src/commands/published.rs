@@ -1,4 +1,4 @@
-//! `playbook publish|list|show|history|diff`: what the cluster keeps under a name and a version.
+//! `playbook publish|list|show|history|diff`: versioned playbooks that the cluster stores.
 
 use std::{fmt::Write as _, path::Path};
 
@@ -14,15 +14,15 @@ use crate::{
     output::{Format, Output, clean, moment, tell},
 };
 
-/// What the name of a published playbook begins with.
+/// The prefix of a published playbook's name.
 const PUBLISHED: &str = "published:";
 
-/// Whether a name is that of a playbook that the cluster keeps.
+/// Whether a name refers to a published playbook.
 pub fn is_published(name: &str) -> bool {
     name.starts_with(PUBLISHED)
 }
 
-/// Hands a text in.
+/// Publishes a playbook.
 pub async fn publish(out: Output, client: &mut Client, name: &str, note: String) -> Result<u8> {
     let request = v1::PublishPlaybookRequest {
         playbook_yaml: text(client, name).await?,
@@ -40,7 +40,7 @@ pub async fn publish(out: Output, client: &mut Client, name: &str, note: String)
     Ok(exit_codes::OK)
 }
 
-/// The newest version of each, or all versions of one, the newest first.
+/// Lists the newest version of each playbook, or all versions of one playbook, newest first.
 pub async fn list(out: Output, client: &mut Client, name: &str) -> Result<u8> {
     let request = v1::ListPlaybooksRequest { name: name.into() };
     let playbooks = client
@@ -77,7 +77,7 @@ pub fn show_offline(out: Output, name: &str) -> Result<u8> {
     Ok(exit_codes::OK)
 }
 
-/// The text of one.
+/// Prints the text of a playbook.
 pub async fn show(out: Output, client: &mut Client, name: &str) -> Result<u8> {
     let published = get(client, name).await?;
     let mut value = shape(&published);
@@ -90,14 +90,14 @@ pub async fn show(out: Output, client: &mut Client, name: &str) -> Result<u8> {
     Ok(exit_codes::OK)
 }
 
-/// What differs between two, of which the cluster keeps one at least.
+/// Compares two playbooks, of which at least one is published.
 pub async fn diff(out: Output, client: &mut Client, from: &str, to: &str) -> Result<u8> {
     let before = text(client, from).await?;
     let after = text(client, to).await?;
     show_diff(out, from, &before, to, &after)
 }
 
-/// What differs between two that need no cluster. None: one of them does.
+/// Compares two local playbooks. None: one of them is published, so the cluster is needed.
 pub fn diff_offline(out: Output, from: &str, to: &str) -> Option<Result<u8>> {
     if from.starts_with(PUBLISHED) || to.starts_with(PUBLISHED) {
         return None;
@@ -128,7 +128,7 @@ fn show_diff(out: Output, from: &str, before: &str, to: &str, after: &str) -> Re
 /// The text of a playbook: a file, `library:NAME`, or `published:NAME[@VERSION]`.
 ///
 /// # Errors
-/// When there is none.
+/// The playbook does not exist.
 pub async fn text(client: &mut Client, name: &str) -> Result<String> {
     match name.strip_prefix(PUBLISHED) {
         Some(_) => Ok(get(client, name).await?.playbook_yaml),
@@ -151,7 +151,7 @@ fn local(name: &str) -> Result<String> {
     })
 }
 
-/// `NAME` or `NAME@VERSION`, also as [`text`] takes it.
+/// Fetches `NAME` or `NAME@VERSION`. The prefix that [`text`] takes is also accepted.
 async fn get(client: &mut Client, name: &str) -> Result<v1::PublishedPlaybook> {
     let name = name.strip_prefix(PUBLISHED).unwrap_or(name);
     let (name, version) = match name.split_once('@') {

@@ -1,4 +1,4 @@
-//! `run rollback` and `run cancel --rollback`: what would be undone is shown first, and confirmed.
+//! `run rollback` and `run cancel --rollback`. Both show the rollback plan first and ask for confirmation.
 
 use proto::v1::{
     CancelRunRequest, PlanRollbackReply, PlanRollbackRequest, RollbackRunRequest, Undo, UndoTask,
@@ -14,7 +14,7 @@ use crate::{
     shape,
 };
 
-/// Undoes what a run did that is over: what was shown, or nothing.
+/// Rolls back an ended run. The cluster carries out exactly the plan that was shown, or refuses.
 pub async fn rollback(
     out: Output,
     client: &mut Client,
@@ -23,7 +23,7 @@ pub async fn rollback(
     confirm: bool,
 ) -> Result<u8> {
     let plan = plan(client, &id).await?;
-    // What has nothing to undo is refused, and why is said there.
+    // An empty plan needs no confirmation: the cluster refuses it with the reason.
     if !plan.undo.is_empty() {
         agree(out, &id, &plan, confirm)?;
     }
@@ -39,7 +39,8 @@ pub async fn rollback(
     done(out, &id, &status, &plan)
 }
 
-/// Cancels a run, and undoes what it has done or does until it is stopped: of the steps that were shown, or nothing.
+/// Cancels a run and undoes its work up to the moment it stops. The cluster refuses if that involves steps that were
+/// not shown.
 pub async fn cancel(
     out: Output,
     client: &mut Client,
@@ -69,12 +70,12 @@ async fn plan(client: &mut Client, id: &str) -> Result<PlanRollbackReply> {
     client.call(call).await
 }
 
-/// Shows the plan, and asks: the number of tasks must be typed. Where nobody can be asked, `--confirm` is the answer.
+/// Shows the plan and has the operator type the number of tasks. Without a terminal, `--confirm` is required.
 fn agree(out: Output, id: &str, plan: &PlanRollbackReply, confirm: bool) -> Result<()> {
     let undone = plan.undo.iter().filter(|undo| !undo.action.is_empty());
     let tasks: u32 = undone.map(|undo| undo.tasks_total).sum();
     let asks = !confirm && tasks > 0;
-    // One document is promised by `json`: the plan alone where it is not carried out.
+    // `-o json` prints one document, so the plan is printed by itself only if it will not be carried out.
     if out.format == Format::Table || (asks && !can_ask()) {
         out.one(&shown(out, plan), &document(id, "", plan))?;
     }
@@ -135,7 +136,7 @@ fn shown(out: Output, plan: &PlanRollbackReply) -> String {
     }
 }
 
-/// With what a task is undone, or why it is not, and what else to know of it.
+/// The action that undoes a task, or the reason why none does, with any notes.
 fn with(undo: &Undo, task: &UndoTask) -> String {
     let mut text = match (task.problem.as_str(), undo.action.as_str()) {
         ("", _) if task.parameters_json.is_empty() && !task.goes_on => {

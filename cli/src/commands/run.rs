@@ -22,7 +22,7 @@ use crate::{
     shape,
 };
 
-/// Runs or tasks in one answer.
+/// Runs or tasks per page.
 const PAGE: u32 = 200;
 
 pub async fn run(out: Output, client: &mut Client, command: Run) -> Result<u8> {
@@ -81,7 +81,7 @@ pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> 
         "run_id": reply.run_id, "manifest_sha256": reply.manifest_sha256, "plan_sha256": reply.plan_sha256,
         "targets": shape::targets(&reply.targets), "warnings": reply.warnings,
     });
-    // With --watch one document is promised by `json`: the run as it ended.
+    // `-o json` prints one document. With --watch, that is the ended run.
     if !(args.watch && out.format == Format::Json) {
         out.one(&text, &value)?;
     }
@@ -109,8 +109,8 @@ pub(super) async fn submit(
         .await
 }
 
-/// Asks before a run that does more than observe: the number of hosts must be typed, so that nobody says yes
-/// to a fleet by habit. Where nobody can be asked, `--confirm` is the answer.
+/// Confirms a run that does more than observe. The operator must type the number of hosts, so that nobody approves a
+/// whole fleet by habit. Without a terminal, `--confirm` is required.
 fn confirm(plan: &v1::Plan) -> Result<()> {
     let what = plan.above_observe.join(", ");
     let refusal = |why: &str| {
@@ -205,7 +205,7 @@ async fn list(out: Output, client: &mut Client, limit: u32, active_only: bool) -
     Ok(exit_codes::OK)
 }
 
-/// The run as it stands.
+/// Fetches the current state of a run.
 ///
 /// # Errors
 /// When there is no such run, or no coordinator answers.
@@ -389,7 +389,7 @@ fn set_off_by(trigger: &v1::SetOff) -> String {
     )
 }
 
-/// The step of another run that began it.
+/// Names the parent run and the step that started this run.
 fn begun_by(parent: &v1::ParentRun) -> String {
     format!(
         "run {}, step {}, item {}, attempt {}",
@@ -423,7 +423,7 @@ fn task_row(task: &v1::Task) -> Vec<String> {
     ]
 }
 
-/// The item that a task is for, of a step that goes over some; otherwise empty.
+/// The `foreach` item of a task. Empty for other steps.
 pub fn item_value(task: &v1::Task) -> String {
     match shape::parsed(&task.item_json) {
         Value::Null => String::new(),

@@ -1,4 +1,4 @@
-//! `status`: one look at the cluster.
+//! `status`: a summary of the cluster's health.
 
 use proto::v1::ClusterStatusRequest;
 
@@ -13,7 +13,7 @@ use crate::{
 
 pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
     let status = client.status().await?;
-    // Told also when they cannot be asked: then what is wrong is that.
+    // If this call fails, the status is still printed, with the failure as a problem.
     let members = client
         .call(async |mut api| api.cluster_status(ClusterStatusRequest {}).await)
         .await;

@@ -1,4 +1,4 @@
-//! `event send --submission`: one file, kept as evidence, that starts what listens for it.
+//! `event send --submission`: stores a file as evidence and fires the matching triggers.
 
 use std::{
     fs::File,
@@ -21,12 +21,12 @@ use crate::{
     output::{Format, Output, clean, size, tell},
 };
 
-/// The further fields of the event.
+/// The size limit for the event's extra fields.
 const JSON_BYTES_MAX: u64 = 64 << 10;
-/// How long one try may take, with its copy on another node.
+/// The timeout of one try, including replication to another node.
 const LONGEST: Duration = Duration::from_secs(300);
 
-/// What became of one file.
+/// The result of submitting one file.
 struct Report {
     text: String,
     json: Value,
@@ -142,7 +142,7 @@ async fn hand_in_one(
     })
 }
 
-/// A file with the name of a mail is sent as one, so that the cluster says why it is none.
+/// The media type of a file. A file named like a mail is sent as one, so that the cluster reports why it is invalid.
 fn media_of(file: &Path, bytes: &[u8]) -> &'static str {
     let is_named = |wanted| {
         file.extension()

@@ -18,18 +18,18 @@ use crate::{
     shape::parsed,
 };
 
-/// Tasks in one answer.
+/// Tasks per page.
 const PAGE: u32 = 500;
-/// Tasks whose hosts are asked for; those behind are named by their numbers.
+/// The most tasks whose hosts are looked up. Further tasks are shown by number.
 const TASKS_NAMED: usize = 20_000;
 /// Hosts in one line.
 const HOSTS_SHOWN: usize = 3;
 
-/// Where the items of the steps are.
+/// The host of each task, by step and item.
 type Places = BTreeMap<(String, u64), String>;
 
 pub async fn timeline(out: Output, client: &mut Client, id: String, after: u64, limit: u32) -> Result<u8> {
-    // Says that there is no such run, and in which words its name is in the audit.
+    // This fails for an unknown run, and returns the id as the audit spells it.
     let run = get(client, id).await?;
     let filter = ListAuditRequest {
         run_id: run.id.clone(),
@@ -105,13 +105,13 @@ async fn places(client: &mut Client, run_id: &str) -> Result<Places> {
     }
 }
 
-/// A person by his name; the leader and the nodes as what they are.
+/// The actor of a record: a person by name, the leader and nodes by their function.
 fn who(record: &AuditRecord) -> String {
     let actor = record.actor.as_str();
     actor.strip_prefix("operator/").unwrap_or(actor).to_owned()
 }
 
-/// The hosts that a record is about, the first of them, as long as they are known.
+/// The first hosts that a record concerns, as far as they are known.
 fn hosts(detail: &Value, places: &Places) -> Vec<String> {
     let step = detail["step"].as_str().unwrap_or_default();
     let name = |item: u64| {
@@ -241,7 +241,7 @@ fn undone(detail: &Value) -> String {
         .map(|step| {
             let (about, tasks) = (step["about"].as_str().unwrap_or_default(), &step["tasks"]);
             match tasks.as_u64() {
-                // It tells of the step.
+                // An entry without tasks only sends a notification.
                 Some(0) | None => format!("people are to be told of {about}"),
                 Some(1) => format!("{about} is to be undone"),
                 Some(tasks) => format!("{about} is to be undone, {tasks} tasks"),

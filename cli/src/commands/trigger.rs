@@ -99,7 +99,7 @@ fn state(trigger: &Trigger) -> &'static str {
     }
 }
 
-/// Text of a trigger; none of it is empty.
+/// Describes a trigger. Empty fields are left out.
 fn in_words(trigger: &Trigger) -> String {
     let mut lines = vec![
         ("trigger", format!("{} (version {})", trigger.id, trigger.version)),

@@ -15,7 +15,7 @@ use crate::{
     shape,
 };
 
-/// What is said about the roles of a cluster without an admin.
+/// The notice about roles in a cluster without an admin.
 pub const ROLES_OFF: &str =
     "off: every operator may do everything, and no policy holds; `cordon user grant` turns them on";
 

@@ -1,4 +1,5 @@
-//! Following a run: live on a terminal, a line per change elsewhere, through the loss of any node.
+//! Follows a run and survives the loss of any node. A terminal shows live progress; other output gets a line per
+//! change.
 
 use std::{collections::HashMap, io::IsTerminal, time::Duration};
 
@@ -16,7 +17,7 @@ use crate::{
     shape,
 };
 
-/// How long to look for a node that answers before giving the watch up. The run goes on without us.
+/// How long to look for a reachable node before the watch fails. The run is not affected.
 const PATIENCE: Duration = Duration::from_secs(120);
 /// How long a node may take to open the stream.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -28,7 +29,7 @@ const TICK: Duration = Duration::from_secs(1);
 /// A longer output is named, but not shown.
 const OUTPUT_BYTES_MAX: usize = 200;
 
-/// Follows a run until it has ended; the answer is 0 when it succeeded (and so did its rollback, if any) and 1 otherwise.
+/// Follows a run until it ends. Returns 0 if the run and any rollback succeeded, and 1 otherwise.
 ///
 /// # Errors
 /// When there is no such run, or no node answers for two minutes.
@@ -121,7 +122,7 @@ async fn follow(
     }
 }
 
-/// Whether a run of this status changes no more.
+/// Whether a run status is final.
 pub fn is_over(status: &str) -> bool {
     matches!(status, "succeeded" | "failed" | "cancelled")
 }
@@ -141,7 +142,7 @@ async fn open(
     }
 }
 
-/// What the watcher sees.
+/// The display state of a watch.
 struct View {
     out: Output,
     /// The status that was last shown of the run, each step and each approval.
@@ -243,7 +244,8 @@ impl View {
         Ok(())
     }
 
-    /// The playbook does not show that the policy will ask, so this is said in every format: beside JSON on standard error.
+    /// Reports an approval that the policy requires. The playbook does not show it, so it is reported in every format.
+    /// With JSON it goes to standard error.
     fn policy_waits(&self, approval: &proto::v1::Approval) -> Result<()> {
         if approval.needs.iter().all(|need| need.source != "policy") {
             return Ok(());

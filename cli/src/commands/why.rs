@@ -1,4 +1,4 @@
-//! `run explain` and `run replay`: why a run, a step or a task is as it is, and whether that follows from its log.
+//! `run explain` and `run replay`: explain the state of a run, step or task, and check it against the log.
 
 use proto::v1::{ExplainRunRequest, ReplayRunRequest};
 use serde_json::json;
@@ -11,7 +11,7 @@ use crate::{
 };
 
 pub async fn explain(out: Output, client: &mut Client, id: String, step: String, task: String) -> Result<u8> {
-    // STEP/ITEM, as everything else names a task.
+    // Accept STEP/ITEM, the form in which other commands name a task.
     let (step, task) = match step.split_once('/') {
         Some((name, _)) if task.is_empty() => (name.to_owned(), step),
         _ => (step, task),

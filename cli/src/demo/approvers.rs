@@ -1,4 +1,4 @@
-//! The two people who agree where the cluster's policy asks for them. The demo plays both.
+//! The two approvers that the cluster's policy requires. The demo plays both.
 
 use std::{convert::Infallible, time::Duration};
 
@@ -8,12 +8,12 @@ use testbed::{Cluster, OperatorClient, WorldError};
 use super::{document::Approval, story::Story};
 
 pub const NAMES: [&str; 2] = ["approver-1", "approver-2"];
-/// How often they look for requests.
+/// The polling interval for approval requests.
 const LOOK: Duration = Duration::from_millis(40);
 /// More requests than the demo's playbook can make.
 const REQUESTS_MAX: u32 = 200;
 
-/// In the order of [`NAMES`].
+/// The approvers' clients, in the order of [`NAMES`].
 pub struct Approvers(Vec<OperatorClient>);
 
 impl Approvers {
@@ -74,7 +74,7 @@ pub async fn approved(operator: &OperatorClient, run_id: &str) -> Result<Vec<App
         .collect())
 }
 
-/// Both approved every task that killed a process.
+/// Checks that both approvers approved every task that killed a process.
 pub fn check(approvals: &[Approval], tasks: &[v1::Task]) -> Result<(), String> {
     const KILL: &str = "process.kill";
     let done = tasks

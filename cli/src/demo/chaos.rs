@@ -1,5 +1,5 @@
-//! The death of the leader in the middle, and the proof, from the agents' journals and the cluster's audit
-//! records, that each task's effect happened once.
+//! Kills the leader during the run. The agents' journals and the audit records then prove that each task took effect
+//! once.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -11,7 +11,7 @@ use testbed::{AgentProcess, Cluster, JournalLine, OperatorClient, WorldError, le
 
 /// How long the cluster may take to commit the next task.
 const FAILOVER_MAX: Duration = Duration::from_secs(30);
-/// How long a restarted node may take to have everything.
+/// How long a restarted node may take to catch up.
 const CATCH_UP_MAX: Duration = Duration::from_secs(60);
 
 /// The audit record of an assignment, and of a task's end.
@@ -35,8 +35,7 @@ pub async fn kill_leader(
     let seen = records.last().map_or(0, |record| record.sequence);
     let started = Instant::now();
     leader.kill().await?;
-    // Whatever carries a later time was proposed by another leader: this one is gone by now. All clocks are
-    // one on this computer.
+    // The old leader is dead, so any later timestamp comes from a new leader. All nodes share this computer's clock.
     let dead_at_ms = now_ms();
     let name = leader.name().to_owned();
     let what = format!("the next committed task after the death of {name}");
@@ -82,7 +81,7 @@ pub async fn restart(cluster: &Cluster, name: &str) -> Result<(), WorldError> {
 /// A task, by step and item.
 type Task = (String, u32);
 
-/// What the journals and the records say when they are put side by side.
+/// The result of comparing the agents' journals with the audit records.
 #[derive(Debug, Default)]
 pub struct Proof {
     pub duplicates: Vec<String>,
@@ -115,7 +114,7 @@ impl Proof {
         audit: &[v1::AuditRecord],
     ) -> Proof {
         let mut proof = Proof::default();
-        // Agent, intents, outcomes of each task.
+        // The journal lines of each task: agent, record type and attempt.
         let mut seen: BTreeMap<Task, Vec<(&str, &str, u32)>> = BTreeMap::new();
         for (agent, line) in journal.iter().filter(|(_, line)| line.run_id == run_id) {
             let task = (line.step.clone(), line.item);
@@ -147,7 +146,7 @@ impl Proof {
                 continue;
             }
             proof.compared += 1;
-            // Even a retry that the playbook asked for counts: the demo's asks for none.
+            // The demo's playbook has no retries, so any second intent is a duplicate.
             if intents > 1 {
                 proof.duplicates.push(format!("{name}: begun {intents} times"));
             }

@@ -1,4 +1,4 @@
-//! What must hold in the end, each with its reason when it does not.
+//! The demo's final assertions. Each gives a reason if it fails.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ pub struct Check {
 }
 
 impl Check {
-    /// From a result.
+    /// Builds a check from its result.
     pub fn new(name: &'static str, result: Result<(), String>) -> Check {
         Check {
             name,
@@ -49,8 +49,8 @@ pub fn only_where_found(tasks: &[v1::Task], hosts: &[PlantedHost], action: &str)
     Ok(())
 }
 
-/// The planted processes, and no others, were killed: each on its own host where hosts have processes of
-/// their own (`apart`), and all of them by whichever agent came first where they share one computer's.
+/// Checks that exactly the planted processes were killed. If hosts have separate processes (`apart`), each is killed on
+/// its own host. Otherwise the first agent kills them all.
 pub fn right_processes(tasks: &[v1::Task], hosts: &[PlantedHost], apart: bool) -> Result<(), String> {
     let killed_on = |host: &str| -> BTreeSet<u64> {
         tasks
@@ -157,8 +157,8 @@ pub fn evidence(evidence: &[Evidence], hosts: &[PlantedHost]) -> Result<(), Stri
     }
 }
 
-/// No task ended unknown, failed or expired. Where the hosts share one computer (not `apart`), each may look at
-/// its own disk alone: that a search of all disks was not a whole one (`expectation`) is as it should be.
+/// Checks that no task ended unknown, failed or expired. Hosts that share one computer (not `apart`) may search only
+/// their own disk, so an incomplete search of all disks (`expectation`) is accepted.
 pub fn clean_ends(tasks: &[v1::Task], apart: bool) -> Result<(), String> {
     let bad: Vec<String> = tasks
         .iter()

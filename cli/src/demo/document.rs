@@ -71,7 +71,7 @@ pub struct Chaos {
     pub failover_ms: u64,
     /// Task attempts that an agent began more than once, or tasks that ended more than once.
     pub duplicates: usize,
-    /// Tasks of which agents' journals and the cluster's records do not tell the same.
+    /// Tasks on which the agents' journals and the cluster's records disagree.
     pub lost: usize,
 }
 

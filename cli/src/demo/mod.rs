@@ -32,7 +32,7 @@ use testbed::{Reality, namespace};
 const AGENTS_MIN: u16 = 3;
 /// Most agents: each is a process and a machine on this one computer.
 const AGENTS_MAX: u16 = 50;
-/// What a shell reports of a program that Ctrl-C ended.
+/// The exit code of a program that Ctrl-C ended.
 const INTERRUPTED: u8 = 130;
 
 /// `cordon demo`
@@ -52,12 +52,12 @@ pub struct Args {
     pub keep: bool,
 }
 
-/// The programs that the demo starts, under the hidden first arguments of this executable; None: it is none of them.
+/// Runs the demo's helper program that a hidden first argument selects. None: the argument selects none.
 pub(crate) fn hidden() -> Option<ExitCode> {
     if let Some(code) = testbed::helper_main().or_else(agent::child::run_if_child) {
         return Some(code);
     }
-    // The hidden word stands where a program's name does, so the rest reads as that program's own.
+    // The hidden argument takes the place of the program name, so the helper parses the rest as usual.
     let mut arguments = std::env::args_os().skip(1).peekable();
     match arguments.peek()?.to_str()? {
         "__agent" => Some(agent::cli::main(arguments)),

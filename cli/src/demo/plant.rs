@@ -1,5 +1,4 @@
-//! The harmless look-alikes on the hosts. What is planted is remembered with its hash, so that the end can
-//! be compared with it.
+//! Plants harmless stand-ins for malware on the hosts. Their hashes are recorded for the final checks.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -33,7 +32,7 @@ const BYSTANDER_NAME: &str = "backup-daemon";
 /// How many files look encrypted on an infected host.
 const LOCKED_FILES: usize = 12;
 
-/// What a host is in the story.
+/// A host's role in the scenario.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Part {
     /// Notes, encrypted-looking files, and the process.
@@ -47,7 +46,7 @@ pub enum Part {
 /// A file that was planted.
 #[derive(Debug, Clone)]
 pub struct PlantedFile {
-    /// As its host sees it.
+    /// The path as seen on the host.
     pub path: PathBuf,
     pub sha256: String,
     pub size_bytes: u64,
@@ -58,7 +57,7 @@ pub struct PlantedFile {
 pub struct PlantedHost {
     pub id: String,
     pub part: Part,
-    /// Its disk, as it sees it.
+    /// The root of the disk, as seen on the host.
     pub disk: PathBuf,
     pub notes: Vec<PlantedFile>,
     pub dropper: Option<PlantedFile>,
@@ -100,7 +99,7 @@ pub async fn plant(agent: &AgentProcess, part: Part) -> Result<PlantedHost, Worl
         dropper: None,
         pid: None,
     };
-    // The same bytes wherever it is: the note behind its code tells it from the bystander.
+    // The program is identical on every host. The appended note distinguishes it from the bystander.
     let dropper_note = "harmless: a demo of Cordon";
     match part {
         Part::Clean => {}
@@ -132,7 +131,7 @@ fn launch(path: &Path) -> Launch {
     Launch::program(path, ["__demo-sleep"])
 }
 
-/// A host's disk from both sides.
+/// A host's disk, as seen from inside and outside the host.
 struct Disk<'a> {
     outside: &'a Path,
     inside: &'a Path,
@@ -165,8 +164,7 @@ impl Disk<'_> {
         let content = match elf::sleeper(note) {
             Some(content) => content,
             None => {
-                // A copy of this executable, which sleeps under a hidden argument; bytes behind its end
-                // are not looked at.
+                // A copy of this executable, which sleeps under a hidden argument. The loader ignores appended bytes.
                 let mut content = fs::read("/proc/self/exe").map_err(failed)?;
                 content.extend(note.as_bytes());
                 content

@@ -11,14 +11,14 @@ use testbed::{AgentProcess, Cluster, Machine, WorldError};
 /// The port of the other server.
 pub const OTHER_PORT: u16 = 8080;
 
-/// What can be probed. Each target has the addresses of both families, where the world has both.
+/// The addresses to probe. The other server has both IP families if the test bed does.
 pub struct Targets {
     coordinators: Vec<SocketAddr>,
     others: Vec<SocketAddr>,
 }
 
 impl Targets {
-    /// The coordinators that are given by name in `alive`, and the other server.
+    /// Collects the addresses of all coordinators and of the other server.
     pub fn new(cluster: &Cluster, other: &Machine) -> Targets {
         let coordinators = cluster
             .nodes
@@ -64,8 +64,8 @@ async fn any(agent: &AgentProcess, targets: &[SocketAddr]) -> Result<bool, World
     Ok(probes.iter().any(|probe| probe.reachable))
 }
 
-/// What is wrong with the probes, if anything: everything reaches everything, except that during the
-/// isolation the infected hosts reach the coordinators only.
+/// Checks the probes. Every host must reach every target, except that infected hosts reach only the coordinators while
+/// isolated.
 pub fn judge(probes: &[Probe], hosts: &[PlantedHost], when: &str) -> Result<(), String> {
     let wrong: Vec<String> = probes
         .iter()

@@ -24,16 +24,16 @@ const COORDINATORS: usize = 3;
 const PLAYBOOK: &str = "ransomware-contain";
 /// How long the run may take.
 const RUN_MAX: Duration = Duration::from_secs(180);
-/// How often the run is looked at.
+/// The polling interval for the run.
 const LOOK: Duration = Duration::from_millis(40);
 
-/// How it ended.
+/// The result of the scenario.
 pub struct Outcome {
     pub ok: bool,
     pub document: Document,
 }
 
-/// Everything that runs. Fields are dropped in this order, the world with its folder last.
+/// The running deployment. Fields are dropped in this order, so the world and its folder go last.
 struct Stage {
     agents: Vec<AgentProcess>,
     cluster: Cluster,
@@ -41,7 +41,7 @@ struct Stage {
     world: World,
 }
 
-/// What was seen while the run went on.
+/// The observations made during the run.
 struct Watched {
     run: v1::Run,
     during: Vec<Probe>,
@@ -65,7 +65,7 @@ pub async fn run(args: &Args, story: &Story, reality: Reality) -> Result<Outcome
             Ok(outcome)
         }
         Err(error) => {
-            // The world is gone with its logs unless they are kept, so the error carries what matters.
+            // The logs are deleted unless they are kept, so the error must carry the details.
             if kept.is_some() {
                 story.detail(&format!("logs: {}", logs.display()));
             }
@@ -316,7 +316,7 @@ async fn act(
     Ok((document, checks))
 }
 
-/// What the library's playbook asks for.
+/// The inputs of the library's playbook.
 fn inputs(hosts: &[PlantedHost], real: bool) -> serde_json::Value {
     let mut roots: Vec<String> = hosts
         .iter()
@@ -325,7 +325,8 @@ fn inputs(hosts: &[PlantedHost], real: bool) -> serde_json::Value {
     // In namespaces every host sees its disk at the same place.
     roots.sort();
     roots.dedup();
-    // Without namespaces the hosts see all processes, those of another demo too. `?` stands for what a glob takes for more than itself.
+    // Without namespaces the hosts see all processes, including those of another demo. Glob metacharacters in the paths
+    // are replaced by `?`.
     let below: Vec<String> = roots
         .iter()
         .map(|root| root.replace(|c| "*?[]{},!\\".contains(c), "?"))
@@ -337,9 +338,9 @@ fn inputs(hosts: &[PlantedHost], real: bool) -> serde_json::Value {
         "note_globs": plant::NOTE_GLOBS,
         "rules": plant::RULES,
         "process_exe": format!("{{{}}}/**/{}", below.join(","), plant::DROPPER_NAME),
-        // The end shows that the hosts are reached again.
+        // Release the hosts, so that the last probes show them reachable again.
         "release": true,
-        // A moment in which the hosts are isolated and everything else is done: the probes need one.
+        // The probes need a pause in which the hosts are isolated and all other work is done.
         "hold": true,
         // Without namespaces the agents may not touch the firewall, which is this computer's own.
         "dry_isolation": !real,

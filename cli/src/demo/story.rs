@@ -1,4 +1,4 @@
-//! What people read while the demo runs.
+//! The narration that the demo prints.
 
 use std::cell::Cell;
 use std::io::Write as _;
@@ -8,7 +8,7 @@ use comfy_table::{Table, presets};
 
 use crate::output;
 
-/// Tells the story: on standard output, or on standard error where standard output is for the document.
+/// Prints the narration on standard output, or on standard error if the JSON document needs standard output.
 pub struct Story {
     aside: bool,
     started: Instant,
@@ -32,7 +32,7 @@ impl Story {
         self.line(&format!("[{seconds:5.1}s] {}. {text}", self.steps.get()));
     }
 
-    /// Something within a chapter.
+    /// Prints a line within a chapter.
     pub fn detail(&self, text: &str) {
         for line in text.lines() {
             self.line(&format!("         {line}"));
@@ -63,12 +63,12 @@ impl Story {
         self.line(text);
     }
 
-    /// What stopped the demo; always on standard error.
+    /// Prints the error that stopped the demo, always on standard error.
     pub fn problem(&self, text: &str) {
         let _ = writeln!(anstream::stderr(), "demo: {text}");
     }
 
-    /// A demo goes on, and cleans up, also when nobody listens any more.
+    /// Ignores write errors, so that the demo finishes and cleans up after its output is closed.
     fn line(&self, text: &str) {
         if self.aside {
             let _ = writeln!(anstream::stderr(), "{text}");

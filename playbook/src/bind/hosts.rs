@@ -21,7 +21,7 @@ pub(super) fn is_named(device: &Map<String, Value>) -> bool {
 /// Treats a host name as an agent id, for use without a cluster.
 ///
 /// # Errors
-/// When it is no text.
+/// The value is not a string.
 pub fn by_id(host: &Value) -> Result<String, String> {
     let id = host.as_str().map(str::to_owned);
     id.ok_or_else(|| format!("{host} is no agent's id"))

@@ -11,24 +11,25 @@ use crate::eval::{self, EvalError, Scope, Shared};
 use crate::manifest::{Expression, Kind, Manifest, Over, Step, TargetSource, Template};
 use crate::problem::Problems;
 
-/// Hosts that are named one by one, where something is wrong with them.
+/// The most hosts that a message lists by name.
 const NAMED_MAX: usize = 20;
-/// Of the reason why a condition cannot be evaluated for one host, which can hold what that host says: characters.
+/// The most characters shown of a host's evaluation error, which can contain text from that host.
 const WHY_SHOWN: usize = 300;
 
 /// An agent that can be a target.
 #[derive(Clone, Debug)]
 pub struct Candidate<'a> {
-    /// Which.
+    /// The agent's id.
     pub id: &'a str,
-    /// As conditions see it: `{id, online, labels, facts, version, peers}`. Without a set that selects, null is enough.
+    /// The agent as conditions see it: `{id, online, labels, facts, version, peers}`. May be null if no set uses
+    /// `select`.
     pub agent: Shared,
-    /// The same without `id`, where the host chose that itself: so it is seen by conditions that decide where something above
-    /// `collect` is done. None: they see `agent`.
+    /// `agent` without `id`, if the host chose its own id. Conditions that select hosts for an impact above `collect`
+    /// see this value. None: they see `agent`.
     pub unconfirmed: Option<Shared>,
 }
 
-/// The id of the agent that a name of a host means, or why there is none.
+/// Resolves a host name to an agent id, or returns the reason why it cannot.
 pub type FindHost<'a> = &'a dyn Fn(&Value) -> Result<String, String>;
 
 /// The target sets of a plan.
@@ -36,7 +37,7 @@ pub type FindHost<'a> = &'a dyn Fn(&Value) -> Result<String, String>;
 pub struct Resolved {
     /// By name: agent ids, sorted and distinct.
     pub sets: BTreeMap<String, Vec<String>>,
-    /// By name of the set: who is not in it because nobody can tell whether they belong there.
+    /// For each set, the hosts left out because its condition cannot be evaluated for them.
     pub untold: BTreeMap<String, Untold>,
 }
 
@@ -44,11 +45,11 @@ pub struct Resolved {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Untold {
     hosts: Vec<String>,
-    /// Why not, for the first.
+    /// The evaluation error of the first host.
     why: String,
 }
 
-/// Resolves every target set. `find`: whom the names of hosts mean.
+/// Resolves every target set. `find` maps host names to agent ids.
 ///
 /// # Errors
 /// Unknown hosts, a condition that can be evaluated for no host, an empty set without `allow_empty`, more hosts than a
@@ -143,8 +144,8 @@ pub fn resolve_targets(
     }
 }
 
-/// The hosts that the target sets and the inputs name, where no set selects among all agents. None: one does, or a list
-/// cannot be evaluated, which [`resolve_targets`] tells. A device, which has no name of its own, is an empty text.
+/// The hosts that the target sets and the inputs name. None: a set selects among all agents, or a list cannot be
+/// evaluated, which [`resolve_targets`] reports. A device has no name of its own and appears as an empty string.
 pub fn named_hosts(manifest: &Manifest, inputs: &Value, config: &Value) -> Option<BTreeSet<String>> {
     let scope = base(inputs, config);
     let mut named = hosts_in(&manifest.inputs, inputs);
@@ -160,7 +161,7 @@ pub fn named_hosts(manifest: &Manifest, inputs: &Value, config: &Value) -> Optio
     Some(named)
 }
 
-/// What the target sets see, and nothing that a run has found.
+/// The scope of target sets. It has no results of the run.
 fn base(inputs: &Value, config: &Value) -> Scope<'static> {
     let mut scope = Scope::new();
     scope.bind("inputs", inputs);
@@ -168,11 +169,11 @@ fn base(inputs: &Value, config: &Value) -> Scope<'static> {
     scope
 }
 
-/// What conditions know a host as: those of target sets, and those of steps.
+/// The variable for the host in conditions of target sets, and in conditions of steps.
 const HOSTS: [&str; 2] = ["agent", "target"];
-/// What of a host its id says, which the host may have chosen itself.
+/// The host fields that derive from its id, which the host may have chosen itself.
 const IDS: [&str; 2] = ["id", "name"];
-/// What of a host the cluster says.
+/// The host fields that the cluster controls.
 const TRUSTED: [&str; 2] = ["labels", "online"];
 
 /// Whether a condition on hosts reads what they report of themselves.
@@ -188,7 +189,7 @@ pub fn reads_ids(condition: &Expression) -> bool {
 }
 
 fn reads_of_host(condition: &Expression, is_meant: impl Fn(&str) -> bool) -> bool {
-    // One that does not parse is taken to read everything.
+    // A condition that does not parse is assumed to read everything.
     eval::parse(&condition.0).map_or(true, |parsed| {
         parsed
             .paths
@@ -210,7 +211,7 @@ pub fn grave_step<'a>(manifest: &'a Manifest, set: &str) -> Option<(&'a Step, &'
             let Kind::Do { action, .. } = &step.kind else {
                 return None;
             };
-            // What this build does not know may do anything.
+            // An unknown action is assumed to have the highest impact.
             let impact = catalogue::find(action).map_or(Impact::Configure, |action| action.impact);
             (is_on_set && impact > Impact::Collect).then_some((step, action.as_str(), impact))
         })
@@ -247,7 +248,7 @@ fn listed(
     }
 }
 
-/// The first of them, and how many more there are.
+/// Lists the first hosts, and the number of the others.
 fn named(hosts: &[String], between: &str) -> String {
     let first = &hosts[..hosts.len().min(NAMED_MAX)];
     let rest = match hosts.len() - first.len() {
@@ -257,8 +258,8 @@ fn named(hosts: &[String], between: &str) -> String {
     format!("{}{rest}", first.join(between))
 }
 
-/// The hosts for which the condition holds, and those for which it cannot be evaluated: what one host says of itself, or
-/// does not say, must not keep the others from being protected. `is_grave`: something above `collect` is done there.
+/// Returns the hosts that match the condition, and those for which it cannot be evaluated. Wrong or missing facts of
+/// one host must not keep the others from being protected. `is_grave`: the set is used for an impact above `collect`.
 fn selected(
     scope: &Scope<'_>,
     condition: &Expression,
@@ -298,7 +299,7 @@ fn selected(
     let Some(why) = first else {
         return Ok((hosts, None));
     };
-    // Where it can be evaluated for no host, the condition is wrong, and not the hosts.
+    // If evaluation fails for every host, the condition itself is wrong.
     if untold.len() == agents.len() {
         return Err(why.to_string());
     }

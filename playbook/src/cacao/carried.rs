@@ -1,4 +1,4 @@
-//! The text that an export of ours carries.
+//! Extracts the playbook source that a Cordon export embeds.
 
 use serde_json::{Map, Value};
 use sha2::{Digest, Sha256};
@@ -10,7 +10,7 @@ use super::violation::{Path, Violation};
 use crate::problem::{Place, Problem};
 use crate::yaml::{self, Data};
 
-/// The playbook that the document carries; none: it is no export of ours.
+/// The embedded playbook. None: the document is not a Cordon export.
 pub(super) fn carried(root: &Map<String, Value>) -> Result<Option<Mapped>, Violation> {
     let path = Path::Root;
     let path = path.name("playbook_extensions");
@@ -83,7 +83,7 @@ pub(super) fn carried(root: &Map<String, Value>) -> Result<Option<Mapped>, Viola
     }))
 }
 
-/// A secret that stands in the text. One that an input asks for does not: what is said of that is said of its name.
+/// Finds a warning about a literal secret. Warnings at an input's name do not count: the value is not in the text.
 fn secret<'a>(text: &str, warnings: &'a [Problem]) -> Option<&'a Problem> {
     let root = yaml::read(text).ok()?;
     let asked: Vec<Place> = match root.get("inputs").map(|inputs| &inputs.data) {

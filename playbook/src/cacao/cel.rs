@@ -5,7 +5,7 @@
 use super::condition::{Condition, Operand, Operator};
 use super::encoded::hex_digits;
 
-/// What a variable is, for a translation.
+/// A variable's type and CEL expression.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Known {
     /// How it is read in CEL.
@@ -174,7 +174,7 @@ fn value(
     }
 }
 
-/// `%` at the ends only: then it is one of CEL's functions.
+/// Translates `LIKE`. CEL has an equivalent function only if `%` occurs only at the ends.
 fn like(variable: &Known, right: &Operand) -> Result<String, String> {
     let (Operand::Text(pattern), true) = (right, variable.kind.is_text()) else {
         return Err("`LIKE` compares texts".to_owned());

@@ -2,7 +2,7 @@
 
 use super::id::is_variable;
 
-/// Of one condition, in bytes.
+/// The longest condition, in bytes.
 const LENGTH_MAX: usize = 4_096;
 /// Nesting of brackets.
 const DEPTH_MAX: usize = 32;
@@ -14,7 +14,7 @@ pub(super) enum Condition {
     Any(Vec<Condition>),
     Not(Box<Condition>),
     Compare(Operand, Operator, Operand),
-    /// Part of the grammar, but about things that Cordon does not look at in a condition.
+    /// Valid in the grammar, but not supported by Cordon.
     Foreign,
 }
 
@@ -45,7 +45,7 @@ pub(super) enum Operator {
     Foreign,
 }
 
-/// Reads a condition, or says what stands against it.
+/// Parses a condition, or returns the syntax error.
 pub(super) fn parse(text: &str) -> Result<Condition, String> {
     if text.len() > LENGTH_MAX {
         return Err(format!("it is longer than {LENGTH_MAX} bytes"));

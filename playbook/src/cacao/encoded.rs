@@ -1,11 +1,11 @@
 //! Decodes the base 64 and hex values of a document.
 
-/// The bytes; none: it is no base 64 with its padding.
+/// Decodes padded base 64. None: the text is invalid.
 pub(super) fn bytes(encoded: &str) -> Option<Vec<u8>> {
     data_encoding::BASE64.decode(encoded.as_bytes()).ok()
 }
 
-/// The text; none: it is binary. `kind` is that of the command that has it: PowerShell encodes its scripts as UTF-16.
+/// Decodes to text. None: the content is binary. `kind` is the command type, because PowerShell scripts are UTF-16.
 pub(super) fn decoded(kind: &str, encoded: &str) -> Option<String> {
     let bytes = bytes(encoded)?;
     let text = match std::str::from_utf8(&bytes) {
@@ -33,7 +33,7 @@ fn utf16(bytes: &[u8]) -> Option<String> {
     };
     let units: Vec<u16> = pairs.iter().map(|pair| u16::from_le_bytes(*pair)).collect();
     let text = String::from_utf16(&units).ok()?;
-    // Nearly any pair of bytes is some character: a script has letters, and nothing that is not seen.
+    // Nearly any bytes are valid UTF-16, so require letters and no invisible characters.
     let is_script = text.contains(|c: char| c.is_ascii_alphabetic())
         && !text.contains(|c: char| c.is_control() && !c.is_whitespace());
     is_script.then(|| text.trim_start_matches('\u{feff}').to_owned())

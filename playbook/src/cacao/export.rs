@@ -1,10 +1,10 @@
-//! A playbook of ours as a CACAO document.
+//! Exports a Cordon playbook as a CACAO document.
 //!
-//! CACAO has no fan-out, retry, gate, undo or trigger, so the document shows the steps for people and other tools,
-//! and carries the text itself in an extension, with its hash. Whoever imports it here gets the text back, and only
-//! if the document still shows what the text says.
+//! CACAO has no fan-out, retry, gate, undo or trigger. The workflow therefore only shows the steps, for people and
+//! other tools, and an extension embeds the source with its hash. An import returns that source, but only if the
+//! workflow still matches it.
 //!
-//! The same text, author and moments give the same bytes: identifiers follow from the text.
+//! The same source, author and timestamps give the same bytes, because identifiers are derived from the source.
 
 use std::collections::BTreeMap;
 
@@ -20,10 +20,10 @@ use crate::manifest::{Input, Manifest, Type};
 use crate::problem::Problems;
 use crate::yaml::{self, Data, Node};
 
-/// The extension that carries a text.
+/// The extension that embeds the playbook's source.
 pub(super) const EXTENSION: &str = "extension-definition--15e0eea7-1c0e-4bf1-b1e0-84f6db8835c2";
-/// The form of what it carries, and of the workflow that shows it: an import compares the two, so another way to show
-/// a playbook is another form.
+/// The version of the extension and of the generated workflow. An import compares the two, so any change to the
+/// workflow's rendering needs a new version.
 pub(super) const FORMAT: u64 = 1;
 /// The namespace that CACAO gives for the identifiers of playbooks.
 const NAMESPACE: Uuid = Uuid::from_u128(0xaa7c_af3a_d55a_4e9a_b34e_0562_15fb_a56a);
@@ -42,13 +42,13 @@ pub struct Origin {
 }
 
 impl Origin {
-    /// The identity that follows from a name: the same for the same name.
+    /// Derives a stable identity from a name.
     pub fn identity(name: &str) -> String {
         format!("identity--{}", uuid_of(&format!("identity {name}")))
     }
 }
 
-/// A playbook of ours as a CACAO document: pretty JSON, its names in order.
+/// Exports a playbook as a CACAO document: pretty JSON with sorted keys.
 ///
 /// # Errors
 /// The problems of a text that does not compile.
@@ -115,7 +115,7 @@ fn document(manifest: &Manifest, root: &Node, text: &str, origin: &Origin) -> Va
             .filter(|impact| impact.as_u64().is_some_and(|n| n <= 100))
             .cloned(),
     );
-    // Types of theirs ask for activities of theirs, and the commands of ours have none: a category is a label.
+    // CACAO playbook types require activities, which Cordon's commands lack, so the category becomes a label.
     let attack = info("attack").and_then(Value::as_array).into_iter().flatten();
     let labels: Vec<&str> = attack
         .filter_map(Value::as_str)
@@ -181,7 +181,7 @@ fn variable(input: &Input) -> Value {
 }
 
 struct Exporter {
-    /// Identifiers follow from this.
+    /// The seed from which identifiers are derived.
     seed: String,
     workflow: Map<String, Value>,
     agents: Map<String, Value>,
@@ -199,12 +199,12 @@ impl Exporter {
         format!("{kind}--{}", uuid_of(&format!("{} {kind} {of}", self.seed)))
     }
 
-    /// The steps, those that wait for nothing else side by side, and the start's identifier.
+    /// Builds the workflow, with independent steps in parallel. Returns the identifier of the start step.
     fn workflow(&mut self, root: &Node) -> String {
         let mut levels: Vec<Vec<Shown<'_>>> = Vec::new();
         let mut depth: BTreeMap<&str, usize> = BTreeMap::new();
         let steps = entries(root.get("steps"));
-        // Needs lead back, so as many rounds as there are steps are enough, and two nearly always.
+        // Needs have no cycles, so one pass per step is enough. Two passes nearly always are.
         for _ in 0..=steps.len() {
             let mut changed = false;
             for (name, node) in &steps {
@@ -422,6 +422,6 @@ fn clipped(text: &str) -> String {
     while !text.is_char_boundary(end) {
         end -= 1;
     }
-    // What looks like the use of a CACAO variable would have to be declared.
+    // Break up text that looks like a CACAO variable, which would need a declaration.
     text[..end].replace("__:value", "__ :value")
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-/// The properties by which a step leads on.
+/// The properties that name a step's successors.
 pub(super) const SEQUENCE: [&str; 3] = ["on_completion", "on_success", "on_failure"];
 
 /// How the branches of a workflow are read.
@@ -46,7 +46,7 @@ impl Layout {
 pub(super) struct Branch<'a> {
     /// The property that names it.
     pub property: &'static str,
-    /// The case of a `switch`; else as the property.
+    /// The case of a `switch`. For other steps, the property's name.
     pub case: &'a str,
     /// Its first step.
     pub to: &'a str,

@@ -9,14 +9,14 @@ use uuid::Uuid;
 /// An identifier's parts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Id<'a> {
-    /// Of the object that it names.
+    /// The type of the identified object.
     pub kind: &'a str,
     /// 36 characters of an RFC 4122 UUID.
     pub uuid: &'a str,
 }
 
 impl<'a> Id<'a> {
-    /// None: the text is no identifier.
+    /// Parses an identifier. None: the text is not one.
     pub fn parse(text: &'a str) -> Option<Id<'a>> {
         let (kind, uuid) = text.split_at_checked(text.len().checked_sub(36)?)?;
         let kind = kind.strip_suffix("--")?;
@@ -51,13 +51,12 @@ pub(super) fn is_moment(text: &str) -> bool {
         && text.parse::<jiff::Timestamp>().is_ok()
 }
 
-/// How a moment is written.
+/// Formats a CACAO timestamp.
 pub(super) fn moment(at: jiff::Timestamp) -> String {
     format!("{at:.3}")
 }
 
-/// A UUID that follows from a text: the same for the same text. It has the form of a random one (version 4), which
-/// the standard asks of steps.
+/// Derives a stable UUID from a text. It has the form of version 4, which the standard requires for steps.
 pub(super) fn uuid_of(text: &str) -> Uuid {
     let digest = Sha256::digest(text);
     let mut bytes = [0; 16];

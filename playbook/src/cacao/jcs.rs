@@ -1,13 +1,13 @@
 //! The canonical form of JSON (JCS, RFC 8785): what is hashed and signed.
 //!
-//! [`crate::canonical`] is another: it keeps numbers as Rust writes them and sorts by code points, where JCS writes
-//! them as ECMAScript does and sorts by UTF-16 units. Manifests were hashed by it before, so both stay.
+//! [`crate::canonical`] differs: it formats numbers as Rust does and sorts by code points. JCS formats them as
+//! ECMAScript does and sorts by UTF-16 units. Existing manifest hashes depend on the former, so both stay.
 
 use serde_json::Value;
 
 /// The canonical text of a value.
 pub(super) fn canonical(value: &Value) -> String {
-    // A Value has text keys and finite numbers only, for which there always is one.
+    // This cannot fail: a Value has only string keys and finite numbers.
     serde_json_canonicalizer::to_string(value).unwrap_or_default()
 }
 

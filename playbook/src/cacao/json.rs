@@ -15,7 +15,7 @@ pub const DOCUMENT_BYTES_MAX: usize = 4 << 20;
 const DEPTH_MAX: usize = 48;
 /// Parts of a path that are shown.
 const SHOWN_MAX: usize = 8;
-/// Values of one document.
+/// The most values in one document.
 const VALUES_MAX: usize = 200_000;
 
 /// Reads one document.
@@ -39,14 +39,14 @@ pub(super) fn read(text: &str) -> Result<Value, Box<Violation>> {
     }
     .deserialize(&mut reader)
     .and_then(|value| reader.end().map(|()| value));
-    // In the order of the names: what is made of a document must not depend on how a build keeps its maps.
+    // Sort the keys, so that the result does not depend on the map type that serde_json was built with.
     value
         .map(|value| crate::canonical::sorted(&value))
         .map_err(|error| {
             let code = state.code.get();
             let at = format!("line {}, column {}", error.line(), error.column());
             let message = match code {
-                // serde_json writes the place behind its own words.
+                // serde_json appends the position to its message.
                 "C0001" => format!("this is not JSON: {error}"),
                 "C0003" => format!(
                     "it is nested deeper than {DEPTH_MAX} or has more than {VALUES_MAX} values, first at {at}"
@@ -68,10 +68,10 @@ pub(super) fn read(text: &str) -> Result<Value, Box<Violation>> {
 }
 
 struct State {
-    /// What an error would be.
+    /// The violation code to report if parsing fails.
     code: Cell<&'static str>,
     values: Cell<usize>,
-    /// Where the reader is.
+    /// The path to the current value.
     stack: RefCell<Vec<String>>,
 }
 

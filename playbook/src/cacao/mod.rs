@@ -59,9 +59,9 @@ pub struct Imported {
     pub mapped: Mapped,
     /// What was repaired first.
     pub repairs: Vec<Repair>,
-    /// What a reviewer should look at.
+    /// Warnings for the reviewer.
     pub warnings: Vec<Violation>,
-    /// The document is an export of ours, and the playbook is the text that it carries.
+    /// Whether the document is a Cordon export, and the playbook is its embedded source.
     pub carried: bool,
     /// A login of the document has a secret in clear text. The playbook does not have it; do not copy the document.
     pub has_secret: bool,
@@ -88,7 +88,7 @@ impl Imported {
 /// A document as a playbook in our language.
 ///
 /// # Errors
-/// Every rule that the document breaks, or what of it our language cannot say.
+/// The document violates the standard, or uses something that Cordon's language cannot express.
 pub fn import(text: &str, mode: Mode) -> Result<Imported, Violations> {
     let mut document = json::read(text).map_err(|violation| Violations::from(*violation))?;
     let mut repairs = match mode {

@@ -1,8 +1,8 @@
-//! The signatures of a document (JSON Signature Scheme, ITU-T X.590): what each was made over.
+//! Extracts a document's signatures and the signed bytes (JSON Signature Scheme, ITU-T X.590).
 //!
-//! The standard signs the digest of the canonical form of the playbook with the signature in it, all but its value.
-//! It leaves open in which form the digest is handed to the algorithm, and tools differ, so each form is given to
-//! whoever verifies. Verifying needs cryptography, which is not here.
+//! The standard signs the digest of the canonical playbook, including the signature object without its value. It does
+//! not specify the digest's encoding, and tools differ, so every candidate is returned. The caller does the
+//! cryptographic verification.
 
 use data_encoding::{BASE64, BASE64URL_NOPAD};
 use serde_json::{Map, Value};
@@ -17,21 +17,21 @@ use super::violation::Violations;
 pub struct Signature {
     /// Its identifier.
     pub id: String,
-    /// Who it says has signed. Only the key tells who has.
+    /// The claimed signer. Only the key proves who signed.
     pub signee: String,
     /// As in JWA: `RS256`, `ES256`, ...
     pub algorithm: String,
-    /// Whose it is.
+    /// The signer's public key.
     pub key: Key,
     /// The signature itself; none: it is not base 64.
     pub value: Option<Vec<u8>>,
     /// Its signer no longer holds it to be valid.
     pub revoked: bool,
-    /// It holds from then on.
+    /// The start of the validity period.
     pub valid_from: Option<jiff::Timestamp>,
-    /// It holds until then.
+    /// The end of the validity period.
     pub valid_until: Option<jiff::Timestamp>,
-    /// What it may have been made over, the standard's own form first.
+    /// The candidates for the signed bytes, the standard's own form first.
     pub messages: Vec<Message>,
 }
 
@@ -42,27 +42,27 @@ pub enum Key {
     Public(Vec<u8>),
     /// A certificate in DER, which has the key.
     Certificate(Vec<u8>),
-    /// Somewhere else: nothing is fetched.
+    /// The key is outside the document. It is never fetched.
     Elsewhere,
-    /// What stands there cannot be read.
+    /// The key cannot be decoded.
     Unreadable,
 }
 
-/// What a signature may have been made over.
+/// A candidate for the signed bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// In words.
+    /// A description of the encoding.
     pub form: &'static str,
     /// The bytes that are handed to the algorithm.
     pub bytes: Vec<u8>,
-    /// What the signature says of itself (who, when, until when) is signed too.
+    /// Whether the signature's own metadata (signer, time, expiry) is signed too.
     pub covers_itself: bool,
 }
 
-/// The signatures of a document, as it came: nothing is repaired before.
+/// Extracts the signatures of the original document, without any repairs.
 ///
 /// # Errors
-/// When the text is no JSON that is read.
+/// The text is not acceptable JSON.
 pub fn signatures(text: &str) -> Result<Vec<Signature>, Violations> {
     let document = json::read(text).map_err(|violation| Violations::from(*violation))?;
     let Some(root) = document.as_object() else {
@@ -126,7 +126,7 @@ fn key(signature: &Map<String, Value>) -> Key {
 fn messages(root: &Map<String, Value>, signature: &Map<String, Value>) -> Vec<Message> {
     let mut unsigned = signature.clone();
     unsigned.remove("value");
-    // A signature of this signature was made later.
+    // A countersignature is added later, so it is not signed.
     unsigned.remove("signature");
     let mut with_itself = root.clone();
     with_itself.insert(

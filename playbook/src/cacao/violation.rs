@@ -11,14 +11,14 @@ pub struct Violation {
     pub code: &'static str,
     /// Where: `$.workflow['start--…'].on_completion`.
     pub path: String,
-    /// What, and why.
+    /// The violation and its reason.
     pub message: String,
-    /// How to mend it; empty where nothing can be proposed.
+    /// A suggested fix. Empty if there is none.
     pub hint: String,
 }
 
 impl Violation {
-    /// A reviewer should look at it, but the document can be imported.
+    /// Whether the violation is only a warning, which does not prevent an import.
     pub fn is_warning(&self) -> bool {
         // The example in the standard itself breaks C0609.
         self.code.starts_with("C09") || self.code == "C0609"

@@ -1,4 +1,4 @@
-//! The words of CACAO 2.0 (the open vocabularies and the enumerations of its text), sorted as they stand there.
+//! The open vocabularies and enumerations of CACAO 2.0, in the standard's order.
 
 /// `playbook-type-ov`.
 pub(super) const PLAYBOOK_TYPES: &[&str] = &[

@@ -1,5 +1,4 @@
-//! Writes the YAML of our language. What comes from a document is quoted, so that it is text and nothing else:
-//! neither YAML nor an expression.
+//! Writes playbook YAML. Text from a document is quoted, so that it is never read as YAML or as an expression.
 
 use serde_json::Value;
 
@@ -15,12 +14,12 @@ pub(super) enum Yaml {
 }
 
 impl Yaml {
-    /// Text as it is: `${` in it is no expression.
+    /// Literal text. `${` in it is escaped.
     pub fn text(text: &str) -> Yaml {
         Yaml::Scalar(scalar(&literal(text)))
     }
 
-    /// Text in a place where no `${` is looked for: an expression by nature, a pattern, a default.
+    /// Text for a field that does not interpolate `${`: a bare expression, a pattern or a default.
     pub fn bare(cel: &str) -> Yaml {
         Yaml::Scalar(scalar(cel))
     }
@@ -45,7 +44,7 @@ impl Yaml {
         Yaml::Scalar(scalar(&format!("${{{cel}}}")))
     }
 
-    /// Text in which variables stand: each becomes an expression. `read` says which, or why it cannot be.
+    /// Text whose variables become expressions. `read` resolves each variable.
     pub fn template(text: &str, read: &mut dyn FnMut(&str) -> Result<Read, String>) -> Result<Yaml, String> {
         let mut parts = String::new();
         let mut from = 0;
@@ -120,7 +119,7 @@ impl Yaml {
     }
 }
 
-/// What the use of a variable becomes.
+/// The translation of a variable reference.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Read {
     /// A constant's value.
@@ -174,7 +173,7 @@ fn scalar(text: &str) -> String {
     quoted
 }
 
-/// Characters that are not seen, that turn the direction of what is, or that end a line.
+/// Whether a character is invisible, changes the text direction, or ends a line.
 fn unseen(c: char) -> bool {
     c.is_control()
         || matches!(c,

@@ -1,4 +1,4 @@
-//! The parameters of an action, as far as they are written out.
+//! Checks the literal parameters of an action.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::nearest;
 use crate::problem::Place;
 
 impl Compiler {
-    /// The action exists, and its parameters fit as far as they are literal.
+    /// Checks that the action exists and that its literal parameters are valid.
     pub(super) fn action(
         &mut self,
         name: &str,

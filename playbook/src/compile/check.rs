@@ -28,7 +28,7 @@ fn can_be_undone(step: &Step) -> bool {
             step.compensate.is_some()
                 || catalogue::find(action).is_none_or(|declared| declared.inverse.is_some())
         }
-        // The run that it began is rolled back.
+        // Undoing the step rolls back its child run.
         Kind::Playbook { .. } => true,
         _ => false,
     }
@@ -60,7 +60,7 @@ impl Compiler {
         self.check_flow(manifest, &steps, &uses);
     }
 
-    /// A text that names a value as an expression would is a forgotten `${...}`.
+    /// Reports plain text that looks like a reference, which indicates a forgotten `${...}`.
     fn check_plain(&mut self, manifest: &Manifest, steps: &Steps<'_>) {
         for plain in std::mem::take(&mut self.plain) {
             let path: Vec<&str> = plain.text.split('.').collect();
@@ -196,7 +196,7 @@ impl Compiler {
         }
     }
 
-    /// A run that has failed begins no further step: a failure that ends the run is nothing that a step can need.
+    /// Warns of steps that need a failure which ends the run. A failed run starts no further step.
     fn check_failures(&mut self, steps: &Steps<'_>) {
         let mut reported = BTreeSet::new();
         for placed in steps.steps {
@@ -207,12 +207,12 @@ impl Compiler {
                 .filter(|need| need.state == NeedState::Failed)
             {
                 let other = &steps.steps[usize::from(need.step)].step;
-                // In each round of a loop it is the same.
+                // Report once for all rounds of a loop.
                 if !is_in_vain(need, other) || !reported.insert(placed.place) {
                     continue;
                 }
                 let name = &other.name;
-                // A loop ends well however its steps did, or the run fails with them.
+                // A loop succeeds whatever its steps did, unless their failure fails the run.
                 let hint = match self.written.get(name) {
                     Some(_) => format!(
                         "need `{name}`, and ask `steps.{name}.output` how it ended, as in `when: steps.{name}.output.exhausted`"
@@ -312,7 +312,7 @@ impl Compiler {
         self.check_ranges(&view);
     }
 
-    /// Gives the names that are in scope.
+    /// Checks the names that an expression reads. Returns the names in scope.
     fn check_names<'a>(&mut self, used: &Use, own: Option<&'a Placed>) -> Vec<&'a str> {
         let mut known: Vec<&str> = vec!["config", "event", "group"];
         if !matches!(used.at, Where::From | Where::Trigger) {

@@ -1,4 +1,4 @@
-//! Steps that wait for each other.
+//! Detects dependency cycles between steps.
 
 use super::Compiler;
 use super::step::Placed;
@@ -41,8 +41,8 @@ fn edges(steps: &[Placed]) -> Vec<Vec<usize>> {
         .collect()
 }
 
-/// The strongly connected parts of a graph in which there is a way round, each in order, the one that begins first before the
-/// others. By Kosaraju's algorithm, without recursion: a text may have thousands of steps in a row.
+/// The strongly connected components that contain a cycle, each sorted, ordered by their first node. Kosaraju's
+/// algorithm runs without recursion here, because a playbook may chain thousands of steps.
 fn circles(needs: &[Vec<usize>]) -> Vec<Vec<usize>> {
     let mut needed_by = vec![Vec::new(); needs.len()];
     for (at, needs) in needs.iter().enumerate() {
@@ -67,7 +67,7 @@ fn circles(needs: &[Vec<usize>]) -> Vec<Vec<usize>> {
     circles
 }
 
-/// Goes depth first to all that can be reached and was not seen, and notes each when it leaves it.
+/// Visits all unseen reachable nodes depth first, and records them in post-order.
 fn walk(first: usize, edges: &[Vec<usize>], is_seen: &mut [bool], left: &mut Vec<usize>) {
     if std::mem::replace(&mut is_seen[first], true) {
         return;

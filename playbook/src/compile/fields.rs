@@ -1,4 +1,4 @@
-//! Which fields there are, and what else could have been meant.
+//! The known fields of each construct, and hints for unknown ones.
 
 use std::collections::BTreeMap;
 
@@ -69,7 +69,7 @@ pub(super) const STEP: Known = &[
     "compensate",
     "probe",
 ];
-/// What a step can be: one of these.
+/// The step kinds. A step has exactly one.
 pub(super) const KINDS: Known = &[
     "do",
     "decide",
@@ -101,7 +101,7 @@ pub(super) const LOOP_STEP: Known = &["loop", "needs", "when"];
 pub(super) type Fields<'a> = BTreeMap<&'a str, &'a Node>;
 
 impl Compiler {
-    /// The fields of a map; what is unknown is a problem by name.
+    /// Reads the fields of a map, and reports each unknown one.
     pub(super) fn fields<'a>(&mut self, node: &'a Node, what: &str, known: Known) -> Option<Fields<'a>> {
         let Data::Map(entries) = &node.data else {
             self.problem(
@@ -173,7 +173,7 @@ impl Compiler {
         }
     }
 
-    /// Bytes.
+    /// Reads a size, in bytes.
     pub(super) fn size(&mut self, node: &Node, what: &str) -> Option<u64> {
         match parse_size(&node.to_json()) {
             Ok(bytes) => Some(bytes),
@@ -204,7 +204,7 @@ impl Compiler {
         }
     }
 
-    /// A duration within which something must end, so not nothing.
+    /// Reads a timeout, which must not be zero.
     pub(super) fn deadline(&mut self, node: &Node, what: &str) -> Option<u64> {
         let ms = self.duration(node, what)?;
         if ms == 0 {
@@ -215,7 +215,7 @@ impl Compiler {
         Some(ms)
     }
 
-    /// Milliseconds.
+    /// Reads a duration, in milliseconds.
     pub(super) fn duration(&mut self, node: &Node, what: &str) -> Option<u64> {
         let parsed = match &node.data {
             Data::Text(text) => parse_duration(text).map_err(|error| error.to_string()),

@@ -1,8 +1,7 @@
-//! Steps that follow each other host by host: which of their needs are asked of the other step's task on the same host.
+//! Finds the needs that apply host by host: a task waits only for the other step's task on the same host.
 //!
-//! A step waits for all hosts of the one before where it has something to say of all of them together: where it reads more
-//! of a step over hosts than the same host's item, where people are asked about it, where it goes in groups or after a
-//! pause, and where the playbook says so (`barrier: true`). Then it goes over the same hosts as if it had not waited.
+//! A step waits for all hosts of the other step if it reads more than the same host's item, has a gate, runs in groups,
+//! has a delay, or sets `barrier: true`. It still runs on the same hosts as it would without waiting.
 
 use super::Compiler;
 use super::step::{Placed, set_of};
@@ -10,7 +9,7 @@ use super::template::{Place as Where, Use};
 use crate::manifest::{Kind, Over, Step};
 
 impl Compiler {
-    /// Marks the needs that are asked host by host.
+    /// Marks the needs that apply host by host.
     pub(super) fn follow(&self, steps: &mut [Placed]) {
         let sets: Vec<(Option<String>, bool)> = steps
             .iter()
@@ -43,13 +42,14 @@ fn has_one_task_per_host(step: &Step) -> bool {
     matches!(step.kind, Kind::Do { .. }) && matches!(step.over, Over::Targets(_))
 }
 
-/// Something that the step declares is about its hosts together.
+/// Whether the step has a barrier, groups, a gate or a delay, which all apply to its hosts together.
 fn is_about_all(step: &Step) -> bool {
     let strategy = &step.strategy;
     strategy.barrier || strategy.has_groups() || step.gate.is_some() || step.delay_ms > 0
 }
 
-/// An expression of this step that is evaluated before it ends reads more of one of these steps than the same host's item.
+/// Whether an expression of `step`, evaluated before it ends, reads more than the same host's item of a step in
+/// `among`.
 fn reads_all(used: &Use, step: &str, among: impl Fn(&str) -> bool) -> bool {
     let own = match &used.at {
         Where::Step(name)
@@ -71,8 +71,8 @@ mod tests {
     use crate::compile;
     use crate::manifest::{FORMAT_COUNTED, FORMAT_FOLLOWED, FORMAT_WHOLE};
 
-    /// Whether the second of two steps over the same hosts follows the first one, and whether it waits for all of them, when
-    /// it says this besides.
+    /// Compiles two steps over the same hosts, with extra fields for the second. Returns whether it follows the first
+    /// host by host, and whether it waits for all hosts.
     fn follows(second: &str) -> (bool, bool) {
         let text = format!(
             "playbook: p\nversion: 1\ntargets: {{a: {{select: 'true'}}, b: {{select: 'true'}}}}\nsteps:\n  \

@@ -1,7 +1,7 @@
-//! Reads of outputs that may not be there: a step that was skipped has none, nor has one that failed and let the run go on.
+//! Checks reads of outputs that may be missing, because the step was skipped or failed without ending the run.
 //!
-//! Whether a read is guarded is judged by what is known when it is evaluated: by the needs of its step, by its step's `when`
-//! and those of the steps that it needs, by the rule that it stands in, and by the parts of the same expression before it.
+//! A read is guarded by the facts known when it is evaluated. They come from its step's needs, the `when` of that step
+//! and of the steps that it needs, the enclosing rule, and earlier parts of the same expression.
 
 mod derived;
 mod items;
@@ -20,7 +20,7 @@ use super::template::{Place as Where, Use};
 use crate::eval::{self, Fact, Facts, STATUSES};
 use crate::manifest::{Kind, NeedState, OnFailure, Over, Step};
 
-/// Where there is no output.
+/// A case in which an output is missing.
 struct Absence {
     /// The playbook allows this case, so it can occur in a run that succeeds.
     is_planned: bool,
@@ -108,7 +108,7 @@ fn own_conditions(uses: &[Use], at: usize, own: Option<&Placed>) -> Vec<(usize, 
 struct Reader<'a> {
     steps: &'a Steps<'a>,
     own: Option<&'a Placed>,
-    /// The position of its step; None: it is no step of `steps`.
+    /// The position of the expression's step. None: it is not in `steps`.
     at: Option<usize>,
     own_conditions: Vec<(usize, bool)>,
     /// These two grow with the steps before. Most reads are settled by `needs` alone, so they are computed on demand.
@@ -214,7 +214,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// The step has no task then that could read anything.
+    /// Whether the reading step has no tasks after this end, so that the read never happens.
     fn goes_over_nothing(&self, end: &End<'_>, used: &Use) -> bool {
         let own = self.own.filter(|_| matches!(used.at, Where::Task(_)));
         let list = own.and_then(|own| own.list(self.uses));
@@ -270,7 +270,7 @@ impl<'a> Reader<'a> {
             };
             return (!all(ends)).then(|| (absence(), &ends[..]));
         }
-        // A run that has failed loses nothing where its outputs cannot be made.
+        // A failure that ends the run is ignored: a failed run does not need its outputs.
         let may_fail = goes_on(step) || (is_here && step.strategy.fail_when.is_some());
         // Only steps with side effects can end `unknown`.
         let does = matches!(
@@ -289,7 +289,7 @@ impl<'a> Reader<'a> {
         (may_fail && !all(ends)).then(|| (absence(), ends))
     }
 
-    /// The step begins in whatever way this one ended, or because it failed.
+    /// Whether the reading step needs `name.done` or `name.failed`.
     fn needs_any_end_of(&self, name: &str) -> bool {
         let needs = self.own.map_or(&[][..], |own| &own.step.needs);
         needs.iter().any(|need| {
@@ -376,7 +376,7 @@ fn succeeded(step: &str) -> impl Iterator<Item = Fact> {
     others.map(move |status| Fact::Not(path.clone(), status))
 }
 
-/// The run goes on when it fails.
+/// Whether the run continues if the step fails.
 fn goes_on(step: &Step) -> bool {
     step.on_failure == OnFailure::Continue
 }

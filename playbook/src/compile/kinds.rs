@@ -14,11 +14,11 @@ use crate::nearest;
 use crate::problem::Place;
 use crate::yaml::{Data, Node};
 
-/// Rules of one table.
+/// The most rules in one table.
 const RULES_MAX: usize = 1_000;
 /// The default of `max_depth`.
 const DEPTH_DEFAULT: u32 = 4;
-/// Whom a message can be sent to.
+/// The notification channels.
 pub(super) const CHANNELS: &[&str] = &["log", "webhook", "email", "slack", "pagerduty", "teams"];
 
 impl Compiler {
@@ -171,7 +171,7 @@ impl Compiler {
         rules
     }
 
-    /// More rules than people can read, each of which is judged by those before it.
+    /// Reports a table with too many rules. People must read them, and each is checked against all earlier ones.
     fn are_too_many(&mut self, rules: &[Node], node: &Node) -> bool {
         let are_too_many = rules.len() > RULES_MAX;
         if are_too_many {
@@ -467,7 +467,7 @@ impl Compiler {
         Some(roles)
     }
 
-    /// How long it waits; whatever waits for people or the world says it.
+    /// Reads `expires`, which is required for every wait on people or events.
     pub(super) fn expires(
         &mut self,
         fields: &Fields<'_>,

@@ -1,5 +1,5 @@
-//! Loops are unrolled when a playbook is compiled: a round is a few ordinary steps, so whatever holds for steps
-//! (order, skipping, what a replay shows) holds for rounds (docs/adr/0023-loops-are-unrolled.md).
+//! Loops are unrolled at compile time. A round becomes ordinary steps, so ordering, skipping and replay work for rounds
+//! as they do for steps (docs/adr/0023-loops-are-unrolled.md).
 //!
 //! A loop `poll` of at most two rounds over a body `check` becomes
 //!
@@ -24,9 +24,9 @@ use crate::manifest::{Expression, Kind, Need, NeedState, Rule, Step, Template};
 use crate::problem::Place;
 use crate::yaml::{Data, Node};
 
-/// Rounds of one loop.
+/// The most rounds of one loop.
 pub(super) const ROUNDS_MAX: u32 = 100;
-/// Steps that all loops of a playbook may become.
+/// The most steps that all loops of a playbook may unroll to.
 const UNROLLED_MAX: usize = 1_000;
 /// The value of a step of the body before the first round.
 const NEVER: &str =
@@ -35,7 +35,7 @@ const NEVER: &str =
 /// The meaning of a loop's names in one round.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Round {
-    /// Steps of the body, and the step of this round. None: there was no round yet.
+    /// Maps each body step to its unrolled step in this round. None: no round has run yet.
     steps: Arc<BTreeMap<String, Option<String>>>,
     /// Rounds before this one.
     index: Option<u32>,
@@ -52,8 +52,8 @@ impl Round {
         self.steps.values().flatten().map(String::as_str).next()
     }
 
-    /// Every expression was compiled in an earlier round with names of the same kinds. (The first question of a
-    /// loop sees no round, the second one does.)
+    /// Whether an earlier round compiled every expression with names of the same kinds. A loop's first condition sees
+    /// no round, but its second does.
     pub fn is_repeated(&self) -> bool {
         self.index.is_some_and(|made| made > 1)
     }
@@ -89,7 +89,7 @@ pub(super) struct Raw<'a> {
 pub(super) enum What<'a> {
     /// A step that the author wrote.
     Step(&'a Node),
-    /// Whether a round is made.
+    /// The step that decides whether a round runs.
     Asked {
         condition: &'a Node,
         /// The loop; for the first round only.
@@ -99,23 +99,23 @@ pub(super) enum What<'a> {
     Gathered {
         condition: &'a Node,
         node: &'a Node,
-        /// The last first.
+        /// The rounds, the last one first.
         rounds: Vec<Made>,
     },
 }
 
-/// A round that was written out.
+/// An unrolled round.
 pub(super) struct Made {
-    /// The step that asks whether it is made.
+    /// The step that decides whether the round runs.
     asked: String,
     body: Vec<Body>,
 }
 
 /// A step of the body in one round.
 struct Body {
-    /// In the body.
+    /// The name as written in the body.
     name: String,
-    /// In the playbook.
+    /// The name of the unrolled step.
     step: String,
     /// It has one output for each task.
     fans_out: bool,
@@ -255,7 +255,7 @@ impl Compiler {
             let asked = all.len();
             let mut after = ended.clone();
             if round > 1 {
-                // Behind a round that was not made there is none.
+                // A skipped round skips all later rounds.
                 after.push(need(asked - body.len() - 1, NeedState::Succeeded));
             }
             self.written.add(&format!("{name}_{round}"), name, round, None);
@@ -324,7 +324,7 @@ impl Compiler {
         });
     }
 
-    /// Whether a round is made: a step that is skipped when `while` is false.
+    /// Builds the step that opens a round. It is skipped if `while` is false.
     pub(super) fn round_begins(
         &mut self,
         raw: &Raw<'_>,

@@ -132,7 +132,7 @@ struct Compiler {
     undone: Vec<policy::Undone>,
     /// The round of a loop that is being compiled.
     round: looping::Round,
-    /// The name that an item of the step has that is being compiled.
+    /// The item variable of the step that is being compiled.
     item: Option<String>,
     /// An earlier round of the loop has already reported the same problems.
     repeated: bool,
@@ -140,7 +140,7 @@ struct Compiler {
     lines: Vec<String>,
     /// The positions of the steps by name, without `finally`.
     positions: BTreeMap<String, usize>,
-    /// The source with canonical literals, for each use that has others.
+    /// The source with canonical literals, for each use that needs respelling.
     respelled: BTreeMap<usize, String>,
     /// The loops, with the written names of their unrolled steps.
     written: Loops,
@@ -151,7 +151,7 @@ struct Compiler {
 }
 
 impl Compiler {
-    /// Notes a problem, in the words and at the place that the text has for it.
+    /// Records a problem, mapped to the names and the position in the source.
     fn problem(
         &mut self,
         code: &'static str,
@@ -167,7 +167,7 @@ impl Compiler {
         self.report(code, self.place_of(place), message, hint);
     }
 
-    /// Notes a problem as it is given.
+    /// Records a problem unchanged.
     fn report(&mut self, code: &'static str, place: Place, message: String, hint: String) {
         if !self.repeated {
             self.found.push(Problem {

@@ -12,11 +12,11 @@ use crate::manifest::{
 use crate::problem::Place;
 use crate::yaml::{Data, Node};
 
-/// Retries of one task.
+/// The most retries of one task.
 pub(super) const RETRIES_MAX: u32 = 100;
 /// The largest quorum.
 pub(super) const QUORUM_MAX: u32 = 20;
-/// Groups of tasks.
+/// The most waves of one step.
 pub(super) const WAVES_MAX: usize = 100;
 
 /// An entry of `on_failure.compensate`.

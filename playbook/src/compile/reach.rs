@@ -1,4 +1,4 @@
-//! Steps that never begin, whatever a run meets.
+//! Finds steps that can never start.
 
 use std::collections::BTreeSet;
 
@@ -50,7 +50,7 @@ impl Compiler {
         let mut reported = BTreeSet::new();
         for (at, placed) in steps.iter().enumerate().filter(|&(at, _)| never[at]) {
             let name = &placed.step.name;
-            // A loop of fewer rounds than it may have is as it should be.
+            // It is normal for a loop to end before its last round.
             if is_in_vain(at) || self.written.is_later_round(name) || !reported.insert(placed.place) {
                 continue;
             }
@@ -82,9 +82,9 @@ impl Compiler {
     }
 }
 
-/// The failure that is needed ends the run, which then begins nothing more.
+/// Whether the needed failure ends the run, so that the need can never start a step.
 pub(super) fn is_in_vain(need: &Need, other: &Step) -> bool {
-    // Some of its hosts may fail, and the step not.
+    // Some hosts may fail without failing the step.
     let in_part = need.by_host && other.strategy.fail_when.is_some();
     other.on_failure != OnFailure::Continue && !in_part
 }

@@ -1,11 +1,11 @@
 //! The language as JSON Schema (draft 2020-12), for editors.
 //!
-//! Which fields there are comes from the tables that the compiler reads by ([`fields`]), and what an action takes
-//! comes from the catalogue, so that neither can be forgotten here: a field of a table without a schema is a panic,
-//! and a test makes the schema. Texts of this file are what an editor shows beside a field.
+//! The fields come from the compiler's tables ([`fields`]), and the parameters of actions from the catalogue, so
+//! neither can be forgotten here. A field without a schema panics, and a test builds the schema. Editors show the
+//! descriptions in this file beside the fields.
 //!
-//! It refuses unknown fields, missing ones and values of the wrong kind; what needs more than one place to be judged
-//! (names, order, expressions) is `validate`'s. Beyond what `validate` asks, it wants `info` to be of its types.
+//! The schema refuses unknown fields, missing fields and values of the wrong type. Names, order and expressions are
+//! left to `validate`. Unlike `validate`, the schema also checks the types in `info`.
 
 use catalogue::RunsOn;
 
@@ -611,12 +611,12 @@ fn closed(known: Known, required: &[&str], field: impl Fn(&str) -> Value) -> Val
     json!({"type": "object", "properties": properties, "required": required, "additionalProperties": false})
 }
 
-/// A map of names to these.
+/// A map from names to values of this schema.
 fn named(schema: Value) -> Value {
     json!({"type": "object", "propertyNames": {"pattern": IDENTIFIER}, "additionalProperties": schema})
 }
 
-/// Exactly one of these fields is there.
+/// Requires exactly one of these fields.
 fn one_of(names: &[&str]) -> Value {
     names.iter().map(|name| json!({"required": [name]})).collect()
 }

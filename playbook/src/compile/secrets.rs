@@ -1,11 +1,11 @@
-//! Secrets that could reach a log. Whatever a playbook holds is published, and whatever a run is given is in the log, in the
-//! audit and on every operator's screen: secrets belong into files that named connections read.
+//! Warns of secrets that could reach a log. A playbook's text is published, and a run's inputs appear in the log, the
+//! audit and every operator's screen. Secrets belong in the files that named connections read.
 
 use super::Compiler;
 use crate::problem::Place;
 use crate::yaml::{Data, Node};
 
-/// Names of what is kept from others, and how such names end (`slack_token`). Compared without case, `-` and `_`.
+/// Names of secrets, which also match as suffixes (`slack_token`). Case, `-` and `_` are ignored.
 const NAMES: &[&str] = &[
     "accesskey",
     "accesstoken",
@@ -28,7 +28,7 @@ const NAMES: &[&str] = &[
     "token",
     "xapikey",
 ];
-/// How texts begin that are nothing else.
+/// Prefixes that identify a secret, each with a minimum length.
 const BEGINNINGS: &[(&str, usize)] = &[
     ("-----BEGIN ", 30),
     ("AKIA", 20),
@@ -50,7 +50,7 @@ impl Compiler {
             match (key.name.as_str(), &node.data) {
                 ("inputs", Data::Map(inputs)) => {
                     for (input, declared) in inputs {
-                        // Whether there is to be a new password is no secret.
+                        // A flag, such as whether to reset a password, is not a secret.
                         let is_flag = matches!(declared.get("type").map(|node| &node.data), Some(Data::Text(kind)) if kind == "bool");
                         if is_name(&input.name) && !is_flag {
                             self.problem(
@@ -75,7 +75,7 @@ impl Compiler {
             Data::Map(entries) => {
                 for (key, value) in entries {
                     match &value.data {
-                        // What it is worked out from is no secret of the text.
+                        // A computed value is not a literal secret.
                         Data::Text(text)
                             if is_name(&key.name) && !text.is_empty() && !text.contains("${") =>
                         {

@@ -1,4 +1,4 @@
-//! Which target sets may have no host without saying so (docs/adr/0066-empty-target-sets.md).
+//! Decides which target sets may be empty without `allow_empty` (docs/adr/0066-empty-target-sets.md).
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use catalogue::Impact;
 
 use crate::manifest::{Kind, Over, Step, TargetSet, TargetSource, impact_of};
 
-/// A set that is selected, and whose hosts are only looked at, may be empty beside one that may not.
+/// Allows a `select` set with only read-only steps to be empty, if another set must have hosts.
 pub(super) fn let_be_empty<'a, I: Iterator<Item = &'a Step>>(
     sets: &mut BTreeMap<String, TargetSet>,
     steps: impl Fn() -> I,

@@ -1,4 +1,4 @@
-//! The steps.
+//! Compiles steps.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -11,7 +11,7 @@ use crate::manifest::{ItemHost, Kind, Need, NeedState, Over, STEPS_MAX, Step};
 use crate::problem::Place;
 use crate::yaml::{Data, Node};
 
-/// Rules of all steps, those of each round counted.
+/// The most rules in all steps, counting every round of a loop.
 const RULES_MAX: usize = 5_000;
 
 /// A step with its places in the text.
@@ -20,9 +20,9 @@ pub(super) struct Placed {
     pub place: Place,
     /// Where its `targets` or `foreach.host` names a set.
     pub targets: Option<Place>,
-    /// The name that its items have.
+    /// The item variable of its `foreach`.
     pub item: Option<String>,
-    /// The conditions that held if it began: which of the uses.
+    /// The conditions that held if the step started, as indexes of uses.
     pub asked: Vec<usize>,
     /// The uses that are its expressions.
     pub uses: Range<usize>,
@@ -448,7 +448,7 @@ pub(super) const SCOPE: &[&str] = &[
     "unknown", "total", "agent",
 ];
 
-/// Both go over the same hosts.
+/// Whether both steps run on the same target set.
 pub(super) fn same_set(a: &Over, b: &Over) -> bool {
     set_of(a).is_some() && set_of(a) == set_of(b)
 }

@@ -43,7 +43,7 @@ pub(super) enum Place {
 }
 
 impl Place {
-    /// There are no steps yet.
+    /// Whether the expression is evaluated before any step exists.
     pub fn is_before_the_run(&self) -> bool {
         matches!(
             self,
@@ -64,7 +64,7 @@ impl Place {
 pub(super) struct Use {
     pub at: Place,
     pub place: problem::Place,
-    /// As it was written; `parsed` has the names of its round, within a loop.
+    /// The source as written. Within a loop, `parsed` has the unrolled names.
     pub source: String,
     pub parsed: Parsed,
     /// The expression as the manifest has it.
@@ -79,7 +79,7 @@ pub(super) struct Use {
     pub assumed: Vec<(usize, bool)>,
 }
 
-/// A text that is spelt like a reference, and is none.
+/// Plain text that looks like a reference.
 pub(super) struct Plain {
     pub at: Place,
     pub place: problem::Place,
@@ -98,7 +98,7 @@ pub(super) enum Wanted {
 }
 
 impl Compiler {
-    /// The condition that was compiled last, as something that is known from here on. One that did not compile is no use.
+    /// The index of the use of the condition that was compiled last. `usize::MAX` if it did not compile.
     pub(super) fn asked(&self, condition: Option<&Expression>) -> usize {
         condition.map_or(usize::MAX, |_| self.uses.len() - 1)
     }
@@ -146,7 +146,7 @@ impl Compiler {
         self.parse(&source, node.place, at, wanted)
     }
 
-    /// A value.
+    /// Compiles a value that may contain expressions.
     pub(super) fn template(&mut self, node: &Node, at: &Place) -> Option<Template> {
         Some(match &node.data {
             Data::Text(text) => self.text_template(text, node.place, at)?,
@@ -268,7 +268,7 @@ impl Compiler {
         }
     }
 
-    /// The same for all texts of a value.
+    /// Applies `refuse_reference` to all strings in a value.
     pub(super) fn refuse_references(&mut self, node: &Node, hint: &str) {
         match &node.data {
             Data::Text(text) => self.refuse_reference(text, node.place, hint),
@@ -366,7 +366,7 @@ impl Compiler {
     }
 }
 
-/// No part of it is an expression.
+/// Whether the node contains no expression.
 fn is_literal(node: &Node) -> bool {
     match &node.data {
         Data::Text(text) => !text.contains("${"),
@@ -385,7 +385,7 @@ fn is_spelt_as_path(text: &str) -> bool {
     text.contains('.') && text.split('.').all(is_name)
 }
 
-/// The end of an expression: the first `}` that closes none of its own braces and stands in no text.
+/// The end of an expression: the first unmatched `}` outside string literals.
 fn closing(source: &str) -> Option<usize> {
     let mut depth = 0;
     let mut quote = None;
@@ -456,7 +456,7 @@ pub(super) fn replace(
     text
 }
 
-/// Where `a . b["c"]` ends that begins at `start`.
+/// The end of a chain such as `a . b["c"]` that begins at `start`.
 fn chain_end(source: &str, start: usize, names: &[&str]) -> Option<usize> {
     let mut at = start;
     for (n, name) in names.iter().enumerate() {

@@ -1,4 +1,4 @@
-//! What starts a playbook by itself, and what holds it back.
+//! Compiles a playbook's triggers, and the limits on its runs.
 
 use std::collections::BTreeMap;
 
@@ -10,15 +10,15 @@ use crate::manifest::{Concurrency, Dedupe, Input, Lock, OnConflict, OnLocked, Tr
 use crate::schedule::Schedule;
 use crate::yaml::{Data, Node};
 
-/// Triggers of one playbook.
+/// The most triggers of one playbook.
 pub(super) const TRIGGERS_MAX: usize = 32;
-/// Events that a threshold can ask for.
+/// The largest event count of a threshold.
 pub(super) const AT_LEAST_MAX: u32 = 100_000;
-/// The longest window of a threshold, and of what makes two triggers one.
+/// The longest window of a threshold or of deduplication.
 const WINDOW_MS_MAX: u64 = 31 * 24 * 3_600_000;
-/// Runs of one key at once.
+/// The largest limit on concurrent runs per key.
 pub(super) const CONCURRENCY_MAX: u32 = 100_000;
-/// What a trigger can be: one of these.
+/// The trigger kinds. A trigger has exactly one.
 pub(super) const KINDS: &[&str] = &["event", "threshold", "schedule", "submission", "webhook"];
 
 impl Compiler {
@@ -53,7 +53,8 @@ impl Compiler {
         triggers
     }
 
-    /// What `from` reads is there for some trigger: only a threshold has a group, and a schedule says nothing but when it fired.
+    /// Checks that some trigger provides the data that `from` reads. Only a threshold has a group, and a schedule
+    /// provides only its firing time.
     fn check_sources(&mut self, triggers: &[Trigger]) {
         let counts = |trigger: &Trigger| matches!(trigger.on, TriggerOn::Threshold { .. });
         let ticks = |trigger: &Trigger| matches!(trigger.on, TriggerOn::Schedule { .. });

@@ -158,7 +158,7 @@ impl Compiler {
 
 /// The found and the wanted type in words, if they never match.
 fn misfit(found: &Value, wanted: &Value) -> Option<(String, String)> {
-    // Moments and spans are given as text.
+    // Timestamps and durations are passed as text.
     let as_given = |of: String| match of.as_str() {
         "timestamp" | "duration" => "string".to_owned(),
         _ => of,

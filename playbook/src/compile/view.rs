@@ -187,7 +187,7 @@ impl<'a> View<'a> {
     }
 }
 
-/// A moment of the run's, as text: all are written alike, so their order is that of their letters.
+/// The schema of a run's timestamp. All have the same text format, so lexical order is time order.
 fn moment(types: impl Into<Value>) -> Value {
     json!({"type": types.into(), "format": "timestamp", "ordered": true})
 }

@@ -7,7 +7,7 @@ use crate::loops::{Unrolled, is_of_name};
 use crate::nearest;
 use crate::problem::Place;
 
-/// A part of an expression that is looked at.
+/// The part of an expression that is being checked.
 pub(super) struct Focus {
     /// The place of the expression.
     place: Place,
@@ -48,7 +48,7 @@ impl Compiler {
         nearest::hint(name, known.iter().copied())
     }
 
-    /// Steps of a loop are read by the names that they were written with.
+    /// Reports reads of unrolled names. A loop's steps must be read by their written names.
     pub(super) fn refuse_unrolled(&mut self, source: &str, place: Place) {
         if let Some(name) = self.written.read_by(source) {
             let hint = self.written.find(name).map_or(String::new(), Unrolled::hint);
@@ -56,7 +56,7 @@ impl Compiler {
         }
     }
 
-    /// Problems of this expression are from now on those of this chain of names in it.
+    /// Points further problems of this expression at the given path within it.
     pub(super) fn focus_on(&mut self, used: &Use, path: &[String]) {
         if !self.repeated {
             self.focus = Some(Focus {

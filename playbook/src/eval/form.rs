@@ -16,13 +16,13 @@ pub(crate) type Schema<'s> = Option<Cow<'s, Value>>;
 
 /// The result of following a path through a schema.
 pub(crate) enum Read<'a> {
-    /// Something of this schema, or anything.
+    /// The path is valid, with its schema if that is known.
     Known(Option<Cow<'a, Value>>),
-    /// The field at this place of the path is not there; these are, or it has none at all.
+    /// The field at this index of the path does not exist. The list has the fields that do, if any.
     Missing(usize, Vec<String>),
 }
 
-/// Something that can never be right, whatever the values are.
+/// A type error: the expression is wrong for all values.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Mistake {
     /// A field that is not there.
@@ -31,7 +31,7 @@ pub(crate) enum Mistake {
     Comparison { message: String, hint: String },
     /// A value that an operator or a function cannot take.
     Operand { message: String, hint: String },
-    /// A share of the whole, in whole numbers.
+    /// A ratio that integer division truncates.
     Share { message: String, hint: String },
 }
 
@@ -106,7 +106,7 @@ pub(crate) fn missing(path: &[String], at: usize, fields: &[String]) -> (String,
     }
 }
 
-/// The types that a schema allows; None: it does not say.
+/// The types that a schema allows. None: it does not restrict them.
 pub(crate) fn types(schema: &Value) -> Option<BTreeSet<String>> {
     match schema.get("type")? {
         Value::String(one) => Some([one.clone()].into()),
@@ -133,7 +133,7 @@ pub(crate) fn in_words(types: &BTreeSet<String>) -> String {
     words.join(" or ")
 }
 
-/// Values of it have no fields.
+/// Whether values of this schema have no fields.
 fn is_plain(schema: &Value) -> bool {
     types(schema).is_some_and(|types| !types.contains("object") && !types.contains("null"))
 }
@@ -158,13 +158,13 @@ fn items_of<'s>(list: &Schema<'s>) -> Schema<'s> {
 
 struct Form<'a, 's> {
     read: &'a dyn Fn(&[String]) -> Schema<'s>,
-    /// The names that the comprehensions around bind.
+    /// The variables of the enclosing comprehensions.
     bound: Vec<(String, Schema<'s>)>,
     mistakes: Vec<Mistake>,
 }
 
 impl<'s> Form<'_, 's> {
-    /// Once, for a part can be looked at twice.
+    /// Records a mistake only once, because a node can be visited twice.
     fn report(&mut self, mistake: Option<Mistake>) {
         let new = mistake.filter(|mistake| !self.mistakes.contains(mistake));
         self.mistakes.extend(new);
@@ -217,7 +217,7 @@ impl<'s> Form<'_, 's> {
         }
     }
 
-    /// From the second name of the path on.
+    /// Follows a path from its second name on.
     fn followed(&mut self, schema: Schema<'s>, path: &[String]) -> Schema<'s> {
         match follow(schema, path, 1) {
             Read::Known(schema) => schema,
@@ -310,7 +310,7 @@ impl<'s> Form<'_, 's> {
                 let items = given.first().and_then(items_of);
                 match items.as_deref().and_then(types) {
                     Some(types) if types.iter().eq(["array"]) => items,
-                    // Items that are no lists stay.
+                    // Items that are not lists stay unchanged.
                     Some(types) if !types.contains("array") => first(),
                     _ => of_type("array"),
                 }
@@ -349,7 +349,7 @@ impl<'s> Form<'_, 's> {
         }
     }
 
-    /// Two values that can never be equal, or that have no order.
+    /// Reports operands that can never be equal, or that cannot be ordered.
     fn compare(&mut self, left: Side<'_>, right: Side<'_>, has_order: bool) {
         let is_reported = matches!(self.mistakes.last(), Some(Mistake::Share { .. }));
         let is_share = |one: Side<'_>, other: Side<'_>| is_fraction(one.0) && is_quotient(other);
@@ -387,7 +387,7 @@ impl<'s> Form<'_, 's> {
         self.report(Some(Mistake::Comparison { message, hint }));
     }
 
-    /// A text that the other side never is.
+    /// Reports a string literal that the other operand can never equal.
     fn compare_texts(&mut self, left: Side<'_>, right: Side<'_>) {
         for ((node, of), (_, written)) in [(left, right), (right, left)] {
             let names = of.and_then(|of| of.get("enum")).and_then(Value::as_array);
@@ -509,7 +509,7 @@ pub(super) fn is_what(node: &IdedExpr, types: &BTreeSet<String>) -> String {
     format!("{name} is {}", in_words(types))
 }
 
-/// A duration or a timestamp that is text, and has its order as such: "5m" is more than "30m".
+/// Finds a duration or timestamp that is ordered as text, where "5m" is greater than "30m".
 fn by_letters((node, of): Side<'_>, other: Side<'_>) -> Option<Mistake> {
     let of = of.filter(|of| of.get("ordered").is_none())?;
     let by = of.get("format")?.as_str()?;

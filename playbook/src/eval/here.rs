@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::manifest::{Expression, Template, TextPart};
 
-/// What the compiler puts before a step's name.
+/// The prefix that the compiler adds to the step's name.
 pub(crate) const PREFIX: &str = "here_";
 
 /// The steps whose `here` an expression reads, sorted.
@@ -15,7 +15,7 @@ pub fn here_variables(expression: &Expression) -> Vec<String> {
     names.into_iter().collect()
 }
 
-/// The same over a whole template.
+/// The steps whose `here` a template reads.
 pub fn here_variables_of(template: &Template) -> Vec<String> {
     let mut names = BTreeSet::new();
     walk(template, &mut names);

@@ -1,5 +1,5 @@
-//! What is known where a part of an expression is evaluated: in `steps.a.status == "succeeded" && steps.a.output.x` the
-//! output is read only where there is one.
+//! Tracks the facts that hold where a subexpression is evaluated. In `steps.a.status == "succeeded" &&
+//! steps.a.output.x`, the output is read only if it exists.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use cel::common::ast::{CallExpr, EntryExpr, Expr, IdedExpr, LiteralValue, operat
 use super::program::{Parsed, path_of};
 use super::spelling::{write, write_call};
 
-/// How a step can stand, and a task of it, as expressions see them.
+/// The statuses of steps and tasks, as expressions see them.
 pub(crate) const STATUSES: [&str; 7] = [
     "pending",
     "succeeded",
@@ -19,33 +19,33 @@ pub(crate) const STATUSES: [&str; 7] = [
     "unknown",
 ];
 
-/// One thing that is known.
+/// A known fact.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fact {
-    /// At this path is a value, and it is not null.
+    /// This path has a non-null value.
     There(Vec<String>),
     /// The status at this path is not this one.
     Not(Vec<String>, &'static str),
-    /// This condition, in one spelling, gave this.
+    /// This condition, in normalised spelling, had this result.
     Gave(String, bool),
-    /// The hosts for which it holds were taken from what a step gave, as in `target.id in steps.found.output.hosts`.
+    /// The hosts were chosen from a step's output, as in `target.id in steps.found.output.hosts`.
     HostsChosen,
 }
 
 pub(crate) type Facts = BTreeSet<Fact>;
 
-/// What holds wherever the expression has given this.
+/// The facts that hold if the expression evaluated to `gives`.
 pub(crate) fn implied(parsed: &Parsed, gives: bool) -> Facts {
-    // What can never be leaves nothing to know.
+    // An impossible result implies no facts.
     facts(parsed.program.expression(), gives, Trust::All).unwrap_or_default()
 }
 
-/// Whether the expression gives this wherever all that is known holds.
+/// Whether the known facts imply that the expression evaluates to `gives`.
 pub(crate) fn follows(parsed: &Parsed, gives: bool, is_known: &dyn Fn(&Fact) -> bool) -> bool {
     follows_from(parsed.program.expression(), gives, is_known)
 }
 
-/// Of `a || b` that held, what `b` tells where all that is known rules `a` out; of an `&&` that did not hold likewise.
+/// For a true `a || b`, the facts that `b` implies if the known facts rule out `a`. A false `&&` works likewise.
 pub(crate) fn left_over(parsed: &Parsed, gave: bool, is_known: &dyn Fn(&Fact) -> bool) -> Facts {
     let mut left = Facts::new();
     left_over_of(parsed.program.expression(), gave, is_known, &mut left);
@@ -92,7 +92,7 @@ fn follows_from(node: &IdedExpr, gives: bool, is_known: &dyn Fn(&Fact) -> bool) 
         },
         _ => {}
     }
-    // What it asks for is all that it depends on: how a step ended, or whether something is there.
+    // Whether the node only tests a step's status or the presence of a field.
     let is_whole = match &node.expr {
         Expr::Select(select) => select.test && gives,
         Expr::Call(call) => match call.args.as_slice() {
@@ -109,7 +109,8 @@ fn follows_from(node: &IdedExpr, gives: bool, is_known: &dyn Fn(&Fact) -> bool) 
     is_whole && asked.peek().is_some() && asked.all(is_known)
 }
 
-/// What a condition tells by itself, in one form for `a != b` and `!(a == b)`. None: it is too much to write out.
+/// The fact that a condition had this result. `a != b` and `!(a == b)` give the same fact. None: the condition is too
+/// complex to normalise.
 fn gave(node: &IdedExpr, gives: bool) -> Option<Fact> {
     let mut text = String::new();
     let Expr::Call(call) = &node.expr else {
@@ -130,7 +131,7 @@ fn gave(node: &IdedExpr, gives: bool) -> Option<Fact> {
     Some(Fact::Gave(text, !gives))
 }
 
-/// It asks for the host by its id, and for what a step gave.
+/// Whether the node reads both the host's id and a step's result.
 fn chooses_hosts(node: &IdedExpr) -> bool {
     let (mut of_host, mut of_steps) = (false, false);
     paths(node, &mut |path| match path {
@@ -163,8 +164,8 @@ fn paths(node: &IdedExpr, see: &mut dyn FnMut(&[String])) {
     }
 }
 
-/// Calls back for every path that the expression reads, with what its own parts before make known. A comparison with
-/// null, and `has`, ask for the value and do not need it.
+/// Calls `see` for every path that the expression reads, with the facts from its earlier parts. `has` and comparisons
+/// with null only test a value, and do not require it.
 pub(crate) fn reads(parsed: &Parsed, see: &mut dyn FnMut(&[String], &Facts)) {
     let mut walk = Walk {
         see,
@@ -173,16 +174,16 @@ pub(crate) fn reads(parsed: &Parsed, see: &mut dyn FnMut(&[String], &Facts)) {
     walk.node(parsed.program.expression(), &Facts::new());
 }
 
-/// Of which parts an expression is believed.
+/// Which parts of an expression yield facts.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Trust {
-    /// It was evaluated: what it read was there.
+    /// The expression was evaluated, so everything that it read exists.
     All,
-    /// It may fail: only what it asks without needing it.
+    /// The expression may fail, so only its tests that cannot fail count.
     Asked,
 }
 
-/// None: it never gives this.
+/// The facts that hold if the node evaluates to `gives`. None: it never does.
 fn facts(node: &IdedExpr, gives: bool, trust: Trust) -> Option<Facts> {
     let mut known = known_by(node, gives, trust)?;
     known.extend(gave(node, gives));
@@ -239,7 +240,7 @@ fn of_call(call: &CallExpr, gives: bool, trust: Trust) -> Option<Facts> {
     }
 }
 
-/// What a path that is compared with something written out tells, if that is such a comparison.
+/// The facts implied by comparing a path with a literal, if the operands have that form.
 fn compared(path: &IdedExpr, written: &IdedExpr, equal: bool, trust: Trust) -> Option<Facts> {
     let Expr::Literal(literal) = &written.expr else {
         return None;
@@ -247,7 +248,7 @@ fn compared(path: &IdedExpr, written: &IdedExpr, equal: bool, trust: Trust) -> O
     match literal {
         LiteralValue::Null => {
             let (_, path) = path_of(path)?;
-            // An output can always be asked for; a field of it fails where there is none.
+            // Testing an output never fails. Reading a field of a missing output does.
             let may_fail = path.last().is_none_or(|last| last != "output");
             Some(match equal || (may_fail && trust == Trust::Asked) {
                 true => Facts::new(),
@@ -262,7 +263,7 @@ fn compared(path: &IdedExpr, written: &IdedExpr, equal: bool, trust: Trust) -> O
     }
 }
 
-/// What was evaluated before this one node could give anything.
+/// The facts implied by the reads that this node always performs.
 fn read_by(node: &IdedExpr, trust: Trust) -> Facts {
     if trust == Trust::Asked {
         return Facts::new();
@@ -275,7 +276,7 @@ fn read_by(node: &IdedExpr, trust: Trust) -> Facts {
         }
         Expr::Comprehension(each) => read_by(&each.iter_range, trust),
         Expr::Select(select) if select.test => Facts::new(),
-        // What has a field is not null; the field itself may be.
+        // The parent of a field is not null. The field itself may be.
         _ => match path_of(node) {
             Some((_, path)) => there(&path[..path.len() - 1]),
             None => Facts::new(),
@@ -304,7 +305,7 @@ fn either(left: Option<Facts>, right: Option<Facts>) -> Option<Facts> {
     }
 }
 
-/// A value has all that it lies in.
+/// The facts that this path and all its parents exist.
 fn there(path: &[String]) -> Facts {
     (1..=path.len())
         .map(|length| Fact::There(path[..length].to_vec()))
@@ -323,7 +324,7 @@ fn status_of(node: &IdedExpr) -> Option<Vec<String>> {
     is_status.then_some(path)
 }
 
-/// The texts of a list that is written out.
+/// The strings of a list literal.
 fn texts(node: &IdedExpr) -> Option<Vec<&str>> {
     let Expr::List(list) = &node.expr else { return None };
     list.elements.iter().map(text_of).collect()
@@ -338,7 +339,7 @@ fn text_of(node: &IdedExpr) -> Option<&str> {
 
 struct Walk<'a> {
     see: &'a mut dyn FnMut(&[String], &Facts),
-    /// The names that the comprehensions around bind.
+    /// The variables of the enclosing comprehensions.
     bound: Vec<String>,
 }
 
@@ -387,7 +388,7 @@ impl Walk<'_> {
         match (call.func_name.as_str(), call.args.as_slice()) {
             (operator @ (operators::LOGICAL_AND | operators::LOGICAL_OR), [left, right]) => {
                 let goes_on = operator == operators::LOGICAL_AND;
-                // A side that decides makes up for an error of the other, whichever comes first.
+                // The deciding side absorbs an error of the other, in either order.
                 self.node(left, &with(right, goes_on, Trust::Asked));
                 self.node(right, &with(left, goes_on, Trust::All));
             }

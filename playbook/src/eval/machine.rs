@@ -1,4 +1,4 @@
-//! The evaluation: a walk over the syntax tree that pays for every node and every byte.
+//! The evaluator: a walk over the syntax tree that meters every node and every byte.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::value::Cel;
 use super::{ALLOCATED_BYTES_MAX, STEPS_MAX};
 
-/// What one item of a list takes.
+/// The memory cost of one list item.
 const ITEM_BYTES: u64 = size_of::<Cel>() as u64;
 
 /// Why an evaluation stopped.
@@ -40,7 +40,7 @@ impl Fault {
     }
 }
 
-/// What an evaluation may still spend.
+/// The remaining budget of an evaluation.
 pub(crate) struct Meter {
     pub(super) steps_left: u64,
     bytes_left: u64,

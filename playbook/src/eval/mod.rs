@@ -95,7 +95,7 @@ impl EvalError {
 pub struct Shared(Cel);
 
 impl Shared {
-    /// Integers are ints, whatever JSON says. Linear in the value's size.
+    /// Converts JSON, in linear time. Signed and unsigned integers both become ints.
     pub fn new(value: &Value) -> Shared {
         Shared(Cel::from_json(value))
     }
@@ -235,15 +235,15 @@ impl<'a> Scope<'a> {
         }
     }
 
-    /// Renders a template that people read: also one that is wholly an expression is text.
+    /// Renders a template as text for people, even if it is a single expression.
     pub fn render_text(&self, template: &Template) -> Result<String, EvalError> {
         self.render(template).map(readable)
     }
 
-    /// A template that is the path of a request. What its expressions give is one part of it each: a `/` in it is encoded.
+    /// Renders the path of a request. Each expression yields one segment, so a `/` in its value is encoded.
     ///
     /// # Errors
-    /// As [`Scope::render`], and where a part is empty: the path would be that of something else.
+    /// As [`Scope::render`], and if a segment is empty, because the path would then name another resource.
     pub fn render_path(&self, template: &Template) -> Result<Value, EvalError> {
         /// The characters to encode in a path segment (all but `pchar` of RFC 3986).
         const PART: &AsciiSet = &NON_ALPHANUMERIC
@@ -286,7 +286,7 @@ impl<'a> Scope<'a> {
         Ok(path.into())
     }
 
-    /// Everything that an expression reads is in scope. One that does not parse can never be known.
+    /// Whether every name that an expression reads is in scope. False if it does not parse.
     pub fn knows(&self, expression: &Expression) -> bool {
         cached(expression).is_ok_and(|parsed| parsed.names.iter().all(|name| self.find(name).is_some()))
     }

@@ -131,13 +131,13 @@ fn of_two(operator: &str, left: Side<'_>, right: Side<'_>) -> Option<Mistake> {
     })
 }
 
-/// How an input that is a duration or a timestamp, as text, becomes one.
+/// A hint on how to convert a textual duration or timestamp input.
 fn read_as((node, of): Side<'_>) -> Option<String> {
     let by = of?.get("format")?.as_str()?;
     Some(format!("`{by}({})`", name_of(node)?))
 }
 
-/// How something is added to a text or to a list.
+/// A hint on how to append a value to a text or a list.
 fn added((_, to): (&IdedExpr, &Types), (node, types): (&IdedExpr, &Types)) -> Option<String> {
     let name = name_of(node)?;
     match to.first()?.as_str() {
@@ -147,7 +147,7 @@ fn added((_, to): (&IdedExpr, &Types), (node, types): (&IdedExpr, &Types)) -> Op
     }
 }
 
-/// `string` makes text of it.
+/// Whether `string` can convert these types.
 fn is_plain(types: &Types) -> bool {
     let plain = ["boolean", "integer", "number"];
     types.iter().all(|of| plain.contains(&of.as_str()))
@@ -155,7 +155,7 @@ fn is_plain(types: &Types) -> bool {
 
 fn of_function(name: &str, given: &[Side<'_>]) -> Option<Mistake> {
     let takes = signatures::takes(name);
-    // A moment is no span, though both are text.
+    // Timestamps and durations are distinct, although both are text.
     let moments = ["timestamp", "duration"];
     let format = |of: &Value| Some(of.get("format")?.as_str()?.to_owned());
     if let (true, [(node, Some(of))]) = (moments.contains(&name), given)
@@ -185,7 +185,7 @@ fn of_function(name: &str, given: &[Side<'_>]) -> Option<Mistake> {
             });
         }
     }
-    // Texts are joined, and nothing else.
+    // `join` accepts only strings.
     let (list, of) = given.first().filter(|_| name == "join")?;
     let items = types((*of)?.get("items")?)?;
     let list = name_of(list)?;

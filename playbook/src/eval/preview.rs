@@ -1,4 +1,4 @@
-//! A template as far as it can be known, for people who look at a plan before anything has run.
+//! Renders templates partially, to show a plan before anything has run.
 
 use serde_json::{Map, Value};
 
@@ -6,8 +6,8 @@ use super::{Scope, as_written};
 use crate::manifest::{Expression, Template, TextPart};
 
 impl Scope<'_> {
-    /// Renders what the names in scope are enough for. What they are not enough for, and what cannot be evaluated,
-    /// stands as it was written: `${steps.a.output}`.
+    /// Renders the expressions whose names are in scope. The others, and those that fail, stay as written:
+    /// `${steps.a.output}`.
     pub fn preview(&self, template: &Template) -> Value {
         match template {
             Template::Literal(value) => value.clone(),
@@ -37,7 +37,7 @@ impl Scope<'_> {
     }
 
     fn known(&self, expression: &Expression) -> Option<Value> {
-        // Why it cannot be evaluated is told by the step that will need it: a plan only shows.
+        // A preview ignores errors. The step reports them when it needs the value.
         self.knows(expression)
             .then(|| self.eval(expression).ok())
             .flatten()

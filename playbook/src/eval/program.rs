@@ -31,7 +31,7 @@ pub(crate) struct Parsed {
     pub places: Vec<(usize, Vec<String>)>,
 }
 
-/// A syntax tree in which `x["name"]` is `x.name`: whoever looks at fields looks at both.
+/// A syntax tree in which `x["name"]` is normalised to `x.name`, so that checks of fields cover both.
 pub(crate) struct Program {
     source_info: SourceInfo,
     expression: IdedExpr,
@@ -55,7 +55,7 @@ impl Program {
     }
 }
 
-/// An expression that is no good.
+/// Why an expression is invalid.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ParseError {
     pub message: String,
@@ -90,7 +90,7 @@ pub(crate) fn parse(source: &str) -> Result<Parsed, ParseError> {
             });
         }
         Ok(Err(errors)) => {
-            // The others follow from those of the syntax.
+            // Prefer a syntax error, because the other errors follow from it.
             let of_syntax = errors
                 .errors
                 .iter()
@@ -148,7 +148,7 @@ pub(crate) fn parse(source: &str) -> Result<Parsed, ParseError> {
     })
 }
 
-/// Makes fields of texts between brackets.
+/// Rewrites `x["name"]` to `x.name`.
 fn name_fields(node: &mut IdedExpr, level: usize) {
     // A tree that is too deep is refused.
     if level > DEPTH_MAX * 4 {
@@ -189,7 +189,7 @@ fn name_fields(node: &mut IdedExpr, level: usize) {
     }
 }
 
-/// A place that the parser gives, line and column from 1, as a number of characters.
+/// Converts the parser's 1-based line and column to a character offset.
 fn offset(source: &str, (line, column): (isize, isize)) -> Option<usize> {
     let above = usize::try_from(line).ok()?.checked_sub(1)?;
     let column = usize::try_from(column).ok()?.checked_sub(1)?;
@@ -315,7 +315,7 @@ impl Walk {
         self.refusal.get_or_insert(message.into());
     }
 
-    /// A call must be of a function that exists, as it is written.
+    /// Checks that the function exists and is called in a valid form.
     fn function(&mut self, id: u64, call: &CallExpr) {
         let name = call.func_name.as_str();
         if call.target.is_none() && signatures::is_operator(name) {
@@ -348,7 +348,8 @@ impl Walk {
         }
     }
 
-    /// A pattern that came from data would make data into code, and could be made to be slow.
+    /// Compiles a pattern, which must be a literal. A pattern from data would turn data into code, and could be made
+    /// slow.
     fn pattern(&mut self, id: u64, call: &CallExpr) {
         let Some(Expr::Literal(LiteralValue::String(pattern))) = call.args.last().map(|a| &a.expr) else {
             return self.refuse("the pattern of `matches` must be written out in quotes");

@@ -2,7 +2,7 @@
 
 use cel::common::ast::{ComprehensionExpr, Expr, IdedExpr, operators};
 
-/// What the parser's macros make of `map`, `filter`, `exists`, `all` and `exists_one`.
+/// The expansions of the macros `map`, `filter`, `exists`, `all` and `exists_one`.
 pub(crate) enum Shape<'p> {
     /// `@result + [item]`, perhaps under a condition.
     Append {

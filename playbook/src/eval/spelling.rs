@@ -1,13 +1,13 @@
-//! Expressions in one spelling, so that two that say the same are the same text.
+//! Normalises the spelling of expressions, so that they can be compared as text.
 
 use cel::common::ast::{Expr, IdedExpr, LiteralValue, operators};
 
 use super::signatures::is_operator;
 
-/// Conditions that are longer are not compared with others, bytes.
+/// The longest condition that is compared with others, in bytes.
 const WRITTEN_MAX: usize = 400;
 
-/// Writes an expression in one spelling, which can be read again. None: it is too long, goes through a list or makes a map.
+/// Writes an expression in a normalised form that parses again. None: it is too long, iterates a list or builds a map.
 pub(super) fn write(node: &IdedExpr, to: &mut String) -> Option<()> {
     match &node.expr {
         Expr::Ident(name) => to.push_str(name),

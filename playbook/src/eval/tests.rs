@@ -88,7 +88,7 @@ fn steps_and_bytes_are_bounded_whatever_the_nesting() {
         ),
         ("l.map(a, l.map(b, a * b))".to_owned(), "steps"),
         ("l.all(a, l.all(b, l[b] in l))".to_owned(), "steps"),
-        // An error in every item must not let the walk go on for nothing.
+        // Items that fail must still count against the budget.
         (
             "l.exists(a, l.exists(b, l.exists(c, a.nothing)))".to_owned(),
             "steps",

@@ -30,11 +30,11 @@ pub(crate) enum ReadAs {
     Kind(Kind),
     /// As the first type that its form fits.
     Evident,
-    /// The same, or else as a host.
+    /// Like `Evident`, or else as a host.
     Observable,
 }
 
-/// For both operands of a call. None: as it is written.
+/// How each operand of a call is read. None: as it is written.
 pub(crate) type Operands = [Option<ReadAs>; 2];
 
 /// The variables of the enclosing comprehensions, each with the names that lead to its list.
@@ -127,7 +127,7 @@ fn is_constant_or_label(names: &[String]) -> bool {
     }
 }
 
-/// The canonical spelling of a text, if that is another one.
+/// The canonical spelling of a text, if it differs.
 fn respell(text: &str, read: ReadAs, meter: &mut Meter) -> Result<Option<String>, Fault> {
     // Most hashes, IPv4 addresses and names need no parsing.
     let is_plain = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'.' | b'-' | b'_' | b'@');
@@ -149,7 +149,7 @@ fn respell(text: &str, read: ReadAs, meter: &mut Meter) -> Result<Option<String>
         .filter(|canonical| canonical != text))
 }
 
-/// The value in its canonical spelling, if it is text in another one.
+/// The value in its canonical spelling, if it is text and that spelling differs.
 pub(super) fn respelled(value: &Cel, read: Option<ReadAs>, meter: &mut Meter) -> Result<Option<Cel>, Fault> {
     match (value, read) {
         (Cel::Text(text), Some(read)) => Ok(respell(text, read, meter)?.map(Cel::text)),

@@ -1,19 +1,19 @@
-//! What each code of a problem means: a reason that holds in general, and an example before and after.
+//! Explains each problem code, with a reason and an example before and after the fix.
 //!
-//! The examples are compiled by a test: what is shown as wrong has the problem, what is shown as right has none.
+//! A test compiles the examples: the wrong one must have the problem, and the right one must have none.
 
 mod language;
 
-/// One code.
+/// The explanation of one code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Explanation {
     /// `E0xxx` or, for a warning, `W0xxx`; `C0xxx` of a CACAO document. A code keeps its meaning for ever and is never used again.
     pub code: &'static str,
-    /// In a line.
+    /// A one-line summary.
     pub title: &'static str,
     /// Why it is a problem, and what to do.
     pub reason: &'static str,
-    /// Where an example can be given.
+    /// An example, if one can be given.
     pub example: Option<Example>,
 }
 
@@ -21,13 +21,13 @@ pub struct Explanation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Example {
     frame: Frame,
-    /// With the problem.
+    /// The text with the problem.
     pub wrong: &'static str,
-    /// Without it.
+    /// The corrected text.
     pub right: &'static str,
 }
 
-/// What has to stand around an example to make it a playbook.
+/// The text that must be added to make an example a complete playbook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Frame {
     /// Nothing.
@@ -43,7 +43,7 @@ pub fn explain(code: &str) -> Option<&'static Explanation> {
     all().find(|known| known.code.eq_ignore_ascii_case(code))
 }
 
-/// All of them: those of CACAO documents, then those of playbooks, each sorted.
+/// All explanations: CACAO codes, then playbook codes, each sorted.
 pub fn all() -> impl Iterator<Item = &'static Explanation> {
     cacao::CODES.iter().chain(ALL)
 }

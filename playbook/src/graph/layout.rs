@@ -1,4 +1,4 @@
-//! Where the nodes of a directed graph without cycles stand, layer by layer, and how its edges go.
+//! Layered layout of a directed acyclic graph.
 //!
 //! As in Sugiyama, Tagawa and Toda (1981): a node is one layer below the lowest that it waits for; an edge over more
 //! than one layer gets a bend in each between; the order within a layer is that of the neighbours' means; then each node
@@ -10,23 +10,23 @@ const GAP_X: f64 = 28.0;
 const GAP_Y: f64 = 52.0;
 /// The width that an edge takes where it passes a layer.
 const BEND_WIDTH: f64 = 12.0;
-/// With more bends than this, long edges go straight: the picture is no better, and only larger.
+/// Above this number of bends, long edges are drawn straight. More bends would only enlarge the picture.
 const BENDS_MAX: usize = 20_000;
-/// Times that the layers are gone through, down and up in turn.
+/// The number of sweeps over the layers, alternately down and up.
 const SWEEPS: usize = 16;
 
-/// Where everything is. Pixels from the upper left.
+/// The positions of nodes and edges, in pixels from the upper left.
 pub(super) struct Layout {
     pub width: f64,
     pub height: f64,
     /// The centre of each node.
     pub nodes: Vec<(f64, f64)>,
-    /// For each edge, where it goes down through: pairs of the upper and the lower end of a straight piece. The first
-    /// begins and the last ends at a node; bends are between.
+    /// The route of each edge: the upper and lower end of each straight segment. The first begins and the last ends at
+    /// a node; bends are between.
     pub edges: Vec<Vec<(f64, f64)>>,
 }
 
-/// What stands in a layer: a node, or the bend of an edge.
+/// An element of a layer: a node, or the bend of an edge.
 struct Cell {
     width: f64,
     height: f64,
@@ -80,7 +80,7 @@ fn cell(width: f64, height: f64, layer: usize) -> Cell {
     }
 }
 
-/// One below the lowest that a node waits for. Without cycles this ends after as many rounds as there are layers.
+/// Puts each node one layer below its lowest predecessor. Without cycles this takes at most one pass per layer.
 fn layers(count: usize, edges: &[(usize, usize)]) -> Vec<usize> {
     let mut layers = vec![0; count];
     for _ in 0..count {
@@ -123,8 +123,8 @@ fn chains(cells: &mut Vec<Cell>, edges: &[(usize, usize)]) -> Vec<Vec<usize>> {
     chains
 }
 
-/// Orders each layer by the mean position of the neighbours in the layer before, which has the least crossings or
-/// nearly. Whoever has no neighbour there keeps its position.
+/// Orders each layer by the mean position of the neighbours in the previous layer, to reduce crossings. A cell without
+/// a neighbour there keeps its position.
 fn order(cells: &[Cell], rows: &mut [Vec<usize>]) {
     let mut position = vec![0.0; cells.len()];
     for row in rows.iter() {
@@ -164,10 +164,10 @@ fn mean(cells: &[usize], of: impl Fn(usize) -> f64) -> Option<f64> {
     (!cells.is_empty()).then(|| cells.iter().map(|&cell| of(cell)).sum::<f64>() / cells.len() as f64)
 }
 
-/// Moves the cells of a layer as near to their neighbours' means as their order and widths allow: the least squares
-/// under an order, by pooling neighbours that want to pass each other.
+/// Moves the cells of a layer as near to their neighbours' means as their order and widths allow. This is isotonic
+/// regression, by pooling adjacent violators.
 fn settle(cells: &mut [Cell], row: &[usize], down: bool) {
-    // With the room that all before it need taken off, cells only need not to be left of the one before.
+    // After subtracting the room that earlier cells need, the positions only have to be non-decreasing.
     let mut offset = 0.0;
     let mut offsets = Vec::with_capacity(row.len());
     let mut pools: Vec<(f64, usize)> = Vec::new();

@@ -1,20 +1,20 @@
-//! The steps that a picture has: those that people wrote, so that a loop is there once and not in each of its rounds.
+//! Selects the steps to draw. They appear as written, so a loop is drawn once and not for each round.
 
 use super::lines;
 use crate::loops::{Loops, Unrolled};
 use crate::manifest::{Kind, NeedState, Step};
 
-/// One of them.
+/// A step in the picture.
 pub(super) struct Shown<'a> {
     pub name: String,
     pub kind: &'a Kind,
     /// Its text; the first line is its name.
     pub lines: Vec<String>,
-    /// Which of the others it waits for.
+    /// The shown steps that it needs.
     pub needs: Vec<(usize, NeedState)>,
 }
 
-/// Of the steps of a section.
+/// The steps to draw for one section.
 pub(super) fn shown<'a>(steps: &'a [Step], loops: &Loops) -> Vec<Shown<'a>> {
     let mut all: Vec<Shown<'a>> = Vec::new();
     // Where each step of the manifest is shown.

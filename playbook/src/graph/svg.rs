@@ -1,4 +1,4 @@
-//! The picture as SVG 1.1, whole in itself: no style sheet, no font, no script.
+//! Draws a playbook as self-contained SVG 1.1, without a style sheet, font or script.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Write as _};
@@ -8,7 +8,7 @@ use super::{COLOURS, Shown, shown};
 use crate::loops::Loops;
 use crate::manifest::{Kind, Manifest, NeedState};
 
-/// Pixels. The letters are of one width, so that the size of a text is known without a font.
+/// In pixels. The font is monospaced, so text can be measured without loading it.
 const FONT_SIZE: f64 = 12.0;
 const CHAR_WIDTH: f64 = 7.25;
 const LINE_HEIGHT: f64 = 17.0;
@@ -18,7 +18,7 @@ const PADDING_Y: f64 = 9.0;
 const MARGIN: f64 = 24.0;
 /// Between the steps and the box of `finally`, with room for its title.
 const BOX_GAP: f64 = 60.0;
-/// Steps whose end nobody knows yet, and all where there is no run.
+/// The colours of a step without a known outcome, and of all steps if there is no run.
 const PLAIN: (&str, &str) = ("#f5f7fa", "#1c2733");
 const INK: &str = "#4a5866";
 const FAILED_INK: &str = "#c62828";
@@ -200,7 +200,8 @@ fn edge(out: &mut String, points: &[(f64, f64)], (left, top): (f64, f64), state:
         r#"<path d="{path}" fill="none" stroke="{ink}" stroke-width="1.3"{more} marker-end="url(#{marker})"/>"#
     )?;
     if let (Some(word), [.., (from_x, from_y), (x, y)]) = (word, points.as_slice()) {
-        // In the middle of the last bend, which is on the line; on a ground of its own, since lines may cross there.
+        // The label sits on the line, in the middle of the last bend. It has a background, because lines may cross
+        // there.
         let (at_x, at_y) = ((from_x + x) / 2.0, (from_y + y) / 2.0 + 3.0);
         for colour in [r##"#fff" stroke="#fff" stroke-width="4"##, ink] {
             writeln!(
@@ -244,8 +245,8 @@ fn nodes(
     Ok(())
 }
 
-/// What acts is a box, what decides has its corners cut, what waits for people or the world is round, and another
-/// playbook has double sides.
+/// Draws a step's outline: a box for an action, cut corners for a decision, round ends for a wait, and double sides for
+/// a child playbook.
 fn shape(
     out: &mut String,
     step: &Shown<'_>,
@@ -295,7 +296,7 @@ fn line(out: &mut String, x: f64, y: f64, text: &str, ink: &str, bold: bool) -> 
     )
 }
 
-/// Letters that are no markup, and that are seen.
+/// Escapes markup and invisible characters.
 fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {

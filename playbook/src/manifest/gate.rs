@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Expression;
 
-/// The longest that a gate may wait, and again after it escalated: nobody remembers for longer what was asked.
+/// The longest wait of a gate, which restarts on escalation. After longer, people no longer remember the request.
 pub const GATE_MS_MAX: u64 = 60 * 60 * 1000;
 
 /// Tasks that wait for people.
@@ -15,7 +15,7 @@ pub struct Gate {
     pub when: Option<Expression>,
     /// Who may approve: any of these roles.
     pub roles: Vec<String>,
-    /// How many different people must, at least 1.
+    /// The number of distinct approvers required, at least 1.
     pub quorum: u32,
     /// How long the gate waits, at most [`GATE_MS_MAX`].
     pub expires_ms: u64,

@@ -8,10 +8,10 @@ use super::Template;
 /// A declared input.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Input {
-    /// What values it takes.
+    /// The input's type.
     #[serde(rename = "type")]
     pub kind: Type,
-    /// Where a triggered run takes it from; `event` and `group` are in scope.
+    /// The value for a triggered run; `event` and `group` are in scope.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<Template>,
     /// Used when the input is not given; already checked against `kind`.

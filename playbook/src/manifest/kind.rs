@@ -17,7 +17,7 @@ pub enum Kind {
         /// Its parameters: a map of templates.
         with: BTreeMap<String, Template>,
     },
-    /// The first rule that holds decides; its `set` is the step's output.
+    /// The first matching rule decides; its `set` is the step's output.
     Decide {
         /// In order; the last is the `else`, without a condition.
         rules: Vec<Rule>,
@@ -27,21 +27,21 @@ pub enum Kind {
         /// In order.
         rules: Vec<ScoreRule>,
     },
-    /// Asks people; what they fill in is the step's output.
+    /// Asks people to fill in a form. Their answer is the step's output.
     Ask {
         /// Who may answer: any of these roles.
         roles: Vec<String>,
-        /// What they are told; may be empty.
+        /// The question's text, if any.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         text: Option<Template>,
-        /// How long the question stands; then the step has failed, with the code `expired`.
+        /// How long the question stays open. Then the step fails with the code `expired`.
         expires_ms: u64,
-        /// What is asked for, by name.
+        /// The form's fields, by name.
         form: BTreeMap<String, Field>,
     },
     /// Sends a message: one task per recipient, and per item of a `foreach`.
     Notify {
-        /// `KIND:ADDRESS`, each.
+        /// The recipients, each as `KIND:ADDRESS`.
         to: Vec<Template>,
         /// The severity, in the terms of the receiving system.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -53,20 +53,21 @@ pub enum Kind {
     WaitEvent {
         /// The OCSF class's name.
         class: String,
-        /// Which of them; `event` is in scope beside what the step sees.
+        /// The condition that the event must match. It sees the step's scope and `event`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         when: Option<Expression>,
-        /// How long; then the step has failed, with the code `expired`.
+        /// How long to wait. Then the step fails with the code `expired`.
         expires_ms: u64,
     },
     /// Another playbook, as a run of its own.
     Playbook {
         /// Its name.
         name: String,
-        /// Which of its versions; None: the newest that is published when the step begins.
+        /// The version to run. None: the newest that is published when the step begins.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         version: Option<u32>,
-        /// The step ends as that run does, and its outputs are the step's; otherwise it ends when the run began.
+        /// Whether the step waits for the child run and takes its status and outputs. Otherwise it ends once the run
+        /// starts.
         wait: bool,
         /// How deep such runs may be nested, at least 1.
         depth_max: u32,
@@ -76,7 +77,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// The word of the language.
+    /// The kind's keyword in playbooks.
     pub fn name(&self) -> &'static str {
         match self {
             Kind::Do { .. } => "do",
@@ -93,11 +94,11 @@ impl Kind {
 /// One rule of a `score`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ScoreRule {
-    /// What it adds when it holds; may be negative.
+    /// The points added if the rule matches; may be negative.
     pub add: i64,
-    /// When it holds.
+    /// The rule's condition.
     pub when: Expression,
-    /// For people; they read its condition where there is none.
+    /// A description for people. Without one, the condition is shown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
 }
@@ -105,9 +106,9 @@ pub struct ScoreRule {
 /// A field of a form.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Field {
-    /// What values it takes.
+    /// The field's type and bounds.
     pub input: Input,
-    /// What it holds unless people say otherwise. None: they must fill it in.
+    /// The default value. None: the field is required.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default: Option<Template>,
 }
@@ -122,7 +123,7 @@ pub struct Rule {
     pub set: BTreeMap<String, Template>,
 }
 
-/// What an action does with these parameters, as far as they are written out.
+/// The impact of an action, judged by its literal parameters.
 pub fn impact_of(action: &catalogue::Action, with: &BTreeMap<String, Template>) -> catalogue::Impact {
     action.impact_with(|name| match with.get(name) {
         Some(Template::Literal(value)) => Some(value.clone()),

@@ -37,10 +37,10 @@ pub struct Concurrency {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OnConflict {
-    /// It is refused, with the run that is in its way.
+    /// The run is refused, and the refusal names the conflicting run.
     #[default]
     Refuse,
-    /// A triggered one is left out, and counted; one that a person starts is refused.
+    /// A triggered run is dropped and counted. A run that a person starts is refused.
     Drop,
 }
 
@@ -53,11 +53,11 @@ pub struct Lock {
     pub on_conflict: OnLocked,
 }
 
-/// What happens to a run that would lock what another one holds.
+/// How a run is handled that needs a lock which another run holds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OnLocked {
-    /// It is refused, with the run that is in its way.
+    /// The run is refused, and the refusal names the conflicting run.
     #[default]
     Refuse,
     /// The value is left out of the inputs that name it, and of the targets; with nothing left, the run is refused.

@@ -16,8 +16,8 @@ pub struct Step {
     /// All must hold before it starts. Empty: starts at once.
     #[serde(default)]
     pub needs: Vec<Need>,
-    /// False: the step is skipped. One that reads `target` or the item's name (see `when_per_task`) is
-    /// asked per task, and skips that task.
+    /// If false, the step is skipped. A condition that reads `target` or the item (see `when_per_task`) is evaluated
+    /// per task, and skips only that task.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when: Option<Expression>,
     /// `when` reads `target`, `steps.*.here` or the item's name.
@@ -27,15 +27,15 @@ pub struct Step {
     pub over: Over,
     /// How its tasks are scheduled.
     pub strategy: Strategy,
-    /// Per task.
+    /// The retry policy of each task.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry: Option<Retry>,
-    /// Per task.
+    /// The timeouts of each task.
     pub timeout: Timeout,
-    /// Waited after the needs hold, before the first task.
+    /// The delay between meeting the needs and the first task.
     #[serde(default)]
     pub delay_ms: u64,
-    /// False on a task's output: the task failed, with the code `expectation`.
+    /// A condition on a task's output. If false, the task fails with the code `expectation`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expect: Option<Expression>,
     /// What the step's failure means for the run.
@@ -43,7 +43,7 @@ pub struct Step {
     /// Which tasks wait for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gate: Option<Gate>,
-    /// What undoes a task that succeeded. None: what the catalogue says.
+    /// The action that undoes a successful task. None: the catalogue's inverse.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compensate: Option<Compensate>,
     /// Checks a task whose outcome is unknown. None: a person settles the task.
@@ -52,7 +52,7 @@ pub struct Step {
 }
 
 impl Step {
-    /// It follows other steps host by host.
+    /// Whether the step follows other steps host by host.
     pub fn follows(&self) -> bool {
         self.needs.iter().any(|need| need.by_host)
     }
@@ -62,7 +62,7 @@ impl Step {
         self.strategy.barrier && self.follows()
     }
 
-    /// One that runs once, at once, and fails the run if it fails.
+    /// A step that runs once, starts at once, and fails the run if it fails.
     pub fn plain(name: String, kind: Kind) -> Step {
         Step {
             name,
@@ -84,12 +84,12 @@ impl Step {
     }
 }
 
-/// What undoes a task.
+/// The action that undoes a task.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Compensate {
     /// An action of the catalogue.
     pub action: String,
-    /// Its parameters; what the task saw is in scope, and its `output`.
+    /// Its parameters. They see the task's scope and its `output`.
     pub with: BTreeMap<String, Template>,
 }
 
@@ -98,9 +98,9 @@ pub struct Compensate {
 pub struct Probe {
     /// An action of the catalogue.
     pub action: String,
-    /// Its parameters; what the task saw is in scope.
+    /// Its parameters. They see the task's scope.
     pub with: BTreeMap<String, Template>,
-    /// On the probe's `output`: the task was done. False: it was not.
+    /// A condition on the probe's `output`. It is true if the task was done, and false if not.
     pub expect: Expression,
 }
 
@@ -109,15 +109,15 @@ pub struct Probe {
 pub struct Need {
     /// Position in `Manifest::steps`.
     pub step: u16,
-    /// What must be true of it.
+    /// The required state of that step.
     pub state: NeedState,
-    /// It must be true of the other step's task on the same host, not of the step: both go over the same set, and the
-    /// one follows the other host by host.
+    /// Whether the need applies to the other step's task on the same host, and not to the whole step. Both steps then
+    /// run on the same set.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub by_host: bool,
 }
 
-/// What a need asks of the other step.
+/// The state that a need requires of the other step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum NeedState {
@@ -157,7 +157,7 @@ pub enum Over {
 pub struct ItemHost {
     /// Gives an agent id, with the item in scope.
     pub id: Expression,
-    /// The target set that must hold it: a fan-out never leaves what was frozen.
+    /// The target set that must contain the host, so that a fan-out stays within the frozen targets.
     pub within: String,
 }
 
@@ -168,14 +168,14 @@ pub enum OnFailure {
     /// The run fails: no further step starts, `finally` runs.
     #[default]
     Fail,
-    /// The run goes on.
+    /// The run continues.
     Continue,
     /// The run fails. Before `finally`, recipients are notified and steps are undone.
     Then {
         /// Numbers of steps that came before, in the order in which they are undone.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         compensate: Vec<u16>,
-        /// `KIND:ADDRESS`, each.
+        /// The recipients, each as `KIND:ADDRESS`.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         notify: Vec<Template>,
     },

@@ -7,29 +7,29 @@ use super::Expression;
 /// How a step's tasks are scheduled.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Strategy {
-    /// None: all at once.
+    /// The most tasks that run at once. None: no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_parallel: Option<u32>,
-    /// None: `failed > 0`.
+    /// The condition under which the step fails. None: `failed > 0`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fail_when: Option<Expression>,
     /// The number of tasks that must succeed before the others start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub canary: Option<u32>,
-    /// The tasks in groups, one group after the other; those that are left are the last group.
+    /// The sizes of groups that run one after the other. The remaining tasks form the last group.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub waves: Vec<Wave>,
     /// The pause between two groups.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub soak_ms: u64,
-    /// The step waits for all tasks of what it needs, also where both go over the same hosts. (The compiler sets it where
-    /// the step has something to say of all these hosts together.)
+    /// Whether the step waits for all tasks of the steps that it needs, even on the same hosts. The compiler also sets
+    /// it if the step depends on all these hosts together.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub barrier: bool,
 }
 
 impl Strategy {
-    /// The tasks go in groups, one after the other.
+    /// Whether the tasks run in consecutive groups.
     pub fn has_groups(&self) -> bool {
         self.canary.is_some() || !self.waves.is_empty()
     }
@@ -39,9 +39,9 @@ impl Strategy {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Wave {
-    /// So many, at least 1.
+    /// A number of tasks, at least 1.
     Count(u32),
-    /// That share of all, rounded up; over 0, up to 100.
+    /// A percentage of all tasks, rounded up; over 0, up to 100.
     Percent(f64),
 }
 
@@ -49,16 +49,16 @@ fn is_zero(number: &u64) -> bool {
     *number == 0
 }
 
-/// When a failed task is tried again. A task that ended `unknown` never is.
+/// The retry policy for failed tasks. A task that ended `unknown` is never retried.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Retry {
-    /// Retries behind the first attempt.
+    /// The most retries after the first attempt.
     pub max: u32,
     /// The first pause.
     pub initial_ms: u64,
-    /// Each pause is this times the one before.
+    /// The factor by which each pause grows.
     pub factor: f64,
-    /// No pause is longer.
+    /// The longest pause.
     pub delay_ms_max: u64,
     /// Spread each pause over its upper half.
     pub jitter: bool,
@@ -67,7 +67,7 @@ pub struct Retry {
     pub when: Option<Expression>,
 }
 
-/// Bounds of one task. Every one of them ends it in a named state.
+/// The timeouts of one task. Each ends the task in a defined state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Timeout {
     /// How long to wait for a host that is offline: then `expired`.

@@ -9,10 +9,10 @@ use super::{Expression, Template};
 pub struct TargetSet {
     /// Where the hosts come from.
     pub source: TargetSource,
-    /// More hosts than this refuse the plan.
+    /// The plan is refused if the set has more hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max: Option<u32>,
-    /// Otherwise an empty set refuses the plan.
+    /// Whether the set may be empty. Otherwise an empty set refuses the plan.
     #[serde(default)]
     pub allow_empty: bool,
 }

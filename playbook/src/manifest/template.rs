@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 #[serde(transparent)]
 pub struct Expression(pub String);
 
-/// A value in which expressions may stand.
+/// A value that may contain expressions.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Template {
@@ -74,8 +74,8 @@ impl std::fmt::Display for Template {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TextPart {
-    /// As it stands.
+    /// Literal text.
     Text(String),
-    /// Rendered in its place.
+    /// An interpolated expression.
     Expression(Expression),
 }

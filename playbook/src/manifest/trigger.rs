@@ -4,17 +4,17 @@ use serde::{Deserialize, Serialize};
 
 use super::{Expression, Template};
 
-/// What starts a playbook by itself.
+/// A rule that starts a playbook automatically.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Trigger {
-    /// What happens.
+    /// The cause that fires the trigger.
     pub on: TriggerOn,
     /// The same key again within the window starts nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dedupe: Option<Dedupe>,
 }
 
-/// What a trigger waits for.
+/// The cause that fires a trigger.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TriggerOn {
@@ -22,34 +22,34 @@ pub enum TriggerOn {
     Event {
         /// The class's name, such as `detection_finding`.
         class: String,
-        /// `event` is in scope.
+        /// The condition that the event must match; `event` is in scope.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         when: Option<Expression>,
     },
-    /// So many events of one key within a time.
+    /// A number of events with the same key within a time window.
     Threshold {
         /// The class's name.
         class: String,
-        /// Which of them count; `event` is in scope.
+        /// The condition for an event to count; `event` is in scope.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         when: Option<Expression>,
-        /// Their key; `event` is in scope.
+        /// The grouping key; `event` is in scope.
         by: Expression,
-        /// How many, at least 1.
+        /// The number of events required, at least 1.
         at_least: u32,
-        /// Within which time.
+        /// The length of the window.
         within_ms: u64,
     },
-    /// The clock.
+    /// A cron schedule.
     Schedule {
         /// Five fields: minute, hour, day of month, month, day of week.
         cron: String,
         /// An IANA name.
         time_zone: String,
-        /// Whether a time that passed while no coordinator led is caught up with, once.
+        /// Whether to fire once for times that were missed while the cluster had no leader.
         catch_up: bool,
     },
-    /// A file that was handed in under this name.
+    /// A file that was submitted under this name.
     Submission {
         /// The name.
         name: String,
@@ -64,8 +64,8 @@ pub enum TriggerOn {
 /// Suppresses repeated firings with the same key.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Dedupe {
-    /// `event` and `group` are in scope.
+    /// The deduplication key; `event` and `group` are in scope.
     pub key: Template,
-    /// For how long.
+    /// How long a key suppresses further firings.
     pub window_ms: u64,
 }

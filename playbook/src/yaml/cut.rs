@@ -1,4 +1,5 @@
-//! Texts without quotes that a comma between braces has cut: in `{when: xs.exists(x, x > 3)}`, `when` is only `xs.exists(x`.
+//! Detects unquoted text that a comma in a flow map has split. In `{when: xs.exists(x, x > 3)}`, `when` is only
+//! `xs.exists(x`.
 
 use super::quotes::in_quotes;
 use super::{Raw, Spanned, place_of};
@@ -6,10 +7,10 @@ use crate::problem::{Place, Problem};
 
 /// Texts that a hint shows.
 const SHOWN_MAX: usize = 8;
-/// Commas of one text that are looked for.
+/// The most commas followed within one text.
 const COMMAS_MAX: usize = 16;
 
-/// Refuses them all at once.
+/// Reports all split texts as one problem.
 pub(super) fn check(root: &Spanned<Raw>, text: &str) -> Result<(), Box<Problem>> {
     let mut found = Vec::new();
     look(root, text, &mut found);
@@ -42,14 +43,14 @@ fn look<'t>(raw: &Spanned<Raw>, text: &'t str, found: &mut Vec<(Place, &'t str)>
     }
 }
 
-/// The text that the first value was meant to be: the names behind it, which have no value, close what it opens.
+/// Rebuilds the intended first value from the following keys without values, which close its brackets and quotes.
 fn whole<'t>(entries: &[(Spanned<String>, Spanned<Raw>)], text: &'t str) -> Option<&'t str> {
     let ((_, first), behind) = entries.split_first()?;
     let Raw::Text(value) = &first.value else {
         return None;
     };
     let start = offset(first)?;
-    // In quotes it is not written like this.
+    // A quoted value differs from its source text, and is skipped.
     if !is_open(value) || !text.get(start..)?.starts_with(value) {
         return None;
     }
@@ -65,7 +66,7 @@ fn offset<T>(spanned: &Spanned<T>) -> Option<usize> {
     usize::try_from(spanned.referenced.span().byte_offset()?).ok()
 }
 
-/// A bracket or a quote of it is not closed.
+/// Whether the text has an unclosed bracket or quote.
 fn is_open(text: &str) -> bool {
     let (mut depth, mut quote) = (0, None);
     for c in text.chars() {

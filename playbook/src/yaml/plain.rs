@@ -1,5 +1,4 @@
-//! Values without quotes that one reader of YAML takes for text and another for something else: `022`, `no`. Nobody can
-//! tell what is meant, so they are refused.
+//! Refuses ambiguous unquoted values such as `022` and `no`, which only some YAML parsers read as text.
 
 use super::{Raw, Spanned, place_of};
 use crate::problem::{Place, Problem};
@@ -7,7 +6,7 @@ use crate::problem::{Place, Problem};
 /// Values that a hint shows in quotes.
 const SHOWN_MAX: usize = 8;
 
-/// Refuses them all at once.
+/// Reports all ambiguous values as one problem.
 pub(super) fn check(root: &Spanned<Raw>, text: &str) -> Result<(), Box<Problem>> {
     let mut found = Vec::new();
     look(root, text, &mut found);
@@ -47,7 +46,7 @@ fn look<'t>(raw: &Spanned<Raw>, text: &'t str, found: &mut Vec<(Place, &'t str)>
         Raw::List(items) => return items.iter().for_each(|item| look(item, text, found)),
         Raw::Map(entries) => return entries.iter().for_each(|(_, value)| look(value, text, found)),
         Raw::Int(_) | Raw::Float(_) => written().filter(|number| has_zeros_before(number)),
-        // In quotes it is not written like this.
+        // A quoted value differs from its source text, and is skipped.
         Raw::Text(value) if is_switch(value) => written().filter(|written| written == value),
         Raw::Text(_) | Raw::Null | Raw::Bool(_) => None,
     };

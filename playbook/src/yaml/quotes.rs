@@ -1,19 +1,19 @@
-//! What to put in quotes, where a line is no YAML because of a text that looks like something else: `!x`, `*.exe`, `a: b`,
-//! `${x}` between braces. A proposal has been tried: with it the line can be read.
+//! Suggests quotes for text that makes a line invalid YAML: `!x`, `*.exe`, `a: b`, or `${x}` between braces. Each
+//! suggestion is verified by parsing the line with it.
 
 use serde_saphyr::Error;
 
 use super::{parse, said};
 
-/// Bytes of a line for which something is proposed.
+/// The longest line that gets a suggestion.
 const LINE_BYTES_MAX: usize = 500;
-/// Texts of one line that are put in quotes, one after another.
+/// The most texts that are quoted in one line.
 const TEXTS_MAX: usize = 8;
-/// Ways that are tried for one of them.
+/// The most candidates tried for one text.
 const TRIED_MAX: usize = 200;
 const GENERAL: &str = "keys are unique, indentation is by spaces, one document a file";
 
-/// How to mend what the reader says of a text.
+/// A suggested fix for a parser error.
 pub(super) fn hint(text: &str, error: &Error) -> String {
     let at = error.location().map_or(0, |at| at.line() as usize);
     let Some(line) = at.checked_sub(1).and_then(|above| text.lines().nth(above)) else {
@@ -29,7 +29,7 @@ pub(super) fn hint(text: &str, error: &Error) -> String {
     }
 }
 
-/// The texts of a line that need quotes, in them. None: the line has this problem for another reason.
+/// The quoted form of each text in a line that needs quotes. None: the error has another cause.
 fn quoted(line: &str, error: &Error) -> Option<Vec<String>> {
     if line.len() > LINE_BYTES_MAX {
         return None;
@@ -46,7 +46,7 @@ fn quoted(line: &str, error: &Error) -> Option<Vec<String>> {
                 let mended = format!("{}{text}{}", &line[..from], &line[to..]);
                 match parse(&mended) {
                     Ok(_) => Some((mended, text, None)),
-                    // It has gone on, by more than the quotes.
+                    // The parser got further, by more than the added quotes.
                     Err(next) if next.location().is_some_and(|at| at.column() > column + 2) => {
                         Some((mended, text, Some(next)))
                     }
@@ -63,14 +63,14 @@ fn quoted(line: &str, error: &Error) -> Option<Vec<String>> {
     None
 }
 
-/// The reader's words without the place.
+/// The parser's message without the position.
 fn kind(error: &Error) -> String {
     let said = said(error);
     said.split_once(": ")
         .map_or(said.clone(), |(_, what)| what.to_owned())
 }
 
-/// Where a text can stand in a line, from the shortest on.
+/// The spans of a line that could be a text, the shortest first.
 fn candidates(line: &str) -> Vec<(usize, usize)> {
     let is_open = |at: usize| !line[..at].ends_with('$');
     let mut from: Vec<usize> = [": ", ", ", "- "]
@@ -95,7 +95,7 @@ fn candidates(line: &str) -> Vec<(usize, usize)> {
     all
 }
 
-/// No bracket of it belongs to something around it.
+/// Whether the text has balanced brackets and no surrounding spaces.
 fn is_whole(text: &str) -> bool {
     let count = |c: char| text.matches(c).count();
     !text.starts_with(' ') && !text.ends_with(' ') && count('[') == count(']') && count('{') == count('}')
@@ -103,13 +103,13 @@ fn is_whole(text: &str) -> bool {
 
 pub(super) fn in_quotes(text: &str) -> String {
     let inner = match text.chars().next() {
-        // Quotes that were meant to be these, and hold what ends them or what they take for an escape.
+        // The text is already quoted, but contains its own quote or an unintended escape.
         Some(quote @ ('"' | '\''))
             if text.len() > 1 && text.ends_with(quote) && text.matches(quote).count() != 4 =>
         {
             text[1..text.len() - 1].to_owned()
         }
-        // `"a.b" == "c"`: a name in quotes is no name.
+        // In `"a.b" == "c"`, the name must lose its quotes to be a reference.
         Some('"') => match text[1..].split_once('"') {
             Some((name, rest)) if name.contains('.') && !name.contains(' ') => format!("{name}{rest}"),
             _ => text.to_owned(),

@@ -73,7 +73,7 @@ fn main() -> ExitCode {
         ..Options::default()
     };
     if !args.trace {
-        // A panic is a finding of its seed, told below with the seed.
+        // Panics are reported below, with their seed.
         std::panic::set_hook(Box::new(|_| {}));
     }
     let began = Instant::now();

@@ -1,4 +1,4 @@
-//! Agents: the real session machine, a journal that can lose what was not synced, and actions with effects.
+//! Simulated agents: the real session machine, a journal that can lose unsynced writes, and actions with effects.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -23,14 +23,14 @@ use super::links::Link;
 use super::tally::Happened;
 use super::world::{EPOCH_MS, World, digest};
 
-/// What an agent says to a node.
+/// A message from an agent to a node.
 #[derive(Clone, Debug)]
 pub(super) enum Up {
     Said(Box<v1::AgentMessage>),
     Closed,
 }
 
-/// When an agent dies.
+/// The point at which an agent crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Moment {
     /// While its journal is being written.
@@ -61,7 +61,7 @@ struct Running {
 pub(super) struct SimAgent {
     pub id: AgentId,
     pub skew_ms: i64,
-    /// It dies at the next moment of this kind, and comes back after so long.
+    /// The point of the next planned crash, and the downtime after it.
     pub planned_crash: Option<(Moment, u64)>,
     nodes: u64,
     pub life: u64,
@@ -69,12 +69,12 @@ pub(super) struct SimAgent {
     journal: Vec<RecoveredAttempt>,
     floor: u64,
     unsynced: VecDeque<Write>,
-    /// When the last of them will be durable.
+    /// When the last pending journal write will be durable.
     wrote_us: u64,
     running: BTreeMap<u64, Running>,
     next_run: u64,
     pub link: Option<Link>,
-    /// The newest that a coordinator gave it: it tells this machine from a copy.
+    /// The newest mark from a coordinator. It distinguishes this machine from a copy.
     mark: String,
     wake_at_ms: Option<u64>,
 }
@@ -112,7 +112,7 @@ impl SimAgent {
         self.machine.is_some()
     }
 
-    /// Whether something above observe is in its journal with its intent and without its outcome.
+    /// Whether the journal has an intent above observe without an outcome.
     pub fn is_between(&self) -> bool {
         self.machine.is_some()
             && self.running.values().any(|running| {
@@ -125,7 +125,7 @@ impl SimAgent {
             })
     }
 
-    /// What the agent's driver makes of a message.
+    /// Converts a message to its wire form, as the agent's driver does.
     fn on_the_wire(&self, message: Sent) -> v1::AgentMessage {
         let body = match message {
             Sent::Hello { running } => Body::Hello(v1::Hello {
@@ -222,14 +222,14 @@ impl World {
             sim.keep(write);
         }
         if let Some(link) = sim.link.take() {
-            // The host's kernel closes the connection, or the host is gone and nobody says anything.
+            // Either the host's kernel closes the connection, or the host vanishes silently.
             if self.rng.percent(70) {
                 self.send_up(number, &link, Up::Closed);
             }
         }
     }
 
-    /// A coordinator said something.
+    /// Delivers a coordinator's message to an agent.
     pub(super) fn agent_hears(
         &mut self,
         number: usize,
@@ -379,7 +379,7 @@ impl World {
         let sim = &mut self.agents[number];
         sim.unsynced.push_back(write.clone());
         let life = sim.life;
-        // In order, as a journal is written.
+        // Journal writes become durable in order.
         let at = (self.now_us + self.rng.between(100, 5_000)).max(sim.wrote_us + 1);
         sim.wrote_us = at;
         self.after(
@@ -393,7 +393,7 @@ impl World {
         self.crash_if_planned(number, Moment::InWrite, at - self.now_us);
     }
 
-    /// If the agent is to die at such a moment, it does within so long.
+    /// Schedules a crash within `within_us`, if one is planned for this point.
     fn crash_if_planned(&mut self, number: usize, moment: Moment, within_us: u64) {
         let sim = &mut self.agents[number];
         if let Some((_, back_us)) = sim.planned_crash.take_if(|(at, _)| *at == moment) {
@@ -566,7 +566,7 @@ impl World {
     }
 }
 
-/// The least that the action may give.
+/// The minimal valid output of an action.
 fn usual_output(action: &str) -> String {
     let action = catalogue::find(action).expect("an action of the catalogue");
     least(action.output_schema()).to_string()
@@ -584,7 +584,7 @@ fn least(schema: &Value) -> Value {
         Some("array") => json!([]),
         Some("boolean") => json!(true),
         Some("integer") => schema["minimum"].as_i64().unwrap_or(0).into(),
-        // What has a pattern is a hash.
+        // A string with a pattern is a hash.
         _ if schema["pattern"].is_string() => digest("").to_string().into(),
         _ => json!(""),
     }

@@ -1,4 +1,4 @@
-//! Clients: each asks one thing after another, each until it is answered.
+//! Simulated clients. Each sends its requests in order, and retries each until it gets a reply.
 
 use std::collections::BTreeMap;
 
@@ -15,54 +15,54 @@ use super::tally::Happened;
 use super::workload;
 use super::world::{EPOCH_MS, Options, World, digest};
 
-/// After this long without an answer a client asks again, at most.
+/// The longest wait for a reply before a client retries.
 const RETRY_US_MAX: u64 = 2_000_000;
 
-/// A client: one wish after another, each asked until it is answered.
+/// A client with its script of requests.
 #[derive(Debug)]
 pub(super) struct Client {
     pub script: Vec<(RequestId, Wish)>,
     pub at: usize,
     pause_us_max: u64,
-    /// The runs that it was told of, by the wish that started them.
+    /// The runs that the client started, by script position.
     runs: BTreeMap<usize, RunId>,
-    /// How often the present wish was asked.
+    /// How often the current request was sent.
     asked: u32,
-    /// What it was that was asked, where that is chosen when it is asked first.
+    /// Commands that were chosen on the first try and are reused for retries, by script position.
     chosen: BTreeMap<usize, Command>,
-    /// When each wish was answered first, by the term of the leader of that time.
+    /// The leader's term at the first reply, by script position.
     answered_in: BTreeMap<usize, u64>,
 }
 
-/// What a client wants.
+/// An operation in a client's script.
 #[derive(Clone, Debug)]
 pub(super) enum Wish {
-    /// This.
+    /// Sends this command.
     Ask(Command),
-    /// A run. Which id it gets is drawn anew by whoever takes the request, each time.
+    /// Starts a run. Each try gets a new run id from the node that receives it.
     Start(Box<StartRun>),
-    /// The end of the run that was last started.
+    /// Cancels the run that was last started.
     Cancel,
-    /// That it stands still.
+    /// Pauses that run.
     Pause,
-    /// That it goes on.
+    /// Resumes that run.
     Resume,
-    /// That what did not succeed of it is tried again.
+    /// Retries the unsuccessful tasks of that run.
     Retry,
-    /// Some answer to something that people are asked.
+    /// Answers a pending approval request or question.
     Answer,
-    /// That an event is taken.
+    /// Sends this event.
     Event(String),
 }
 
 impl Wish {
-    /// It is asked at a time of its own, at which it may be too late.
+    /// Whether a refusal is acceptable, because the request may arrive too late.
     fn may_be_refused(&self) -> bool {
         !matches!(self, Wish::Ask(_) | Wish::Start(_) | Wish::Event(_))
     }
 }
 
-/// How many people answer, and how much each of them does.
+/// The client numbers of the people who answer, and the number of answers from each.
 const PEOPLE: std::ops::RangeInclusive<usize> = 3..=4;
 const ANSWERS: usize = 4;
 /// Events that a sensor sends, at most.
@@ -81,7 +81,7 @@ impl Client {
         }
     }
 
-    /// The run that was last started before this wish.
+    /// The run that was last started before this script position.
     fn run(&self, step: usize) -> RunId {
         let before = self.runs.range(..step).next_back();
         *before.expect("a run is started before something is done to it").1
@@ -89,7 +89,7 @@ impl Client {
 }
 
 impl World {
-    /// The client asks some node, and asks again until it is answered.
+    /// Sends the request to some node, and retries until there is a reply.
     pub(super) fn client_try(&mut self, client: usize, step: usize) -> Check {
         let now = &mut self.clients[client];
         if now.at != step {
@@ -107,7 +107,7 @@ impl World {
         self.client_asks(client, step)
     }
 
-    /// The client asks what it asked before, answered or not.
+    /// Sends the request at this script position, even if it already has a reply.
     pub(super) fn client_asks(&mut self, client: usize, step: usize) -> Check {
         let alive: Vec<u64> = self
             .nodes
@@ -128,7 +128,7 @@ impl World {
             }
             Wish::Cancel => {
                 let run = self.clients[client].run(step);
-                // What is shown is looked up once, and said again with the request.
+                // The rollback preview is fetched once, so that retries send the same command.
                 let chosen = self.clients[client].chosen.get(&step).cloned();
                 let command = chosen.unwrap_or_else(|| Command::CancelRun {
                     run,
@@ -156,12 +156,12 @@ impl World {
                     let index = self.nodes[&node].applied();
                     return self.client_answered(client, step, index, &reply);
                 }
-                // This node has not heard yet that something listens.
+                // This node does not know the trigger yet.
                 None => return Ok(()),
             },
             Wish::Answer => match self.chosen_answer(client, step, node) {
                 Some(command) => command,
-                // Nobody is asked: so it is later, or never once nothing goes wrong any more.
+                // No request is pending. Retry later, or skip this answer once the faults have ended.
                 None => {
                     if self.healed {
                         self.clients[client].at += 1;
@@ -185,7 +185,7 @@ impl World {
         self.submit(node, envelope, Sender::Client { client, step })
     }
 
-    /// What a person says, the same each time that it is said.
+    /// Chooses a person's answer. Retries reuse it.
     fn chosen_answer(&mut self, client: usize, step: usize, node: u64) -> Option<Command> {
         if let Some(command) = self.clients[client].chosen.get(&step) {
             return Some(command.clone());
@@ -209,7 +209,7 @@ impl World {
     pub(super) fn client_answered(&mut self, client: usize, step: usize, index: u64, reply: &Reply) -> Check {
         let (request, wish) = &self.clients[client].script[step];
         if let (Wish::Event(_), Reply::Refused(Refusal::Stale | Refusal::RequestReused)) = (wish, reply) {
-            // It is weighed again when it is sent again.
+            // The retry matches the event against the triggers again.
             return Ok(());
         }
         if let (Wish::Cancel, Reply::Refused(Refusal::State(why))) = (wish, reply)
@@ -265,7 +265,7 @@ impl World {
                 step: step + 1,
             },
         );
-        // Its answer was lost on the way, as far as the cluster knows: it is asked for again.
+        // Simulate a lost reply by sending the request again.
         if self.rng.percent(40) {
             let later = self.rng.between(1_000, 6_000_000);
             self.after(later, Event::ClientAgain { client, step });
@@ -273,7 +273,7 @@ impl World {
         Ok(())
     }
 
-    /// A script is through: behind the first one (the founding of the cluster) everything begins.
+    /// Handles the end of a script. The first script founds the cluster, and everything else starts after it.
     fn client_done(&mut self, client: usize) -> Check {
         if client != 0 || self.clients.len() > 1 {
             return Ok(());

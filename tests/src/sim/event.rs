@@ -1,4 +1,4 @@
-//! What can happen, and what passes between nodes.
+//! The simulation's events, and the packets between nodes.
 
 use coordinator::control::submission::Tried;
 use coordinator::raft::{Input, PeerMessage, SnapshotWanted};
@@ -10,7 +10,7 @@ use proto::v1;
 use super::agents::{Up, Write};
 use super::node::Done;
 
-/// Something that will happen.
+/// A scheduled event.
 #[derive(Clone, Debug)]
 pub(super) enum Event {
     NodeTick {
@@ -69,7 +69,7 @@ pub(super) enum Event {
     },
     /// After all other faults, the disk of the node that leads fails.
     LeaderAils,
-    /// By now another one leads.
+    /// The deadline by which another node must lead.
     LeaderReplaced {
         ill: u64,
     },
@@ -146,7 +146,7 @@ pub(super) enum Event {
     Look,
 }
 
-/// What passes between nodes.
+/// A packet between nodes.
 #[derive(Clone, Debug)]
 pub(super) enum Packet {
     Raft {
@@ -168,7 +168,7 @@ pub(super) enum Packet {
 }
 
 impl Event {
-    /// For the fingerprint of a world: it tells kinds of events apart, not their order in the source.
+    /// A code for the world's fingerprint. It identifies the kind of event, regardless of the order in the source.
     pub(super) fn kind(&self) -> u64 {
         match self {
             Event::NodeTick { node, .. } => 100 + node,

@@ -1,4 +1,4 @@
-//! What goes wrong, and when.
+//! Fault injection.
 
 use engine::{Actor, Command, Envelope};
 
@@ -17,7 +17,7 @@ const DAY_MS: i64 = 86_400_000;
 /// One fault.
 #[derive(Clone, Debug)]
 pub enum Fault {
-    /// A node dies, losing what it had not synced (but for this share of it), and comes back later.
+    /// A node crashes, may lose unsynced writes, and restarts later.
     CrashNode { node: u64, back_us: u64 },
     /// A node dies in the middle of its next sync, or of the next snapshot's.
     CrashInSync {
@@ -46,8 +46,8 @@ pub enum Fault {
     HangDisk { node: u64, for_us: u64 },
     /// A disk has too little room for new runs, for a while.
     FillDisk { node: u64, for_us: u64 },
-    /// A node's clock jumps, and goes at another pace from now on. If another one is wrong, all are set right instead: a
-    /// majority is right at any time.
+    /// A node's clock jumps and changes its rate. If another clock is already wrong, all are corrected instead, so that
+    /// a majority is always right.
     Skew { node: u64, skew_ms: i64, percent: u64 },
     /// An agent's clock jumps, for a while.
     SkewAgent { agent: usize, skew_ms: i64, for_us: u64 },
@@ -78,15 +78,15 @@ fn draw(rng: &mut Rng, nodes: u64, agents: usize) -> Fault {
         6..=8 => {
             let others = (1..=nodes).filter(|&n| n != node);
             let pairs = match rng.below(6) {
-                // One node alone.
+                // One node is cut off in both directions.
                 0 => others.flat_map(|n| [(node, n), (n, node)]).collect(),
-                // It hears nobody, and is heard.
+                // The node can send but not receive.
                 1 => others.map(|n| (n, node)).collect(),
-                // Nobody hears it, and it hears.
+                // The node can receive but not send.
                 2 => others.map(|n| (node, n)).collect(),
-                // It does not hear one other.
+                // The node receives nothing from one peer.
                 3 => vec![(node % nodes + 1, node)],
-                // Agents do not hear a node, or are not heard.
+                // One direction between the agents and a node is cut.
                 4 => {
                     let down = rng.percent(50);
                     let agents = (0..agents as u64).map(|a| AGENT_BASE + a);
@@ -257,7 +257,7 @@ impl World {
             false => self.fill_disk(ill, for_us),
         }
         self.after(REPLACED_US_MAX, Event::LeaderReplaced { ill });
-        // A disk that has nothing to write shows no illness.
+        // A disk fault shows only when there is something to write.
         let something = Envelope {
             request: None,
             actor: Actor::Leader,

@@ -19,7 +19,7 @@ pub(super) struct Link {
 }
 
 impl World {
-    /// A connection attempt comes to its end.
+    /// Completes a connection attempt.
     pub(super) fn agent_link(&mut self, number: usize, life: u64, connection: u64, node: u64) {
         if self.agents[number].life != life || !self.agents[number].is_alive() {
             return;
@@ -42,7 +42,7 @@ impl World {
         }
     }
 
-    /// Sends over a stream that keeps its order; over a cut, the stream breaks. Gives the time of arrival.
+    /// Sends a message from an agent, in order, and returns its arrival time. A partition breaks the stream.
     pub(super) fn send_up(&mut self, number: usize, link: &Link, up: Up) -> u64 {
         let me = AGENT_BASE + number as u64;
         if !self.network.is_open(me, link.node) {
@@ -64,7 +64,7 @@ impl World {
         at
     }
 
-    /// A node says something to an agent. False: the stream is gone.
+    /// Sends a message from a node to an agent. False: the stream is gone.
     pub(super) fn send_down(
         &mut self,
         node: u64,
@@ -118,7 +118,7 @@ impl World {
         );
     }
 
-    /// A node died: its agents learn it soon, or by themselves.
+    /// Breaks the streams of a crashed node. Its agents are notified soon, or must detect it themselves.
     pub(super) fn links_die(&mut self, node: u64) {
         for number in 0..self.agents.len() {
             let connection = self.agents[number]

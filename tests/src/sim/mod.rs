@@ -1,9 +1,9 @@
 //! A whole cluster in one seeded, single-threaded world with a virtual clock.
 //!
-//! What is real: every replica (raft, the state machine, snapshots), the leader, every agent's session
-//! machine. What is simulated: disks that forget what was not synced, a network that drops, duplicates,
-//! reorders and partitions, clocks that differ, agents' journals, and what actions do. The thin shells around
-//! the real parts (`node`, `agents`) do what the coordinator's and the agent's own shells do.
+//! The replicas (raft, the state machine, snapshots), the leader and the agents' session machines are real. The rest is
+//! simulated: disks that lose unsynced writes, a network that drops, duplicates, reorders and partitions, skewed
+//! clocks, agents' journals, and the effects of actions. Thin shells (`node`, `agents`) drive the real parts as the
+//! coordinator and the agent do.
 //!
 //! The same seed gives the same world, event by event: nothing here reads a clock, a hash map or the system's
 //! randomness. Each file in `invariants` holds one property; all are checked after every step.

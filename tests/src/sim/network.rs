@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use super::rng::Rng;
 use super::tally::{Happened, Tally};
 
-/// Weather of the network at a moment.
+/// The current network conditions.
 #[derive(Clone, Debug, Default)]
 pub struct Network {
-    /// (from, to) pairs over which nothing passes. Agents are numbered from [`AGENT_BASE`].
-    /// A pair may be cut by several faults at once: their number.
+    /// The blocked (from, to) pairs, each with the number of faults that block it. Agents are numbered from
+    /// [`AGENT_BASE`].
     cut: BTreeMap<(u64, u64), u32>,
     /// Messages lost, in percent.
     pub drop_percent: u64,
@@ -19,11 +19,11 @@ pub struct Network {
     pub delay_us_max: u64,
 }
 
-/// An agent's number in the network.
+/// The network address of the first agent.
 pub const AGENT_BASE: u64 = 1_000;
 
 impl Network {
-    /// Fair weather.
+    /// A network without faults.
     pub fn new() -> Network {
         Network {
             delay_us_max: 2_000,
@@ -41,7 +41,7 @@ impl Network {
         !self.cut.contains_key(&(from, to))
     }
 
-    /// Ends all that was wrong.
+    /// Clears all network faults.
     pub fn heal(&mut self) {
         *self = Network::new();
     }

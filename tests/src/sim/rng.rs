@@ -1,4 +1,4 @@
-//! The one source of chance of a world.
+//! A world's only source of randomness.
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng};
@@ -8,7 +8,7 @@ use rand_chacha::rand_core::{Rng as _, SeedableRng};
 pub struct Rng(ChaCha8Rng);
 
 impl Rng {
-    /// The world of this seed.
+    /// The generator for this seed.
     pub fn new(seed: u64) -> Rng {
         Rng(ChaCha8Rng::seed_from_u64(seed))
     }
@@ -18,7 +18,7 @@ impl Rng {
         self.0.next_u64()
     }
 
-    /// From `low` to `high`, both possible.
+    /// A number from `low` to `high`, inclusive.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         low + self.any() % (high - low + 1)
     }

@@ -1,4 +1,4 @@
-//! What happened in a world, counted, so that a reader sees that the faults are real.
+//! Counts the occurrences in a world, to show that the faults really happen.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ pub enum Happened {
     NodeCrash,
     /// A node died with writes that it had not synced, and they were gone when it came back.
     LostWrites,
-    /// Of the bytes of a write only some had arrived when its node died: cut off at the restart.
+    /// A crash left a partial write, which was truncated at the restart.
     TornWrite,
     /// The leader died or was cut off: another one took over.
     LeaderChange,
@@ -17,7 +17,7 @@ pub enum Happened {
     CutOneWay,
     /// A message between nodes found both directions cut.
     CutBothWays,
-    /// A message between nodes was lost to bad weather.
+    /// A network fault dropped a message between nodes.
     Drop,
     /// A message between nodes arrived twice.
     Duplicate,
@@ -33,7 +33,7 @@ pub enum Happened {
     LeaderFull,
     /// The leader proposed with a clock that was wrong.
     SkewedProposal,
-    /// A leader's clock was off what the other members say, and it had to hand over.
+    /// A leader's clock disagreed with the other members, and it had to hand over.
     ClockOff,
     /// An agent acted with a wrong clock.
     SkewedAgent,
@@ -59,7 +59,7 @@ pub enum Happened {
     HeldBack,
     /// A session waited for its node to catch up.
     SessionRead,
-    /// An agent was told to do, at contain or above, what its journal says that it had begun.
+    /// An agent was assigned a task, at contain or above, that its journal shows as already begun.
     ToldAgain,
     /// A run was rolled back, and what it did was undone on some host.
     RolledBack,
@@ -71,20 +71,20 @@ pub enum Happened {
     PersonAnswered,
     /// A run was paused, and later resumed.
     Paused,
-    /// A person had tried again what had not succeeded.
+    /// A person retried unsuccessful tasks.
     TriedAgain,
     /// The leader made a call to another system.
     CallMade,
-    /// It broke one off.
+    /// The leader aborted a call.
     CallAborted,
-    /// It closed the sessions of a node that was not heard of.
+    /// The leader closed the sessions of a silent node.
     NodeLost,
     /// A trigger started a run.
     FiringStarted,
 }
 
 impl Happened {
-    /// Every one.
+    /// All variants.
     pub const ALL: [Happened; 38] = [
         Happened::NodeCrash,
         Happened::LostWrites,
@@ -132,12 +132,12 @@ impl Happened {
 pub struct Tally(BTreeMap<Happened, u64>);
 
 impl Tally {
-    /// It happened once more.
+    /// Counts one occurrence.
     pub fn note(&mut self, what: Happened) {
         *self.0.entry(what).or_default() += 1;
     }
 
-    /// How often it happened.
+    /// The number of occurrences.
     pub fn count(&self, what: Happened) -> u64 {
         self.0.get(&what).copied().unwrap_or(0)
     }
@@ -151,7 +151,7 @@ pub struct Totals {
 }
 
 impl Totals {
-    /// One more world.
+    /// Adds the tally of one world.
     pub fn add(&mut self, tally: &Tally) {
         self.worlds += 1;
         for (what, count) in &tally.0 {
@@ -161,13 +161,13 @@ impl Totals {
         }
     }
 
-    /// In how many worlds in a hundred it happened.
+    /// The percentage of worlds with at least one occurrence.
     pub fn percent(&self, what: Happened) -> f64 {
         let (worlds, _) = self.seen.get(&what).copied().unwrap_or_default();
         worlds as f64 * 100.0 / self.worlds.max(1) as f64
     }
 
-    /// How often it happened in all of them.
+    /// The number of occurrences in all worlds.
     pub fn total(&self, what: Happened) -> u64 {
         self.seen.get(&what).map_or(0, |(_, total)| *total)
     }

@@ -1,4 +1,4 @@
-//! What operators ask of the cluster: runs of a few playbooks that touch every kind of ending.
+//! The operators' workload: runs of a few playbooks that cover every kind of outcome.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use playbook::manifest::Manifest;
 
 use super::rng::Rng;
 
-/// What another playbook runs: published when a world begins.
+/// The child playbook. It is published when a world begins.
 pub const BELOW: &str = r#"
 playbook: below
 version: 1
@@ -30,7 +30,7 @@ finally:
 outputs: {contained: "${size(steps.contain.ok)}"}
 "#;
 
-/// What events start: published when a world begins.
+/// The playbook that events trigger. It is published when a world begins.
 pub const HEARD: &str = r#"
 playbook: heard
 version: 1
@@ -45,7 +45,7 @@ steps:
   contain: {needs: [look.done], targets: all, do: host.isolate, with: {mode: network, ttl: 1h}, timeout: {queue: 20s, attempt: 2s, total: 40s}}
 "#;
 
-/// What the clock starts: published when a world begins.
+/// The scheduled playbook. It is published when a world begins.
 pub const TIMED: &str = r#"
 playbook: timed
 version: 1
@@ -54,7 +54,7 @@ triggers:
 steps: {sum: {decide: [{else: {}}]}}
 "#;
 
-/// An event for [`HEARD`], unlike any other.
+/// A unique event for [`HEARD`].
 pub fn event(rng: &mut Rng, agents: &[AgentId]) -> String {
     let host = agents[rng.below(agents.len())].as_str();
     serde_json::json!({"id": rng.any().to_string(), "hosts": [host]}).to_string()
@@ -190,7 +190,7 @@ pub fn manifests() -> Vec<Manifest> {
         .collect()
 }
 
-/// One client's wish.
+/// A random request to start a run.
 pub fn start_run(rng: &mut Rng, manifests: &[Manifest], agents: &[AgentId], now_ms: u64) -> StartRun {
     let manifest = manifests[rng.below(manifests.len())].clone();
     let mut hosts: Vec<AgentId> = agents.iter().filter(|_| rng.percent(80)).cloned().collect();

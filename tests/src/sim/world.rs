@@ -17,14 +17,14 @@ use super::node::SimNode;
 use super::rng::Rng;
 use super::tally::{Happened, Tally};
 
-/// What a world is made of.
+/// The parameters of a world.
 #[derive(Clone, Debug)]
 pub struct Options {
     /// Voting members.
     pub nodes: u64,
     /// Agents.
     pub agents: usize,
-    /// For how long things go wrong, in microseconds of virtual time.
+    /// How long faults are injected, in microseconds of virtual time.
     pub faults_us: u64,
     /// Print every event.
     pub trace: bool,
@@ -61,17 +61,17 @@ pub struct Summary {
 /// A broken invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The world.
+    /// The world's seed.
     pub seed: u64,
     /// The file in `invariants`, `halted` where a replica gave up, or `panic`.
     pub invariant: &'static str,
-    /// What was seen.
+    /// A description of the violation.
     pub detail: String,
     /// When, in virtual time.
     pub at_us: u64,
 }
 
-/// Everything.
+/// The whole state of a simulation.
 pub struct World {
     pub(super) seed: u64,
     pub(super) options: Options,
@@ -91,7 +91,7 @@ pub struct World {
     newest_arrived: BTreeMap<(u64, u64), u64>,
     pub(super) faults_end_us: u64,
     pub(super) healed: bool,
-    /// The last fault is over: the disk of the one that led failed, and another one took over.
+    /// Whether the last fault is over: the leader's disk failed, and another node took over.
     leader_was_replaced: bool,
     events: u64,
     fingerprint: u64,
@@ -195,7 +195,7 @@ impl World {
         }
     }
 
-    /// After every step: what the nodes that did something hold is compared with all that was seen before.
+    /// Checks the state of each node that advanced against the recorded history. It runs after every step.
     fn judge(&mut self) -> Check {
         for node in self.nodes.values_mut() {
             let Some((index, hash)) = node.moved() else {
@@ -322,12 +322,12 @@ impl World {
         self.queue.insert((self.now_us + delay_us, self.sequence), event);
     }
 
-    /// What a clock says that is right.
+    /// The true wall-clock time.
     pub(super) fn date(&self) -> Timestamp {
         Timestamp(EPOCH_MS + self.now_us / 1_000)
     }
 
-    /// The faults end: the network is fair again, and who is down comes back by the event that is due.
+    /// Ends the faults. The network recovers, and crashed processes restart at their scheduled events.
     fn heal(&mut self) -> Check {
         self.healed = true;
         self.network.heal();
@@ -353,7 +353,7 @@ impl World {
         serving.map(|node| node.id).collect()
     }
 
-    /// Whether the world has come to rest; then everything is compared.
+    /// Runs the final checks if the world has come to rest.
     fn look(&mut self) -> Result<Option<Summary>, (&'static str, String)> {
         let late = self.now_us > self.faults_end_us.saturating_add(REST_US_MAX);
         let mut open: Vec<String> = Vec::new();
@@ -374,7 +374,7 @@ impl World {
                 open.push(format!("nodes are at {indices:?}"));
             }
             let node = &self.nodes[&1];
-            // What was acknowledged is in a majority's logs; whoever leads next commits it again.
+            // Acknowledged entries are in a majority's logs, so the next leader commits them again.
             let acknowledged = self.invariants.acknowledged.greatest();
             if node.applied() < acknowledged {
                 open.push(format!(

@@ -1,4 +1,4 @@
-//! Sends one batch of events, through a full or absent cluster.
+//! Sends one batch of events, with retries while the cluster is full or unreachable.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::{
 
 /// The pause before events are sent again for which there was no room.
 const FULL_PAUSE: Duration = Duration::from_millis(250);
-/// How long there may be no room.
+/// How long to retry while the cluster is full.
 const FULL_PATIENCE: Duration = Duration::from_secs(600);
 
 /// Sends a batch, in halves if the cluster has no room or time for it. `all` sums the answers, also after an error.

@@ -13,9 +13,9 @@ use tokio::sync::mpsc;
 
 use crate::output::tell;
 
-/// What is read whole: a list, a file in UTF-16, or one record.
+/// The size limit for input that is read whole: a list, a UTF-16 file, or one record.
 const WHOLE_BYTES_MAX: usize = 256 << 20;
-/// As much as a pipe holds.
+/// The capacity of a pipe.
 const BUFFER_BYTES: usize = 64 << 10;
 const BOM: &[u8] = b"\xef\xbb\xbf";
 
@@ -178,7 +178,7 @@ impl Reader {
                 break;
             }
             check_size(&self.next)?;
-            // Files that were joined have a mark each.
+            // Concatenated files may each have a byte-order mark.
             if self.next[start..].starts_with(BOM) {
                 self.next.drain(start..start + BOM.len());
             }

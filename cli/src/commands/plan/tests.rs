@@ -157,7 +157,7 @@ fn many_hosts_are_counted_and_a_program_gets_all() {
     assert_eq!(shape["touched"].as_array().map(Vec::len), Some(30));
 }
 
-/// Rounds are alike: what each of them does is said once, by the names that the playbook has.
+/// A loop's steps are shown once, under the names that the playbook uses.
 #[test]
 fn a_loop_is_planned_once() {
     let text = "playbook: p\nversion: 1\ntargets: {all: {select: 'true'}}\nsteps:\n  \

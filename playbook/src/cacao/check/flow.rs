@@ -1,4 +1,4 @@
-//! How steps lead to each other: one start, ends, branches that end by themselves, no circle but `while`.
+//! Checks the control flow: one start, end steps, a separate end for each branch, and no cycle except `while`.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

@@ -1,8 +1,7 @@
-//! Whether a document keeps CACAO 2.0's rules, all violations at once.
+//! Validates a document against CACAO 2.0, and reports all violations at once.
 //!
-//! The tables say what each object can have; what they cannot say is in the functions beside: how steps lead to
-//! each other ([`flow`]), variables ([`variables`]), commands, agents and what they log in with ([`objects`]), and
-//! secrets in clear text, wherever they stand ([`secrets`]).
+//! Tables list the properties of each object. The submodules check the rest: control flow ([`flow`]), variables
+//! ([`variables`]), commands, agents and their logins ([`objects`]), and clear-text secrets ([`secrets`]).
 
 mod flow;
 mod objects;
@@ -21,10 +20,10 @@ use super::flow::Layout;
 use super::id::Id;
 use super::violation::{Path, Violation};
 
-/// Steps of one workflow: what people can review.
+/// The most steps in a workflow, so that people can still review it.
 pub(super) const STEPS_MAX: usize = 1_000;
 
-/// Whether a document has more steps than are looked at.
+/// Reports a document that exceeds the step limit.
 pub(super) fn too_many_steps(document: &Value) -> Option<Violation> {
     let steps = document
         .get("workflow")

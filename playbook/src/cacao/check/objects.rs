@@ -1,4 +1,4 @@
-//! Steps with their commands, and what is defined beside the workflow.
+//! Checks steps, their commands, and the definitions outside the workflow.
 
 use serde_json::{Map, Value};
 
@@ -401,7 +401,7 @@ impl<'a> Checker<'a> {
                 );
             }
         }
-        // A signature of the signature.
+        // A countersignature.
         match signature.get("signature") {
             Some(Value::Object(counter)) => {
                 let path = path.name("signature");
@@ -413,7 +413,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// What is used further down is also listed at the top.
+    /// Checks that entries used in nested objects are also listed at the top level.
     pub(super) fn repeated_at_the_top(&mut self) {
         let root = self.root;
         let listed = |name: &str| {
@@ -436,7 +436,7 @@ impl<'a> Checker<'a> {
         let mut used = |path: &Path<'_>, object: &Value| {
             let own = object.get("external_references").and_then(Value::as_array);
             for (at, reference) in own.into_iter().flatten().enumerate() {
-                // Those of an IEP policy are texts.
+                // The references of an IEP policy are strings.
                 if reference.is_object() && !references.contains(reference) {
                     missing.push(("C0611", path.name("external_references").item(at).to_string()));
                 }

@@ -1,8 +1,8 @@
 //! Secrets in clear text.
 //!
-//! One rule for every object: what stands under the name of a secret (`password`, `X-Auth-Token`, `__api_key__`) is
-//! none in clear text. A variable is as good as its value, if the document has one. What is carried out or connected
-//! to is looked into: JSON, queries, and logins in URLs. A script is not parsed.
+//! One rule covers every object: a property named like a secret (`password`, `X-Auth-Token`, `__api_key__`) must not
+//! have a literal value. A variable counts as its value, if the document has one. In commands and addresses, JSON,
+//! queries and URL logins are searched too. Scripts are not parsed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,9 +16,9 @@ use super::super::violation::Path;
 use super::Checker;
 use super::objects::text;
 
-/// Commands that hold what to look for: a login there is that of an attacker.
+/// Command types that contain detection rules. A login in such a rule is an attacker's.
 const RULES: &[&str] = &["elastic", "kestrel", "sigma", "yara"];
-/// What stands before a secret in a header.
+/// The authentication schemes that precede a secret in a header.
 const SCHEMES: &[&str] = &[
     "apikey",
     "authorization",
@@ -30,7 +30,7 @@ const SCHEMES: &[&str] = &[
     "token",
 ];
 
-/// Whether this is what a secret is called.
+/// Whether a name denotes a secret.
 fn is_secret(name: &str) -> bool {
     const ENDS: &[&str] = &["apikey", "passphrase", "passwd", "password", "secret", "token"];
     const WORDS: &[&str] = &[
@@ -42,7 +42,7 @@ fn is_secret(name: &str) -> bool {
         "pw",
         "pwd",
     ];
-    // Other keys open nothing: of a registry, of a cache, public ones.
+    // Other keys, such as registry, cache and public keys, are not secret.
     const KEYS: &[&str] = &[
         "access",
         "account",
@@ -83,7 +83,7 @@ fn is_secret(name: &str) -> bool {
         || (last == "header" && ["auth", "oauth"].contains(&before))
 }
 
-/// Whether the text of a secret says it: it has more than a scheme and variables.
+/// Whether the text reveals a secret: it contains more than a scheme and variables.
 fn is_literal(text: &str) -> bool {
     text.split([' ', ',', ';']).any(|part| {
         let mut uses = variables(part);
@@ -124,7 +124,7 @@ fn pairs(text: &str) -> impl Iterator<Item = (&str, &str)> {
 
 impl<'a> Checker<'a> {
     pub(super) fn secrets(&mut self) {
-        // An export of ours shows the text that it carries, which is looked at itself and compared with what is shown.
+        // A Cordon export is skipped. Its embedded source is checked separately, and compared with the workflow.
         let extensions = self.root.get("playbook_extensions");
         if extensions.is_some_and(|all| all.get(EXTENSION).is_some()) {
             return;
@@ -156,14 +156,15 @@ struct Finder<'a> {
     root: &'a Map<String, Value>,
     /// Variables that are secrets: the step that declares each (none: the playbook), and its name.
     seen: BTreeSet<(String, String)>,
-    /// Those of them whose value is not looked at yet.
+    /// The secret variables whose values are not checked yet.
     open: Vec<(String, String)>,
-    /// By where it stands, what to write instead.
+    /// The suggested replacement for each secret, by path.
     found: BTreeMap<String, String>,
 }
 
 impl<'a> Finder<'a> {
-    /// `step`: whose variables are seen here. `inner`: it was text, so that what is in it has no path.
+    /// Searches a value. `step` gives the variables in scope. `inner`: the value was parsed from a string, so its parts
+    /// have no paths.
     fn value(&mut self, path: &Path<'_>, value: &Value, step: &str, secret: bool, inner: bool) {
         match value {
             Value::String(text) => {
@@ -227,7 +228,7 @@ impl<'a> Finder<'a> {
         }
     }
 
-    /// What texts have in them.
+    /// Searches a string for embedded secrets.
     fn text(&mut self, path: &Path<'_>, text: &str, step: &str) {
         for password in logins(text) {
             self.secret(path, password, step);
@@ -247,12 +248,12 @@ impl<'a> Finder<'a> {
         }
     }
 
-    /// A text that is a secret.
+    /// Checks a string that is used as a secret.
     fn secret(&mut self, path: &Path<'_>, text: &str, step: &str) {
         for (name, _) in variables(text) {
             self.follow(name, step);
         }
-        // What refers to a login is none.
+        // A reference to a login is not a secret.
         if is_literal(text) && Id::parse(text).is_none() {
             self.found.insert(path.to_string(), instead(path));
         }
@@ -265,7 +266,7 @@ impl<'a> Finder<'a> {
         }
     }
 
-    /// A variable that is a secret, as this step sees it; outside of steps it can be that of any.
+    /// Checks a secret variable in the scope of `step`. Outside steps, it may be any step's variable.
     fn variable(&mut self, name: &str, step: &str) {
         let root = self.root;
         let value = |object: &'a Value| object.get("step_variables")?.get(name)?.get("value");
@@ -305,7 +306,7 @@ impl<'a> Finder<'a> {
     }
 }
 
-/// How Cordon has the secret that stands here.
+/// A hint on how to supply the secret at this path in Cordon.
 fn instead(path: &Path<'_>) -> String {
     match path {
         Path::Item(list, _) => instead(list),

@@ -1,8 +1,8 @@
-//! The properties of CACAO's objects, as tables. What a table cannot say is checked beside it.
+//! The properties of CACAO's objects, as tables. Sibling modules check the rules that a table cannot express.
 
 use super::super::vocabulary as words;
 
-/// What an object can have.
+/// The allowed properties of an object.
 pub(in super::super) type Table = &'static [Property];
 
 /// One property.
@@ -12,9 +12,9 @@ pub(in super::super) struct Property {
     pub required: bool,
 }
 
-/// What a value looks like.
+/// The required form of a value.
 pub(in super::super) enum Form {
-    /// Text that says something.
+    /// Non-empty text.
     Text,
     /// Text that may be empty.
     Loose,
@@ -25,22 +25,22 @@ pub(in super::super) enum Form {
     Moment,
     /// Base 64.
     Base64,
-    /// An identifier that names something elsewhere, of one of these types; none: of any.
+    /// The identifier of an external object of one of these types. An empty list allows any type.
     Id(&'static [&'static str]),
     /// An identifier of a step of the workflow.
     Step,
     /// An identifier in the dictionary of this name.
     In(&'static str),
-    /// One of these.
+    /// A value of a closed enumeration.
     OneOf(&'static [&'static str]),
-    /// Better one of these.
+    /// A value of an open vocabulary. The listed values are recommended.
     Word(&'static [&'static str]),
-    /// At least one.
+    /// A non-empty list.
     List(&'static Form),
     Object(Table),
-    /// Names with texts.
+    /// A dictionary of strings.
     Texts,
-    /// Names with lists of text.
+    /// A dictionary of string lists.
     Lists,
     /// `address` of an agent or target.
     Addresses,
@@ -155,11 +155,11 @@ pub(super) const SIGNATURE: Table = &[
     may("cert_url", Text),
     may("thumbprint", Text),
     must("value", Text),
-    // A countersignature: the same again.
+    // A countersignature, which has the same properties.
     may("signature", Elsewhere),
 ];
 
-/// What every step can have.
+/// The properties common to all steps.
 pub(super) const STEP: Table = &[
     must("type", OneOf(words::STEP_TYPES)),
     may("name", Loose),
@@ -175,7 +175,7 @@ pub(super) const STEP: Table = &[
     may("step_extensions", Extensions),
 ];
 
-/// What steps of this type have besides.
+/// The additional properties of a step type.
 pub(super) fn step(kind: &str) -> Table {
     const ACTION: Table = &[
         must("commands", Elsewhere),
@@ -209,7 +209,7 @@ pub(super) fn step(kind: &str) -> Table {
     }
 }
 
-/// What every command can have.
+/// The properties common to all commands.
 pub(super) const COMMAND: Table = &[
     must("type", Word(words::COMMAND_TYPES)),
     may("description", Loose),
@@ -218,7 +218,7 @@ pub(super) const COMMAND: Table = &[
     may("external_references", REFERENCES),
 ];
 
-/// What commands of this type have besides; none: a type that CACAO does not know.
+/// The additional properties of a command type. None: CACAO does not define the type.
 pub(super) fn command(kind: &str) -> Option<Table> {
     const EITHER: Table = &[may("command", Text), may("command_b64", Base64)];
     const ENCODED: Table = &[must("command_b64", Base64)];
@@ -242,7 +242,7 @@ pub(super) fn command(kind: &str) -> Option<Table> {
     })
 }
 
-/// What every agent and target can have.
+/// The properties common to all agents and targets.
 pub(super) const AGENT: Table = &[
     must("type", Word(words::AGENT_TYPES)),
     must("name", Text),
@@ -273,7 +273,7 @@ const CONTACT: Table = &[
     may("contact_details", Loose),
 ];
 
-/// What agents and targets of this type have besides; none: a type that CACAO does not know.
+/// The additional properties of an agent or target type. None: CACAO does not define the type.
 pub(super) fn agent(kind: &str) -> Option<Table> {
     const CATEGORY: Form = List(&Word(words::CATEGORIES));
     const AUTHENTICATION: Form = In("authentication_info_definitions");
@@ -311,7 +311,7 @@ pub(super) fn agent(kind: &str) -> Option<Table> {
     })
 }
 
-/// What all authentication information can have.
+/// The properties common to all authentication information.
 pub(super) const AUTHENTICATION: Table = &[
     must("type", Word(words::AUTHENTICATION_TYPES)),
     may("name", Loose),
@@ -319,7 +319,7 @@ pub(super) const AUTHENTICATION: Table = &[
     may("authentication_info_extensions", Extensions),
 ];
 
-/// What authentication information of this type has besides; none: a type that CACAO does not know.
+/// The additional properties of an authentication type. None: CACAO does not define the type.
 pub(super) fn authentication(kind: &str) -> Option<Table> {
     const BASIC: Table = &[
         may("user_id", Loose),
@@ -357,7 +357,7 @@ pub(super) const EXTENSION_DEFINITION: Table = &[
     may("external_references", REFERENCES),
 ];
 
-/// What every data marking has.
+/// The properties common to all data markings.
 pub(super) const MARKING: Table = &[
     must("type", OneOf(words::MARKING_TYPES)),
     must("id", Id(words::MARKING_TYPES)),
@@ -369,12 +369,12 @@ pub(super) const MARKING: Table = &[
     may("valid_from", Moment),
     may("valid_until", Moment),
     may("labels", List(&Text)),
-    // Those of an IEP policy are texts.
+    // The references of an IEP policy are strings.
     may("external_references", Elsewhere),
     may("marking_extensions", Extensions),
 ];
 
-/// What data markings of this type have besides.
+/// The additional properties of a data marking type.
 pub(super) fn marking(kind: &str) -> Table {
     const STATEMENT: Table = &[must("statement", Text)];
     const TLP: Table = &[must("tlpv2_level", OneOf(words::TLP_LEVELS))];

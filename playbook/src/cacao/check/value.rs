@@ -1,4 +1,4 @@
-//! One object against its tables, one value against its form.
+//! Checks objects against their tables, and values against their forms.
 
 use serde_json::{Map, Value};
 
@@ -18,7 +18,7 @@ fn is_key(text: &str) -> bool {
 }
 
 impl Checker<'_> {
-    /// An object against what it can have. `closed`: it can have nothing else.
+    /// Checks an object against its tables. `closed`: no other property is allowed.
     pub(super) fn object(
         &mut self,
         path: &Path<'_>,
@@ -213,7 +213,7 @@ impl Checker<'_> {
         }
     }
 
-    /// An identifier of one of these types; none: of any.
+    /// Checks an identifier against the allowed types. An empty list allows any type.
     pub(super) fn identifier<'t>(
         &mut self,
         path: &Path<'_>,
@@ -280,7 +280,7 @@ impl Checker<'_> {
         }
     }
 
-    /// What extensions there are, each defined, and what they say.
+    /// Checks that each extension is defined, and checks its content.
     fn extensions(&mut self, path: &Path<'_>, value: &Value) {
         let Value::Object(entries) = value else {
             return self.wrong(path, value, "an object");
@@ -326,7 +326,7 @@ impl Checker<'_> {
         }
     }
 
-    /// `modified` is not before `created`, `valid_until` is behind `valid_from`.
+    /// Checks that `modified` is not before `created`, and that `valid_until` is after `valid_from`.
     pub(super) fn times(&mut self, path: &Path<'_>, object: &Map<String, Value>) {
         let at = |name: &str| {
             let text = object.get(name)?.as_str().filter(|text| is_moment(text))?;

@@ -133,7 +133,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// `in_args` and `out_args` name variables; what comes out can be changed.
+    /// Checks that `in_args` and `out_args` name variables, and that outputs are not constants.
     fn arguments(&mut self, path: &Path<'_>, step: &Map<String, Value>, scope: &Names<'_>) {
         for which in ["in_args", "out_args"] {
             let path = path.name(which);
@@ -210,7 +210,7 @@ fn fits(kind: &str, value: &Value) -> Result<(), String> {
     let text = match value {
         Value::Null => return Ok(()),
         Value::Object(_) if kind == "dictionary" => return Ok(()),
-        // Known to be empty, or that of another variable.
+        // The value is empty, or refers to another variable.
         Value::String(text) if text.is_empty() || whole_variable(text).is_some() => return Ok(()),
         Value::String(text) => text,
         other => return Err(format!("a value is text, not {}", super::kind_of(other))),

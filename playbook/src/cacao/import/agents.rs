@@ -1,7 +1,7 @@
-//! Agents and targets: which roles, hosts and connections of ours stand for them.
+//! Maps CACAO's agents and targets to Cordon's roles, hosts and connections.
 //!
-//! In CACAO the agent of a step carries its commands out, and the targets are what they are about. Cordon takes the
-//! place of an orchestrator, which has others carry them out.
+//! In CACAO, a step's agent executes its commands against its targets. Cordon acts as an orchestrator, which delegates
+//! the execution.
 
 use serde_json::{Map, Value};
 
@@ -10,17 +10,17 @@ use super::names::slug;
 use super::steps::{Mapper, list, text};
 use super::variable::INPUT_LENGTH_MAX;
 
-/// Who is asked where the document names nobody.
+/// The role that is asked if the document names nobody.
 const ROLE: &str = "responder";
 
-/// What an agent or target is to us.
+/// How Cordon classifies a CACAO agent or target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Party {
-    /// They hold a role, and are asked.
+    /// People, who are asked through a role.
     People,
-    /// An agent of ours can run on it.
+    /// A computer that can run a Cordon agent.
     Host,
-    /// Cordon is one.
+    /// An orchestrator, which Cordon replaces.
     Orchestrator,
     /// A device, a service, another tool, a place.
     Other,
@@ -60,7 +60,7 @@ impl<'a> Mapper<'a> {
         self.definition(id).map_or(Party::Other, Party::of)
     }
 
-    /// As the document has it.
+    /// The name of an agent or target in the document.
     fn named(&self, id: &str) -> &'a str {
         self.definition(id)
             .and_then(|found| text(found, "name"))
@@ -77,7 +77,7 @@ impl<'a> Mapper<'a> {
     pub(super) fn carriers(&self, kind: &str, step: &'a Map<String, Value>) -> Result<Vec<&'a str>, String> {
         let agent = text(step, "agent").unwrap_or_default();
         let targets: Vec<&str> = list(step, "targets").filter_map(Value::as_str).collect();
-        // What goes through a connection of SSH runs at its other end, whoever opens it.
+        // An SSH command runs on the target, whichever agent opens the connection.
         let at_targets = kind == "ssh" || self.party(agent) == Party::Orchestrator;
         let on = if at_targets && !targets.is_empty() {
             targets
@@ -103,7 +103,7 @@ impl<'a> Mapper<'a> {
         (step.contains_key("targets") && self.party(agent) == Party::Host).then(|| self.named(agent))
     }
 
-    /// What a command is about, for people: names and addresses.
+    /// Describes the targets of a command by name and address.
     pub(super) fn about(&self, targets: &[&str]) -> String {
         let all: Vec<String> = targets
             .iter()
@@ -140,7 +140,7 @@ impl<'a> Mapper<'a> {
         connection
     }
 
-    /// Tells once of a name of ours that stands for one that can change.
+    /// Notes, once, that a fixed name was derived from a variable that can change.
     fn guessed(&mut self, id: &str, open: Option<(&str, bool)>, what: &str, name: &str) {
         let Some((variable, known)) = open else { return };
         let why = if known {

@@ -73,7 +73,7 @@ impl<'a> Mapper<'a> {
             let is_sure = !matches!(read, Read::Unsure(_));
             let known = self.variables.known(id, name, read)?;
             if !is_sure {
-                // Where nothing follows a failure, and in a loop, there is no way to go on undecided.
+                // An undecided condition needs a failure edge, and cannot be handled between the rounds of a loop.
                 if between_rounds || !self.is_caught(id) {
                     return Err(format!("nobody may have set `{name}`"));
                 }
@@ -237,7 +237,7 @@ impl<'a> Mapper<'a> {
                 };
                 let made = self.begin(id, next.clone(), &behind, what);
                 body.push(made);
-                // A question that nobody answers ends it.
+                // An unanswered question ends the loop.
                 format!(
                     "round.index == 0 ? steps.{first}.output.again : steps.{next}.status == \"succeeded\" && \
                      steps.{next}.output.again"
@@ -275,7 +275,7 @@ pub(super) fn is_taken(step: &Map<String, Value>, name: &str, case: &str) -> Opt
     (kind(step) != "parallel").then(|| format!("steps.{name}.output.branch == {}", quoted(case)))
 }
 
-/// A decision that is always the same: branches begin behind it.
+/// A constant `decide` that serves as the starting point of branches.
 pub(super) fn anchor() -> Yaml {
     Yaml::List(vec![otherwise("all")])
 }

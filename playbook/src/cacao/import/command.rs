@@ -1,6 +1,6 @@
-//! One command of an action: what it is in our language.
+//! Translates one command of a CACAO action step.
 //!
-//! Nothing is pasted into what something else parses: a command that would need it is a question to people.
+//! Values are never interpolated into text that another program parses. A command that needs this becomes an `ask`.
 
 use serde_json::{Map, Value};
 use sha2::{Digest, Sha256};
@@ -12,28 +12,28 @@ use super::super::yaml::{Read, Yaml};
 use super::names::slug;
 use super::variable::SCAN_ROOTS;
 
-/// Reads a variable where the command stands.
+/// Resolves a variable in the command's scope.
 pub(super) type Reader<'r> = dyn FnMut(&str) -> Result<Read, String> + 'r;
 
-/// A command of ours.
+/// A command translated to a Cordon action.
 pub(super) struct Do {
     pub action: &'static str,
     pub with: Vec<(&'static str, Yaml)>,
-    /// It runs on hosts, or over a connection.
+    /// Whether the action runs on hosts. Otherwise it uses a connection.
     pub on_hosts: bool,
-    /// What a reviewer should know.
+    /// Notes for the reviewer.
     pub notes: Vec<String>,
     pub ruleset: Option<Ruleset>,
 }
 
-/// Rules that a playbook of ours names and does not hold: they are put where the cluster keeps them.
+/// Rules that the imported playbook references. They must be stored in the cluster separately.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ruleset {
-    /// In `ruleset://NAME@sha256:HEX`.
+    /// The NAME in `ruleset://NAME@sha256:HEX`.
     pub name: String,
-    /// Of the text, in lower-case hex.
+    /// The hash of the text, in lower-case hex.
     pub sha256: String,
-    /// As the document has it.
+    /// The rules as written in the document.
     pub text: String,
 }
 
@@ -41,10 +41,10 @@ fn text<'a>(command: &'a Map<String, Value>, name: &str) -> Option<&'a str> {
     command.get(name).and_then(Value::as_str)
 }
 
-/// Base 64 that people are shown.
+/// The most base 64 text that is shown to people.
 const ENCODED_MAX: usize = 4_000;
 
-/// A text that a command has as it is or, under the second name, encoded. The error says why it is none.
+/// Reads the plain property `name` or the base 64 property `encoded`. Fails if the content is not text.
 fn written(command: &Map<String, Value>, name: &str, encoded: &str) -> Result<Option<String>, String> {
     let kind = text(command, "type").unwrap_or_default();
     match (text(command, name), text(command, encoded)) {
@@ -77,7 +77,7 @@ fn shown(command: &Map<String, Value>, name: &str, encoded: &str) -> Option<Stri
     })
 }
 
-/// What a command says to people.
+/// The text of a command, for people.
 pub(super) fn says(command: &Map<String, Value>) -> String {
     shown(command, "command", "command_b64").unwrap_or_default()
 }
@@ -93,7 +93,8 @@ pub(super) fn by_hand(command: &Map<String, Value>) -> String {
     )
 }
 
-/// The command as an action, or why it is none. `name` is that of the step, `connection` of the system that it asks.
+/// Translates a command to an action, or returns why it cannot. `name` is the step's name, and `connection` names the
+/// system that it calls.
 pub(super) fn action(
     command: &Map<String, Value>,
     name: &str,
@@ -258,7 +259,7 @@ fn query(query: &str, read: &mut Reader<'_>) -> Result<Yaml, String> {
     Ok(Yaml::Map(entries))
 }
 
-/// Percent-encoding taken away, `+` as a space.
+/// Decodes percent-encoding, and `+` as a space.
 fn unescaped(text: &str) -> Option<String> {
     let mut bytes = Vec::new();
     let mut rest = text.bytes();

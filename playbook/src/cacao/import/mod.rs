@@ -1,8 +1,8 @@
-//! A CACAO playbook in our language, as text for people to review.
+//! Translates a CACAO playbook to Cordon's language, as text for review.
 //!
-//! A step that opens branches becomes a `decide` (or, where its condition cannot be said exactly, an `ask`), and each
-//! branch's first step asks what was decided. An edge becomes a need: `on_success` needs the step, `on_failure` its
-//! failure, `on_completion` its end. What is not exact is told in a note, and in a comment beside it.
+//! A branching step becomes a `decide`, or an `ask` if its condition has no exact translation. The first step of each
+//! branch tests the result. An edge becomes a need: `on_success` needs the step, `on_failure` its failure, and
+//! `on_completion` its end. Each inexact translation gets a note and a comment.
 
 mod agents;
 mod branch;
@@ -28,20 +28,20 @@ use variable::{SCAN_ROOTS, Variables};
 /// Something that a reviewer should know.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Note {
-    /// Of the document: a step, an agent or a target.
+    /// The CACAO identifier of the step, agent or target.
     pub id: String,
-    /// What is not said in the same way, or what is still to be done.
+    /// The difference in meaning, or the remaining work.
     pub message: String,
 }
 
 /// A playbook in our language.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mapped {
-    /// The name of ours.
+    /// The name of the Cordon playbook.
     pub name: String,
     /// The text.
     pub text: String,
-    /// What a reviewer should know, in the order of the steps.
+    /// Notes for the reviewer, in the order of the steps.
     pub notes: Vec<Note>,
     /// Rules that the playbook names.
     pub rulesets: Vec<Ruleset>,
@@ -138,7 +138,7 @@ pub(super) fn map(root: &Map<String, Value>, layout: Layout) -> Result<Mapped, V
         }
         .into());
     }
-    // What is exact can still be more than our language takes at once.
+    // An exact translation can still exceed the compiler's limits.
     if let Err(problems) = crate::compile(&text) {
         let mut refused = problems.list.iter().filter(|problem| !problem.is_warning());
         let first = refused.next().map_or(String::new(), ToString::to_string);
@@ -158,12 +158,12 @@ pub(super) fn map(root: &Map<String, Value>, layout: Layout) -> Result<Mapped, V
     })
 }
 
-/// A name of ours, quoted where YAML would read something else: `22`, `no`.
+/// Quotes a name that YAML would not read as a string, such as `22` or `no`.
 fn quoted(name: &str) -> String {
     Yaml::word(name).flow()
 }
 
-/// What is for people only.
+/// Builds the descriptive `info` section.
 fn info(root: &Map<String, Value>) -> Yaml {
     let word = |name: &str| root.get(name).and_then(Value::as_str);
     let mut info = Vec::new();

@@ -1,11 +1,11 @@
-//! Names of ours made from names of theirs.
+//! Derives Cordon names from CACAO names.
 
 use std::collections::BTreeSet;
 
-/// Of a step, so that a loop can put its own name and a round before it.
+/// The longest step name. It leaves room for the prefix of a loop and its round.
 const STEP_LENGTH_MAX: usize = 24;
 
-/// Words that CEL reads as something else than a name, or keeps for later.
+/// The keywords and reserved words of CEL.
 const RESERVED: &[&str] = &[
     "as",
     "break",
@@ -46,7 +46,7 @@ pub(super) fn slug(text: &str, gap: char, length_max: usize) -> String {
     slug.trim_end_matches(gap).to_owned()
 }
 
-/// Names that are given once.
+/// Allocates unique names.
 #[derive(Debug, Default)]
 pub(super) struct Names(BTreeSet<String>);
 
@@ -58,7 +58,7 @@ impl Names {
             wanted = slug(otherwise, '_', length_max);
         }
         let starts = wanted.bytes().next().is_some_and(|b| b.is_ascii_lowercase());
-        // What begins so is reserved by the language.
+        // The language reserves this prefix.
         if !starts || wanted.starts_with(crate::eval::HERE_PREFIX) || RESERVED.contains(&wanted.as_str()) {
             wanted.insert(0, 'x');
         }
@@ -77,7 +77,7 @@ impl Names {
         self.identifier(&slug(text), &slug(otherwise), STEP_LENGTH_MAX)
     }
 
-    /// The name itself, or with a letter behind it.
+    /// Returns the name, with a letter appended if it is taken.
     fn unique(&mut self, wanted: &str) -> String {
         let mut name = wanted.to_owned();
         let mut number = 1;

@@ -1,4 +1,4 @@
-//! The shape of a workflow whose rules hold: its regions, and which step comes before which.
+//! The structure of a valid workflow: its regions, and the order of its steps.
 //!
 //! A region is a sequence of steps: the workflow itself, or one branch of a step that opens branches.
 
@@ -14,7 +14,7 @@ pub(super) struct Region<'a> {
     pub entry: &'a str,
     /// The step that opens it; none: it is the workflow.
     pub opener: Option<&'a str>,
-    /// Its steps, each behind those that lead to it.
+    /// The region's steps in topological order.
     pub order: Vec<&'a str>,
 }
 
@@ -26,7 +26,7 @@ pub(super) struct Shape<'a> {
     pub steps: BTreeMap<&'a str, &'a Map<String, Value>>,
     pub regions: Vec<Region<'a>>,
     region_of: BTreeMap<&'a str, usize>,
-    /// What each step leads to in sequence.
+    /// The steps reachable from each step in sequence.
     reached: BTreeMap<&'a str, BTreeSet<&'a str>>,
     /// The region of each branch, in the order of `branches`.
     opened: BTreeMap<&'a str, Vec<usize>>,
@@ -34,7 +34,7 @@ pub(super) struct Shape<'a> {
     pub exception: Option<&'a str>,
 }
 
-/// How one step stands to another.
+/// The execution order of two steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Order {
     Before,
@@ -115,11 +115,11 @@ impl<'a> Shape<'a> {
         shape
     }
 
-    /// All that is reached from these in sequence, each behind what leads to it.
+    /// The steps reachable in sequence from `entries`, in topological order.
     fn order(&self, entries: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
         let mut seen = BTreeSet::new();
         let mut ended = Vec::new();
-        // (step, all that follows it is ended)
+        // Each entry is a step, and whether its successors have been visited.
         let mut open: Vec<(&str, bool)> = entries.map(|id| (id, false)).collect();
         while let Some((id, done)) = open.pop() {
             if done {
@@ -133,19 +133,19 @@ impl<'a> Shape<'a> {
                 continue;
             }
             open.push((id, true));
-            // What succeeds is written before what fails: it is pushed first and so ends last.
+            // The success path is written before the failure path: it is pushed first, so it finishes last.
             open.extend(self.layout.successors(step).map(|next| (next, false)));
         }
         ended.reverse();
         ended
     }
 
-    /// The region that a branch is.
+    /// The region of a branch.
     pub fn opened(&self, id: &str, branch: usize) -> Option<usize> {
         self.opened.get(id)?.get(branch).copied()
     }
 
-    /// What leads to a step in sequence, in the order of the region.
+    /// The incoming sequence edges of a step, in the order of the region.
     pub fn into(&self, id: &str) -> Vec<Edge<'a>> {
         let Some(region) = self.region_of.get(id) else {
             return Vec::new();
@@ -183,8 +183,8 @@ impl<'a> Shape<'a> {
         std::iter::successors(self.opener(id), |outer| self.opener(outer))
     }
 
-    /// What follows the failure of a step, and which steps fail with it: those of which it ends a branch. Where steps of
-    /// the branch follow, their end is the branch's.
+    /// Returns how a step's failure is handled, and the enclosing steps that fail because it ends their branch. If the
+    /// branch continues after the failure, its later steps decide its outcome.
     pub fn failure(&self, id: &'a str) -> (Follows, Vec<&'a str>) {
         let mut with = Vec::new();
         let mut outermost = id;
@@ -192,7 +192,7 @@ impl<'a> Shape<'a> {
         for at in std::iter::once(id).chain(self.enclosing(id)) {
             if at != id {
                 if kind(self.steps[at]) == "while-condition" {
-                    // An end within a loop is that of a round.
+                    // An end step within a loop ends only the round.
                     let follows = if is_foreseen {
                         Follows::Edge
                     } else {
@@ -211,7 +211,7 @@ impl<'a> Shape<'a> {
                 (Some(true), _) => return (Follows::Edge, with),
                 (Some(false), _) => is_foreseen = true,
                 (None, None) => is_foreseen = false,
-                // It goes on in any case, which is no answer to a failure further in that no edge is for.
+                // `on_completion` does not handle an inner failure that has no edge of its own.
                 (None, Some(true)) if is_foreseen => return (Follows::Edge, with),
                 (None, Some(_)) => {}
             }
@@ -233,7 +233,7 @@ impl<'a> Shape<'a> {
                 .is_some_and(|reached| reached.contains(later))
     }
 
-    /// How a step stands to another.
+    /// The execution order of `step` relative to `other`.
     pub fn relation(&self, step: &'a str, other: &'a str) -> Order {
         let path = |id: &'a str| {
             let mut path: Vec<&str> = std::iter::once(id).chain(self.enclosing(id)).collect();
@@ -302,7 +302,7 @@ impl<'a> Shape<'a> {
         true
     }
 
-    /// Whether each time that its region is carried out the step is.
+    /// Whether the step runs every time its region runs.
     pub fn always(&self, id: &str) -> bool {
         let Some(region) = self.region_of.get(id) else {
             return false;

@@ -1,4 +1,4 @@
-//! A step of ours.
+//! The Cordon steps that an import generates.
 
 use super::super::yaml::Yaml;
 use super::way::{Link, Says};
@@ -8,14 +8,14 @@ pub(super) const OUTCOME: &str = "outcome";
 /// Rounds of a loop, for which CACAO has no bound.
 pub(super) const ROUNDS: usize = 20;
 
-/// A step of ours.
+/// A generated Cordon step.
 pub(super) struct Step {
     pub name: String,
     pub comments: Vec<String>,
     pub fields: Vec<(&'static str, Yaml)>,
-    /// How it says that it failed, though it ended well.
+    /// The output field in which the step reports a failure although it succeeded.
     pub says: Option<Says>,
-    /// Of a loop: `while` and the body.
+    /// The `while` condition and the body, if the step is a loop.
     pub repeat: Option<(String, Vec<Step>)>,
     /// Rounds of a loop.
     pub rounds: usize,

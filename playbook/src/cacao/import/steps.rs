@@ -1,4 +1,4 @@
-//! Steps of ours for the steps of a workflow, and what leads from one to the next.
+//! Translates the steps and edges of a workflow to Cordon steps.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,7 @@ use super::way::{ANSWERED, Entry, Link, Own, Way, chain, link};
 
 /// How long a question is open where the document says nothing.
 const EXPIRES: &str = "24h";
-/// Branches within branches.
+/// The deepest nesting of branches.
 const DEPTH_MAX: usize = 32;
 /// Steps in all rounds of all loops that a playbook can have.
 const UNROLLED_MAX: usize = 900;
@@ -29,9 +29,9 @@ pub(super) struct Mapper<'a> {
     pub(super) variables: Variables<'a>,
     pub(super) names: Names,
     pub(super) own: BTreeMap<&'a str, Own>,
-    /// What fails a step with branches by its own failure; none: what the playbook's handler follows.
+    /// For each branching step, the steps whose failure fails it. The key None is the playbook's exception handler.
     pub(super) failures: BTreeMap<Option<&'a str>, Vec<Link>>,
-    /// Steps that nothing leads to in the end.
+    /// Steps that turned out to be unreachable.
     pub(super) left_out: BTreeSet<&'a str>,
     pub(super) notes: Vec<Note>,
     rulesets: Vec<Ruleset>,
@@ -43,7 +43,7 @@ pub(super) struct Mapper<'a> {
     pub(super) sets: BTreeMap<Vec<&'a str>, (String, String)>,
 }
 
-/// What stands around the steps.
+/// The parts of the playbook other than its steps.
 pub(super) struct Parts<'a> {
     pub variables: Variables<'a>,
     pub hosts: Vec<(String, String)>,
@@ -168,7 +168,7 @@ impl<'a> Mapper<'a> {
         Ok(())
     }
 
-    /// What every step of ours begins with.
+    /// Creates a step with the fields that all generated steps share.
     pub(super) fn begin(
         &mut self,
         id: &'a str,
@@ -312,7 +312,7 @@ impl<'a> Mapper<'a> {
         }
     }
 
-    /// A command as an action of ours. The error says why it is none.
+    /// Translates a command to a Cordon action, or returns why it cannot.
     fn act(
         &mut self,
         id: &'a str,
@@ -353,9 +353,9 @@ impl<'a> Mapper<'a> {
         Ok(fields)
     }
 
-    /// A question to people: that it is done, and what it put out.
+    /// Builds an `ask` in which people confirm a manual step and enter its outputs.
     fn ask(&mut self, id: &'a str, says: &str, answers: bool) -> Vec<(&'static str, Yaml)> {
-        // Where nothing follows a failure there is no answer that says so: the question expires, and the run fails.
+        // Without a failure edge, the form offers no failure outcome. The question expires instead, and the run fails.
         let outcomes: &[&str] = if self.is_caught(id) {
             &["done", "failed"]
         } else {
@@ -371,7 +371,7 @@ impl<'a> Mapper<'a> {
         vec![("ask", ask)]
     }
 
-    /// How a step reads a variable; `between_rounds`: a loop, when a round is over.
+    /// Resolves a variable for a step. `between_rounds`: for a loop's condition, after a round.
     pub(super) fn read(&self, id: &'a str, name: &str, between_rounds: bool) -> Result<Read, String> {
         match between_rounds {
             true => self.variables.read_between_rounds(self.shape, id, name),
@@ -379,7 +379,7 @@ impl<'a> Mapper<'a> {
         }
     }
 
-    /// Text for people; what cannot be read stands in it as the document has it.
+    /// Builds the text of a question. Variables that cannot be resolved stay as written.
     pub(super) fn question(&mut self, id: &'a str, says: &str, between_rounds: bool) -> Yaml {
         let written = Yaml::template(says, &mut |name| match self.read(id, name, between_rounds)? {
             Read::Unsure(never) if never == "null" => Ok(Read::Literal(format!("{name}:value"))),

@@ -1,4 +1,4 @@
-//! Variables become inputs, constants their values, and what people answer the output of the step that asked.
+//! Translates variables to inputs, constants to literals, and people's answers to outputs of `ask` steps.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,31 +12,31 @@ use super::names::Names;
 use super::shape::{Order, Shape};
 use super::step::OUTCOME;
 
-/// An input's name.
+/// The longest name of an input.
 pub(super) const INPUT_LENGTH_MAX: usize = 48;
-/// Steps that set a variable: each is asked in turn where it is read.
+/// The most steps that may set one variable. Every read tests each of them in turn.
 const SETTERS_MAX: usize = 8;
-/// The input with the folders to scan beneath, of which CACAO does not speak.
+/// The input with the folders to scan. CACAO has no equivalent.
 pub(super) const SCAN_ROOTS: &str = "scan_roots";
 
 /// Every variable of a document.
 pub(super) struct Variables<'a> {
     /// By step (empty: the playbook) and name.
     all: BTreeMap<&'a str, BTreeMap<&'a str, Variable<'a>>>,
-    /// What steps change: by scope and name, the steps.
+    /// The steps that set each variable, by scope and name.
     set: BTreeMap<(&'a str, &'a str), BTreeSet<&'a str>>,
-    /// The steps of ours whose output is known: those that ask people, and loops.
+    /// The generated steps with a known output: `ask` steps and loops.
     pub asked: BTreeMap<&'a str, String>,
     /// Names of inputs.
     pub names: Names,
-    /// Those that are read as inputs: the others need not be given.
+    /// The variables that are read as inputs. The others need no value.
     read: RefCell<BTreeSet<(&'a str, &'a str)>>,
 }
 
 /// A text with the document's values in place of its variables.
 pub(super) struct Filled<'t> {
     pub text: String,
-    /// A variable in it that is no constant, and whether the document has a value for it.
+    /// A non-constant variable in the text, and whether the document has a value for it.
     pub open: Option<(&'t str, bool)>,
 }
 
@@ -154,7 +154,7 @@ impl<'a> Variables<'a> {
         .collect()
     }
 
-    /// Variables from outside that nothing of ours reads.
+    /// The external variables that no generated step reads.
     pub fn unread(&self) -> Vec<&'a str> {
         let read = self.read.borrow();
         let all = self
@@ -166,7 +166,7 @@ impl<'a> Variables<'a> {
             .collect()
     }
 
-    /// A field of a form for what a step puts out, under the variable's name of ours.
+    /// The form fields for a step's output variables, under their Cordon names.
     pub fn form(&self, step: &str) -> Vec<(String, Yaml)> {
         let mut form = Vec::new();
         for (key, _) in self.set.iter().filter(|(_, by)| by.contains(step)) {
@@ -192,7 +192,7 @@ impl<'a> Variables<'a> {
                 format!("inputs.{}", variable.input)
             }
         };
-        // Whether it has a value wherever this is read.
+        // Whether the variable always has a value at this read.
         let mut is_sure = first != "null";
         let mut read = first;
         let mut before: Vec<&'a str> = Vec::new();
@@ -210,7 +210,7 @@ impl<'a> Variables<'a> {
                 Order::Unknown => return Err(format!("`{name}` can be set at the same time")),
             }
         }
-        // The later one counts: it is asked first.
+        // The latest assignment wins, so it is tested first.
         before.sort_by(|a, b| match shape.relation(a, b) {
             Order::Before => std::cmp::Ordering::Less,
             Order::After => std::cmp::Ordering::Greater,
@@ -269,7 +269,7 @@ impl<'a> Variables<'a> {
             && shape.relation(setter, step) != Order::Before
     }
 
-    /// What a loop's own condition reads: the round before, or what was there first.
+    /// Resolves a variable for a loop's condition: the value from the previous round, or else the initial value.
     pub fn read_between_rounds(&self, shape: &Shape<'a>, step: &'a str, name: &str) -> Result<Read, String> {
         let key = self
             .key(step, name)
@@ -342,7 +342,7 @@ impl<'a> Variables<'a> {
         Ok(Known { cel, kind })
     }
 
-    /// The name of the input that the variable of another playbook has there, if it was imported too.
+    /// The input name that a variable of another playbook gets when that playbook is imported.
     pub fn input_of(name: &str) -> String {
         Names::default().identifier(name.trim_matches('_'), "variable", INPUT_LENGTH_MAX)
     }
@@ -386,7 +386,7 @@ fn default(kind: &str, value: Option<&str>) -> Option<Yaml> {
         "bool" => Yaml::plain(&Value::Bool(value.parse().ok()?)),
         "integer" | "long" => Yaml::plain(&Value::from(value.parse::<i64>().ok()?)),
         "float" => Yaml::plain(&Value::from(value.parse::<f64>().ok()?)),
-        // A network is no address.
+        // A network is not a valid address.
         "ipv4-addr" | "ipv6-addr" if value.parse::<std::net::IpAddr>().is_err() => return None,
         "dictionary" => Yaml::plain(&crate::canonical::sorted(&serde_json::from_str(value).ok()?)),
         "mac-addr" | "md5-hash" | "sha256-hash" | "uuid" if value.is_empty() => return None,

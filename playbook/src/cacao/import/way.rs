@@ -1,4 +1,4 @@
-//! What leads from one step to the next.
+//! Translates CACAO's edges to needs and conditions.
 
 use std::collections::BTreeSet;
 
@@ -26,19 +26,19 @@ pub(super) const ANSWERED: Says = Says {
     done: "== \"done\"",
 };
 
-/// A condition may not have been decided, for nobody had set a value in it.
+/// A condition may be undecided because one of its variables is unset.
 pub(super) const DECIDED: Says = Says {
     field: "branch",
     failed: "== null",
     done: "!= null",
 };
 
-/// A step of ours, as far as others ask how it ended.
+/// A generated step whose outcome other steps test.
 #[derive(Clone, Debug)]
 pub(super) struct Link {
     pub name: String,
     pub says: Option<Says>,
-    /// The run goes on when it fails.
+    /// Whether the run continues if the step fails.
     pub may_fail: bool,
 }
 
@@ -57,7 +57,7 @@ impl Link {
         }
     }
 
-    /// What must hold besides that the step succeeded.
+    /// The condition for success, in addition to the step's status.
     pub fn done(&self) -> Option<String> {
         self.says
             .map(|says| format!("steps.{}.output.{} {}", self.name, says.field, says.done))
@@ -71,16 +71,16 @@ pub(super) struct Case {
     needs: Vec<String>,
 }
 
-/// What one step of the document became.
+/// The steps generated for one CACAO step.
 #[derive(Clone, Debug)]
 pub(super) struct Own {
     /// Its own steps, one after the other; never empty.
     pub chain: Vec<Link>,
-    /// Those of its branches, and what says how they ended.
+    /// The steps of its branches, and the helper steps that report their outcome.
     pub inner: Vec<String>,
-    /// That a branch ended with a failure.
+    /// The conditions under which a branch failed.
     pub failures: Vec<Case>,
-    /// It may not be reached.
+    /// Whether the step may be skipped.
     pub skippable: bool,
 }
 
@@ -96,7 +96,7 @@ impl Own {
             .collect()
     }
 
-    /// That it failed; none: it cannot, or nothing can follow that.
+    /// The condition that the step failed. None: it cannot fail, or its failure ends the run.
     fn failed(&self) -> Option<String> {
         let own = self.chain.iter().filter_map(Link::failed);
         let all: Vec<String> = own
@@ -128,17 +128,17 @@ pub(super) struct Way {
     pub skippable: bool,
 }
 
-/// What leads into a region.
+/// How a region is entered.
 #[derive(Clone)]
 pub(super) enum Entry {
-    /// Nothing: it begins at once.
+    /// The region begins at once.
     Begin,
-    /// A step of ours, and what it must have decided.
+    /// The region follows this generated step, under an optional condition on its result.
     Opened(String, Option<String>),
 }
 
 impl<'a> Mapper<'a> {
-    /// How a step is reached: by what leads to it in its region, and by what opens the region. None: by nothing.
+    /// How a step is reached, from its incoming edges and its region's entry. None: it is unreachable.
     pub(super) fn way(
         &mut self,
         id: &'a str,
@@ -152,7 +152,7 @@ impl<'a> Mapper<'a> {
             match self.own.get(from) {
                 Some(own) => edges.push((own.clone(), property)),
                 None if self.left_out.contains(from) => {}
-                // A start that became nothing leads on as if it were not there.
+                // A start step that generated nothing is passed through.
                 None => begins = true,
             }
         }
@@ -183,7 +183,7 @@ impl<'a> Mapper<'a> {
             }),
             ([(own, property)], []) if !begins => single(own, property),
             _ => {
-                // Where several lead to one step, each says in which case.
+                // With several incoming edges, each contributes a condition.
                 let mut cases = Vec::new();
                 for (own, property) in &edges {
                     let holds = match *property {
@@ -217,7 +217,7 @@ impl<'a> Mapper<'a> {
         }
     }
 
-    /// A step of the document became this.
+    /// Records the steps generated for a CACAO step.
     pub(super) fn became(&mut self, id: &'a str, own: Own) {
         let (follows, with) = self.shape.failure(id);
         let exception = (follows == Follows::Exception).then_some(None);
@@ -228,7 +228,7 @@ impl<'a> Mapper<'a> {
         self.own.insert(id, own);
     }
 
-    /// That a branch of this step ended with a failure.
+    /// The conditions under which a branch of this step failed.
     pub(super) fn branch_failures(&mut self, id: &'a str, steps: &mut Vec<Step>) -> Vec<Case> {
         let links = self.failures.remove(&Some(id)).unwrap_or_default();
         let cases = links.iter().filter_map(|link| {
@@ -240,14 +240,13 @@ impl<'a> Mapper<'a> {
         self.few(cases.collect(), steps)
     }
 
-    /// Cases of which one is enough, as few as one condition takes. Where there are more, steps between say of some of
-    /// them whether one holds.
+    /// Reduces alternative cases until they fit one condition. Helper steps evaluate groups of them.
     fn few(&mut self, mut cases: Vec<Case>, steps: &mut Vec<Step>) -> Vec<Case> {
         while cases.len() > 1 && length(&cases) > CASES_BYTES_MAX {
             let mut groups: Vec<Vec<Case>> = Vec::new();
             for case in cases {
                 match groups.last_mut() {
-                    // Two at least, so that there are fewer each time.
+                    // A group has at least two cases, so each pass makes progress.
                     Some(group) if group.len() < 2 || length(group) + case.holds.len() <= CASES_BYTES_MAX => {
                         group.push(case);
                     }
@@ -262,7 +261,7 @@ impl<'a> Mapper<'a> {
         cases
     }
 
-    /// A step that says whether one of these holds.
+    /// Adds a helper step that evaluates whether any of the cases holds.
     fn either(&mut self, cases: Vec<Case>, steps: &mut Vec<Step>) -> Case {
         let name = self.names.step("either", "either");
         let says = |holds: bool| Yaml::map([("holds", Yaml::plain(&holds.into()))]);
@@ -296,7 +295,7 @@ impl<'a> Mapper<'a> {
         }
     }
 
-    /// Whether something of the document follows when this step fails.
+    /// Whether the document handles a failure of this step.
     pub(super) fn is_caught(&self, id: &'a str) -> bool {
         self.shape.failure(id).0 != Follows::Nothing
     }
@@ -337,7 +336,7 @@ pub(super) fn opened_by(step: &str) -> Way {
     }
 }
 
-/// One thing leads to a step. None: a failure that cannot be.
+/// How a step with one incoming edge is reached. None: the edge needs a failure that cannot occur.
 fn single(own: &Own, property: &str) -> Option<Way> {
     let is_one = own.chain.len() == 1 && own.inner.is_empty();
     let (needs, when) = match property {

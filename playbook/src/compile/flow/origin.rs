@@ -91,7 +91,7 @@ impl<'a> Origin<'a> {
     }
 }
 
-/// All that a value may be. The items of an empty list have no origins.
+/// All possible origins of a value. The items of an empty list have none.
 #[derive(Clone, Default)]
 pub(super) struct Origins<'a>(pub Vec<Origin<'a>>);
 

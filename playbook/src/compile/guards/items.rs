@@ -147,7 +147,7 @@ impl Reader<'_> {
                 "may end without a task that went wrong: then `failed` and `unknown` are empty, and no item has an `error`".to_owned();
             ways.push((true, Some("succeeded"), &["succeeded"], why));
         }
-        // A run that has failed loses nothing where its outputs cannot be made.
+        // A failed run does not need its outputs.
         let is_lost = self.own.is_some() || step.over != Over::Once || goes_on;
         for task in ["failed", "expired", "unknown"].into_iter().filter(|_| is_lost) {
             let why = match goes_on || in_part {
@@ -211,7 +211,7 @@ impl Reader<'_> {
         ends
     }
 
-    /// A condition that held says that the step did not end so.
+    /// Whether an earlier condition rules out this end of the step.
     fn rules_out(&self, end: &End<'_>, uses: &[Use], number: usize, item: Item<'_>) -> bool {
         let ended = &self.steps.steps[number];
         // If it began, its own conditions held as well.
@@ -255,7 +255,7 @@ fn reads_filtered_list(source: &str) -> bool {
     source.contains(")[") || (source.contains(".filter(") && reads_one)
 }
 
-/// The step can succeed though none of its tasks did: its `fail_when` lets as many fail as a few hosts are.
+/// Whether the step can succeed although all tasks failed. `fail_when` is tested with one to three tasks.
 fn forgives_all(step: &Step) -> bool {
     let Some(rule) = &step.strategy.fail_when else {
         return false;
@@ -269,7 +269,7 @@ fn forgives_all(step: &Step) -> bool {
     })
 }
 
-/// The step of whose tasks a path reads a list.
+/// The step whose task list a path reads.
 fn list_of(path: &[String]) -> Option<&String> {
     match path {
         [steps, name, list, ..] if steps == "steps" && LISTS.contains(&list.as_str()) => Some(name),
@@ -277,7 +277,7 @@ fn list_of(path: &[String]) -> Option<&String> {
     }
 }
 
-/// The list that a step goes over, or whose hosts are its set, where it is one that has a name.
+/// The path of the list that provides a step's items or hosts, if the list is a plain reference.
 fn path_over<'a>(manifest: &'a Manifest, uses: &'a [Use], placed: &Placed) -> Option<Vec<&'a str>> {
     if let Some(list) = placed.list(uses) {
         return path_of(list.parsed.program.expression());
@@ -298,7 +298,7 @@ fn item_of<'a>(uses: &'a [Use], placed: &'a Placed) -> Item<'a> {
     }
 }
 
-/// A step can begin and have nothing to go over.
+/// Whether a step can start with no hosts or items.
 fn may_be_empty(manifest: &Manifest, uses: &[Use], placed: &Placed) -> bool {
     match &placed.step.over {
         Over::Once => false,

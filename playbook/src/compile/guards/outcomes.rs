@@ -20,9 +20,9 @@ struct Outcome<'a> {
 }
 
 enum Why<'a> {
-    /// Not every rule sets them.
+    /// Some rules do not set the fields.
     Rules,
-    /// This is false from the beginning.
+    /// The loop's condition is false before the first round.
     NoRound(&'a Use),
     /// The step failed in the last round.
     LastRound,
@@ -57,7 +57,7 @@ impl Outcome<'_> {
 }
 
 impl Compiler {
-    /// A loop asks for its first round before any step of its body has run.
+    /// Checks a loop's condition for the first round, when no step of its body has run.
     pub(in crate::compile) fn check_first_round(&mut self, used: &Use) {
         let Where::Step(step) = &used.at else { return };
         let made = self.written.find(step);
@@ -206,7 +206,7 @@ impl Compiler {
     }
 }
 
-/// Without a round, and with steps that failed in the last one.
+/// The outcomes of a loop with missing fields: no round ran, or steps failed in the last round.
 fn of_loop<'a>(
     manifest: &Manifest,
     steps: &'a Steps<'_>,
@@ -221,7 +221,7 @@ fn of_loop<'a>(
     let step_of = |name: &str| steps.find(name);
     let first = step_of(&format!("{name}_1"));
     let first = first.and_then(|first| uses.get(*first.asked.last()?));
-    // A count that is at least something is taken to be enough for a round.
+    // A count with a minimum is assumed to allow one round.
     let has_least = |path: &Vec<String>| {
         let input = path.get(1).and_then(|name| manifest.inputs.get(name));
         path[0] == "inputs" && input.is_some_and(|input| input.min.is_some())
@@ -295,7 +295,7 @@ impl Reader<'_> {
             return true;
         }
         let Some(own) = self.own else { return false };
-        // Where there is nothing to go over, nothing is read.
+        // With an empty list the step has no tasks, so nothing is read.
         if own.list(uses).is_some_and(reads) {
             return true;
         }
@@ -305,7 +305,7 @@ impl Reader<'_> {
     }
 }
 
-/// The step of whose output a path reads a field.
+/// The step whose output field a path reads.
 fn field_of(path: &[String]) -> Option<&String> {
     match path {
         [steps, name, output, _, ..] if steps == "steps" && output == "output" => Some(name),

@@ -19,9 +19,9 @@ pub(super) struct End<'a> {
     pub task: Option<&'static str>,
     /// All other tasks have the same status.
     pub all_alike: bool,
-    /// The list that it went over, or whose hosts its set has: it has no more tasks than that.
+    /// The path of the list that provides the step's items or hosts. Its length bounds the number of tasks.
     pub over: Option<Vec<&'a str>>,
-    /// That list was empty.
+    /// Whether the list in `over` was empty.
     pub is_empty: bool,
     /// The fields of the output, if they are assumed.
     pub output: Option<BTreeMap<&'a str, Value<'a>>>,
@@ -33,7 +33,7 @@ pub(super) struct End<'a> {
     pub is_clean: bool,
 }
 
-/// The name that an item of a `foreach` has, and the list that it is of.
+/// The item variable of a `foreach`, and its list.
 pub(super) type Item<'a> = Option<(&'a str, &'a Parsed)>;
 
 /// Whether the expression always reads a missing value.
@@ -41,7 +41,7 @@ pub(super) fn fails(parsed: &Parsed) -> bool {
     End::of("", None).breaks(parsed, None)
 }
 
-/// The condition holds, whatever happened before.
+/// Whether the condition is always true.
 pub(super) fn holds(condition: &Parsed) -> bool {
     End::of("", None).contradicts(condition, false, None)
 }
@@ -82,12 +82,12 @@ impl End<'_> {
         walk.fails
     }
 
-    /// The list has nothing in it then.
+    /// Whether the list is empty after this end.
     pub fn empties(&self, list: &Parsed) -> bool {
         Walk::new(self, None).of(list.program.expression()) == EmptyList
     }
 
-    /// The condition cannot have given this then.
+    /// Whether the condition cannot evaluate to `gave` after this end.
     pub fn contradicts(&self, condition: &Parsed, gave: bool, item: Item<'_>) -> bool {
         Walk::new(self, item).of(condition.program.expression()) == Value::Truth(!gave)
     }
@@ -102,14 +102,14 @@ pub(super) enum Value<'a> {
     Something,
     Truth(bool),
     Text(&'a str),
-    /// A whole number, from this to that.
+    /// An integer in this inclusive range.
     Number(i64, i64),
     /// The task.
     Task,
     EmptyList,
-    /// A list in which this is, or (false) may be.
+    /// A list that contains (true) or may contain (false) this item.
     List(Box<Value<'a>>, bool),
-    /// Just these fields.
+    /// A map with exactly these fields.
     Map(BTreeMap<&'a str, Value<'a>>),
 }
 
@@ -117,7 +117,7 @@ use Value::{Any, EmptyList, List, Map, Null, Number, Something, Task, Text, Trut
 
 struct Walk<'a> {
     end: &'a End<'a>,
-    /// The names that are bound around.
+    /// The variables of the enclosing scopes.
     bound: Vec<(&'a str, Value<'a>)>,
     fails: bool,
 }
@@ -135,7 +135,7 @@ impl<'a> Walk<'a> {
                 _ => Any,
             };
             walk.bound.push((name, item));
-            // The list has a place of its own, where it is judged.
+            // The list's expression is checked separately.
             walk.fails = false;
         }
         walk
@@ -232,7 +232,7 @@ impl<'a> Walk<'a> {
         Any
     }
 
-    /// The task has an error.
+    /// Whether the task has an error.
     fn went_wrong(&self) -> bool {
         matches!(self.end.task, Some("failed" | "expired" | "unknown"))
     }
@@ -319,7 +319,7 @@ impl<'a> Walk<'a> {
             (operators::NOT_EQUALS, [left, right]) => truth(equal(left, right).map(|equal| !equal)),
             (operators::IN, [Text(name), Map(fields)]) => Truth(fields.contains_key(name)),
             (operators::IN, [_, container]) if *container != Null => Any,
-            // Nothing else takes null.
+            // All other operations fail on null.
             (_, values) if values.contains(&Null) => self.failed(),
             (operators::LOGICAL_NOT, [Truth(value)]) => Truth(!value),
             (operators::LESS, [left, right]) => truth(less(left, right)),
@@ -375,7 +375,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// The tasks, all of which ended alike.
+    /// Whether the list has all tasks of the step, and they all ended alike.
     fn is_all(&self, list: &'a IdedExpr) -> bool {
         self.end.all_alike && path_of(list).is_some_and(|path| path == ["steps", self.end.step, "items"])
     }

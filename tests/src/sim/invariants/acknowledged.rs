@@ -1,5 +1,5 @@
-//! Nothing acknowledged is lost: what was applied at an index on one node is what every node ever applies there,
-//! no index is left out, and a read never sees less than what was acknowledged before it was asked.
+//! Nothing acknowledged is lost. All nodes apply the same entry at each index, no index is skipped, and a read sees
+//! everything that was acknowledged before it began.
 
 use std::collections::BTreeMap;
 
@@ -7,14 +7,14 @@ use super::Check;
 
 const NAME: &str = "acknowledged";
 
-/// What was ever applied, and by whom up to where.
+/// The history of applied entries, and each node's progress.
 #[derive(Debug, Default)]
 pub struct Acknowledged {
     /// Index to the fingerprint of the entry that was applied there first.
     log: BTreeMap<u64, u64>,
-    /// Up to where each node has applied.
+    /// The applied index of each node.
     applied_to: BTreeMap<u64, u64>,
-    /// The greatest index whose reply reached whoever asked.
+    /// The greatest index whose reply reached its caller.
     acknowledged: u64,
     reads: BTreeMap<(u64, u64), u64>,
 }
@@ -25,12 +25,12 @@ impl Acknowledged {
         self.applied_to.insert(node, index);
     }
 
-    /// Up to where a node has applied.
+    /// The applied index of a node.
     pub fn applied_to(&self, node: u64) -> u64 {
         self.applied_to.get(&node).copied().unwrap_or(0)
     }
 
-    /// A node went over an entry; `in_state`: what it holds, if anything, was applied.
+    /// Records that a node passed an entry. `in_state`: its command, if any, was applied.
     pub fn applied(&mut self, node: u64, index: u64, fingerprint: u64, in_state: bool) -> Check {
         let before = self.applied_to.insert(node, index).unwrap_or(0);
         if index != before + 1 || !in_state {
@@ -48,17 +48,17 @@ impl Acknowledged {
         }
     }
 
-    /// A reply reached whoever asked.
+    /// Records that a reply reached its caller.
     pub fn acknowledge(&mut self, index: u64) {
         self.acknowledged = self.acknowledged.max(index);
     }
 
-    /// A linearizable read was asked of a node.
+    /// Records the start of a linearizable read.
     pub fn read_asked(&mut self, node: u64, read: u64) {
         self.reads.insert((node, read), self.acknowledged);
     }
 
-    /// It was answered from the state at `index`.
+    /// Checks a read that was served from the state at `index`.
     pub fn read_answered(&mut self, node: u64, read: u64, index: u64) -> Check {
         match self.reads.remove(&(node, read)) {
             Some(least) if index < least => Err((

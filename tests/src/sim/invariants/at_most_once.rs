@@ -12,7 +12,7 @@ const NAME: &str = "at_most_once";
 /// (run, step's name, item).
 pub type Task = (String, String, u32);
 
-/// What happened on hosts.
+/// The effects that happened on hosts.
 #[derive(Debug, Default)]
 pub struct AtMostOnce {
     /// By key and first attempt: a step that runs again, such as `finally`, makes new tasks under the old keys.
@@ -41,7 +41,7 @@ impl AtMostOnce {
         Ok(())
     }
 
-    /// The cluster says that the task succeeded.
+    /// Checks that a task recorded as succeeded had its effect.
     pub fn succeeded(&self, task: &Task) -> Check {
         if !self.effects.contains_key(task) {
             return Err((

@@ -1,11 +1,11 @@
-//! Nothing above observe is handed out by a node without its lease. Judged here from the outside: by what really
-//! reached the node, not by what the node believes.
+//! A node without its lease hands out nothing above observe. The check uses the messages that really reached the node,
+//! not the node's own view.
 
 use std::collections::BTreeMap;
 
 use super::Check;
 
-/// When each node last had word from whom.
+/// When each node last received a message from each peer.
 #[derive(Debug, Default)]
 pub struct Lease {
     from_leader: BTreeMap<u64, u64>,
@@ -13,7 +13,7 @@ pub struct Lease {
 }
 
 impl Lease {
-    /// A message of a node that led when it sent it (or of any node, to one that leads) arrived.
+    /// Records that a message reached `node`. `from_leader`: the sender was the leader when it sent it.
     pub fn heard(&mut self, node: u64, from: u64, from_leader: bool, now_us: u64) {
         if from_leader {
             self.from_leader.insert(node, now_us);
@@ -21,7 +21,7 @@ impl Lease {
         self.from_peer.insert((node, from), now_us);
     }
 
-    /// A node died: what it heard before counts no more.
+    /// Forgets the messages that a node received before it crashed.
     pub fn forget(&mut self, node: u64) {
         self.from_leader.remove(&node);
         self.from_peer.retain(|(to, _), _| *to != node);

@@ -1,4 +1,4 @@
-//! What must hold after every step, whatever fails. One property per file.
+//! The invariants that must hold after every step, under any fault. One property per file.
 
 mod acknowledged;
 mod at_most_once;
@@ -21,7 +21,7 @@ pub use same_state::SameState;
 pub use service::Service;
 pub use termination::Termination;
 
-/// All of them, with what each remembers.
+/// All invariants, with their state.
 #[derive(Debug, Default)]
 pub struct Invariants {
     /// Nothing acknowledged is lost.
@@ -38,7 +38,7 @@ pub struct Invariants {
     pub one_child: OneChild,
     /// No event sets off two runs of a playbook.
     pub one_firing: OneFiring,
-    /// Who is ill does not lead.
+    /// An unhealthy leader is replaced.
     pub service: Service,
     /// Every task ends.
     pub termination: Termination,

@@ -1,4 +1,4 @@
-//! An attempt of a step that runs a playbook begins one run, whoever proposes one, and a run that was begun is there.
+//! An attempt of a `playbook` step starts one child run, whichever leader proposes it, and that run is never lost.
 
 use std::collections::BTreeMap;
 
@@ -8,14 +8,14 @@ use super::Check;
 
 const NAME: &str = "one_child";
 
-/// What leaders were told that they began.
+/// The child runs that were acknowledged to leaders.
 #[derive(Debug, Default)]
 pub struct OneChild {
     begun: BTreeMap<AttemptKey, RunId>,
 }
 
 impl OneChild {
-    /// A leader was told that this run was begun for an attempt.
+    /// Records that a child run was acknowledged for an attempt.
     pub fn begun(&mut self, attempt: AttemptKey, run: RunId) -> Check {
         match self.begun.insert(attempt, run) {
             Some(first) if first != run => Err((
@@ -26,7 +26,8 @@ impl OneChild {
         }
     }
 
-    /// Judged at rest: the runs that there are, each with its attempt; and the tasks that succeeded without one.
+    /// The final check. `there` has the existing child runs with their attempts, and `without` the tasks that succeeded
+    /// without one.
     pub fn at_rest(&self, there: Vec<(AttemptKey, RunId)>, without: &[String]) -> Check {
         let mut by_attempt = BTreeMap::new();
         for (attempt, run) in there {

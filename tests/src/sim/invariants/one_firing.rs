@@ -1,4 +1,4 @@
-//! An event that was taken, and that a trigger goes by, sets off one run, whoever leads.
+//! An accepted event that matches a trigger starts exactly one run, across leader changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,19 +8,19 @@ use super::Check;
 
 const NAME: &str = "one_firing";
 
-/// The events that set something off, as their senders were told.
+/// The events whose firing was acknowledged to their senders.
 #[derive(Debug, Default)]
 pub struct OneFiring {
     taken: BTreeSet<Digest>,
 }
 
 impl OneFiring {
-    /// A sender was told that its event set off a run.
+    /// Records that an event's firing was acknowledged.
     pub fn taken(&mut self, event: Digest) {
         self.taken.insert(event);
     }
 
-    /// Judged at rest: the runs that events set off, each with its event.
+    /// The final check. `runs` has the triggered runs, each with its event.
     pub fn at_rest(&self, runs: Vec<(Digest, RunId)>) -> Check {
         let mut by_event = BTreeMap::new();
         for (event, run) in runs {

@@ -1,5 +1,5 @@
-//! The same request always gets the same answer: asked twice, of any node, under any leader, before and after any
-//! crash. And it is done once: every run that exists is one that somebody was told of.
+//! A request always gets the same reply, from any node, under any leader, and across crashes. It also takes effect
+//! once: every existing run was named in a reply.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use super::Check;
 
 const NAME: &str = "same_answer";
 
-/// What was answered.
+/// The replies seen so far.
 #[derive(Debug, Default)]
 pub struct SameAnswer {
     answers: BTreeMap<RequestId, Reply>,
@@ -18,7 +18,7 @@ pub struct SameAnswer {
 }
 
 impl SameAnswer {
-    /// An answer reached whoever asked. True: it is the first one.
+    /// Records a reply that reached its caller. Returns whether it is the first one.
     pub fn answered(&mut self, request: RequestId, reply: &Reply) -> Result<bool, (&'static str, String)> {
         if let Some(first) = self.answers.get(&request) {
             if first == reply {
@@ -36,12 +36,12 @@ impl SameAnswer {
         Ok(true)
     }
 
-    /// The runs that were started, as the answers say.
+    /// The started runs, according to the replies.
     pub fn runs(&self) -> &BTreeSet<RunId> {
         &self.runs
     }
 
-    /// Judged when every request is answered: these are the runs that exist.
+    /// The final check, once every request has a reply. `runs` are the runs that exist.
     pub fn at_rest(&self, runs: impl Iterator<Item = RunId>) -> Check {
         let there: BTreeSet<RunId> = runs.collect();
         if let Some(run) = there.difference(&self.runs).next() {

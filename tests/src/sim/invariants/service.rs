@@ -1,11 +1,11 @@
-//! A leader whose disk fails is replaced soon by a member that is well.
+//! A leader whose disk fails is soon replaced by a healthy member.
 
 use super::Check;
 
-/// How long the cluster may be without a leader that is well.
+/// How long the cluster may be without a healthy leader.
 pub const REPLACED_US_MAX: u64 = 3_000_000;
 
-/// Judged when the time is up.
+/// The check at the deadline for replacing the leader.
 #[derive(Debug, Default)]
 pub struct Service {}
 

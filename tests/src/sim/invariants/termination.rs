@@ -1,4 +1,4 @@
-//! Every task reaches a named end once the faults stop.
+//! Every task reaches a final state once the faults stop.
 
 use super::Check;
 
@@ -10,7 +10,7 @@ pub struct Termination {}
 pub const REST_US_MAX: u64 = 300_000_000;
 
 impl Termination {
-    /// Judged when the time is up.
+    /// Checks at the deadline that nothing is still open.
     pub fn at_rest(&self, open: &[String]) -> Check {
         if open.is_empty() {
             return Ok(());

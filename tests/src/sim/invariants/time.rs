@@ -1,12 +1,12 @@
-//! The cluster's time is right whatever the clock of one member says: no deadline comes early, and every one comes.
+//! The cluster's time stays right if one member's clock is wrong. No deadline fires early, and every deadline fires.
 
 use engine::Timestamp;
 
 use super::Check;
 
-/// What a leader with a fast clock may gain, with what a message was under way.
+/// How far a leader with a fast clock may get ahead, including message delay.
 const AHEAD_MS_MAX: u64 = 1_000;
-/// A leader that has heard of one other member only, whose clock is behind, goes on from the last entry.
+/// The allowed lag. A leader that knows only one peer's clock, which is behind, continues from the last entry's time.
 const BEHIND_MS_MAX: u64 = 15_000;
 
 /// A leader stamps an entry.

@@ -7,7 +7,7 @@ use engine::Timestamp;
 
 use super::super::world::EPOCH_MS;
 
-/// What members said of their clocks is forgotten after less than this.
+/// Members forget each other's clock readings within this time.
 const KNOWN_AFTER_US: u64 = 3_000_000;
 
 /// A wall clock that was set wrongly, over an oscillator that may run fast or slowly.
@@ -16,7 +16,7 @@ pub(in crate::sim) struct SimClock {
     /// The monotonic clock at `since_us` of the world's time.
     monotonic_us: u64,
     since_us: u64,
-    /// How fast it goes; 100: as the world's time does.
+    /// The clock's rate. 100 is the rate of the world's time.
     percent: u64,
     /// The wall clock less the monotonic one.
     wall_ms: i64,
@@ -41,14 +41,14 @@ impl SimClock {
         }
     }
 
-    /// Sets the wall clock so far ahead of the world's time, and how fast it goes from now on.
+    /// Sets the wall clock `ahead_ms` ahead of the world's time, and sets its rate.
     pub fn set(&mut self, now_us: u64, ahead_ms: i64, percent: u64) {
         (self.monotonic_us, self.since_us) = (self.monotonic_us(now_us), now_us);
         self.percent = percent;
         self.wall_ms = (EPOCH_MS + now_us / 1_000) as i64 + ahead_ms - (self.monotonic_us / 1_000) as i64;
     }
 
-    /// It is right, and the others have had the time to learn so.
+    /// Whether the clock has been right long enough for the other members to know.
     pub fn is_known_as_right(&self, now_us: u64) -> bool {
         self.is_right(now_us) && now_us - self.since_us >= KNOWN_AFTER_US
     }

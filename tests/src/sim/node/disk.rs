@@ -1,5 +1,5 @@
-//! A coordinator's disk: writes in order, one sync at a time for all that has gathered, as the coordinator's own
-//! disk thread does it; and what a crash leaves of them.
+//! A coordinator's simulated disk, including crashes. Like the real disk thread, it writes in order and syncs one batch
+//! at a time.
 
 use std::collections::VecDeque;
 
@@ -15,12 +15,12 @@ const SECTOR_BYTES: usize = 512;
 pub(super) struct SimDisk {
     log: MemoryLog,
     checkpoint: Option<Checkpoint>,
-    /// Handed over; none of it has reached the disk.
+    /// Queued writes that have not reached the disk.
     waiting: VecDeque<Write>,
     under_way: Option<UnderWay>,
 }
 
-/// A sync: the log holds its writes, not yet durable.
+/// A sync in progress. Its writes are in the log, but not yet durable.
 struct UnderWay {
     number: u64,
     install: Option<Checkpoint>,
@@ -48,8 +48,8 @@ impl SimDisk {
         self.waiting.push_back(write);
     }
 
-    /// Begins a sync of what has gathered, if none is under way. Gives the number of its last write. A snapshot
-    /// begins a sync of its own, because its checkpoint must be durable before its log part.
+    /// Starts a sync of the queued writes, unless one is in progress. Returns the number of its last write. A snapshot
+    /// starts its own sync, because its checkpoint must be durable before its log part.
     pub fn begin(&mut self) -> Result<Option<u64>, StorageError> {
         if self.under_way.is_some() {
             return Ok(None);
@@ -75,7 +75,7 @@ impl SimDisk {
         self.under_way.as_ref().is_some_and(|sync| sync.install.is_some())
     }
 
-    /// The sync is through. Gives the number of the last durable write.
+    /// Completes the sync. Returns the number of the last durable write.
     pub fn finish(&mut self) -> Result<u64, StorageError> {
         let under_way = self.under_way.take().expect("a sync is under way");
         if under_way.install.is_some() {
@@ -97,8 +97,8 @@ impl SimDisk {
         self.log.compact(index)
     }
 
-    /// The power goes: what was not synced is lost, but for what by chance had arrived: some writes from the
-    /// front, and of the next one some bytes or some sectors.
+    /// Simulates a power loss. Of the unsynced writes, only a random prefix survives, and some bytes or sectors of the
+    /// next write.
     pub fn crash(&mut self, rng: &mut Rng, tally: &mut Tally) -> Result<(), StorageError> {
         let never_written = self.waiting.len();
         self.waiting.clear();
@@ -129,7 +129,7 @@ impl SimDisk {
     }
 }
 
-/// Makes zero what did not arrive: everything behind some byte, or some whole sectors.
+/// Tears a write: zeroes everything after some byte, or some whole sectors.
 fn tear(bytes: &mut [u8], rng: &mut Rng) {
     if rng.percent(50) {
         let arrived = rng.below(bytes.len());

@@ -1,4 +1,4 @@
-//! Doing what the replica asks for: its messages, its writes, what was applied.
+//! Drives the replica: sends its messages, performs its writes and handles applied entries.
 
 use std::sync::Arc;
 
@@ -71,7 +71,7 @@ impl World {
         self.node_work(id)
     }
 
-    /// Everything that the replica wants done, and what follows from it, until nothing is left.
+    /// Processes the replica's pending work, and any work that results, until none is left.
     pub(super) fn node_work(&mut self, id: u64) -> Check {
         let clock = self.nodes[&id].clock.read(self.now_us);
         self.step(id, Input::Clock(clock))?;
@@ -210,7 +210,7 @@ impl World {
         Ok(())
     }
 
-    /// Everything between what this node had applied and what it has now, the leaders' empty entries too.
+    /// Records all entries that the node has newly applied, including the leaders' empty entries.
     fn note_applied(&mut self, id: u64, entries: &[AppliedEntry]) -> Check {
         let Some(replica) = &self.nodes[&id].replica else {
             return Ok(());
@@ -274,7 +274,7 @@ impl World {
             Packet::Raft { message, from_leader } => {
                 self.invariants.lease.heard(to, from, from_leader, self.now_us);
                 self.step(to, Input::Message(message))?;
-                // A driver takes what has come in as a whole before it acts on it: the next event's work does this too.
+                // The real driver takes input in batches, so sometimes leave this work to the next event.
                 if self.rng.percent(FOLLOWED_BY_MORE_PERCENT) {
                     self.tally.note(Happened::TakenTogether);
                     return Ok(());

@@ -1,4 +1,4 @@
-//! The shell around what the hub decides: streams that break, reads that take a while, batches on their way into the log.
+//! Drives the real hub logic, with streams that break, slow reads, and batches that wait to be committed.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -26,19 +26,19 @@ use super::super::world::{TICK_US, World};
 use super::ELECTION_TICKS;
 use super::proposals::Sender;
 
-/// How sessions are bounded: shorter than in a coordinator's own configuration, as everything here.
+/// The session limits. Like all times in the simulation, they are shorter than a real coordinator's.
 const SETTINGS: config::Agents = config::Agents {
     heartbeat_ms: 500,
     lease_ms: 2_000,
     leaderless_ms: 1_500,
     renewal_grace_days: 0,
 };
-/// How often the record is compared with the sessions that there are.
+/// How often the recorded sessions are reconciled with the live ones.
 const RECONCILE_US: u64 = 10_000_000;
 /// How long a linearizable read is tried.
 const READ_US_MAX: u64 = 5_000_000;
 
-/// An agent's stream, by the agent's number and its own.
+/// Identifies a stream by agent number and connection number.
 pub(super) type Key = (usize, u64);
 pub(in crate::sim) type ReportBatch = Reports<Key>;
 pub(in crate::sim) type PresenceBatch = Presence<Key>;
@@ -50,16 +50,16 @@ pub(super) struct Stream {
     /// Its number, while it is attached.
     number: Option<u64>,
     updates: Updates,
-    /// What the agent said and the session has not taken in; None: the end.
+    /// The agent's messages that the session has not processed. None marks the end of the stream.
     heard: VecDeque<Option<v1::AgentMessage>>,
     /// A read that the session waits for, and until when.
     reading: Option<(u64, u64)>,
-    /// What was handed out over it: run, step, item, token.
+    /// The assignments sent over this stream: run, step, item, token.
     handed_out: BTreeSet<(String, String, u32, u64)>,
     is_over: bool,
 }
 
-/// What sessions have for the log. One batch is under way at a time.
+/// Items from sessions that wait to be committed. One batch is in flight at a time.
 #[derive(Debug)]
 pub(super) struct Queue<I, B> {
     items: Vec<I>,
@@ -103,7 +103,7 @@ impl<I, B> Queue<I, B> {
 pub(super) type ReportQueue = Queue<HandedIn<Key>, ReportBatch>;
 pub(super) type PresenceQueue = Queue<Change<Key>, PresenceBatch>;
 
-/// What a session sees of its node.
+/// A session's view of its node.
 struct View<'a> {
     replica: &'a Replica,
     now: Now,
@@ -194,7 +194,7 @@ impl World {
         node.streams.insert(key, stream);
     }
 
-    /// Does what a session asks for, and lets it look at what is new, until nothing is left.
+    /// Handles a session's outputs and feeds it new input, until it is idle.
     fn serve(&mut self, id: u64, key: Key) -> Check {
         loop {
             let now = self.node_now(id);
@@ -314,14 +314,14 @@ impl World {
             return Ok(());
         }
         let node = &self.nodes[&id];
-        // A lease is one election timeout; clocks run up to 2 % apart, and a tick is the grain.
+        // A lease is one election timeout. Clock rates differ by up to 2 %, and the resolution is one tick.
         let lease_us = (u64::from(ELECTION_TICKS) + 1) * (TICK_US + 1_000);
         self.invariants
             .lease
             .handed_out(id, node.leads(), &node.voters, self.now_us, lease_us)
     }
 
-    /// Has a session look at something.
+    /// Delivers an update to a session.
     fn tell(&mut self, id: u64, key: Key, update: Update) -> Check {
         if let Some(stream) = self.nodes.get_mut(&id).expect("a node").streams.get_mut(&key) {
             stream.updates.add(update);
@@ -344,7 +344,7 @@ impl World {
         }
     }
 
-    /// What the coordinator's hub looks at from time to time.
+    /// The hub's periodic maintenance.
     pub(super) fn look_after_sessions(&mut self, id: u64) -> Check {
         let now = self.node_now(id);
         let node = self.nodes.get_mut(&id).expect("a node");
@@ -401,7 +401,7 @@ impl World {
         self.serve(id, key)
     }
 
-    /// A read was given up by the replica. One that a session waits for is asked again, until its time is over or the disk
+    /// Handles a read that the replica abandoned. A session's read is retried until its deadline, or until the disk
     /// hangs.
     pub(super) fn session_read_failed(&mut self, id: u64, read: u64) -> Check {
         let node = self.nodes.get_mut(&id).expect("a node");
@@ -423,7 +423,7 @@ impl World {
         }
     }
 
-    /// Lets more come together before the next batches are committed.
+    /// Schedules the next commit after a delay, so that batches can fill.
     fn commit_soon(&mut self, id: u64) {
         let node = self.nodes.get_mut(&id).expect("a node");
         if node.is_flushing || !(node.reports.is_due() || node.presence.is_due()) {

@@ -1,4 +1,4 @@
-//! The shell around the real leader: it proposes, makes calls and draws runs, each of which takes a while.
+//! Drives the real leader. Its proposals, calls and planning of runs each take simulated time.
 
 use std::collections::BTreeSet;
 
@@ -14,43 +14,43 @@ use super::super::tally::Happened;
 use super::super::world::{EPOCH_MS, World};
 use super::proposals::Waiting;
 
-/// Of the calls that are made so many in a hundred fail, of so many nobody knows, and so many are never answered.
+/// The percentages of calls that fail, end unknown, and never get a reply.
 const FAILED_PERCENT: u64 = 15;
 const UNKNOWN_PERCENT: u64 = 10;
 const UNANSWERED_PERCENT: u64 = 5;
-/// Of the answers to a leader's proposals so many in a hundred are lost.
+/// The percentage of replies to a leader's proposals that are lost.
 const ANSWERS_LOST_PERCENT: u64 = 2;
-/// How long a leader lets agents speak first, at most.
+/// The longest grace period in which a new leader waits for agents to report.
 const GRACE_MS_MAX: u64 = 300;
-/// Sessions of a node that is silent for so long are closed.
+/// The silence after which a node's sessions are closed.
 const NODE_LOST_MS: u64 = 500;
 /// The longest sleep, as a coordinator's.
 const SLEEP_MS_MAX: u64 = 1_000;
-/// How often the members are looked at.
+/// How often the members' liveness is checked.
 const MEMBERS_US: u64 = 500_000;
 
 /// One term of a leader.
 pub(super) struct Leading {
     machine: Leader,
     pub(in crate::sim) term: u64,
-    /// Something happened since it last looked.
+    /// Whether the leader has had input since it last ran.
     is_due: bool,
-    /// When it looks although nothing happened.
+    /// When the leader runs next without input.
     wake_us: u64,
-    /// When it hears of the members again.
+    /// When the members' liveness is reported next.
     members_us: u64,
     /// Calls that are under way.
     calls: BTreeSet<AttemptKey>,
-    /// Those that this leader has made.
+    /// The calls that this leader has made.
     made: BTreeSet<AttemptKey>,
 }
 
-/// Something that a leader waited for.
+/// The completion of an operation that a leader waited for.
 #[derive(Clone, Debug)]
 pub(in crate::sim) enum Done {
     Slept,
     Called(CallEnded),
-    /// It is time to draw a run.
+    /// A requested run is due to be planned.
     Draws(Box<RunRequest>),
     Drawn(Box<Drawn>),
 }
@@ -86,7 +86,7 @@ impl World {
         }
     }
 
-    /// Reports something to the leader of this node, if it is one.
+    /// Passes an input to this node's leader, if the node leads.
     fn tell_leader(&mut self, id: u64, input: Input<'_>) {
         let now = self.node_now(id);
         if let Some(leading) = &mut self.nodes.get_mut(&id).expect("a node").leading {
@@ -99,7 +99,7 @@ impl World {
         self.tell_leader(id, Input::Applied(effects));
     }
 
-    /// Which members are not heard of.
+    /// Reports the silent members to the leader.
     pub(super) fn leader_hears_of_members(&mut self, id: u64) {
         let now_us = self.now_us;
         let node = self.nodes.get_mut(&id).expect("a node");
@@ -115,7 +115,8 @@ impl World {
         self.tell_leader(id, Input::Silent(silent));
     }
 
-    /// Lets the leader look at the state, and begins what it asks for. True: it proposed something.
+    /// Runs the leader on the current state, and starts the work that it requests. Returns whether it proposed
+    /// anything.
     pub(super) fn lead(&mut self, id: u64) -> Result<bool, (&'static str, String)> {
         let now = self.node_now(id);
         let node = self.nodes.get_mut(&id).expect("a node");
@@ -204,7 +205,7 @@ impl World {
         Ok(())
     }
 
-    /// What the leader tells people; what only a broken one has to tell is a finding.
+    /// Handles a notice from the leader. A notice that only a bug can cause here is a violation.
     fn heed(&mut self, notice: &Notice) -> Check {
         match notice {
             Notice::NodeLost { .. } => self.tally.note(Happened::NodeLost),
@@ -241,7 +242,7 @@ impl World {
         self.propose_for(id, envelope, waiting)
     }
 
-    /// Something that the leader waited for has happened. A leader of another term hears nothing of it.
+    /// Delivers a completed operation to the leader. It is dropped if the term has changed.
     pub(in crate::sim) fn leader_done(&mut self, id: u64, life: u64, term: u64, done: Done) -> Check {
         let now_us = self.now_us;
         let node = self.nodes.get_mut(&id).expect("a node");
@@ -250,10 +251,10 @@ impl World {
             return Ok(());
         };
         match done {
-            // What woke it meanwhile set another time.
+            // The timer is stale if an earlier wake-up set another time.
             Done::Slept => leading.is_due |= leading.wake_us == now_us,
             Done::Called(ended) => {
-                // One that was broken off says nothing any more.
+                // The result of an aborted call is dropped.
                 if leading.calls.remove(&ended.key) {
                     self.tell_leader(id, Input::Called(ended));
                 }
@@ -281,7 +282,7 @@ impl World {
         self.node_work(id)
     }
 
-    /// What became of a proposal of the leader's; None: nobody knows, or it was not proposed.
+    /// Delivers the result of a leader's proposal. None: the result is unknown, or it was not proposed.
     pub(super) fn leader_answered(
         &mut self,
         id: u64,

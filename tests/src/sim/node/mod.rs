@@ -1,5 +1,4 @@
-//! Coordinators: the real replica, the real leader and what the real hub decides, with a simulated disk and the shells around
-//! them.
+//! Simulated coordinators: the real replica, leader and hub logic, with a simulated disk and drivers.
 
 mod clock;
 mod disk;
@@ -46,7 +45,7 @@ pub(super) struct SimNode {
     pub hangs_until_us: u64,
     /// Its disk has too little room for new runs.
     pub disk_is_full: bool,
-    /// It dies in the middle of a sync (true: of a snapshot's), and comes back after so long.
+    /// A planned crash during a sync: whether it must be a snapshot's sync, and the downtime.
     pub planned_crash: Option<(bool, u64)>,
     replica: Option<Replica>,
     /// The index at which its state was last looked at; 0: not since it started.
@@ -59,7 +58,7 @@ pub(super) struct SimNode {
     streams: BTreeMap<Key, Stream>,
     sessions: Sessions<Key>,
     lease: Lease,
-    /// When the record of sessions is compared with those that there are.
+    /// When the recorded sessions are next reconciled with the live ones.
     reconcile_us: u64,
     reports: ReportQueue,
     presence: PresenceQueue,
@@ -120,7 +119,7 @@ impl SimNode {
         )
     }
 
-    /// Where it is now and the hash of its state, if it has applied something since this was asked last.
+    /// The node's applied index and state hash, if it has applied anything since the last call.
     pub fn moved(&mut self) -> Option<(u64, Digest)> {
         let index = self.replica.as_ref()?.applied_index();
         // While a snapshot is on its way to the disk, the state is ahead of the index.
@@ -136,7 +135,7 @@ impl SimNode {
         self.with_state(State::check);
     }
 
-    /// What has not reached a named end: runs, steps and tasks.
+    /// The runs, steps and tasks that have not reached a final state.
     pub fn open(&self) -> Vec<String> {
         let mut open = Vec::new();
         self.with_state(|state| {
@@ -172,7 +171,7 @@ impl SimNode {
         self.with_state(asked_for).unwrap_or_default()
     }
 
-    /// Every run that an event set off, and which.
+    /// Every run that an event triggered, with the event's hash.
     pub fn fired(&self) -> Vec<(Digest, RunId)> {
         let fired = |state: &State| {
             let runs = state.runs_newest_first();
@@ -185,7 +184,7 @@ impl SimNode {
         self.with_state(fired).unwrap_or_default()
     }
 
-    /// What an event comes to, as this node knows: the answer that its request has got, or what to propose.
+    /// Matches an event against this node's state. Returns the stored reply to its request, or the command to propose.
     pub fn weigh(&self, request: RequestId, text: &str, now: Timestamp) -> Option<Result<Reply, Command>> {
         let event = read_any(text, Source::Webhook("sensor".to_owned())).expect("an event");
         let weighed = |state: &State| match state.answer_to(&request) {
@@ -198,7 +197,7 @@ impl SimNode {
         self.with_state(weighed).flatten()
     }
 
-    /// Every run that another one began, and the attempt that it is of.
+    /// Every child run, with the attempt that started it.
     pub fn children(&self) -> Vec<(AttemptKey, RunId)> {
         let begun = |state: &State| {
             let runs = state.runs_newest_first();
@@ -208,7 +207,7 @@ impl SimNode {
         self.with_state(begun).unwrap_or_default()
     }
 
-    /// Tasks that the cluster says succeeded though the run that they began is not there.
+    /// Tasks that are recorded as succeeded although their child run does not exist.
     pub fn succeeded_without_child_run(&self) -> Vec<String> {
         let mut tasks = Vec::new();
         self.with_state(|state| {
@@ -234,8 +233,8 @@ impl SimNode {
         tasks
     }
 
-    /// A request for people's answer that waits as this node knows, the first behind this number or of all; its
-    /// binding, and whether it is a question.
+    /// Picks a pending approval request, at index `behind` modulo their count. Returns its id, its binding, and whether
+    /// it is a question.
     pub fn asked(&self, behind: u64) -> Option<(ApprovalId, Digest, bool)> {
         self.with_state(|state| {
             let waiting = || {
@@ -250,7 +249,7 @@ impl SimNode {
         .flatten()
     }
 
-    /// The steps that people are shown when they ask what a rollback of a run would undo.
+    /// The steps in the rollback preview of a run.
     pub fn shown(&self, run: &RunId) -> Vec<u16> {
         let shown = |state: &State| {
             let run = state.run(run)?;
@@ -283,7 +282,7 @@ impl SimNode {
         self.replica.as_ref().is_some_and(|r| r.role().is_leader)
     }
 
-    /// It leads, and knows all that was committed.
+    /// Whether the node leads and knows all committed entries.
     pub fn serves(&self) -> bool {
         self.replica
             .as_ref()
@@ -302,7 +301,7 @@ impl World {
         let mut config = ReplicaConfig::new(id, node.life);
         config.election_ticks = ELECTION_TICKS;
         config.election_ticks_fixed = Some(ELECTION_TICKS + 3 * id as u32 + (self.seed % 3) as u32);
-        // The log goes back two checkpoints: who is away for that many entries gets a snapshot.
+        // The log reaches back two checkpoints. A node that lags further gets a snapshot.
         config.checkpoint_entries = 25;
         config.retained_entries = 10;
         config.hash_entries = 16;
@@ -314,7 +313,7 @@ impl World {
         node.seen = 0;
         node.lease = Lease::new(self.now_us / 1_000);
         node.reconcile_us = 0;
-        // As a coordinator numbers them.
+        // Sessions are numbered as in a real coordinator.
         node.sessions = Sessions::new(NodeId(id), node.clock.read(now_us).wall.0 << 10);
         let life = node.life;
         let delay = self.rng.between(1_000, TICK_US);

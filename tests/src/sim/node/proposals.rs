@@ -1,5 +1,4 @@
-//! What is proposed here or forwarded, and who waits for the answer. Whether it is tried again is the coordinator's own
-//! decision.
+//! Tracks local and forwarded proposals, and their callers. The real coordinator code decides on retries.
 
 use coordinator::control::SubmitError;
 use coordinator::control::submission::{RETRY_PAUSE_MS, Submission, Tried};
@@ -18,7 +17,7 @@ use super::hub::{PresenceBatch, ReportBatch};
 /// A proposal that was forwarded is given up after this long.
 const FORWARD_US_MAX: u64 = 1_000_000;
 
-/// Who waits for a proposal.
+/// The caller that waits for a proposal.
 #[derive(Clone, Debug)]
 pub(in crate::sim) enum Waiting {
     /// A command of this node, by its number.
@@ -35,7 +34,7 @@ pub(in crate::sim) enum Waiting {
     },
 }
 
-/// Whose a command is that is committed from this node.
+/// The origin of a command that this node submits.
 #[derive(Debug)]
 pub(in crate::sim) enum Sender {
     Client { client: usize, step: usize },
@@ -63,7 +62,7 @@ struct Trying {
 }
 
 impl World {
-    /// Has a command committed, wherever the leader is.
+    /// Submits a command, and forwards it if another node leads.
     pub(in crate::sim) fn submit(&mut self, id: u64, envelope: Envelope, sender: Sender) -> Check {
         let request = RequestId(self.rng.uuid(EPOCH_MS));
         let node = self.nodes.get_mut(&id).expect("a node");
@@ -153,7 +152,7 @@ impl World {
         }
     }
 
-    /// Tries again what is due, and gives up what a lost leader was asked.
+    /// Retries the submissions that are due, and abandons those forwarded to a lost leader.
     pub(super) fn look_after_submissions(&mut self, id: u64) -> Check {
         let node = &self.nodes[&id];
         let Some(role) = node.replica.as_ref().map(Replica::role) else {
@@ -180,7 +179,7 @@ impl World {
         Ok(())
     }
 
-    /// Proposes on this node for somebody.
+    /// Proposes a command on this node for a waiting caller.
     pub(super) fn propose_for(&mut self, id: u64, envelope: Envelope, waiting: Waiting) -> Check {
         let node = self.nodes.get_mut(&id).expect("a node");
         node.next_id += 1;
@@ -218,7 +217,7 @@ impl World {
         }
     }
 
-    /// A proposal of this node, or one that it forwarded, came to its end.
+    /// Handles the result of a local or forwarded proposal.
     pub(super) fn answered(&mut self, id: u64, proposal: u64, result: Result<(u64, Reply), Tried>) -> Check {
         let Some(waiting) = self.nodes.get_mut(&id).expect("a node").waiting.remove(&proposal) else {
             return Ok(());
@@ -238,7 +237,7 @@ impl World {
     }
 }
 
-/// What a refusal by the replica is to whoever submitted the command.
+/// Converts the replica's refusal to the result that the submitter sees.
 pub(super) fn refused(why: &Refused) -> Tried {
     match why {
         Refused::NotLeader { .. } => Tried::Again(SubmitError::NoLeader),
