@@ -1,7 +1,7 @@
-//! What this host lets the agent do: known before an incident asks for it.
+//! Probes the agent's abilities on this host, so that gaps are known before an incident.
 //!
-//! Everything here only looks. Rules are built and checked by the kernel and never applied, so that it can be asked
-//! beside a running agent, also on an isolated host.
+//! The probes change nothing. The kernel checks firewall rules without applying them, so probing is safe beside a
+//! running agent and on an isolated host.
 
 use std::collections::BTreeMap;
 
@@ -9,24 +9,24 @@ use serde::Serialize;
 
 use crate::actions::IsolationMode;
 
-/// What can be done here, and why not what cannot.
+/// The agent's abilities on this host, with a reason for each missing one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Abilities {
-    /// The version of nftables' program; None: there is none.
+    /// The version of `nft`, if it is installed.
     pub nft: Option<String>,
     /// By ability: `isolate`, `guard_links` (frames that pass the host's own firewall are stopped too), `kill`,
     /// `read_files`, `scan`.
     pub can: BTreeMap<&'static str, bool>,
-    /// What stands in the way, by ability.
+    /// The reason for each missing ability.
     pub cannot: BTreeMap<&'static str, String>,
 }
 
-/// Nobody waits longer than this to learn it.
+/// The timeout for probing the firewall.
 #[cfg(target_os = "linux")]
 const WITHIN: std::time::Duration = std::time::Duration::from_secs(3);
 
 impl Abilities {
-    /// Looks at the host. `isolation` is what its configuration lets the agent do to the firewall.
+    /// Probes the host. `isolation` is the configured isolation mode.
     #[cfg(target_os = "linux")]
     pub async fn look(isolation: IsolationMode) -> Abilities {
         let mut abilities = Abilities::default();
@@ -49,7 +49,7 @@ impl Abilities {
         abilities
     }
 
-    /// Looks at the host: nothing is built for this platform yet.
+    /// Reports no abilities: this platform is not supported yet.
     #[cfg(not(target_os = "linux"))]
     pub async fn look(_isolation: IsolationMode) -> Abilities {
         Abilities::default()
@@ -65,6 +65,6 @@ impl Abilities {
     }
 }
 
-/// Facts are small.
+/// Reasons are truncated because a host's facts have a size limit.
 #[cfg(target_os = "linux")]
 const REASON_CHARS_MAX: usize = 300;

@@ -1,9 +1,8 @@
-//! Where the coordinators are, also while DNS does not say so.
+//! Resolves the coordinators' addresses, with a cache for when DNS fails.
 //!
-//! An incident often takes DNS with it, and an isolation cuts it off on purpose. So the last answer of DNS for each
-//! coordinator's name, and the address of the last connection to it, are kept in the state folder. They are used when
-//! DNS does not answer in time, and after its answer when that leads nowhere. An address proves nothing: whoever
-//! answers there must show a coordinator's certificate, as everywhere.
+//! DNS often fails during an incident, and isolation blocks it on purpose. The state folder therefore stores each
+//! coordinator's last DNS result and last connected address. They are the fallback when DNS is slow or its addresses
+//! are unreachable. An address is never trusted: the peer must still present a coordinator's certificate.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,14 +18,14 @@ use tokio::sync::watch;
 const FILE: &str = "coordinator-addresses.json";
 /// Addresses that are kept of one name.
 const ADDRESSES_MAX: usize = 16;
-/// Names that are kept: those of a cluster, and of some that it replaced.
+/// The maximum number of cached names: enough for the current coordinators and some former ones.
 const NAMES_MAX: usize = 64;
 /// How long DNS may take where nothing is remembered.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 /// How long DNS may take where an address is remembered.
 pub const ANSWER_WITHIN_IF_KNOWN: Duration = Duration::from_millis(500);
 
-/// Looks `host:port` up. It may take as long as it likes.
+/// Resolves `host:port`. May block indefinitely.
 type Resolver = dyn Fn(&str) -> io::Result<Vec<SocketAddr>> + Send + Sync;
 /// None until the look-up has ended.
 type Answer = Option<Result<Vec<SocketAddr>, String>>;
@@ -36,7 +35,7 @@ type Answer = Option<Result<Vec<SocketAddr>, String>>;
 pub struct Addresses(Arc<Shared>);
 
 struct Shared {
-    /// None: nothing outlives this process.
+    /// The cache file, or `None` to cache in memory only.
     file: Option<PathBuf>,
     resolver: Box<Resolver>,
     /// By name, without the port.
@@ -45,7 +44,7 @@ struct Shared {
     lookups: Mutex<BTreeMap<String, watch::Receiver<Answer>>>,
 }
 
-/// What is remembered of a name.
+/// The cached addresses of one name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Known {
     /// The last connection that was made went here.
@@ -63,7 +62,7 @@ impl Default for Addresses {
 }
 
 impl Addresses {
-    /// Kept in a folder.
+    /// Creates a cache that persists in `state_dir`.
     pub fn in_folder(state_dir: &Path) -> Addresses {
         Addresses::new(Some(state_dir.join(FILE)), Box::new(system))
     }
@@ -82,8 +81,7 @@ impl Addresses {
         }))
     }
 
-    /// Where to reach `host:port`, the likeliest address first. Where one is remembered, DNS is waited for no longer
-    /// than `patience`.
+    /// Resolves `host:port`, likeliest address first. If an address is cached, waits at most `patience` for DNS.
     ///
     /// # Errors
     /// DNS gives no address, and none is remembered.
@@ -99,7 +97,7 @@ impl Addresses {
         };
         let problem = match tokio::time::timeout(within, self.look_up(endpoint)).await {
             Ok(Ok(mut addresses)) => {
-                // DNS may be wrong in an incident: where the last session was is tried as well.
+                // DNS may be wrong during an incident, so also try the last known address.
                 let connected = remembered.first().filter(|last| !addresses.contains(last));
                 addresses.extend(connected);
                 return Ok(addresses);
@@ -113,14 +111,14 @@ impl Addresses {
         Ok(remembered)
     }
 
-    /// A connection was made, and a coordinator answered.
+    /// Records the address of a successful connection to a coordinator.
     pub fn connected(&self, endpoint: &str, address: SocketAddr) {
         if let Some((host, _)) = name_and_port(endpoint) {
             self.change(host, |known| known.connected = Some(address.ip()));
         }
     }
 
-    /// Asks DNS for all of these, and waits for nothing: what it answers is remembered.
+    /// Resolves the endpoints in the background and caches the results.
     pub fn refresh(&self, endpoints: &[String]) {
         for endpoint in endpoints {
             if name_and_port(endpoint).is_some() {
@@ -157,7 +155,7 @@ impl Addresses {
     /// Begins a look-up, or joins the one that is under way.
     fn begin_look_up(&self, endpoint: &str) -> Result<watch::Receiver<Answer>, String> {
         let mut lookups = lock(&self.0.lookups);
-        // One whose thread broke down says nothing any more.
+        // Do not join a look-up whose thread has died.
         if let Some(under_way) = lookups
             .get(endpoint)
             .filter(|answer| answer.has_changed().is_ok())
@@ -219,7 +217,7 @@ fn system(endpoint: &str) -> io::Result<Vec<SocketAddr>> {
     Ok(endpoint.to_socket_addrs()?.collect())
 }
 
-/// None for what needs no look-up.
+/// Splits `host:port`. Returns `None` for an IP address or a malformed endpoint.
 fn name_and_port(endpoint: &str) -> Option<(&str, u16)> {
     if endpoint.parse::<SocketAddr>().is_ok() {
         return None;

@@ -1,9 +1,9 @@
 //! Throw-away children of the agent: the same executable, started again for work that is risky.
 //!
-//! Every `main` that can be an agent calls [`run_if_child`] before anything else, while the process has
-//! one thread only: what a child gives up, it gives up for all of its threads.
+//! Every `main` that can be an agent calls [`run_if_child`] first, while the process is single-threaded, so that a
+//! child's restrictions apply to all its threads.
 //!
-//! There are two kinds. An [`action`] that only looks is carried out in a child, for the kernel may hold whoever looks.
+//! There are two kinds of child. One runs a read-only [`action`], because reads can block in the kernel forever.
 //!
 //! A scanner is handed its work over a socket that is its standard input, open files included
 //! ([`handover`]), and answers with lines of JSON on its standard output. It opens nothing itself: before
@@ -25,7 +25,7 @@ use std::process::ExitCode;
 /// The first argument of a child. The second is its kind.
 pub const CHILD_ARGUMENT: &str = "__agent-child";
 
-/// The kind that carries out an action which only looks.
+/// The kind that runs a read-only action.
 pub const ACTION: &str = "action";
 
 /// The kind that scans with YARA rules.
@@ -52,7 +52,7 @@ pub fn run_if_child() -> Option<ExitCode> {
     if kind == SCAN_YARA {
         return Some(ended(SCAN_YARA, yara::main()));
     }
-    // Who closed it does not want to hear it.
+    // Standard error may be closed.
     let _ = writeln!(
         std::io::stderr(),
         "{CHILD_ARGUMENT}: this build has no child of the kind {kind:?}"
@@ -65,7 +65,7 @@ fn ended(kind: &str, result: anyhow::Result<()>) -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            // As above.
+            // Standard error may be closed.
             let _ = writeln!(std::io::stderr(), "{kind}: {error:#}");
             ExitCode::from(EXIT_FAILED)
         }

@@ -126,7 +126,7 @@ pub fn main(args: impl Iterator<Item = OsString>) -> ExitCode {
     match command(arguments.command) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failed) => {
-            // Who closed it does not want to hear it.
+            // Standard error may be closed.
             let _ = writeln!(std::io::stderr(), "cordon-agent: {}", failed.message);
             ExitCode::from(failed.code)
         }
@@ -138,7 +138,7 @@ fn command(command: Command) -> Result<(), Failed> {
     match command {
         Command::Run { config } => {
             let status = HostStatus::default();
-            // Before anything that can fail, and beside all of it.
+            // Start holding the isolation before anything can fail, on its own thread.
             #[cfg(target_os = "linux")]
             let _held = Config::state_dir_to_hold(&config)
                 .map(|state_dir| crate::isolation::Held::start(&state_dir, status.clone()));
@@ -210,7 +210,7 @@ fn run(config: Config, status: HostStatus) -> Result<(), Failed> {
         stop_on_signals(&stop)?;
         parts.facts = Facts::Host(Arc::new(Abilities::look(parts.isolation).await));
         if let Err(failed) = ready(spiffe.id()) {
-            // Whoever reads it may be gone, or its disk full: no reason to leave the host alone.
+            // A closed pipe or a full disk must not stop the agent.
             tracing::warn!(error = failed.message, "cannot say that the agent is ready");
         }
         driver::run(parts, stop).await.map_err(|error| match error {
@@ -282,7 +282,7 @@ fn check(config: &Config) -> Result<(), Failed> {
     let (identity, _) = identity(config)?;
     let journal = config.journal_dir();
     if journal.exists() {
-        // Only read: one that is opened could not be opened by an agent that starts now.
+        // Only read the journal. Opening it would lock out an agent that starts now.
         dump::write(&journal, true, &mut std::io::sink())
             .map_err(|error| Failed::new(EXIT_JOURNAL, error))?;
     }
@@ -369,12 +369,12 @@ fn log_to_stderr() {
         .ok()
         .and_then(|level| level.parse().ok())
         .unwrap_or(tracing::Level::INFO);
-    // Fails when the process logs already, as in a test: then that stays.
+    // Fails if a subscriber is already installed, as in tests. That subscriber stays.
     let _ = tracing_subscriber::fmt()
         .with_max_level(level)
         .with_writer(std::io::stderr)
         .with_ansi(false)
-        // It would tell them on the stream that has just failed, and end the process there.
+        // Internal errors would be printed to the stream that just failed, which would end the process.
         .log_internal_errors(false)
         .try_init();
 }

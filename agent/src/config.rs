@@ -1,4 +1,4 @@
-//! `agent.toml`, and the checks that are made before anything is believed.
+//! Loads and validates `agent.toml`.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -20,9 +20,9 @@ pub struct Config {
     pub state_dir: PathBuf,
     /// host:port of the coordinators' agent listeners. May be empty before enrolment.
     pub coordinators: Vec<String>,
-    /// What this host allows.
+    /// The host's local policy.
     pub policy: Policy,
-    /// Whether isolation is real here.
+    /// Whether isolation rules are applied or only checked.
     pub isolation: IsolationMode,
 }
 
@@ -32,34 +32,34 @@ pub enum ConfigError {
     /// The file cannot be read.
     #[error("cannot read {}: {source}. Give the right file with --config", path.display())]
     Read {
-        /// Which.
+        /// The configuration file.
         path: PathBuf,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: std::io::Error,
     },
-    /// Others could change it.
+    /// Other users could modify the file.
     #[error(
         "{0} could be changed by others (mode {mode:04o}, owner {owner}): the policy of this host is in it. \
          Mend it with: chown root {0} && chmod go-w {0}", path.display()
     )]
     Loose {
-        /// Which.
+        /// The configuration file.
         path: PathBuf,
-        /// As it is.
+        /// The file's permission bits.
         mode: u32,
-        /// As it is.
+        /// The uid of the file's owner.
         owner: u32,
     },
-    /// It is no valid TOML, or has a wrong key.
+    /// The file is invalid TOML or has an invalid key.
     #[error(
         "{}: {problem}\nCorrect it (docs/configuration.md lists the keys); `cordon-agent check --config FILE` tries again",
         path.display()
     )]
     Content {
-        /// Which file.
+        /// The configuration file.
         path: PathBuf,
-        /// What, with line and column.
+        /// The error, with its line and column.
         problem: String,
     },
 }
@@ -106,7 +106,7 @@ impl Config {
     /// Reads and checks the file. Relative paths in it are relative to its folder.
     ///
     /// # Errors
-    /// What is wrong, where, and how to mend it.
+    /// The file is unreadable, writable by others, or invalid. The message says how to fix it.
     pub fn load(path: &Path) -> Result<Config, ConfigError> {
         let read = |source| ConfigError::Read {
             path: path.to_owned(),
@@ -178,13 +178,13 @@ impl Config {
         })
     }
 
-    /// The state folder whose isolation is to be held, also where the rest of the file is wrong; None: isolation is
-    /// not real on this host, or there is no such folder of the agent's own.
+    /// Returns the state folder for holding an isolation, even if the rest of the file is invalid. Returns `None` in
+    /// check mode, or if the folder is missing or not private to the agent.
     pub fn state_dir_to_hold(path: &Path) -> Option<PathBuf> {
         let bytes = std::fs::read(path).ok()?;
         let text = values::text::decode_lossy(&bytes);
         let table: toml::Table = text.parse().unwrap_or_else(|_| {
-            // The line of the fault may be any other one.
+            // Parse line by line: the syntax error may be on an unrelated line.
             let lines = text.lines().filter_map(|line| line.parse::<toml::Table>().ok());
             lines.flatten().collect()
         });
@@ -213,13 +213,13 @@ impl Config {
         self.state_dir.join("journal")
     }
 
-    /// What enrolment writes the coordinators' endpoints to, one a line.
+    /// The file in which enrolment stores the coordinators' endpoints, one per line.
     pub fn coordinators_file(&self) -> PathBuf {
         self.state_dir.join(COORDINATORS_FILE)
     }
 }
 
-/// `host:port`, or why not.
+/// Checks that `endpoint` has the form `host:port`.
 pub fn check_endpoint(endpoint: &str) -> Result<(), String> {
     let valid = endpoint
         .rsplit_once(':')

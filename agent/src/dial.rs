@@ -11,7 +11,7 @@ use tonic::transport::Channel;
 
 use crate::addresses::{ANSWER_WITHIN_IF_KNOWN, Addresses};
 
-/// An address that does not answer holds the next one up for so long.
+/// The delay before the next address is tried while the previous one has not responded.
 const NEXT_AFTER: Duration = Duration::from_millis(300);
 
 /// Connects to the coordinator at `host:port` within `options.connect_timeout`, and remembers by which address.

@@ -1,7 +1,7 @@
 //! Enrolment: a token and a pin become an identity.
 //!
-//! The key is made here and never leaves. It is kept until the identity is complete, so that a repeat after
-//! a lost answer shows the same key, which the cluster answers with the same agent.
+//! The key is generated on this host and never leaves it. It is stored until enrolment completes, so a retry after a
+//! lost reply presents the same key and receives the same agent id.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -24,14 +24,14 @@ pub struct Enrolment {
     pub ca_sha256: [u8; 32],
     /// host:port of an enrolment listener.
     pub endpoint: String,
-    /// A wish for the agent's id.
+    /// The preferred agent id.
     pub hostname: String,
 }
 
 /// Why this host is not enrolled.
 #[derive(Debug, thiserror::Error)]
 pub enum EnrollError {
-    /// There is an identity.
+    /// The host already has an identity.
     #[error("this host is enrolled already, as {id}: remove {} to enroll it anew", folder.display())]
     Already {
         /// Its name.
@@ -39,7 +39,7 @@ pub enum EnrollError {
         /// Where it is.
         folder: PathBuf,
     },
-    /// No connection, or not to the right one.
+    /// The connection failed, or reached the wrong server.
     #[error(
         "{0}. Is the endpoint the enrolment listener (port 7403 by default), and the pin the one that was given with the token?"
     )]
@@ -47,7 +47,7 @@ pub enum EnrollError {
     /// TLS cannot be set up.
     #[error("TLS cannot be set up: {0}")]
     Tls(String),
-    /// The cluster said no.
+    /// The cluster refused the request.
     #[error("the cluster refuses: {0}. Make a new token with `cordon enroll-token create`")]
     Refused(String),
     /// No answer.
@@ -56,13 +56,13 @@ pub enum EnrollError {
          The token may have been used: run the same command again, it is safe"
     )]
     NoAnswer(String),
-    /// The answer is no identity.
+    /// The reply does not contain a usable identity.
     #[error("the cluster's answer cannot be used: {0}")]
     Answer(String),
-    /// A file.
+    /// A file operation failed.
     #[error(transparent)]
     File(#[from] FileError),
-    /// The key.
+    /// Key generation failed.
     #[error("cannot make a key: {0}")]
     Key(#[from] CsrError),
 }
@@ -82,7 +82,7 @@ impl From<RootsError> for EnrollError {
 /// Enrolls this host and writes its identity, the coordinators' roots and their endpoints.
 ///
 /// # Errors
-/// What went wrong, and what to do about it. A repeat is safe.
+/// The message gives the cause and the remedy. Retrying is safe.
 pub async fn enroll(config: &Config, enrolment: &Enrolment) -> Result<Identity, EnrollError> {
     let folder = config.identity_dir();
     if folder.join("chain.pem").exists() {

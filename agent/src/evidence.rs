@@ -1,12 +1,11 @@
-//! Takes evidence to the cluster, and fetches what tasks name.
+//! Uploads evidence to the cluster, and downloads evidence that tasks refer to.
 //!
 //! An upload is hashed while it is read, in chunks; it is resumed on the coordinator that holds the part, and sent again
 //! from its beginning elsewhere. (The agent goes back to where its last session was: `session/last.rs`.)
 //!
-//! The upload's id is made from the task and the file (its inode, size and modification time), not drawn:
-//! so the same file of the same task is resumed after a lost connection, by the task's next attempt, and after
-//! this agent was killed, without a note that could get lost. A file that
-//! changed meanwhile is another upload.
+//! The upload id is derived from the task and the file (inode, size and modification time). An upload therefore resumes
+//! after a lost connection, in the task's next attempt, or after the agent was killed, without any stored state. A file
+//! that has changed gets a new id.
 //!
 //! [`content`] decides which bytes of a file travel.
 
@@ -39,16 +38,16 @@ use crate::threads::FILES;
 const CHUNK_BYTES: usize = 256 * 1024;
 /// Tries of one file, over all coordinators.
 const TRIES_MAX: u32 = 40;
-/// One message with content.
+/// The size limit for a message with content.
 const MESSAGE_BYTES_MAX: usize = 5 << 20;
 const PAUSE_MS_MIN: u64 = 200;
 const PAUSE_MS_MAX: u64 = 5_000;
-/// Coordinators without room for evidence are asked this often. What waits for the evidence, such as the end of a
-/// program, must not wait until somebody makes room.
+/// The limit on tries while coordinators lack disk space. Later steps, such as killing a process, must not wait for an
+/// operator to free space.
 const NO_ROOM_TRIES_MAX: u32 = 4;
-/// Where a coordinator puts the stable code of a refusal.
+/// The metadata key for the stable code of a refusal.
 const CODE_KEY: &str = "cordon-code";
-/// How long a coordinator may take to say what it holds.
+/// The timeout for querying the resume offset.
 const OFFSET_WITHIN: Duration = Duration::from_secs(10);
 
 /// The sink over the session's connection.
@@ -78,7 +77,7 @@ enum Failed {
     Permanent(ActionError),
 }
 
-/// The pauses between tries, and what the last one said.
+/// Retry state: the backoff, the counts and the last error.
 struct Tries {
     jitter: Jitter,
     made: u32,
@@ -96,7 +95,7 @@ impl Tries {
         }
     }
 
-    /// Waits until the next try. False: there is none.
+    /// Waits for the next try. Returns false when the tries are exhausted.
     async fn next(&mut self, cancel: &CancellationToken) -> Result<bool, ActionError> {
         if self.made > 0 {
             let whole = PAUSE_MS_MIN
@@ -128,7 +127,7 @@ impl Tries {
         Ok(())
     }
 
-    /// None of them succeeded.
+    /// The error to return when all tries have failed.
     fn over(self, code: &'static str) -> ActionError {
         let message = format!(
             "no coordinator did it in {TRIES_MAX} tries; the last said: {}",
@@ -139,7 +138,7 @@ impl Tries {
 }
 
 impl Uploads {
-    /// Over whatever connection the session stands on.
+    /// Creates a sink that uses the session's current connection.
     pub fn new(current: Current) -> Uploads {
         Uploads { current }
     }
@@ -327,7 +326,7 @@ enum ReadFailed {
     StreamClosed,
 }
 
-/// Reads and hashes the whole file, and sends what lies behind the offset. Whether it changed meanwhile.
+/// Hashes the whole file and sends the bytes after the offset. Returns whether the file changed meanwhile.
 fn read(
     upload: &Upload,
     header: v1::EvidenceHeader,
@@ -463,7 +462,7 @@ fn failed(status: tonic::Status) -> Failed {
     refused("upload", status)
 }
 
-/// What a refusal means for the next try. `code`: of the error, where there is none.
+/// Decides whether a refusal can be retried. `code` is the default error code for a permanent failure.
 fn refused(code: &'static str, status: tonic::Status) -> Failed {
     let text = format!("{:?}: {}", status.code(), status.message());
     let stable = status
@@ -477,7 +476,7 @@ fn refused(code: &'static str, status: tonic::Status) -> Failed {
         return Failed::NoRoom(status.message().to_owned());
     }
     match status.code() {
-        // What another node, or the same a moment later, may answer otherwise.
+        // These may succeed later or on another node.
         Code::Unavailable
         | Code::Unknown
         | Code::Internal

@@ -1,4 +1,5 @@
-//! What this host says of itself. Never used to authorise, nor to target anything above collect.
+//! Facts that this host reports about itself. They are never used for authorisation, or to target an action with an
+//! impact above collect.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,7 +16,7 @@ const CONNECTED_MAX: usize = 128;
 /// Where an agent's facts come from.
 #[derive(Clone, Debug)]
 pub enum Facts {
-    /// This host, with what can be done on it.
+    /// The real host and its abilities.
     Host(Arc<Abilities>),
     /// A JSON object: for a swarm, whose agents are on no host of their own.
     Fixed(Arc<str>),

@@ -1,4 +1,4 @@
-//! What the host's own policy allows. A coordinator can only narrow it.
+//! Enforces the host's local policy. A coordinator can only narrow it.
 //!
 //! Every assignment passes here before the machine sees it. A refusal is an outcome with a code (`denied`,
 //! `not_implemented`, `invalid_parameters`), journaled and reported like any other. People's signatures on
@@ -15,39 +15,39 @@ use crate::session::event::{Assignment, Failure};
 /// The local policy.
 #[derive(Clone, Debug, Default)]
 pub struct Policy {
-    /// How far this host goes.
+    /// The kinds of action that this host permits.
     pub mode: Mode,
     /// Allowed actions; None: all that the mode allows.
     pub actions: Option<Vec<String>>,
     /// Paths that actions on files never leave; empty: all.
     pub roots: Vec<PathBuf>,
-    /// What playbooks may let through an isolation besides the coordinators and DNS; None: what they name.
+    /// The peers that playbooks may exempt from isolation, besides the coordinators and DNS. `None` allows any.
     pub isolation_allow: Option<Vec<Peer>>,
 }
 
-/// How far a host goes.
+/// The kinds of action that a host permits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Mode {
     /// All actions.
     #[default]
     Full,
-    /// Only what reads and takes nothing away.
+    /// Only actions that observe, without collecting or changing anything.
     ObserveOnly,
 }
 
-/// How the catalogue sees an assignment.
+/// The catalogue's properties of an assigned action.
 #[derive(Clone, Copy, Debug)]
 pub struct Traits {
-    /// The greater one of what the catalogue and the coordinator say.
+    /// The higher of the catalogue's impact and the coordinator's.
     pub impact: Impact,
     /// Goes before collection and scans.
     pub urgent: bool,
-    /// When the coordinator says nothing.
+    /// The default timeout, used if the coordinator sets none.
     pub timeout_ms: u64,
 }
 
-/// What the catalogue says of the action. Of one that it does not know: the coordinator's word, not urgent.
+/// Looks up the action in the catalogue. An unknown action has the `claimed` impact and is not urgent.
 pub fn traits_of(action: &str, claimed: Impact) -> Traits {
     match catalogue::find(action) {
         Some(known) => Traits {
@@ -64,7 +64,7 @@ pub fn traits_of(action: &str, claimed: Impact) -> Traits {
 }
 
 impl Policy {
-    /// Why this host will not do it; None: it will.
+    /// Returns the reason to refuse the assignment, or `None` if it is allowed.
     pub fn refusal(&self, assignment: &Assignment) -> Option<Failure> {
         let failure = |code: &str, message: String| {
             Some(Failure {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use crate::actions::AttemptKey;
 use crate::journal::Record;
 
-/// Where to end.
+/// The point at which to kill the process.
 #[derive(Debug)]
 pub struct KillPoint {
     point: String,
@@ -16,7 +16,7 @@ pub struct KillPoint {
 }
 
 impl KillPoint {
-    /// As the environment says; None in a release build.
+    /// Reads `CORDON_KILL_AT`. Always returns `None` in a release build.
     pub fn from_environment() -> Option<KillPoint> {
         if !cfg!(debug_assertions) {
             return None;

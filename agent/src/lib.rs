@@ -1,25 +1,25 @@
 //! Cordon's agent: the program on an endpoint.
 //!
-//! | module | noun |
+//! | module | purpose |
 //! |---|---|
-//! | [`session`] | the session with a coordinator: a machine that decides without IO, and its driver |
-//! | [`journal`] | what was about to be done and how it ended, durable before the act and before the report |
-//! | [`guard`] | the host's own policy: a coordinator can only narrow it |
-//! | [`runner`] | one attempt: deadline, cancel, panic, size of its output |
-//! | [`actions`] | what this agent can do; what is risky happens in a [`child`] |
-//! | [`isolation`], [`peer`] | the host's firewall, and what may pass it |
-//! | [`threads`], [`room`] | what the worst day needs: threads that nothing else uses up, and room on a full disk |
-//! | [`evidence`], [`probe`] | what actions use of the cluster |
-//! | [`addresses`] | where the coordinators are, also while DNS does not say so |
-//! | [`enroll`], [`renew`] | how an agent gets and keeps its identity |
-//! | [`cluster`] | what the host remembers of its cluster: its time, where to renew, which machine this is |
-//! | [`config`], [`facts`], [`abilities`], [`cli`] | `agent.toml`, what the host says of itself, what can be done on it, the program |
+//! | [`session`] | the session with a coordinator: a state machine without IO, and its driver |
+//! | [`journal`] | intents and outcomes, made durable before acting and before reporting |
+//! | [`guard`] | the host's local policy, which a coordinator can only narrow |
+//! | [`runner`] | one attempt: deadline, cancellation, panics, output limit |
+//! | [`actions`] | the actions; risky work runs in a [`child`] |
+//! | [`isolation`], [`peer`] | network isolation and its exemptions |
+//! | [`threads`], [`room`] | threads and disk space reserved for a degraded host |
+//! | [`evidence`], [`probe`] | cluster services for actions: evidence transfer and reachability checks |
+//! | [`addresses`] | the coordinators' addresses, cached in case DNS fails |
+//! | [`enroll`], [`renew`] | obtaining and renewing the agent's identity |
+//! | [`cluster`] | stored cluster state: time, enrolment endpoints, machine identity |
+//! | [`config`], [`facts`], [`abilities`], [`cli`] | `agent.toml`, host facts, ability probes, the command line |
 //!
-//! What holds: an attempt runs at most once, over all crashes; nothing acts before its intent is on disk, and
-//! nothing is reported before its outcome is; what is urgent never waits for what is not; every attempt has
-//! a named end.
+//! Invariants: an attempt runs at most once, even across crashes. No action runs before its intent is on disk, and no
+//! outcome is reported before it is on disk. Urgent work never waits for other work. Every attempt ends with an
+//! explicit status.
 //!
-//! What is deliberately absent: a shell, a listener, a way to change the local policy from afar.
+//! The agent deliberately has no shell, no listener, and no way to change the local policy remotely.
 
 pub mod abilities;
 pub mod actions;

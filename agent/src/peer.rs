@@ -1,5 +1,4 @@
-//! What an isolation may let through besides the coordinators: addresses and ports, as playbooks and the
-//! host's own policy write them.
+//! Addresses and ports exempted from isolation besides the coordinators, as written in playbooks and the local policy.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -8,15 +7,14 @@ use std::str::FromStr;
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
-/// Without a policy of the host, shorter prefixes are refused: an isolation that lets half of the world
-/// through is none.
+/// The shortest IPv4 and IPv6 prefixes allowed without a local policy. Wider exemptions would defeat the isolation.
 const PREFIX_BITS_MIN: (u8, u8) = (16, 48);
 
 /// An address or prefix, with or without a port: `10.0.0.5`, `10.0.0.0/24:22`, `[fd00::5]:443`, `10.0.0.5:123/udp`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Peer {
-    /// Where.
+    /// The address or prefix.
     pub net: IpNet,
     /// None: every port and protocol.
     pub port: Option<PeerPort>,
@@ -32,17 +30,17 @@ pub struct PeerPort {
 }
 
 impl Peer {
-    /// Everything that `other` lets through, this one does too.
+    /// Whether this peer allows all traffic that `other` allows.
     pub fn covers(&self, other: &Peer) -> bool {
         self.net.contains(&other.net) && (self.port.is_none() || self.port == other.port)
     }
 
-    /// An address of it.
+    /// Whether the peer's prefix contains `address`.
     pub fn contains(&self, address: &IpAddr) -> bool {
         self.net.contains(address)
     }
 
-    /// Why an isolation of this host may not let it through; None: it may. `policy` is the host's own.
+    /// Returns the reason to refuse this exemption under the host's `policy`, or `None` if it is allowed.
     pub fn refusal(&self, policy: Option<&[Peer]>) -> Option<String> {
         match policy {
             Some(allowed) if allowed.iter().any(|allowed| allowed.covers(self)) => None,
@@ -95,7 +93,7 @@ fn parse(text: &str) -> Option<Peer> {
             None => (text, None),
         },
     };
-    // The colons of a bare IPv6 address lead to no port.
+    // Try a bare address first, because the colons in IPv6 do not introduce a port.
     if let Some(net) = parse_net(text) {
         return udp.is_none().then_some(Peer { net, port: None });
     }

@@ -1,5 +1,4 @@
-//! Asks a coordinator something over a connection that did not exist before: the proof, under isolation,
-//! that this host can still be reached by those who can release it.
+//! Calls a coordinator over a new connection. Under isolation, this proves that the cluster can still release the host.
 
 use std::time::Duration;
 
@@ -22,7 +21,7 @@ pub struct Probe {
 }
 
 impl Probe {
-    /// Of these coordinators' agent listeners.
+    /// Creates a probe for these agent listeners.
     pub fn new(endpoints: Vec<String>, addresses: Addresses, tls: ClientTls) -> Probe {
         Probe {
             endpoints,

@@ -1,5 +1,5 @@
-//! Renews the agent's certificate with a new key: over its live session at 50 to 66 % of its validity, or, where no
-//! session takes it any more, by a proof of the old key.
+//! Renews the agent's certificate with a new key. This normally happens over the live session, at 50 to 66 % of the
+//! validity period. If sessions reject the certificate, the agent instead proves possession of the old key.
 
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
@@ -11,7 +11,7 @@ use proto::v1;
 use crate::room::with_room;
 use crate::session::jitter::Jitter;
 
-/// A request that was not answered is made again after this, with a third of it at random.
+/// The retry delay for an unanswered request. Up to a third is added as jitter.
 const RETRY: Duration = Duration::from_secs(60);
 /// A request that was refused is made again after this.
 const RETRY_REFUSED: Duration = Duration::from_secs(600);
@@ -22,10 +22,10 @@ pub enum RenewError {
     /// The key could not be made.
     #[error("cannot make a new key: {0}")]
     Key(#[from] CsrError),
-    /// The cluster said no.
+    /// The cluster refused the request.
     #[error("the cluster refuses to renew the certificate: {0}")]
     Refused(String),
-    /// An answer to no request.
+    /// A reply arrived with no request pending.
     #[error("the coordinator sent a certificate that was not asked for")]
     Unasked,
     /// The chain is not for the key that was made.
@@ -34,32 +34,32 @@ pub enum RenewError {
     /// The chain names someone else.
     #[error("the coordinator sent a certificate of {found}, and this is {own}")]
     Name {
-        /// In the chain.
+        /// The identity in the chain.
         found: String,
-        /// Ours.
+        /// This agent's identity.
         own: String,
     },
-    /// The old key cannot prove whose the new one is.
+    /// The request could not be signed with the old key.
     #[error("cannot sign the request: {0}")]
     Sign(#[from] certs::lapsed::LapsedError),
-    /// It cannot be kept.
+    /// The new certificate could not be saved.
     #[error("cannot keep the new certificate: {0}")]
     Save(#[from] certs::FileError),
 }
 
-/// An agent's identity over time.
+/// The agent's identity and its renewal state.
 pub struct Renewal {
     identity: Identity,
     /// None: kept in memory only (a swarm).
     folder: Option<PathBuf>,
-    /// Kept until it is answered, so that a lost answer costs no second key.
+    /// The new key and its CSR, kept until a reply arrives so that retries use the same key.
     pending: Option<(PrivateKey, Vec<u8>)>,
     due: SystemTime,
     jitter: Jitter,
 }
 
 impl Renewal {
-    /// Of this identity, kept in this folder.
+    /// Schedules the renewal of `identity`. Renewed identities are saved in `folder`.
     pub fn new(identity: Identity, folder: Option<PathBuf>, seed: u64) -> Renewal {
         let mut jitter = Jitter::new(seed);
         let due = due(&identity, &mut jitter);
@@ -72,7 +72,7 @@ impl Renewal {
         }
     }
 
-    /// When to ask.
+    /// The time of the next renewal request.
     pub fn due(&self) -> SystemTime {
         self.due
     }
@@ -82,7 +82,7 @@ impl Renewal {
         &self.identity
     }
 
-    /// What to send now; if no answer comes it is due again.
+    /// Builds a renewal request and schedules a retry in case no reply arrives.
     ///
     /// # Errors
     /// When no key can be made.
@@ -92,7 +92,7 @@ impl Renewal {
         Ok(v1::RenewRequest { csr_der })
     }
 
-    /// What to show at an enrolment listener.
+    /// Builds a renewal request for an enrolment listener.
     ///
     /// # Errors
     /// When no key can be made, or the old one does not sign.
@@ -100,8 +100,8 @@ impl Renewal {
         &mut self,
         machine: v1::Machine,
     ) -> Result<v1::RenewIdentityRequest, RenewError> {
-        // Another key each time: the one of a lost answer may be recorded for the identity that this machine gives up, and
-        // the key that is shown stays good until a new one is seen.
+        // Use a fresh key each time. After a lost reply, the previous new key may be recorded for an identity that this
+        // machine is giving up. The current key stays valid until the cluster sees a new one in use.
         self.pending = None;
         let csr_der = self.next_request()?;
         Ok(v1::RenewIdentityRequest {
@@ -124,7 +124,7 @@ impl Renewal {
             .unwrap_or_default())
     }
 
-    /// Takes the answer: checks it, keeps it in place of the old one, and gives it back for new sessions.
+    /// Validates the reply, saves the new identity, and returns it for new sessions.
     ///
     /// # Errors
     /// When it is a refusal, or no certificate for the key that was sent. The old one stays.
@@ -138,8 +138,8 @@ impl Renewal {
         self.take(&reply.chain_der, |found| *found == own)
     }
 
-    /// Takes the answer of an enrolment listener. It may name another agent, where an administrator told this machine from
-    /// a copy of it.
+    /// Accepts an enrolment listener's reply. It may assign a different agent id if an administrator has separated this
+    /// machine from its clone.
     ///
     /// # Errors
     /// As for [`Renewal::accept`].
@@ -165,7 +165,7 @@ impl Renewal {
         if let Some(folder) = &self.folder
             && let Err(error) = with_room(folder.parent().unwrap_or(folder), || identity.save(folder))
         {
-            // The cluster knows the new key already: it is asked for again, not another one.
+            // The cluster has already recorded the new key, so retry with the same one.
             self.pending = Some((key, csr));
             return Err(error.into());
         }

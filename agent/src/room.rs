@@ -1,8 +1,8 @@
-//! Room on the disk that is kept for the day on which there is none.
+//! Reserves disk space for use when the disk is full.
 //!
-//! A full disk is part of many incidents, and what contains them must be written down before it is done. So the agent keeps
-//! some files of no content in its state folder. A write that finds no room gives one of them up, and is made again. They
-//! come back when there is room. (The journal has room of its own as well, see `journal/file.rs`.)
+//! Disks often fill up during incidents, yet containment must be recorded before it runs. The agent therefore keeps
+//! filler files in its state folder. A write that runs out of space deletes one and retries. The files are recreated
+//! when space is available. The journal also has its own reserve; see `journal/file.rs`.
 
 use std::error::Error;
 use std::fs::File;
@@ -16,7 +16,7 @@ use crate::status::HostStatus;
 
 /// In the state folder.
 const FOLDER: &str = "room";
-/// More than one: another program that writes without a pause may take what is given up.
+/// The reserve has several parts, because another busy writer may take the space that one frees.
 const PARTS: usize = 8;
 const PART_BYTES: u64 = 256 * 1024;
 
@@ -38,7 +38,7 @@ pub fn keep(state_dir: &Path) -> io::Result<()> {
         let new = path.with_extension("new");
         let made = make(&new).and_then(|()| std::fs::rename(&new, &path));
         if let Err(error) = made {
-            // Half a part is room that others may use.
+            // Free the space of an incomplete part.
             let _ = std::fs::remove_file(&new);
             return Err(error);
         }
@@ -46,7 +46,7 @@ pub fn keep(state_dir: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Writes; where the disk is full, gives a part up and writes again. `write` must be whole each time.
+/// Calls `write`. While the disk is full, frees a part and retries. Each call must redo the whole write.
 ///
 /// # Errors
 /// Those of `write`.
@@ -57,7 +57,7 @@ pub fn with_room<T, E: Error + 'static>(
     for part in parts(state_dir) {
         match write() {
             Err(error) if is_full(&error) => {
-                // One that is not there gives no room, and the next one may.
+                // If this part is already gone, the next round tries another.
                 let _ = std::fs::remove_file(part);
             }
             other => return other,
@@ -79,7 +79,7 @@ pub fn is_full(error: &(dyn Error + 'static)) -> bool {
     false
 }
 
-/// Keeps the parts, and reports a disk that is full until it is not.
+/// Replenishes the reserve, and raises or clears the full-disk problem.
 pub fn look(state_dir: &Path, status: &HostStatus) {
     let kept = keep(state_dir);
     let free_bytes = statvfs(state_dir).map_or(u64::MAX, |disk| disk.f_bavail.saturating_mul(disk.f_frsize));
@@ -112,10 +112,10 @@ fn make(path: &Path) -> io::Result<()> {
         .mode(0o600)
         .open(path)?;
     let is_kept = fallocate(&file, FallocateFlags::empty(), 0, PART_BYTES).is_ok()
-        // ZFS says yes and keeps nothing. Blocks are counted in 512 bytes.
+        // ZFS reports success without allocating anything. Blocks are counted in units of 512 bytes.
         && file.metadata()?.blocks() * 512 >= PART_BYTES;
     if !is_kept {
-        // Not every file system can, and some keep nothing for zeros.
+        // Write random data: some file systems cannot preallocate, and some do not store zeros.
         let mut noise = vec![0; PART_BYTES as usize];
         rand::fill(&mut noise[..]);
         file.write_all(&noise)?;

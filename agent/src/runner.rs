@@ -1,4 +1,4 @@
-//! Carries one attempt out: its deadline, its cancel, its panics, the size of its output.
+//! Runs one attempt, handling its deadline, cancellation, panics and output limit.
 //!
 //! How many run at once, and in which lane, is the machine's decision.
 
@@ -15,13 +15,13 @@ use crate::actions::{self, ActionError, Context, Environment};
 use crate::child;
 use crate::session::event::{Assignment, Failure, Outcome, Status};
 
-/// The greatest output of an action.
+/// The size limit for an action's output.
 pub const OUTPUT_BYTES_MAX: usize = 64 * 1024;
 /// How long an action may take to end after its cancel or its deadline, before it is abandoned.
 pub const GRACE: Duration = Duration::from_secs(5);
 const MESSAGE_CHARS_MAX: usize = 2_000;
 
-/// Does what an attempt asks for.
+/// Executes actions.
 pub trait Executor: Send + Sync {
     /// Runs the action; the output is a JSON object.
     fn run(&self, action: String, context: Context) -> BoxFuture<'static, Result<Value, ActionError>>;
@@ -43,7 +43,7 @@ impl Executor for Actions {
     }
 }
 
-/// Runs the attempt to its outcome. It always has one.
+/// Runs the attempt. Always returns an outcome.
 pub async fn run(
     executor: Arc<dyn Executor>,
     environment: Arc<Environment>,
@@ -76,7 +76,7 @@ pub async fn run(
     }
 }
 
-/// `left_behind` gets what an action that failed had found or done before.
+/// `left_behind` receives the partial output of a failed action.
 async fn run_to_end(
     executor: Arc<dyn Executor>,
     environment: Arc<Environment>,
@@ -84,7 +84,7 @@ async fn run_to_end(
     cancel: CancellationToken,
     left_behind: &mut String,
 ) -> Result<String, (Status, &'static str, String)> {
-    // What may have happened when the action cannot tell.
+    // The status to report when the action's effect is unknown.
     let in_doubt = if assignment.impact < Impact::Contain {
         Status::Failed
     } else {
@@ -93,7 +93,7 @@ async fn run_to_end(
     let timeout = Duration::from_millis(assignment.timeout_ms.max(1));
     let parameters = serde_json::from_str(&assignment.parameters_json)
         .map_err(|error| (Status::Failed, "invalid_parameters", error.to_string()))?;
-    // The action has a token of its own, so that a deadline is told from a cancel.
+    // A child token distinguishes a timeout from a cancellation.
     let stop = cancel.child_token();
     let context = Context {
         key: assignment.key.clone(),
@@ -103,7 +103,7 @@ async fn run_to_end(
         is_undo: assignment.is_undo,
         environment,
     };
-    // In a task of its own: its panic is its end, not ours.
+    // A separate task contains any panic of the action.
     let mut action = tokio::spawn(executor.run(assignment.action.clone(), context));
     let mut timed_out = false;
     let joined = tokio::select! {

@@ -1,6 +1,6 @@
-//! What the agent observes on its host and reports to the cluster: its isolation, and problems.
+//! The host status reported to the cluster: the current isolation and any problems.
 //!
-//! Whoever notices something writes it here; the session sends the whole status whenever it changed.
+//! Any part of the agent can update it. The session sends the whole status after each change.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -26,9 +26,9 @@ struct Observed {
 pub struct Isolation {
     /// When its lease ends.
     pub until: Instant,
-    /// What stays reachable, in words.
+    /// Descriptions of the destinations that stay reachable.
     pub allowed: Vec<String>,
-    /// The runs that want it.
+    /// The runs that ordered the isolation.
     pub runs: Vec<String>,
 }
 
@@ -91,7 +91,7 @@ impl HostStatus {
     }
 }
 
-/// The end of a lease is measured again and again; a second more or less is no news.
+/// Compares isolations. The lease end is remeasured often, so differences under two seconds are ignored.
 fn is_same(before: &Option<Isolation>, now: &Option<Isolation>) -> bool {
     match (before, now) {
         (Some(before), Some(now)) => {

@@ -1,8 +1,8 @@
 //! Threads for calls that block, and may never return.
 //!
-//! The kernel waits for the server of a network share, also when that is gone, and a thread that waits there cannot be
-//! ended. So each such call gets a thread of its own, which is left behind when it does not return. Each kind of work has
-//! its own bound: what one kind leaves behind takes nothing from another.
+//! A call on an unreachable network share blocks in the kernel, and its thread cannot be stopped. Each such call
+//! therefore gets its own thread, which is abandoned if it hangs. Each kind of work has its own limit, so stuck threads
+//! of one kind cannot starve another.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
@@ -12,10 +12,10 @@ use tokio::sync::oneshot;
 
 /// Reading files for tasks that observe or collect.
 pub static FILES: Threads = Threads::new("files", 32);
-/// What containing needs: comparing a program before its process is killed.
+/// Containment work: verifying an executable before its process is killed.
 pub static URGENT: Threads = Threads::new("urgent", 32);
 
-/// One kind of work.
+/// The thread budget for one kind of work.
 #[derive(Debug)]
 pub struct Threads {
     name: &'static str,
@@ -29,7 +29,7 @@ pub enum ThreadError {
     /// Earlier calls have not returned.
     #[error("{0} earlier calls on this host never returned: a network share or a disk does not answer")]
     Busy(usize),
-    /// The host gives no more threads.
+    /// The operating system refused to create a thread.
     #[error("the host gives no thread: {0}")]
     Refused(String),
     /// The work panicked.
@@ -38,7 +38,7 @@ pub enum ThreadError {
 }
 
 impl Threads {
-    /// At most `busy_max` at the same time, those included that never return.
+    /// Allows `busy_max` concurrent threads, including stuck ones.
     pub const fn new(name: &'static str, busy_max: usize) -> Threads {
         Threads {
             name,
@@ -47,7 +47,7 @@ impl Threads {
         }
     }
 
-    /// Does the work, and gives its result when it is done. Dropping the future leaves the thread behind.
+    /// Runs `work` on a new thread and returns its result. Dropping the future abandons the thread.
     ///
     /// # Errors
     /// Nothing was done, or the work panicked.
@@ -56,19 +56,19 @@ impl Threads {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ThreadError> {
         let (say, result) = oneshot::channel();
-        // Nobody listens where it came too late.
+        // The caller may have stopped waiting.
         self.begin(move || drop(say.send(work())))?;
         result.await.map_err(|_| ThreadError::Panicked)
     }
 
-    /// Does the work while this thread waits, for so long at most. None: there is no result.
+    /// Runs `work` on a new thread and blocks for up to `within`. Returns `None` on a timeout or failure.
     pub fn run_within<T: Send + 'static>(
         &'static self,
         within: Duration,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Option<T> {
         let (say, result) = mpsc::sync_channel(1);
-        // As above.
+        // The caller may have stopped waiting.
         self.begin(move || drop(say.send(work()))).ok()?;
         result.recv_timeout(within).ok()
     }
@@ -90,7 +90,7 @@ impl Threads {
     }
 }
 
-/// Counted until it is dropped: by a panic, and where no thread began, too.
+/// A slot in the thread budget. Dropping frees it, including after a panic or a failed spawn.
 struct Place(&'static AtomicUsize);
 
 impl Drop for Place {
@@ -99,8 +99,7 @@ impl Drop for Place {
     }
 }
 
-/// One thread that does one thing after the other, begun before it is needed: a host that is out of threads later
-/// cannot take it away.
+/// A thread that runs jobs in order. It starts in advance, so it is available even if the host runs out of threads.
 #[derive(Debug)]
 pub struct Worker(mpsc::Sender<Box<dyn FnOnce() + Send>>);
 
@@ -108,7 +107,7 @@ impl Worker {
     /// Begins the thread. It ends with the worker.
     ///
     /// # Errors
-    /// The host gives no thread.
+    /// The thread cannot be created.
     pub fn start(name: &str) -> std::io::Result<Worker> {
         let (say, orders) = mpsc::channel::<Box<dyn FnOnce() + Send>>();
         std::thread::Builder::new().name(name.to_owned()).spawn(move || {
@@ -119,10 +118,10 @@ impl Worker {
         Ok(Worker(say))
     }
 
-    /// Does the work after what was given before. The answer breaks off when a work has panicked.
+    /// Queues `work` after earlier jobs. The receiver fails if this or an earlier job panics.
     pub fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> oneshot::Receiver<T> {
         let (say, result) = oneshot::channel();
-        // A thread that is gone drops the order, and the answer with it.
+        // If the thread has died, the job is dropped and the receiver fails.
         let _ = self.0.send(Box::new(move || drop(say.send(work()))));
         result
     }

@@ -1,4 +1,5 @@
-//! A fleet that comes all in the same moment, without the pause that spreads real ones: from the first dial to the last session in the replicated record.
+//! Measures a whole fleet connecting at once, without the usual jitter: from the first dial until the last session is
+//! in the replicated state.
 
 use std::time::Instant;
 
@@ -8,7 +9,7 @@ use crate::deployment::Deployment;
 use crate::fanout::ATTACH_MAX;
 use crate::swarm::Swarm;
 
-/// One line: agents a second over full mutual TLS handshakes, Hello and the committed record of presence.
+/// Prints agents attached per second, including the mutual TLS handshake, Hello and the committed presence record.
 pub async fn run(agents: usize) -> anyhow::Result<()> {
     let deployment = Deployment::start().await?;
     let began = Instant::now();

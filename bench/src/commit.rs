@@ -1,4 +1,4 @@
-//! Durable commands a second.
+//! Measures durable commands per second.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -13,10 +13,10 @@ use sha2::Digest as _;
 use crate::cluster::Cluster;
 use crate::percentile;
 
-/// Of an encoded entry.
+/// The size of an encoded log entry.
 const COMMAND_BYTES: usize = 256;
 
-/// One line for each number of clients.
+/// Prints one line for each number of clients.
 pub async fn run(clients: &[usize], seconds: u64) -> anyhow::Result<()> {
     let cluster = Cluster::start().await?;
     let leader = cluster.leader().await?;
@@ -65,7 +65,7 @@ async fn measure(leader: &RaftHandle, agent: &AgentId, clients: usize, seconds: 
     }
     let lasted = began.elapsed().as_secs_f64();
     took_us.sort_unstable();
-    // Each command that is answered has its audit record in the state: the load is its own oracle.
+    // Check the result: every acknowledged command must have an audit record.
     let recorded = leader.with_state(engine::State::audit_sequence) - before;
     if recorded < took_us.len() as u64 {
         bail!(
@@ -86,7 +86,7 @@ async fn measure(leader: &RaftHandle, agent: &AgentId, clients: usize, seconds: 
     Ok(())
 }
 
-/// An agent whose labels the clients set again and again.
+/// Bootstraps the cluster and enrols the agent whose labels the clients set.
 async fn found(leader: &RaftHandle) -> anyhow::Result<AgentId> {
     let digest = |text: &str| Digest(sha2::Sha256::digest(text.as_bytes()).into());
     let id: AgentId = "bench".parse()?;
@@ -139,7 +139,7 @@ fn command(agent: &AgentId, client: u64, number: u64, fill: usize) -> Envelope {
     }
 }
 
-/// How much to fill in.
+/// The padding that brings an entry to the target size.
 fn fill(agent: &AgentId) -> usize {
     let size = |fill: usize| {
         let entry = Entry {

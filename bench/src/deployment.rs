@@ -9,7 +9,7 @@ use testbed::{Api, Cluster, OperatorClient, Reality, World, has_ended, request_i
 
 /// Members of the cluster.
 const NODES: usize = 3;
-/// How long a run may take that nothing hinders.
+/// The timeout for a run without injected faults.
 const RUN_MAX: Duration = Duration::from_secs(120);
 
 /// Running coordinators; everything ends with it.
@@ -46,7 +46,7 @@ impl Deployment {
             .map_err(anyhow::Error::msg)
     }
 
-    /// Waits until exactly so many agents are online in the cluster's own record.
+    /// Waits until the cluster records exactly `count` agents as online.
     pub async fn online(&self, count: usize, within: Duration) -> anyhow::Result<()> {
         let what = format!("{count} agents online");
         testbed::level(&what, within, async || {

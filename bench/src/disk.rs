@@ -1,4 +1,4 @@
-//! What the disk can do: small appends to a preallocated file, each made durable.
+//! Measures the disk's raw rate of small durable appends to a preallocated file.
 
 use std::io::Write;
 use std::time::{Duration, Instant};
@@ -8,7 +8,7 @@ use crate::percentile;
 const RECORD_BYTES: usize = 256;
 const FILE_BYTES: u64 = 64 << 20;
 
-/// Appends and syncs for so long; prints one line.
+/// Appends and syncs for up to `seconds`, then prints one line.
 pub fn run(seconds: u64) -> anyhow::Result<()> {
     let mut file = tempfile::tempfile()?;
     // Zeroes, so that a sync writes data only and no metadata.

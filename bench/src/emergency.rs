@@ -16,7 +16,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(2);
 /// How long one round may take.
 const ROUND_MAX: Duration = Duration::from_secs(60);
 
-/// One line each for the stop, the revocation, and what bounds the stop: handing one task to every agent.
+/// Prints one line each for the stop, the revocation, and the stop's baseline: assigning one task to every agent.
 pub async fn run(agents: usize, rounds: usize) -> anyhow::Result<()> {
     let deployment = Deployment::start().await?;
     let mut swarm = Swarm::enroll(&deployment, agents).await?;
@@ -72,7 +72,7 @@ pub async fn run(agents: usize, rounds: usize) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// From the command until every agent's word that it has stopped is committed.
+/// Measures the time from the command until every agent's stop report is committed.
 async fn stop(api: &mut Api) -> anyhow::Result<Duration> {
     let begun = Instant::now();
     api.stop_all(v1::StopAllRequest {

@@ -1,5 +1,5 @@
-//! The engine alone, on one core: what is opened, assigned, reported and judged, without the network, the log and the
-//! agents. The limit of what a leader can decide.
+//! Measures the engine on one core, without the network, the log or agents. It opens and assigns tasks and evaluates
+//! their reports. This is the upper bound on a leader's throughput.
 
 use std::collections::{BTreeSet, HashSet, VecDeque};
 use std::time::{Duration, Instant};
@@ -44,7 +44,7 @@ steps:
   again: {do: host.info, targets: named, needs: [look]}
 "#;
 
-/// What listens to events.
+/// A playbook with event triggers.
 const LISTENING: &str = r#"
 playbook: bench-listening
 version: 1
@@ -57,7 +57,7 @@ triggers:
 steps: {sum: {decide: [{else: {}}]}}
 "#;
 
-/// What events are about, and how the nth is made.
+/// The name of a kind of event, and a function that builds the nth event.
 type Kind = (&'static str, fn(usize) -> String);
 
 /// Time stands still.
@@ -86,7 +86,7 @@ steps:
     with: {paths: ["${path}"]}
 "#;
 
-/// Fan-outs of each size over hosts and over items, many runs at once, and what a finished task keeps in memory.
+/// Measures fan-outs of each size over hosts and items, concurrent runs, and the memory retained per finished task.
 pub fn run(sizes: &[usize], runs: usize, rounds: usize) -> anyhow::Result<()> {
     let most = sizes.iter().copied().max().unwrap_or(0).max(runs);
     let fleet = Fleet::new(most)?;
@@ -113,7 +113,7 @@ pub fn run(sizes: &[usize], runs: usize, rounds: usize) -> anyhow::Result<()> {
     bench.events(rounds)
 }
 
-/// An event of class 2004 or 3002, as a sensor says it.
+/// An event of class 2004 or 3002, as a sensor would send it.
 fn event(class: u32, n: usize, severity: u8, device: &str) -> String {
     json!({
         "class_uid": class, "severity_id": severity, "status_id": 2, "time": 1_700_000_000_000u64 + n as u64,
@@ -160,7 +160,7 @@ impl Bench {
         Ok(())
     }
 
-    /// So many runs at once, each on a host of its own.
+    /// Measures `runs` concurrent runs, each on its own host.
     fn many(&mut self, runs: usize, rounds: usize) -> anyhow::Result<()> {
         let mut took = Vec::new();
         for _ in 0..rounds {
@@ -185,8 +185,8 @@ impl Bench {
         Ok(())
     }
 
-    /// Events, read, weighed and taken as a node does, in batches: those that nothing listens to, those whose key was
-    /// seen, and those that a threshold counts.
+    /// Measures batched event ingestion as on a node, for unmatched events, duplicates, and events counted by a
+    /// threshold.
     fn events(&mut self, rounds: usize) -> anyhow::Result<()> {
         let manifest = playbook::compile(LISTENING)?.manifest;
         let publish = Publish {
@@ -233,7 +233,7 @@ impl Bench {
         Ok(())
     }
 
-    /// What the state keeps of each task that is over.
+    /// Measures the state retained per finished task.
     fn kept(&mut self, tasks: usize, rounds: usize) -> anyhow::Result<()> {
         let inputs = json!({ "hosts": &self.fleet.agents[..tasks] });
         let (_, before) = resident_kib(Some(std::process::id()))?;
@@ -270,7 +270,7 @@ impl Bench {
         Ok(effects)
     }
 
-    /// Plans and reports success until nothing is left to do; how many tasks that were.
+    /// Drives the leader and reports success for every task until none is left. Returns the number of tasks.
     fn work(&mut self, effects: Vec<Effect>) -> anyhow::Result<usize> {
         let mut told = Told::default();
         told.hear(&self.fleet.state, &effects);
@@ -311,7 +311,7 @@ impl Bench {
     }
 }
 
-/// What the agents were told to do, and have not answered.
+/// Assignments that have not been reported yet.
 #[derive(Default)]
 struct Told {
     seen: HashSet<AttemptKey>,
@@ -319,7 +319,7 @@ struct Told {
 }
 
 impl Told {
-    /// Reads the assignments of those for whom they changed, as a node does.
+    /// Collects new assignments for the agents named in `effects`, as a node does.
     fn hear(&mut self, state: &State, effects: &[Effect]) {
         for effect in effects {
             let Effect::Assignments(agent) = effect else {

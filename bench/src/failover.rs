@@ -1,4 +1,4 @@
-//! From SIGKILL of the leader to the end of a task that was asked for after it, while the swarm is at work.
+//! Measures failover under load: from SIGKILL of the leader until a task requested afterwards completes.
 
 use std::time::{Duration, Instant};
 
@@ -17,10 +17,10 @@ use crate::swarm::Swarm;
 const STEPS: usize = 2;
 /// How long a run may take when a leader dies in it.
 const RUN_MAX: Duration = Duration::from_secs(60);
-/// Load before the next leader dies.
+/// How long the load runs before the next leader is killed.
 const BETWEEN: Duration = Duration::from_secs(2);
 
-/// One line over all rounds.
+/// Prints one line that summarises all rounds.
 pub async fn run(agents: usize, rounds: usize) -> anyhow::Result<()> {
     let deployment = Deployment::start().await?;
     let mut swarm = Swarm::enroll(&deployment, agents).await?;

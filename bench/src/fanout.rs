@@ -20,7 +20,7 @@ steps:
   noop: {do: host.info, targets: all}
 ";
 
-/// One line for each size of the swarm.
+/// Prints one line for each swarm size.
 pub async fn run(agents: &[usize], rounds: usize) -> anyhow::Result<()> {
     for &agents in agents {
         let deployment = Deployment::start().await?;

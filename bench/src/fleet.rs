@@ -8,15 +8,15 @@ use sha2::Digest as _;
 
 /// Agents that one join token can admit.
 const TOKEN_USES: usize = engine::limits::TOKEN_USES_MAX as usize;
-/// Of so many agents one is critical, and half of them are in the west.
+/// One in this many agents is labelled critical. Half of all agents are in the west.
 const CRITICAL_EVERY: usize = 100;
 /// The only member.
 pub const NODE: NodeId = NodeId(1);
 
-/// As much as an agent says of a small host.
+/// Typical facts of a small host.
 const FACTS: &str = r#"{"os":"linux","kernel":"6.8.0-45-generic","arch":"x86_64","hostname":"host.example.org","distribution":"Debian GNU/Linux 12 (bookworm)","cpus":8,"memory_bytes":33554432000,"boot_at_ms":1764000000000}"#;
 
-/// All agents have a session.
+/// An engine state in which every agent has a session.
 pub struct Fleet {
     pub state: State,
     pub agents: Vec<AgentId>,

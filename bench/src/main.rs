@@ -1,8 +1,8 @@
-//! `cargo run --release -p bench -- NAME`: measurements, one JSON line each. Figures that were seen, with the
-//! machine they were seen on, stand in docs/benchmarks.md.
+//! `cargo run --release -p bench -- NAME` prints one JSON line per measurement. docs/benchmarks.md records results and
+//! their hardware.
 //!
-//! Absent on purpose: thresholds. Machines are noisy; a figure is read beside the physical limit that the same
-//! run prints.
+//! There are deliberately no thresholds, because machines are noisy. Compare each figure with the physical limit that
+//! the same run prints.
 
 mod attach;
 mod cluster;
@@ -202,8 +202,8 @@ fn main() -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// As many descriptors as the system gives: a swarm needs one for each agent, and so do its coordinators, which
-/// inherit this.
+/// Raises the open-file limit to its maximum. The swarm needs one descriptor per agent, and so do the coordinators,
+/// which inherit the limit.
 fn allow_files() -> anyhow::Result<()> {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let maximum = getrlimit(Resource::Nofile).maximum;
@@ -214,7 +214,7 @@ fn allow_files() -> anyhow::Result<()> {
     setrlimit(Resource::Nofile, limit).context("the limit of open files cannot be raised")
 }
 
-/// A value of sorted measurements, in microseconds.
+/// A percentile of sorted measurements, in microseconds.
 fn percentile(sorted_us: &[u64], percent: usize) -> u64 {
     sorted_us
         .get((sorted_us.len() * percent / 100).min(sorted_us.len().saturating_sub(1)))

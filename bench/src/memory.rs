@@ -12,8 +12,8 @@ use crate::deployment::Deployment;
 use crate::fanout::ATTACH_MAX;
 use crate::swarm::Swarm;
 
-/// Two lines: the agent, then the coordinators, of which the worst counts. `program` is the agent's executable;
-/// without it this one is the agent too.
+/// Prints one line for the agent and one for the worst coordinator. `program` is the agent's executable, by default
+/// this one.
 pub async fn run(agents: usize, settle: Duration, program: Option<PathBuf>) -> anyhow::Result<()> {
     let mut deployment = Deployment::start().await?;
     let process = AgentProcess::prepare(&mut deployment.world, &deployment.cluster, "idle", "").await?;

@@ -11,7 +11,7 @@ use serde_json::json;
 use crate::fleet::Fleet;
 use crate::percentile;
 
-/// Selects by labels for what contains, by facts for what observes, and asks people about some of the hosts.
+/// Targets containment by labels and observation by facts, and requires approval for some hosts.
 const PLAYBOOK: &str = r#"
 playbook: bench-plan
 version: 1
@@ -32,7 +32,7 @@ steps:
       approve: {roles: [commander], quorum: 2, expires: 10m}
 "#;
 
-/// One line for each size of the fleet.
+/// Prints one line for each fleet size.
 pub fn run(sizes: &[usize], rounds: usize) -> anyhow::Result<()> {
     for &agents in sizes {
         let mut fleet = Fleet::new(agents)?;
@@ -61,7 +61,7 @@ pub fn run(sizes: &[usize], rounds: usize) -> anyhow::Result<()> {
             "hosts": shape.1,
             "p50_us": percentile(&took_us, 50),
             "p99_us": percentile(&took_us, 99),
-            // For so long the state is held.
+            // The time for which planning holds the state.
             "copy_p50_us": percentile(&copied_us, 50),
             // The apply that checks the hash and starts the run.
             "start_p50_us": percentile(&started_us, 50),

@@ -33,7 +33,7 @@ steps:
     with: {rules: \"${inputs.rules}\", roots: [\"${inputs.folder}\"], max_file_bytes: 1GiB, memory_max: 4GiB}
 ";
 
-/// One line for the agent, and one for the command where it is installed.
+/// Prints one line for the agent, and one for the `yara` command if it is installed.
 pub async fn run(folder: &Path, rules: usize, rounds: usize) -> anyhow::Result<()> {
     let folder = std::fs::canonicalize(folder).with_context(|| folder.display().to_string())?;
     let text = rules_text(rules);
@@ -132,7 +132,7 @@ fn print(by: &str, rules: usize, took_us: &mut [u64], found: &Value) {
     println!("{line}");
 }
 
-/// Rules like those that are published: texts, bytes and a regular expression each, none of which is common.
+/// Generates rules that resemble published ones. Each has text, hex and regex patterns that rarely match.
 fn rules_text(rules: usize) -> String {
     let mut state = 0x9e37_79b9_7f4a_7c15_u64;
     let mut next = || {
@@ -158,7 +158,7 @@ fn rules_text(rules: usize) -> String {
     text
 }
 
-/// Eight bytes as hex strings have them.
+/// Formats eight bytes for a YARA hex string.
 fn spaced(bytes: u64) -> String {
     bytes.to_be_bytes().map(|byte| format!("{byte:02X}")).join(" ")
 }

@@ -12,12 +12,12 @@ use crate::fanout::ATTACH_MAX;
 use crate::percentile;
 use crate::swarm::Swarm;
 
-/// Steps of one run where many hosts are worked on.
+/// The steps per run in the many-host benchmark.
 const STEPS: usize = 5;
-/// Clients that share a connection to a node: fewer than the streams that it takes on one.
+/// Clients per connection. This stays below a node's limit on streams per connection.
 const CLIENTS_PER_CONNECTION: usize = 20;
 
-/// So many steps, each of which needs the one before, over the hosts that a run is given.
+/// Builds a playbook with a chain of `steps` dependent steps over the input hosts.
 pub fn playbook(steps: usize) -> String {
     let mut text = "
 playbook: bench-steps
@@ -57,7 +57,7 @@ pub async fn many(hosts: usize, seconds: u64) -> anyhow::Result<()> {
     deployment.stop().await
 }
 
-/// One client for each set of hosts starts run after run over its own.
+/// Starts one client per set of hosts. Each client runs the playbook repeatedly on its set.
 async fn measure(
     deployment: &Deployment,
     swarm: &Swarm,
@@ -111,7 +111,7 @@ async fn measure(
     Ok(())
 }
 
-/// Its runs, each with the number of its hosts and how long it took.
+/// Runs the playbook repeatedly. Returns each run's id, host count and duration in microseconds.
 async fn client(
     mut api: Api,
     text: std::sync::Arc<str>,
@@ -128,8 +128,8 @@ async fn client(
     Ok(runs)
 }
 
-/// A chain of steps on one host, one at a time: from the moment that one is carried out to the same moment of
-/// the next, so assignment, execution, report and decision, durable at each turn.
+/// Measures the time between consecutive steps of a chain on one host. It covers assignment, execution, report and
+/// decision, with their durable commits.
 pub async fn chain(steps: usize) -> anyhow::Result<()> {
     let deployment = Deployment::start().await?;
     let mut swarm = Swarm::enroll(&deployment, 1).await?;

@@ -1,7 +1,7 @@
-//! Thousands of real agents in this one process: each has an identity of its own, its own mutually
-//! authenticated connection and the session of the product. Only three things differ from an endpoint: the
-//! journal is in memory, the facts are given, and an action does nothing but write down that it was done.
-//! What was written down is the oracle ([`Log::check`]): load whose outcome nobody compares proves nothing.
+//! Runs thousands of real agents in one process. Each has its own identity and mutual TLS connection, and uses the
+//! production session code. They differ from real hosts in three ways: the journal is in memory, facts are fixed, and
+//! actions only log their execution. [`Log::check`] compares that log with the cluster's results, so a benchmark also
+//! verifies correctness.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -61,7 +61,7 @@ struct Member {
     tls: ClientTls,
 }
 
-/// One thing that an agent did.
+/// One execution of an attempt.
 #[derive(Clone, Debug)]
 pub struct Done {
     pub agent: Arc<str>,
@@ -75,21 +75,21 @@ pub struct Log {
     done: Mutex<Vec<Done>>,
 }
 
-/// What the log and the cluster say of the same runs.
+/// The result of comparing the execution log with the cluster's records.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub struct Verdict {
     /// Tasks that the cluster calls succeeded.
     pub tasks: u64,
     /// Attempts that were carried out more than once.
     pub duplicates: u64,
-    /// Tasks that the cluster calls succeeded and no agent did as the cluster has it.
+    /// Tasks recorded as succeeded that have no matching execution.
     pub lost: u64,
-    /// Things that were done and that the cluster knows nothing of.
+    /// Executions that the cluster has no record of.
     pub foreign: u64,
 }
 
 impl Swarm {
-    /// Enrols so many agents, named `swarm-00000` and on, with one token.
+    /// Enrols `count` agents with one token. Their names start at `swarm-00000`.
     pub async fn enroll(deployment: &Deployment, count: usize) -> anyhow::Result<Swarm> {
         let request = v1::CreateEnrollTokenRequest {
             uses: u32::try_from(count)?,
@@ -138,22 +138,22 @@ impl Swarm {
         })
     }
 
-    /// Takes away the random pause that an agent makes before it dials, which spares a real cluster.
+    /// Disables the random delay before dialling, which normally spreads the load on a cluster.
     pub fn without_pause(&mut self) {
         self.settings.times.spread_ms = 0;
     }
 
-    /// How many there are.
+    /// The number of agents.
     pub fn len(&self) -> usize {
         self.members.len()
     }
 
-    /// Their ids.
+    /// The agents' ids.
     pub fn ids(&self) -> impl Iterator<Item = &str> {
         self.members.iter().map(|member| member.identity.spiffe().id())
     }
 
-    /// What they did.
+    /// The execution log.
     pub fn log(&self) -> &Log {
         &self.log
     }
@@ -195,7 +195,7 @@ impl Swarm {
         deployment.online(self.len(), within).await
     }
 
-    /// Stops all; an agent that ended with an error fails it.
+    /// Stops all agents. Fails if any of them ended with an error.
     pub async fn stop(mut self) -> anyhow::Result<()> {
         self.stop.cancel();
         let all = async {
@@ -231,7 +231,7 @@ async fn enroll_one(
     Ok(Member { identity, tls })
 }
 
-/// Does nothing, and writes down that it did.
+/// An executor that only logs each attempt.
 struct Noop {
     agent: Arc<str>,
     log: Arc<Log>,
@@ -279,10 +279,10 @@ impl Log {
             .collect()
     }
 
-    /// Compares what was done with what the cluster says was done, over all tasks of these runs.
+    /// Compares the execution log with the cluster's records for all tasks of these runs.
     ///
     /// # Errors
-    /// When anything was lost, done twice or done without order.
+    /// A task was lost, executed twice, or executed without an assignment.
     pub async fn check(&self, operator: &OperatorClient, runs: &[String]) -> anyhow::Result<Verdict> {
         let mut by_run: BTreeMap<&str, Vec<Done>> =
             runs.iter().map(|run| (run.as_str(), Vec::new())).collect();
@@ -312,7 +312,7 @@ impl Log {
     }
 }
 
-/// One run: its tasks by the cluster, and what was done by the agents.
+/// Compares one run's tasks with the agents' executions.
 fn compare(tasks: &[v1::Task], done: &[Done]) -> Verdict {
     let mut verdict = Verdict::default();
     let mut attempts: BTreeMap<(&str, u32, u32), Vec<&Done>> = BTreeMap::new();
@@ -387,7 +387,7 @@ mod tests {
     #[test]
     fn each_contradiction_is_told() {
         let tasks = [task(0, "succeeded"), task(1, "succeeded"), task(2, "succeeded")];
-        // Twice; by another order; not at all; of a task that nobody knows.
+        // A duplicate, a wrong token, a missing execution, and an unknown task.
         let log = [done(0, 1, 7), done(0, 1, 7), done(1, 1, 8), done(9, 1, 7)];
         let verdict = compare(&tasks, &log);
         let expected = Verdict {

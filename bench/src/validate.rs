@@ -21,7 +21,7 @@ const EXAMPLES: [(&str, &str); 3] = [
     ),
 ];
 
-/// One line for each playbook.
+/// Prints one line for each playbook.
 pub fn run(rounds: usize) -> anyhow::Result<()> {
     for (name, text) in EXAMPLES.iter().chain(playbook::library::all()) {
         let mut took_us = Vec::with_capacity(rounds);
@@ -32,7 +32,7 @@ pub fn run(rounds: usize) -> anyhow::Result<()> {
             took_us.push(began.elapsed().as_micros() as u64);
             steps = compiled?.manifest.step_count();
         }
-        // The first one also builds what the catalogue keeps: its schemas.
+        // The first round also builds the catalogue's cached schemas.
         let first_us = took_us.first().copied().unwrap_or(0);
         took_us.sort_unstable();
         let line = json!({

@@ -125,7 +125,7 @@ impl AgentProcess {
         self.machine.ready(PROCESS, READY_MAX).await.map(drop)
     }
 
-    /// Starts its process with something changed about it, and waits for nothing.
+    /// Starts the agent with a modified launch, without waiting for it to be ready.
     pub async fn start_with(&self, change: impl FnOnce(Launch) -> Launch) -> Result<(), WorldError> {
         let launch = Launch::own([AGENT_ARGUMENT, "run", "--config", &self.config.to_string_lossy()]);
         self.machine.spawn(PROCESS, change(launch)).await.map(drop)
@@ -141,17 +141,17 @@ impl AgentProcess {
         self.machine.wait(PROCESS, within).await
     }
 
-    /// The id of its process, by the machine's own count.
+    /// The agent's PID in its machine's PID namespace.
     pub fn pid(&self) -> Option<u32> {
         self.machine.pid(PROCESS)
     }
 
-    /// Where it logs to.
+    /// The path of the agent's log.
     pub fn log(&self) -> PathBuf {
         self.machine.log_path(PROCESS)
     }
 
-    /// What it did, as its journal has it.
+    /// Reads the agent's journal.
     pub async fn journal(&self) -> Result<Vec<JournalLine>, WorldError> {
         let config = self.config.to_string_lossy();
         let launch = Launch::own([AGENT_ARGUMENT, "journal", "--config", &config, "--json"]);

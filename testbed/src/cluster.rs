@@ -41,14 +41,14 @@ pub struct Node {
 }
 
 impl Cluster {
-    /// Gives birth to a cluster of this size, with roles off, and starts it.
+    /// Creates and starts a cluster of this size, with roles off.
     pub async fn start(world: &mut World, size: usize) -> Result<Cluster, WorldError> {
         let cluster = Cluster::prepare(world, size).await?;
         cluster.launch().await?;
         Ok(cluster)
     }
 
-    /// Starts what was prepared, and waits for its leader.
+    /// Starts the prepared nodes and waits for a leader.
     pub async fn launch(&self) -> Result<(), WorldError> {
         for node in &self.nodes {
             node.start().await?;
@@ -65,7 +65,7 @@ impl Cluster {
         Cluster::prepare_with(world, size, Roles::Off).await
     }
 
-    /// The same, with roles on or off.
+    /// Like `prepare`, with roles on or off.
     pub async fn prepare_with(world: &mut World, size: usize, roles: Roles) -> Result<Cluster, WorldError> {
         let birth = world.folder().join("cluster");
         let mut machines = Vec::new();
@@ -127,13 +127,13 @@ impl Cluster {
         self.birth.join("operators").join(OPERATOR)
     }
 
-    /// An operator who asks any node.
+    /// An operator client that uses any node.
     pub fn operator(&self) -> Result<OperatorClient, WorldError> {
         let endpoints = self.nodes.iter().map(Node::operator_endpoint).collect();
         OperatorClient::new(&self.operator_home(), &self.info.trust_domain, endpoints)
     }
 
-    /// Another person, with a certificate of the operators' CA, who asks this node only.
+    /// A client for another operator, with a certificate from the operators' CA. It uses only this node.
     pub fn another_operator(&self, name: &str, node: &Node) -> Result<OperatorClient, WorldError> {
         let issued = certs::init::load(&self.birth)
             .and_then(|cluster| certs::init::issue_operator(&self.birth, &cluster, name));
@@ -141,7 +141,8 @@ impl Cluster {
         OperatorClient::new(&home, &self.info.trust_domain, vec![node.operator_endpoint()])
     }
 
-    /// A person who asks any node, with a key in a folder of their own: requested, signed and installed.
+    /// A client that uses any node, for a person whose certificate is requested, signed and installed in their own
+    /// folder.
     pub fn person(&self, name: &str) -> Result<OperatorClient, WorldError> {
         let home = self.birth.with_file_name("people").join(name);
         let (identity, roots) = (home.join("identity"), home.join("roots/coordinator.pem"));
@@ -153,7 +154,7 @@ impl Cluster {
         OperatorClient::new(&home, &self.info.trust_domain, signed.endpoints)
     }
 
-    /// An operator who asks this node only.
+    /// An operator client that uses only this node.
     pub fn operator_at(&self, node: &Node) -> Result<OperatorClient, WorldError> {
         let endpoints = vec![node.operator_endpoint()];
         OperatorClient::new(&self.operator_home(), &self.info.trust_domain, endpoints)
@@ -196,13 +197,13 @@ impl Node {
         self.start_with(|launch| launch).await
     }
 
-    /// Starts its process with something changed about it.
+    /// Starts the coordinator with a modified launch.
     pub async fn start_with(&self, change: impl FnOnce(Launch) -> Launch) -> Result<(), WorldError> {
         let launch = Launch::own([COORDINATOR_ARGUMENT, "--config", &self.config.to_string_lossy()]);
         self.machine.spawn(self.name(), change(launch)).await.map(drop)
     }
 
-    /// Waits until it serves, and returns what it said.
+    /// Waits until the coordinator serves, and returns its `ready` line.
     pub async fn ready(&self) -> Result<serde_json::Value, WorldError> {
         self.machine.ready(self.name(), READY_MAX).await
     }
@@ -218,7 +219,7 @@ impl Node {
         self.machine.wait(self.name(), READY_MAX).await
     }
 
-    /// The id of its process, by the machine's own count.
+    /// The coordinator's PID in its machine's PID namespace.
     pub fn pid(&self) -> Option<u32> {
         self.machine.pid(self.name())
     }
@@ -266,8 +267,7 @@ fn remove_admin(config: &Path) -> Result<(), WorldError> {
         })
 }
 
-/// Lets a coordinator work on an almost full disk too: a computer on which somebody tries Cordon out often
-/// has less free than a coordinator ought to have.
+/// Disables the coordinator's free-space minimums, which computers used for a trial often do not meet.
 fn allow_full_disk(config: &Path) -> Result<(), WorldError> {
     std::fs::OpenOptions::new()
         .append(true)

@@ -1,6 +1,6 @@
-//! The keeper: the first process of each machine of a world. It starts, signals and watches the machine's
-//! processes, and makes connections from the machine's own network, as told on its standard input. When
-//! that ends (whoever made the world is gone, in whatever way) it kills everything that it started.
+//! The keeper is the first process of each machine. On requests from its standard input, it starts, signals and watches
+//! processes, and opens connections from the machine's network. Its input closes when the world's owner exits for any
+//! reason. The keeper then kills everything that it started.
 //!
 //! In a world of namespaces the keeper is process 1 of its machine, so the kernel itself ends all the
 //! others with it. Elsewhere every process is in a group of its own, and is told to die with its parent.
@@ -28,12 +28,12 @@ use crate::{mounts, namespace};
 
 /// `__demo-keeper isolated|plain HOSTNAME`: a machine.
 pub const KEEPER_ARGUMENT: &str = "__demo-keeper";
-/// `__demo-child PROGRAM ARGS..`: becomes the program, once it is sure to die with the keeper.
+/// `__demo-child PROGRAM ARGS..`: sets the parent-death signal, then executes the program.
 pub const CHILD_ARGUMENT: &str = "__demo-child";
 /// `__demo-keeper inside HOSTNAME`: process 1 of an isolated machine.
 const INSIDE: &str = "inside";
 
-/// Output of a command that is run to its end: more than this is cut.
+/// The limit on a command's captured output.
 const OUTPUT_BYTES_MAX: u64 = 16 << 20;
 /// Connections that an echo serves at once.
 const ECHO_CONNECTIONS_MAX: usize = 256;
@@ -71,8 +71,8 @@ pub fn become_child(args: &[String]) -> ExitCode {
     fail(&format!("cannot execute {program}: {error}"))
 }
 
-/// The outside of an isolated machine: makes its namespaces and waits for its first process. It starts no
-/// thread: a process whose children get a new process namespace cannot.
+/// Creates an isolated machine's namespaces and waits for its first process. It starts no threads, which is impossible
+/// after unsharing the PID namespace.
 fn outside(hostname: &str) -> Result<ExitCode, String> {
     namespace::enter_machine().map_err(|error| error.to_string())?;
     let status = std::process::Command::new("/proc/self/exe")
@@ -167,7 +167,7 @@ impl Keeper {
                     let (keeper, network, replies) = (self.clone(), network.clone(), replies.clone());
                     tokio::task::spawn_local(async move {
                         let result = keeper.carry_out(&network, request.operation).await;
-                        // Nobody is left to tell when the world is gone.
+                        // The receiver is gone once the world has ended.
                         let _gone = replies.send(Reply { id: request.id, result }).await;
                     });
                 }
@@ -351,7 +351,7 @@ impl Keeper {
 
     fn kill_all(&self) {
         for process in self.processes.borrow().values() {
-            // Gone already is what was wanted.
+            // The group may have exited already.
             let _gone = rustix::process::kill_process_group(process.pid, Signal::KILL);
         }
     }
@@ -462,7 +462,7 @@ async fn echo(listener: TcpListener) {
         };
         tokio::task::spawn_local(async move {
             let (mut from, mut to) = stream.split();
-            // A probe that goes away in the middle is what probes do.
+            // Probes routinely disconnect early.
             let _gone = tokio::io::copy(&mut from, &mut to).await;
             drop(slot);
         });

@@ -7,8 +7,8 @@
 //! - [`Cluster`] puts coordinators on machines, [`AgentProcess`] an agent, and [`OperatorClient`] asks
 //!   them what an operator asks.
 //!
-//! Where there are no namespaces the machines are plain processes on addresses of the loopback, one
-//! address each, with the same interface: nothing else changes but that isolation cannot be real.
+//! Without namespaces, each machine is a set of plain processes with its own loopback address. The interface is the
+//! same, but isolation cannot be enforced.
 //!
 //! Everything ends with the world: a keeper ends when its input does, in whatever way its world ended,
 //! and takes its processes along. Nothing here uses the computer's own network or firewall.
@@ -46,24 +46,24 @@ const LINK: &str = "eth0";
 /// How much of a log an error shows.
 const TAIL_LINES: usize = 20;
 
-/// How often a level is looked at.
+/// The polling interval of `level`.
 const LOOK_AGAIN: Duration = Duration::from_millis(25);
 
-/// What kind of world this computer allows.
+/// The kind of world that this computer supports.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reality {
     /// Machines in namespaces, and nft works in them: isolation is real.
     Namespaces { nft: PathBuf },
     /// Plain processes on the loopback.
     Loopback {
-        /// For people.
+        /// The reason that namespaces are not used.
         why: String,
-        /// To check rules with, at least.
+        /// The nft program, if installed, which can still check rules.
         nft: Option<PathBuf>,
     },
 }
 
-/// Why a world could not be made, or a machine of it not do what it was asked.
+/// A failure to build a world or to operate one of its machines.
 #[derive(Debug, thiserror::Error)]
 pub enum WorldError {
     /// A namespace was refused.
@@ -72,17 +72,17 @@ pub enum WorldError {
     /// The network could not be built.
     #[error(transparent)]
     Network(#[from] NetworkError),
-    /// A machine's trouble.
+    /// An operation on a machine failed.
     #[error("machine {machine}: {what}")]
     Machine { machine: String, what: String },
-    /// A file's trouble.
+    /// A file operation failed.
     #[error("{path}: {source}")]
     File {
         path: PathBuf,
         #[source]
         source: std::io::Error,
     },
-    /// Something was awaited and did not come.
+    /// A wait timed out.
     #[error("{what} did not happen within {seconds} s; last seen: {seen}")]
     Awaited {
         what: String,
@@ -97,13 +97,13 @@ pub enum WorldError {
     Certificates(String),
 }
 
-/// A set of machines on one network, and a folder for what they leave.
+/// A set of machines on one network, with a folder for their files.
 pub struct World {
     reality: Reality,
     executable: PathBuf,
     folder: tempfile::TempDir,
     network: Option<Network>,
-    /// Second and third byte of the loopback addresses, so that worlds side by side do not meet.
+    /// The second and third bytes of the loopback addresses, which keep concurrent worlds apart.
     loopback: [u8; 2],
     machines: u16,
 }
@@ -160,7 +160,7 @@ impl World {
             executable,
             folder,
             network,
-            // Not 127.0: that is where everybody else is.
+            // Avoid 127.0.x.x, which other programs use.
             loopback: [high.max(1), low.wrapping_add(count)],
             machines: 0,
         })
@@ -176,7 +176,7 @@ impl World {
         self.folder.path()
     }
 
-    /// Where, on every machine that has mounts of its own, that machine's own disk is shown.
+    /// The path at which each machine with a mount namespace sees its own disk.
     pub fn disk(&self) -> PathBuf {
         self.folder.path().join("disk")
     }
@@ -208,7 +208,7 @@ impl World {
             machine: name.to_owned(),
             what: "its keeper ended".to_owned(),
         })?;
-        // The name is unique to the hub, then changed by moving: the inside is called the same everywhere.
+        // The hub's end needs a unique name. The machine's end has the same name on every machine.
         network
             .make_cable(BRIDGE, &format!("port{number}"), LINK, pid)
             .await?;
@@ -229,7 +229,7 @@ impl World {
 
 static WORLDS: std::sync::atomic::AtomicU8 = std::sync::atomic::AtomicU8::new(0);
 
-/// Answers the hidden arguments under which a world's helpers are started; None: none of them.
+/// Runs a helper if this process was started with one of the hidden arguments. Otherwise returns `None`.
 pub fn helper_main() -> Option<ExitCode> {
     // Lossy is enough: the helpers' own arguments are ours, and paths among them come from UTF-8 text.
     let args: Vec<String> = std::env::args_os()
@@ -265,8 +265,8 @@ pub fn tail(log: &Path) -> String {
     format!("the end of {}:\n{}", log.display(), shown.join("\n"))
 }
 
-/// Waits until `look` finds the level that it waits for, and returns what it found. What `look` says
-/// instead becomes part of the error when the time is over.
+/// Polls `look` until it yields a value, and returns that value. On a timeout, the error includes the last state that
+/// `look` described.
 pub async fn level<T>(
     what: &str,
     within: Duration,

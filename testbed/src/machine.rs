@@ -1,4 +1,4 @@
-//! One machine of a world, as the world holds it: its keeper, and what it is asked.
+//! A handle to one machine, which sends requests to its keeper.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
@@ -23,7 +23,7 @@ pub const PROBE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// How long a keeper may take to end after it was told to.
 const KEEPER_END_MAX: Duration = Duration::from_secs(10);
 
-/// How long dropping a machine waits for the same; after that the keeper is killed.
+/// How long dropping a machine waits for its keeper to exit before killing it.
 const KEEPER_DROP_MAX: Duration = Duration::from_secs(3);
 
 /// A machine of the world. Dropping it ends everything that runs on it.
@@ -40,15 +40,15 @@ pub struct Machine {
 
 type Waiting = Arc<Mutex<Option<HashMap<u64, oneshot::Sender<Result<Answer, String>>>>>>;
 
-/// What a probe found.
+/// The result of a connectivity probe.
 #[derive(Debug, Clone)]
 pub struct Probe {
     pub reachable: bool,
-    /// Why not.
+    /// The error, if the target was unreachable.
     pub reason: String,
 }
 
-/// What a command left.
+/// The exit status and output of a command.
 #[derive(Debug, Clone)]
 pub struct Output {
     pub exit: Exit,
@@ -111,11 +111,11 @@ impl Machine {
                     .as_mut()
                     .and_then(|waiting| waiting.remove(&reply.id));
                 if let Some(waiter) = waiter {
-                    // Whoever asked may have given up.
+                    // The caller may have stopped waiting.
                     let _gone = waiter.send(reply.result);
                 }
             }
-            // Dropping the senders tells everyone who waits, and None everyone who comes later.
+            // Dropping the senders fails pending requests, and `None` fails later ones.
             replies.lock().take();
         });
         Ok(Machine {
@@ -135,7 +135,7 @@ impl Machine {
         &self.name
     }
 
-    /// Where the others reach it; IPv4 first.
+    /// The machine's addresses, IPv4 first.
     pub fn addresses(&self) -> &[IpAddr] {
         &self.addresses
     }
@@ -172,8 +172,8 @@ impl Machine {
         }
     }
 
-    /// The id of the process that was last started under this name: by the machine's own count, which on the
-    /// loopback is the computer's.
+    /// The PID of the last process started under this name, in the machine's PID namespace. In a loopback world that is
+    /// the computer's namespace.
     pub fn pid(&self, name: &str) -> Option<u32> {
         self.pids.lock().get(name).copied()
     }
@@ -281,7 +281,7 @@ impl Machine {
         self.ask(Operation::Listen { on }).await.map(drop)
     }
 
-    /// Shows the folder `from` at `at`, on this machine only.
+    /// Bind-mounts `from` at `at`, on this machine only.
     pub async fn bind(&self, from: &Path, at: &Path) -> Result<(), WorldError> {
         self.ask(Operation::Bind {
             from: from.to_owned(),
@@ -353,7 +353,7 @@ impl Machine {
 }
 
 impl Drop for Machine {
-    /// Lets the keeper take its processes along before it is killed itself.
+    /// Gives the keeper time to kill its processes before it is killed itself.
     fn drop(&mut self) {
         self.input.get_mut().take();
         let give_up = std::time::Instant::now() + KEEPER_DROP_MAX;

@@ -15,7 +15,7 @@ pub fn tmpfs(at: &Path, size_bytes: u64) -> Result<(), String> {
         .map_err(|error| failed(error.to_string()))
 }
 
-/// Shows the folder `from` at the folder `at`.
+/// Bind-mounts the folder `from` at `at`.
 pub fn bind(from: &Path, at: &Path) -> Result<(), String> {
     rustix::mount::mount_bind(from, at)
         .map_err(|error| format!("cannot show {} at {}: {error}", from.display(), at.display()))

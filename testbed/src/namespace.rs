@@ -10,10 +10,10 @@ use rustix::thread::UnshareFlags;
 
 use crate::{Reality, nft};
 
-/// The hidden argument under which a child tries out, in namespaces that end with it, what is possible here.
+/// The hidden argument for a child that tests namespace support in throwaway namespaces.
 pub const TRIAL_ARGUMENT: &str = "__demo-trial";
 
-/// Why a namespace could not be had.
+/// A failure to set up a namespace.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot {what}: {source}")]
 pub struct NamespaceError {
@@ -22,8 +22,7 @@ pub struct NamespaceError {
     source: io::Error,
 }
 
-/// Finds out what this machine offers, without changing anything of the process that asks: a child does
-/// it all once, in namespaces that end with it.
+/// Detects namespace and nft support. A child runs the test in throwaway namespaces, so the caller is unaffected.
 ///
 /// `single_threaded` says whether the process that will call [`enter_network`] has only one thread,
 /// which a user namespace needs.
@@ -31,7 +30,7 @@ pub fn survey(single_threaded: bool) -> Reality {
     survey_with(Path::new("/proc/self/exe"), single_threaded)
 }
 
-/// The same, with the helpers of another executable (a test's).
+/// Like `survey`, but runs the helpers from another executable, as tests need.
 pub fn survey_with(executable: &Path, single_threaded: bool) -> Reality {
     let nft = nft::find();
     let Some(nft) = nft else {
@@ -80,8 +79,7 @@ pub fn enter_network() -> Result<(), NamespaceError> {
     unshare(UnshareFlags::NEWNET, "make a network namespace")
 }
 
-/// Makes the calling process the outside of a new machine: its own network, mounts, host name, and (for
-/// the processes that it starts) process ids.
+/// Gives the calling process new network, mount and UTS namespaces, and its children a new PID namespace.
 pub fn enter_machine() -> Result<(), NamespaceError> {
     unshare(
         UnshareFlags::NEWNET | UnshareFlags::NEWNS | UnshareFlags::NEWUTS | UnshareFlags::NEWPID,
@@ -89,8 +87,7 @@ pub fn enter_machine() -> Result<(), NamespaceError> {
     )
 }
 
-/// Finishes the inside of a machine, as its first process: nothing that is mounted here is seen outside,
-/// `/proc` shows only its own processes, and it has its own name.
+/// Sets up a machine from its first process: makes mounts private, mounts its own `/proc`, and sets its host name.
 pub fn settle_machine(hostname: &str) -> Result<(), NamespaceError> {
     let failed = |what| {
         move |errno: rustix::io::Errno| NamespaceError {
@@ -137,7 +134,7 @@ fn trial(executable: &Path) -> Result<(), String> {
         .to_owned())
 }
 
-/// What the trial child does: everything that a world needs, once.
+/// The trial child's entry point. It tries each operation that a world needs.
 pub fn run_trial() -> Result<(), String> {
     let say = |error: NamespaceError| {
         let hint = match error.source.raw_os_error() {
@@ -161,7 +158,7 @@ pub fn run_trial() -> Result<(), String> {
     drop(runtime);
     nft::trial(&nft)?;
     enter_machine().map_err(say)?;
-    // Process ids are new only for children, so the inside of a machine is tried by one.
+    // A new PID namespace applies only to children, so a child tests the machine's setup.
     let inside = Command::new("/proc/self/exe")
         .args([TRIAL_ARGUMENT, "inside"])
         .stdin(Stdio::null())
@@ -174,7 +171,7 @@ pub fn run_trial() -> Result<(), String> {
     }
 }
 
-/// What the trial's own child does.
+/// The entry point of the trial's own child.
 pub fn run_trial_inside() -> Result<(), String> {
     settle_machine("trial").map_err(|error| error.to_string())
 }

@@ -97,7 +97,7 @@ impl Network {
         for (address, prefix) in addresses {
             let mut request = self.handle.address().add(index, *address, *prefix);
             if address.is_ipv6() {
-                // Nobody else is in this world, and waiting for duplicate detection would cost seconds.
+                // Addresses are unique here, and duplicate address detection would take seconds.
                 let message = request.message_mut();
                 message.header.flags |= AddressHeaderFlags::Nodad;
                 message

@@ -1,5 +1,4 @@
-//! An operator of the world's cluster: the real API with a real certificate, through whichever node
-//! answers, so that the death of one is no more than a pause.
+//! An operator client that uses the real API and a real certificate. It fails over between nodes.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -58,8 +57,8 @@ impl OperatorClient {
         })
     }
 
-    /// Makes a call on one node after the other until one answers. `call` may run several times, so what
-    /// it asks must carry a request id where it changes anything.
+    /// Tries the call on each node until one replies. `call` may run several times, so a mutating request must carry a
+    /// request id.
     pub async fn call<T>(
         &self,
         name: &'static str,
@@ -116,13 +115,13 @@ impl OperatorClient {
         Ok(standing.api.insert(api).clone())
     }
 
-    /// Who leads and how many agents are there.
+    /// The cluster's status, including its leader and agent counts.
     pub async fn status(&self) -> Result<v1::StatusReply, WorldError> {
         self.call("Status", async |mut api| api.status(v1::StatusRequest {}).await)
             .await
     }
 
-    /// Decides a run again from the log. What did not come out the same; nothing, if everything did.
+    /// Replays a run's decisions from the log. The inner error describes any difference.
     pub async fn replay(&self, run_id: &str) -> Result<Result<(), String>, WorldError> {
         let reply = self.call("ReplayRun", async |mut api| {
             let run_id = run_id.to_owned();
@@ -305,7 +304,7 @@ impl OperatorClient {
         .await
     }
 
-    /// Has every copy read again.
+    /// Asks the cluster to re-read and verify every copy.
     pub async fn verify_evidence(&self, sha256: &str) -> Result<v1::VerifyEvidenceReply, WorldError> {
         let request = v1::VerifyEvidenceRequest {
             sha256: sha256.to_owned(),

@@ -1,5 +1,4 @@
-//! What a world and the keepers of its machines say to each other: one JSON object a line, over the
-//! keeper's standard input and output.
+//! The protocol between a world and its keepers: one JSON object per line, over the keeper's standard input and output.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -14,7 +13,7 @@ pub struct Request {
     pub operation: Operation,
 }
 
-/// What a keeper can be asked.
+/// An operation that a keeper performs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(tag = "op", rename_all = "snake_case")]
 pub enum Operation {
@@ -25,7 +24,7 @@ pub enum Operation {
     },
     /// Mounts a small tmpfs, so that a disk can fill up. Only in a world of namespaces.
     MountTmpfs { at: PathBuf, size_bytes: u64 },
-    /// Shows the folder `from` at `at`, on this machine only. Only in a world of namespaces.
+    /// Bind-mounts `from` at `at`, on this machine only. Requires namespaces.
     Bind { from: PathBuf, at: PathBuf },
     /// Starts a supervised process.
     Start {
@@ -55,7 +54,7 @@ pub enum Operation {
     Held { name: String, timeout_ms: u64 },
 }
 
-/// What to start.
+/// A program with its arguments and environment.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Launch {
     /// None: this same executable.
@@ -71,7 +70,7 @@ pub struct Reply {
     pub result: Result<Answer, String>,
 }
 
-/// What a keeper answers.
+/// The result of a successful operation.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(tag = "is", rename_all = "snake_case")]
 pub enum Answer {

@@ -1,4 +1,4 @@
-//! What the kernel, and the rights of this agent, let its actions do. Each error says what stands in the way.
+//! Checks that the kernel and the agent's privileges support each action. An error names the obstacle.
 
 use std::os::fd::AsFd;
 use std::path::Path;
@@ -13,7 +13,7 @@ pub fn can_kill() -> Result<(), String> {
     pidfd_open(getpid(), PidfdFlags::empty()).map_err(|error| {
         format!("no pidfd ({error}): it takes Linux 5.3, and a service or container that allows pidfd_open")
     })?;
-    // Without the second nobody can tell whether a process of another user is the one that was meant.
+    // CAP_SYS_PTRACE is needed to verify the identity of another user's process.
     holds(CapabilitySet::KILL, "CAP_KILL").and_then(|()| holds(CapabilitySet::SYS_PTRACE, "CAP_SYS_PTRACE"))
 }
 
@@ -22,7 +22,7 @@ pub fn can_read_files() -> Result<(), String> {
     let refused = |refusal| format!("folders cannot be opened without following links ({refusal})");
     let root = Fence::new(&[]).open_folder(Path::new("/")).map_err(refused)?;
     match open_folder_in(root.as_fd(), b"etc") {
-        // Where it is a mount of its own, the kernel has understood the question.
+        // These errors also show that the kernel supports the call.
         Ok(_) | Err("other_mount" | "not_found" | "symlink") => {}
         Err(refusal) => return Err(refused(refusal)),
     }
@@ -30,7 +30,7 @@ pub fn can_read_files() -> Result<(), String> {
         .or_else(|_| holds(CapabilitySet::DAC_OVERRIDE, "CAP_DAC_READ_SEARCH"))
 }
 
-/// `scan.yara`: its child gives up its rights by a filter before it looks at anything.
+/// `scan.yara`, whose child needs seccomp to confine itself before it reads any data.
 pub fn can_scan() -> Result<(), String> {
     if cfg!(not(feature = "yara")) {
         return Err("this agent was built without YARA".to_owned());
@@ -61,7 +61,7 @@ mod tests {
     #[test]
     fn it_cannot_kill_without_a_right_that_it_takes() {
         for right in [CapabilitySet::KILL, CapabilitySet::SYS_PTRACE] {
-            // Each thread has its own.
+            // Capabilities are per thread.
             let without = std::thread::spawn(move || {
                 let mut held = capabilities(None).expect("the kernel tells them");
                 held.effective.remove(right);

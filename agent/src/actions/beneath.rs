@@ -50,15 +50,14 @@ impl Fence {
         }
     }
 
-    /// What is mounted, as it was when the fence was made.
+    /// The mounts at the time the fence was created.
     pub fn mounts(&self) -> &mounts::Mounts {
         &self.mounts
     }
 
-    /// Where a walk that was asked for `wanted` may start: `wanted` itself if it lies inside the fence,
-    /// else those roots of the fence that lie inside `wanted`; and why that is not all that was asked for:
-    /// `partly_outside_policy`, `outside_policy` when the fence and the wish have nothing in common, or
-    /// `invalid_path` for a path that is not absolute or climbs with `..`.
+    /// Returns the starting points for a walk of `wanted`: `wanted` itself if it is inside the fence, otherwise the
+    /// fence's roots inside `wanted`. If they do not cover `wanted`, a code gives the reason: `partly_outside_policy`,
+    /// `outside_policy` (no overlap), or `invalid_path` (the path is relative or contains `..`).
     pub fn narrow(&self, wanted: &Path) -> (Vec<PathBuf>, Option<Refusal>) {
         let wanted = match plain(wanted) {
             Ok(wanted) => wanted,
@@ -108,8 +107,8 @@ impl Fence {
 
     fn open(&self, path: &Path, flags: OFlags) -> Result<OwnedFd, Refusal> {
         let path = plain(path)?;
-        // The longest root that contains the path: what lies above it was chosen by the host's owner and
-        // may pass through links; what lies below it may not.
+        // Use the longest root that contains the path. The host's owner chose the root, so it may contain symlinks. The
+        // rest of the path may not.
         let root = self
             .roots
             .iter()
@@ -193,7 +192,7 @@ fn regular(handle: OwnedFd) -> Result<RegularFile, Refusal> {
     Ok(RegularFile { file, stat })
 }
 
-/// Files that the kernel makes up have no end, no meaning as evidence, and some of them block.
+/// Refuses pseudo file systems. Their files can be endless, can block, and are meaningless as evidence.
 fn refuse_pseudo(handle: BorrowedFd<'_>) -> Result<(), Refusal> {
     /// `f_type` of procfs, sysfs, cgroup, cgroup2, debugfs, tracefs, securityfs, bpf, pstore, configfs,
     /// efivarfs, mqueue, devpts, selinuxfs, smackfs, binfmt_misc, fusectl, nsfs (linux/magic.h).
@@ -319,7 +318,7 @@ mod tests {
             (vec![PathBuf::from("/srv/data")], Some("partly_outside_policy"))
         );
         assert_eq!(narrowed("/etc"), (Vec::new(), Some("outside_policy")));
-        // A prefix of the text is no prefix of the path.
+        // Prefixes are compared by path component, not by character.
         assert_eq!(narrowed("/homestead"), (Vec::new(), Some("outside_policy")));
     }
 }

@@ -1,7 +1,7 @@
-//! What a process started, and what that started in turn.
+//! Finds and stops the descendants of a process.
 //!
-//! Each process is stopped before its children are looked for. One that is stopped starts no other, so the search ends with
-//! all of them, and whoever ends them leaves none behind.
+//! Each process is stopped before its children are listed. A stopped process cannot fork, so the search finds every
+//! descendant and the caller can kill them all.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -12,29 +12,29 @@ use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 
 use super::process::{self, Process};
 
-/// Processes below one, at most.
+/// The maximum number of descendants.
 const DESCENDANTS_MAX: usize = 4096;
 
-/// A process that is stopped and held: its id names no other meanwhile.
+/// A stopped process, held by a pidfd to guard against PID reuse.
 #[derive(Debug)]
 pub struct Stopped {
-    /// Holds it.
+    /// The handle used to signal the process.
     pub pidfd: OwnedFd,
-    /// As it was when it was found.
+    /// The state of the process when it was found.
     pub process: Process,
 }
 
-/// What was found below a process.
+/// The result of a search for descendants.
 #[derive(Debug, Default)]
 pub struct Descendants {
-    /// All of them, unless there is a problem.
+    /// The descendants found. The list is complete unless `problem` is set.
     pub stopped: Vec<Stopped>,
-    /// Why there may be others, which go on.
+    /// The error that ended the search. Other descendants may still be running.
     pub problem: Option<String>,
 }
 
-/// Stops a process, and finds and stops all below it. One that may not be stopped is given all the same: it may not be
-/// ended either, and whoever tries learns why.
+/// Stops a process and all its descendants. A descendant that the agent may not stop is still returned, so the caller
+/// sees the permission error when it tries to kill it.
 pub fn stop_with_descendants(top: &OwnedFd, pid: i32) -> Descendants {
     let mut found = Descendants::default();
     if let Err(why) = stop(top).and_then(|()| found.search(pid)) {
@@ -61,7 +61,7 @@ impl Descendants {
                     self.stopped.push(stopped);
                 }
             }
-            // A whole look that finds no other: there is none.
+            // The search is complete when a full pass finds no new process.
             if known.len() == before {
                 return Ok(());
             }
@@ -69,14 +69,14 @@ impl Descendants {
     }
 }
 
-/// Lets processes go on that were stopped. Those that have ended need it no more.
+/// Resumes stopped processes, ignoring those that have exited.
 pub fn go_on<'a>(stopped: impl IntoIterator<Item = &'a OwnedFd>) {
     for pidfd in stopped {
         let _ = pidfd_send_signal(pidfd, Signal::CONT);
     }
 }
 
-/// None: it has ended meanwhile.
+/// Opens a pidfd for the process and stops it. Returns `None` if it has exited.
 fn hold(process: Process) -> io::Result<Option<Stopped>> {
     let Some(pid) = Pid::from_raw(process.pid) else {
         return Ok(None);
@@ -86,7 +86,7 @@ fn hold(process: Process) -> io::Result<Option<Stopped>> {
         Err(Errno::SRCH) => return Ok(None),
         Err(why) => return Err(why.into()),
     };
-    // Its id may have become another's before it was held.
+    // The PID may have been reused before the pidfd was opened.
     let is_it = process::read(process.pid)
         .is_some_and(|now| now.start_ticks == process.start_ticks && now.ppid == process.ppid);
     if !is_it {

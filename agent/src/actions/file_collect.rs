@@ -26,10 +26,10 @@ use super::whole_list::{LongList, WholeList};
 use super::{ActionError, Context, blocking, process};
 use crate::evidence::content::Content;
 
-/// Files when `max_files` is not given.
+/// The default for `max_files`.
 const FILES_DEFAULT: usize = 1000;
 
-/// Files, at most: their names are held in memory.
+/// The upper limit on `max_files`, because the paths are held in memory.
 const FILES_MAX: usize = 10_000;
 
 #[derive(Debug, Deserialize)]
@@ -43,7 +43,7 @@ struct Parameters {
     processes: Vec<Seen>,
     #[serde(flatten)]
     filter: FilterParameters,
-    /// All files together.
+    /// The limit on the total size of all files.
     max_bytes: Size,
     max_files: Option<usize>,
     #[serde(default)]
@@ -86,12 +86,12 @@ enum Source {
     Path { path: PathBuf, is_named: bool },
 }
 
-/// What is to be collected, by name.
+/// The files selected for collection.
 #[derive(Debug)]
 struct Choice {
     sources: Vec<Source>,
     skipped: Listing<FileProblem>,
-    /// What was named and could not be looked at.
+    /// Requested paths that could not be read.
     unseen: Unseen,
     truncated: bool,
 }
@@ -99,9 +99,9 @@ struct Choice {
 /// Runs the action.
 ///
 /// # Errors
-/// `incomplete`, with what was collected, when something that was named could not be read, or when there was
-/// something to collect and nothing of it was. Another file that cannot be read is skipped. A cluster that cannot
-/// take evidence fails the action, with the code of the sink.
+/// `incomplete`, with the partial output, if an explicitly named source was unreadable or none of the selected files
+/// was collected. Other unreadable files are skipped. If the cluster cannot store evidence, the action fails with the
+/// sink's code.
 pub async fn run(context: Context) -> Result<Value, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     if parameters.paths.is_empty() && parameters.roots.is_empty() && parameters.processes.is_empty() {
@@ -121,7 +121,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
 
     let mut files = LongList::new(FILES_MAX, LISTS_BYTES_MAX - ERRORS_BYTES_MAX);
     let (mut total_bytes, mut left_out) = (0u64, 0usize);
-    // By path and file: a program that is still where it was is not copied again.
+    // Deduplicate by path and file, so that an executable still at its original path is not copied twice.
     let mut taken = BTreeSet::new();
     for source in std::mem::take(&mut choice.sources) {
         if context.cancel.is_cancelled() {
@@ -176,7 +176,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         total_bytes,
     };
     if is_nothing_kept {
-        // They were there: no playbook can have allowed them to be missing.
+        // The files exist, so `missing: allow` does not apply.
         choice.unseen.add(format!(
             "{left_out} file(s) were there and not one was kept: `skipped` says why"
         ));
@@ -186,12 +186,12 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
 }
 
 impl Source {
-    /// The playbook names it; it was not only met beneath a root.
+    /// Whether the playbook names this source explicitly, as opposed to a walk finding it.
     fn is_named(&self) -> bool {
         matches!(self, Source::Process(_) | Source::Path { is_named: true, .. })
     }
 
-    /// Opens it, and says by which path it is known. One that cannot be opened has a path as well.
+    /// Opens the source. Both success and failure include the path to report.
     fn open(&self, fence: &Fence) -> Result<(Vec<u8>, RegularFile), (Vec<u8>, Refusal)> {
         match self {
             Source::Path { path, .. } => {
@@ -212,7 +212,7 @@ impl Source {
                     return Err((exe.path, "outside_policy"));
                 }
                 match process::open_executable(seen.pid) {
-                    // Its id may have become another's while it was opened.
+                    // The PID may have been reused while the file was being opened.
                     Ok(_) if !is_it() => Err((nameless, "gone")),
                     Ok(opened) => Ok((exe.path, opened)),
                     Err(refusal) => Err((exe.path, refusal)),
@@ -222,7 +222,7 @@ impl Source {
     }
 }
 
-/// Sends one file. The inner error is the file's own, and the others go on.
+/// Uploads one file. The inner error affects only this file; the outer error fails the action.
 async fn collect(
     context: &Context,
     opened: RegularFile,
@@ -260,7 +260,7 @@ async fn collect(
 
 fn choose(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) -> Result<Choice, ActionError> {
     let filter = Filter::new(&parameters.filter)?;
-    // Programs go first, and count.
+    // Executables are collected first and count towards the limit.
     let files_max = parameters.max_files.unwrap_or(FILES_DEFAULT).min(FILES_MAX);
     let files_max = files_max.saturating_sub(parameters.processes.len());
     let mut skipped = Listing::of_problems();
@@ -274,7 +274,7 @@ fn choose(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) ->
                 break;
             }
             seen.insert(path.clone());
-            // One that cannot be opened is named when its turn comes.
+            // A failure to open the file is reported later, during collection.
             let bytes = fence
                 .open_file(path)
                 .map_or(0, |opened| stored_bytes(&opened.stat));
@@ -323,7 +323,7 @@ fn choose(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) ->
     })
 }
 
-/// Roughly what a file takes as evidence: holes take nothing.
+/// Estimates a file's size as evidence, which excludes holes.
 fn stored_bytes(stat: &Stat) -> u64 {
     let on_disk = u64::try_from(stat.st_blocks).unwrap_or(0).saturating_mul(512);
     u64::try_from(stat.st_size).unwrap_or(0).min(on_disk)

@@ -17,10 +17,10 @@ use super::walk::{Entry, Step, walk};
 use super::whole_list::{LongList, WholeList};
 use super::{ActionError, Context, blocking, parameters};
 
-/// Matches when `max_matches` is not given.
+/// The default for `max_matches`.
 const MATCHES_DEFAULT: usize = 1000;
 
-/// Matches, at most.
+/// The upper limit on `max_matches`.
 const MATCHES_MAX: usize = 10_000;
 
 #[derive(Debug, Deserialize)]
@@ -28,7 +28,7 @@ struct Parameters {
     roots: Vec<parameters::FilePath>,
     #[serde(flatten)]
     filter: FilterParameters,
-    /// Only files with one of these hashes; hashes what the other conditions leave.
+    /// Match only files with one of these hashes. A file is hashed only if it passes the other filters.
     #[serde(default)]
     sha256: Vec<String>,
     /// Hash every match.
@@ -74,7 +74,7 @@ struct Match {
 /// Runs the action.
 ///
 /// # Errors
-/// `incomplete`, with what was found elsewhere, when a root could not be looked at.
+/// `incomplete`, with the partial output, if a root could not be read.
 pub async fn run(context: Context) -> Result<Value, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     let missing = parameters.missing;

@@ -1,4 +1,4 @@
-//! Which files an action means: globs, size, age.
+//! Selects files by glob, size and age.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -9,7 +9,7 @@ use super::ActionError;
 use super::parameters::{Size, Span};
 use super::patterns::Patterns;
 
-/// The parameters that choose files, as several actions take them.
+/// The file selection parameters that several actions share.
 #[derive(Debug, Default, Deserialize)]
 pub struct FilterParameters {
     #[serde(default)]
@@ -22,11 +22,11 @@ pub struct FilterParameters {
     older_than: Option<Span>,
 }
 
-/// A compiled choice of files.
+/// A compiled file filter.
 #[derive(Debug)]
 pub struct Filter {
     globs: Patterns,
-    /// What the walk leaves out, whole folders at once.
+    /// Paths that the walk skips. A matching folder is skipped entirely.
     pub exclude: Patterns,
     size_min: u64,
     size_max: u64,
@@ -54,7 +54,7 @@ impl Filter {
         })
     }
 
-    /// Whether the file is meant. No globs: every file is, as far as its name goes.
+    /// Whether the file matches the filter. An empty list of globs matches every name.
     pub fn admits(&self, relative: &[u8], absolute: &[u8], stat: &Stat) -> bool {
         let size_bytes = u64::try_from(stat.st_size).unwrap_or(0);
         (self.size_min..=self.size_max).contains(&size_bytes)

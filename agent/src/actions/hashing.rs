@@ -1,4 +1,4 @@
-//! SHA-256 while streaming, bounded, and honest about files that change meanwhile.
+//! Streaming SHA-256 with a size limit. Detects files that change during the read.
 
 use std::fs::File;
 use std::io::{ErrorKind, Read};
@@ -14,10 +14,10 @@ use super::beneath::{Refusal, code, code_of_io};
 /// busy for minutes. Sparse files pretend to be of any size.
 pub const HASH_BYTES_MAX: u64 = 64 << 30;
 
-/// How much is read at a time; between two reads the cancel token is asked.
+/// The size of one read. Cancellation is checked between reads.
 const CHUNK_BYTES: usize = 256 * 1024;
 
-/// What a file was while it was read.
+/// The result of hashing a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hashed {
     /// Lower-case hex.
@@ -28,8 +28,7 @@ pub struct Hashed {
     pub changed_during_read: bool,
 }
 
-/// Hashes what the file held when it was opened: a file that grows while it is read ends at its old
-/// size, so that a writer cannot keep the agent busy for ever.
+/// Hashes the file up to the size it had when opened, so that a writer cannot keep the agent busy forever.
 ///
 /// # Errors
 /// `too_large`, `cancelled`, or the code of a failed read.
@@ -43,7 +42,7 @@ pub fn hash(
     if expected_bytes > bytes_max {
         return Err("too_large");
     }
-    // Only a hint; a file system that does not take it is as good.
+    // This is only a hint, so failure is harmless.
     let _ = fadvise(file, 0, None, Advice::Sequential);
     let mut reader = file.take(expected_bytes);
     let mut chunk = vec![0u8; CHUNK_BYTES];
@@ -72,7 +71,7 @@ pub fn hash(
     })
 }
 
-/// What tells whether a file is still as it was.
+/// The metadata that is compared to detect a change.
 fn state(stat: &Stat) -> (i64, i64, i64, i64, i64) {
     (
         stat.st_size,

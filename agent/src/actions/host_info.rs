@@ -1,4 +1,4 @@
-//! `host.info`: what this host is.
+//! `host.info`: reports the host's operating system, hardware, interfaces and disks.
 
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
@@ -30,7 +30,7 @@ struct Output {
     memory_bytes: u64,
     interfaces: Vec<Interface>,
     disks: Vec<Disk>,
-    /// Mounts whose size was not asked for, or not answered.
+    /// Mounts that were skipped or did not report their size.
     errors: Vec<FileProblem>,
     truncated: bool,
 }
@@ -102,7 +102,7 @@ fn look() -> Result<Output, ActionError> {
     })
 }
 
-/// What is mounted and has a size. A share of another machine is only named: asking it may take for ever.
+/// Lists mounted file systems with their sizes. Remote mounts are only named, because querying one can hang.
 fn disks() -> (Listing<Disk>, Listing<FileProblem>) {
     let (mut disks, mut errors) = (Listing::new(ITEMS_MAX, 20 * 1024), Listing::of_problems());
     for mount in Mounts::read().all().iter().filter(|mount| holds_data(mount)) {
@@ -127,7 +127,7 @@ fn disks() -> (Listing<Disk>, Listing<FileProblem>) {
     (disks, errors)
 }
 
-/// Not what the kernel makes up, keeps in memory, or only reads.
+/// Excludes pseudo, in-memory and read-only file system types.
 fn holds_data(mount: &Mount) -> bool {
     const WITHOUT: &[&str] = &[
         "bpf",

@@ -1,6 +1,6 @@
 //! `host.isolate`: cuts the host off, but for the coordinators. See [`crate::isolation`].
 //!
-//! Where nothing is applied nothing succeeds, unless the playbook asks for a dry run.
+//! The action fails if it applies no rules, unless the playbook requests a dry run.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use super::{ActionError, Context, Environment, IsolationMode};
 use crate::isolation::{Order, isolate};
 use crate::peer::Peer;
 
-/// When `confirm_within` is not given.
+/// The default for `confirm_within`.
 const CONFIRM_WITHIN: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Deserialize)]
@@ -36,7 +36,7 @@ enum Mode {
     Network,
 }
 
-/// The catalogue's schema lets nothing else through.
+/// An entry of `allow`. The catalogue's schema rejects all other values.
 #[derive(Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
 enum Allowed {
@@ -86,10 +86,10 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     }))
 }
 
-/// The surroundings in which rules are applied, or for a dry run only checked.
+/// Returns the environment to use. For a dry run, it only checks rules.
 ///
 /// # Errors
-/// `not_applied` when the host only checks rules and the playbook wants more.
+/// `not_applied` if the host is in check mode and this is not a dry run.
 pub(super) fn appliable(
     environment: &Arc<Environment>,
     is_dry_run: bool,

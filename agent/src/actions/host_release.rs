@@ -1,6 +1,6 @@
 //! `host.release`: lets the host back onto the network. See [`crate::isolation`].
 //!
-//! As an undo it takes back only what its own run ordered.
+//! When run as an undo, it withdraws only its own run's isolation.
 
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -1,8 +1,8 @@
 //! `host.run`: runs a program of the host, where the host's own policy names this action.
 //!
-//! No shell reads the arguments, unless the program is one. The program gets nothing of this agent's surroundings but a plain
-//! `PATH`, and is ended at the deadline with all that it started and that has not left its process group. What it leaves
-//! running in the background when it ends by itself stays.
+//! No shell interprets the arguments, unless the program is a shell. The program does not inherit the agent's
+//! environment; it gets a standard `PATH`. At the deadline its whole process group is killed. If it exits on its own,
+//! its background processes keep running.
 
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -19,15 +19,15 @@ use tokio::task::JoinHandle;
 use super::output::ExactPath;
 use super::{ActionError, Context, blocking, output, parameters};
 
-/// Of what it says on its standard output, as JSON.
+/// The limit on captured standard output, measured after JSON escaping.
 const STDOUT_BYTES_MAX: usize = 32 * 1024;
-/// Of what it says on its standard error, as JSON.
+/// The limit on captured standard error, measured after JSON escaping.
 const STDERR_BYTES_MAX: usize = 16 * 1024;
-/// Of that, in the message of a failure.
+/// The limit on standard error quoted in a failure message.
 const TOLD_CHARS_MAX: usize = 500;
-/// How long its output is waited for once it has ended: something that it left behind may hold that open.
+/// How long to wait for output after the program exits. A background process may hold the pipes open.
 const REST_WITHIN: Duration = Duration::from_secs(1);
-/// Where it finds other programs.
+/// The program's `PATH`.
 const SEARCHED: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 #[derive(Clone, Debug, Deserialize)]
@@ -56,14 +56,14 @@ struct Output {
 /// Runs the action.
 ///
 /// # Errors
-/// `not_found`, `denied` and `io` when it cannot be started; `exit_code` when it ends with one that is no success. It may have done
-/// its work all the same when a signal ended it (`signal`), or the deadline or a cancel did (`cancelled`).
+/// `not_found`, `denied` or `io` if the program cannot start; `exit_code` if its exit code is not accepted. After
+/// `signal` or `cancelled` (which includes the deadline), the program may still have done its work.
 pub async fn run(context: Context) -> Result<Value, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters)?;
     if context.cancel.is_cancelled() {
         return Err(ActionError::cancelled());
     }
-    // To start a program is to read it, which takes for ever where it lies on a share that is gone.
+    // Spawning reads the executable, which can hang on an unreachable share.
     let runtime = tokio::runtime::Handle::current();
     let starting = blocking({
         let parameters = parameters.clone();
@@ -85,7 +85,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     let stdin = child.stdin.take();
     let feed = tokio::spawn(async move {
         if let Some(mut stdin) = stdin {
-            // One that reads no further has ended, or does not want it.
+            // The write fails if the program has exited or closed its input.
             let _ = stdin.write_all(parameters.stdin.as_bytes()).await;
         }
     });
@@ -96,7 +96,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     feed.abort();
     let Some(ended) = ended else {
         if let Some(group) = group {
-            // Gone is as good.
+            // The group may have exited already.
             let _ = kill_process_group(group, Signal::KILL);
         }
         let _ = child.wait().await;
@@ -154,7 +154,7 @@ fn start(parameters: &Parameters) -> Result<Child, ActionError> {
         })
 }
 
-/// What a program says, read while it runs: it never waits for a reader, and only the beginning is kept.
+/// Captures the start of an output stream and drains the rest, so that the program never blocks on a write.
 struct Said {
     kept: Arc<Mutex<(Vec<u8>, bool)>>,
     reads: JoinHandle<()>,
@@ -182,7 +182,7 @@ impl Said {
         }
     }
 
-    /// The text, escaped where it is none, and whether something is missing.
+    /// Returns the text, with invalid UTF-8 escaped, and whether it is truncated.
     async fn whole(mut self) -> (String, bool) {
         let is_whole = tokio::time::timeout(REST_WITHIN, &mut self.reads).await.is_ok();
         self.reads.abort();
@@ -192,7 +192,7 @@ impl Said {
     }
 }
 
-/// As much of a text as takes so many bytes as JSON, and whether that is less than all.
+/// Truncates `text` to `bytes_max` bytes of JSON. Also returns whether anything was removed.
 fn bounded(text: &str, bytes_max: usize) -> (String, bool) {
     let mut bytes = 0;
     let kept: String = text

@@ -1,14 +1,14 @@
-//! Where a symbolic link leads, without asking another machine.
+//! Resolves symbolic links without touching remote mounts.
 
 use std::collections::VecDeque;
 use std::ffi::OsString;
 use std::path::{Component, Path, PathBuf};
 
-/// As many as the kernel follows in one path.
+/// The kernel's limit on symlinks followed in one path.
 const FOLLOWED_MAX: usize = 40;
 
-/// The path that a link leads to, links in it followed; and whether it lies in one of `remote`, where links are not
-/// followed. None: it leads nowhere.
+/// Returns the resolved target of `link` and whether it is under one of the `remote` mounts, where links are not
+/// followed. Returns `None` if the link cannot be resolved.
 pub fn target_of(link: &Path, remote: &[PathBuf]) -> Option<(PathBuf, bool)> {
     let mut real = PathBuf::from("/");
     let mut left: VecDeque<OsString> = names(link).collect();

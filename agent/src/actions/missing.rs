@@ -1,7 +1,7 @@
-//! What was named and could not be looked at: the difference between "there is nothing" and "nobody looked".
+//! Tracks requested targets that could not be examined, to distinguish "nothing found" from "not searched".
 //!
-//! An action that searches or reads what a playbook names ends through [`Missing::end`]. A walk keeps what it could
-//! not look at in [`super::walk::Walked::unseen`]:
+//! An action that searches or reads requested paths returns through [`Missing::end`]. A walk records its unreadable
+//! roots in [`super::walk::Walked::unseen`]:
 //!
 //! ```text
 //! let mut walked = walk(...)?;
@@ -18,26 +18,26 @@ use super::beneath::Refusal;
 use super::output::ExactPath;
 use super::{ActionError, output};
 
-/// So many are named in the error; the output lists more.
+/// The maximum number of targets named in the error message. The output lists more.
 const NAMED_MAX: usize = 5;
 
-/// The parameter `missing`: what becomes of a task that could not look at something that was named.
+/// The parameter `missing`: the outcome of a task that could not examine a requested target.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Missing {
-    /// It fails.
+    /// The task fails.
     #[default]
     Fail,
-    /// It succeeds, and the playbook judges what is listed.
+    /// The task succeeds, and the playbook evaluates the listed problems.
     Allow,
 }
 
-/// What was named and could not be looked at at all, each with its reason, in words.
+/// One message for each requested target that could not be examined at all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Unseen(Vec<String>);
 
 impl Unseen {
-    /// This path could not be looked at.
+    /// Records a path that could not be examined.
     pub fn add_path(&mut self, path: &[u8], refusal: Refusal) {
         let reason = match refusal {
             "not_found" => "is not there",
@@ -52,12 +52,12 @@ impl Unseen {
         self.0.push(format!("{} {reason}", ExactPath::new(path).path));
     }
 
-    /// Something else was not done, in words.
+    /// Records any other omission as free text.
     pub fn add(&mut self, what: impl Into<String>) {
         self.0.push(what.into());
     }
 
-    /// Everything that was named has been looked at.
+    /// Whether every requested target was examined.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -67,8 +67,7 @@ impl Missing {
     /// Ends an action with its output.
     ///
     /// # Errors
-    /// `incomplete`, with the output as far as it came, when something was not looked at and the playbook does not
-    /// allow that.
+    /// `incomplete`, with the partial output, if a target was not examined and the playbook does not allow that.
     pub fn end(self, unseen: &Unseen, result: impl Serialize) -> Result<Value, ActionError> {
         let result = output(result)?;
         if self == Missing::Allow || unseen.is_empty() {

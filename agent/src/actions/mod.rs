@@ -1,10 +1,10 @@
-//! What this agent can do: one file per action.
+//! The agent's actions, one per file.
 //!
-//! An action gets a [`Context`] and gives a JSON object that fits the catalogue's schema, or an
-//! [`ActionError`]. Its parameters become a typed struct at once ([`parameters`]); its files are opened
-//! by [`beneath`] and its trees walked by [`walk`], and by nothing else, so that no action can leave the
-//! roots of the local policy or follow a link. What was named and could not be looked at fails the action
-//! ([`missing`]): "succeeded" means done, as the catalogue says it of each action. Lists are bounded ([`mod@output`]) and say when they are cut.
+//! An action takes a [`Context`] and returns a JSON object that matches the catalogue's schema, or an [`ActionError`].
+//! It first parses its parameters into a typed struct ([`parameters`]). It opens files only through [`beneath`] and
+//! walks trees only through [`walk`], so it cannot leave the local policy's roots or follow a symlink. It fails if a
+//! requested target could not be examined ([`missing`]): success means that the work the catalogue describes was done.
+//! Lists are bounded ([`mod@output`]) and report truncation.
 //!
 //! Deliberately absent: a shell. A program of the host runs only where its own policy names `host.run`.
 
@@ -90,7 +90,7 @@ pub struct AttemptKey {
     pub token: u64,
 }
 
-/// What an action works with.
+/// The input to an action.
 #[derive(Clone)]
 pub struct Context {
     /// Which attempt this is.
@@ -101,34 +101,34 @@ pub struct Context {
     pub cancel: CancellationToken,
     /// How long the attempt may run.
     pub timeout: Duration,
-    /// It undoes what its run did, and leaves alone what other runs did.
+    /// Whether this is an undo, which reverses only the effects of its own run.
     pub is_undo: bool,
-    /// The agent around it.
+    /// The agent's settings and services.
     pub environment: Arc<Environment>,
 }
 
-/// The agent around an action.
+/// The agent's settings and services that actions can use.
 #[derive(Clone)]
 pub struct Environment {
     /// The agent's own folder (0700).
     pub state_dir: PathBuf,
     /// host:port of every coordinator's agent listener: what stays reachable under isolation.
     pub coordinators: Vec<String>,
-    /// Where these are, also while DNS does not say so.
+    /// The coordinators' addresses, cached in case DNS fails.
     pub addresses: Addresses,
     /// The coordinators' enrolment listeners: they stay reachable too, so that an isolated host can renew its identity.
     pub enrolment: EnrolmentEndpoints,
     /// Takes evidence to the cluster.
     pub evidence: Arc<dyn EvidenceSink>,
-    /// Makes a new mutually authenticated connection to any coordinator and asks it something.
+    /// Tests that a coordinator is reachable over a new mutually authenticated connection.
     pub probe: Arc<dyn CoordinatorProbe>,
     /// Whether isolation is carried out here.
     pub isolation: IsolationMode,
-    /// What playbooks may let through an isolation besides the coordinators and DNS; None: what they name.
+    /// The peers that playbooks may exempt from isolation, besides the coordinators and DNS. `None` allows any.
     pub isolation_allow: Option<Vec<Peer>>,
     /// The local policy's path roots: actions on files never leave them. Empty: `/`.
     pub roots: Vec<PathBuf>,
-    /// What is observed on this host and reported to the cluster.
+    /// The host status that is reported to the cluster.
     pub status: HostStatus,
 }
 
@@ -145,8 +145,8 @@ pub enum IsolationMode {
 
 /// Takes evidence to the cluster and fetches it; an upload resumes on the node that holds the part, also after this agent died.
 pub trait EvidenceSink: Send + Sync {
-    /// Sends what the file held when it was given here, hashing while it streams, and returns when two coordinators
-    /// hold it and the custody record is committed. A file with holes is sent as a tar archive of its data. `path` is what the record will say.
+    /// Uploads the file's content as of this call, hashing it on the way. Returns when two coordinators hold it and the
+    /// custody record is committed. A sparse file is sent as a tar archive. `path` goes into the record.
     fn put(
         &self,
         key: AttemptKey,
@@ -174,9 +174,9 @@ pub trait EvidenceSink: Send + Sync {
 pub struct Receipt {
     /// Lower-case hex.
     pub sha256: String,
-    /// Of the content.
+    /// The size of the stored content.
     pub size_bytes: u64,
-    /// On how many coordinators.
+    /// The number of coordinators that hold a copy.
     pub copies: u32,
     /// Size or modification time differed before and after.
     pub changed_during_read: bool,
@@ -184,7 +184,7 @@ pub struct Receipt {
     pub unpacked_bytes: Option<u64>,
 }
 
-/// Asks a coordinator something over a connection that did not exist before.
+/// Tests that a coordinator is reachable over a new connection.
 pub trait CoordinatorProbe: Send + Sync {
     /// A full TLS handshake and one answered call, within the time given.
     fn probe(&self, within: Duration) -> BoxFuture<'_, Result<(), String>>;
@@ -196,16 +196,16 @@ pub trait CoordinatorProbe: Send + Sync {
 pub struct ActionError {
     /// Stable, `[a-z_]+`: `not_found`, `timeout`, `cancelled`, `unsupported`, `denied`, `limit`, `io`, ...
     pub code: &'static str,
-    /// For people.
+    /// A human-readable description.
     pub message: String,
     /// The effect may have happened all the same: the task ends `unknown`, not `failed`.
     pub uncertain: bool,
-    /// What was found or done before it failed, as the action's output; null: nothing.
+    /// The action's partial output, or null if there is none.
     pub output: serde_json::Value,
 }
 
 impl ActionError {
-    /// An error after which nothing has been done.
+    /// Creates an error for an action that had no effect.
     pub fn new(code: &'static str, message: impl Into<String>) -> Self {
         ActionError {
             code,
@@ -220,18 +220,18 @@ impl ActionError {
         Self::new("cancelled", "the task was cancelled, or its time was over")
     }
 
-    /// Something that the host should be able to do failed.
+    /// Wraps an unexpected IO error.
     pub fn io(doing: &str, error: &std::io::Error) -> Self {
         Self::new("io", format!("{doing}: {error}"))
     }
 
-    /// The same error, after something may have been done.
+    /// Marks that the action may have taken effect.
     pub fn uncertain(mut self) -> Self {
         self.uncertain = true;
         self
     }
 
-    /// The same error, with what was found or done before it.
+    /// Attaches the action's partial output.
     pub fn with_output(mut self, output: serde_json::Value) -> Self {
         self.output = output;
         self
@@ -289,7 +289,7 @@ pub async fn run(action: &str, context: Context) -> Result<serde_json::Value, Ac
 /// Runs an action of the catalogue: on this platform there is none yet.
 ///
 /// # Errors
-/// As on the others.
+/// Always `not_implemented` or `unsupported`.
 #[cfg(not(target_os = "linux"))]
 pub async fn run(action: &str, _context: Context) -> Result<serde_json::Value, ActionError> {
     Err(no_such_action(action))
@@ -306,7 +306,7 @@ fn no_such_action(action: &str) -> ActionError {
     ActionError::new(if built { "unsupported" } else { NOT_IMPLEMENTED }, message)
 }
 
-/// Runs what blocks (files, hashing) off the async threads. The work itself asks the cancel token.
+/// Runs blocking work (files, hashing) off the async threads. The work must check for cancellation itself.
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, ActionError> + Send + 'static,
 ) -> Result<T, ActionError> {

@@ -1,4 +1,4 @@
-//! What is mounted where, by the kernel's own list: reading it touches no mount.
+//! The kernel's mount table. Reading it touches no mounted file system.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -16,7 +16,7 @@ use crate::threads::FILES;
 /// How long a share may take to answer before it counts as gone.
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 
-/// Types of file systems that another machine, or a process, answers for. `fuse.` and anything is one too.
+/// File system types served by another machine or by a process. All `fuse.*` types count too.
 const REMOTE: &[&str] = &[
     "9p", "afs", "autofs", "beegfs", "ceph", "cifs", "coda", "fuse", "gpfs", "lustre", "ncpfs", "nfs",
     "nfs4", "ocfs2", "orangefs", "pvfs2", "smb3", "smbfs", "virtiofs",
@@ -33,25 +33,25 @@ pub struct Mount {
     pub source: String,
 }
 
-/// All mounts that this thread sees, as they were when it looked.
+/// A snapshot of the mounts visible to this thread.
 #[derive(Clone, Debug, Default)]
 pub struct Mounts {
     all: Arc<[Mount]>,
     /// Mount points that may never answer.
     remote: Arc<[PathBuf]>,
-    /// Whether they do, of those that were asked.
+    /// Whether each remote mount probed so far responded.
     answers: Arc<Mutex<BTreeMap<PathBuf, bool>>>,
 }
 
 impl Mount {
-    /// Whether looking at it may wait for another machine, or a process, that is gone.
+    /// Whether access can hang because the machine or process that serves the mount is gone.
     pub fn is_remote(&self) -> bool {
         REMOTE.contains(&self.kind.as_str()) || self.kind.starts_with("fuse.")
     }
 }
 
 impl Mounts {
-    /// Reads the list. It is empty where the kernel does not tell.
+    /// Reads the mount table. The result is empty if the table is unreadable.
     pub fn read() -> Mounts {
         let text = std::fs::read("/proc/thread-self/mountinfo").unwrap_or_default();
         Mounts::of(parse(&text))
@@ -99,7 +99,7 @@ impl Mounts {
         let Some((target, true)) = target_of(path, &self.remote) else {
             return Ok(());
         };
-        // To get there the kernel passes each of them.
+        // Path resolution crosses each of these mounts.
         let passed = self.remote.iter().filter(|point| target.starts_with(point));
         for point in passed {
             let mut answers = self.answers.lock().unwrap_or_else(PoisonError::into_inner);
@@ -124,7 +124,7 @@ pub fn size(point: &Path) -> Option<StatVfs> {
         .flatten()
 }
 
-/// Whether a folder there can be opened and listed. An error is an answer too.
+/// Whether opening and listing the mount point returns in time. An error counts as a response.
 fn responds(point: &Path) -> bool {
     let point = point.to_owned();
     let look = move || {

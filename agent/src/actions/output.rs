@@ -1,7 +1,7 @@
-//! What goes into an action's output: exact paths, and lists that know their limits.
+//! Building blocks for an action's output: exact paths and bounded lists.
 //!
-//! An output may be 64 KiB at most (it travels through the replicated log), so every list stops
-//! before that, by count and by bytes, and says so.
+//! An output goes through the replicated log and is limited to 64 KiB. Every list therefore has a count limit and a
+//! byte limit, and reports truncation.
 
 use base64::Engine as _;
 use serde::Serialize;
@@ -12,23 +12,23 @@ pub const LISTS_BYTES_MAX: usize = 56 * 1024;
 /// Errors that are listed beside the results, at most this many bytes of them.
 pub const ERRORS_BYTES_MAX: usize = 8 * 1024;
 
-/// A path as text, and exactly where it is no text.
+/// A path as text, plus its exact bytes if it is not valid UTF-8.
 ///
 /// `path` shows bytes that are not UTF-8 as `\xHH`; `path_base64` (standard alphabet, padded) is there
 /// only then, and holds the bytes as they are on disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct ExactPath {
-    /// For people.
+    /// The path for display.
     pub path: String,
     /// For programs, when `path` is not exact.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path_base64: Option<String>,
 }
 
-/// Something that could not be looked at, and why.
+/// A path that could not be examined, with the reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct FileProblem {
-    /// Which.
+    /// The affected path.
     #[serde(flatten)]
     pub path: ExactPath,
     /// `denied`, `symlink`, `not_regular`, `other_mount`, ...
@@ -69,7 +69,7 @@ impl ExactPath {
 }
 
 impl FileProblem {
-    /// This path has this problem.
+    /// Pairs a path with an error code.
     pub fn new(path: &[u8], code: &'static str) -> Self {
         FileProblem {
             path: ExactPath::new(path),
@@ -102,8 +102,7 @@ impl<T: Serialize> Listing<T> {
 
     /// Adds an item, or gives it back: then it did not fit, and the list counts as truncated.
     pub fn offer(&mut self, item: T) -> Result<(), T> {
-        // An item that cannot be written as JSON does not exist among ours; should one appear, it is
-        // left out and the list says that it is not whole.
+        // All our item types serialise. If one ever fails, omit it and mark the list as truncated.
         let size = serde_json::to_vec(&item).map_or(usize::MAX, |json| json.len());
         let bytes = self.bytes.saturating_add(size).saturating_add(1);
         if self.items.len() >= self.items_max || bytes > self.bytes_max {
@@ -115,7 +114,7 @@ impl<T: Serialize> Listing<T> {
         Ok(())
     }
 
-    /// More existed than is listed.
+    /// Whether any item was omitted.
     pub fn truncated(&self) -> bool {
         self.truncated
     }

@@ -1,4 +1,4 @@
-//! Globs over paths, of the root's relative path or the absolute one.
+//! Globs that match a file's name, its path relative to the root, or its absolute path.
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
@@ -14,10 +14,9 @@ const GLOBS_MAX: usize = 64;
 /// At most this many bytes in one glob.
 const GLOB_BYTES_MAX: usize = 1024;
 
-/// A set of globs. One without a `/` is asked of the last name alone, wherever the file lies
-/// (`*.locked`); one with a `/` is asked of the path relative to the root (`home/*/notes.txt`) and of
-/// the absolute path (`/srv/**/README*`). `*` does not cross a `/`, `**` does. One that ends in `/` means all that
-/// lies in such folders (`logs/`).
+/// A set of globs. A glob without `/` matches the file name at any depth (`*.locked`). A glob with `/` matches the path
+/// relative to the root (`home/*/notes.txt`) or the absolute path (`/srv/**/README*`). `*` does not cross a `/`; `**`
+/// does. A trailing `/` matches everything in such folders (`logs/`).
 #[derive(Clone, Debug)]
 pub struct Patterns {
     names: GlobSet,
@@ -63,7 +62,7 @@ impl Patterns {
         })
     }
 
-    /// None at all.
+    /// Whether the set has no globs.
     pub fn is_empty(&self) -> bool {
         self.names.is_empty() && self.paths.is_empty()
     }
@@ -78,8 +77,8 @@ impl Patterns {
     }
 }
 
-/// The glob as paths are written: without parts that say nothing, which no path has. One that was mistyped would match
-/// nothing, which reads as "clean".
+/// Removes redundant path components from a glob and rejects likely typos. A mistyped glob would match nothing, and the
+/// host would appear clean.
 fn plain(text: &str) -> Result<String, String> {
     let text = text.trim();
     let is_quoted = ['"', '\'']

@@ -1,4 +1,4 @@
-//! What procfs says about processes.
+//! Reads process information from procfs.
 
 use std::fs::File;
 use std::io::Read;
@@ -16,7 +16,7 @@ use super::output::ExactPath;
 use super::patterns::Patterns;
 use crate::threads::{FILES, Threads};
 
-/// How long a file that a process runs, or its memory, may take to answer.
+/// The timeout for accessing a process's executable or memory.
 pub const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 
 /// Executables larger than this are not hashed.
@@ -55,8 +55,8 @@ pub struct Process {
 }
 
 impl Process {
-    /// Nothing of it runs any more: it only waits for its parent to look. A first thread that has ended alone is a
-    /// zombie too, while the others go on.
+    /// Whether the process has exited and only waits to be reaped. The state alone is not enough: a main thread that
+    /// exits shows as a zombie while the other threads still run.
     pub fn has_ended(&self) -> bool {
         self.state == 'Z' && self.threads <= 1
     }
@@ -71,7 +71,7 @@ pub struct Executable {
     pub deleted: bool,
 }
 
-/// Which processes an action means.
+/// A filter on processes.
 #[derive(Debug)]
 pub struct Chosen {
     name: Option<Patterns>,
@@ -79,7 +79,7 @@ pub struct Chosen {
 }
 
 impl Chosen {
-    /// By globs over the process's name, or the last part of its program's path; and over the path of its program.
+    /// `name` is a glob on the process name or the executable's file name. `exe` is a glob on the executable's path.
     ///
     /// # Errors
     /// `invalid_parameters`.
@@ -94,7 +94,7 @@ impl Chosen {
         })
     }
 
-    /// Whether this process is meant, which runs the program of this path.
+    /// Whether the process, whose executable is at `exe`, matches the filter.
     pub fn admits(&self, process: &Process, exe: &[u8]) -> bool {
         let file_name = exe.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
         let named = self
@@ -153,7 +153,7 @@ pub fn arguments(pid: i32) -> Vec<String> {
         .collect()
 }
 
-/// The kernel's link to what a process runs. Where its first thread has ended, another one has it.
+/// The procfs link to the executable. Uses another thread's link if the main thread has exited.
 fn executable_link(pid: i32) -> PathBuf {
     let own = PathBuf::from(format!("/proc/{pid}/exe"));
     let is_gone = |link: &PathBuf| {
@@ -171,15 +171,15 @@ fn executable_link(pid: i32) -> PathBuf {
     links.into_iter().find(|link| !is_gone(link)).unwrap_or(own)
 }
 
-/// What a process runs. None: nothing (a kernel thread, a zombie), or it is not ours to see. The file itself, which may
-/// lie on a share that is gone, is only asked where its name alone does not say whether it was deleted.
+/// Returns the executable of a process, or `None` for a kernel thread, a zombie, or denied access. The file may be on
+/// an unreachable share, so it is only accessed if its name ends in ` (deleted)`.
 pub fn executable(pid: i32) -> Option<Executable> {
     let link = executable_link(pid);
     let mut path = std::fs::read_link(&link).ok()?.as_os_str().as_bytes().to_vec();
     let mut deleted = false;
     if let Some(plain) = path.strip_suffix(b" (deleted)") {
         let look = move || rustix::fs::stat(&link).map(|stat| stat.st_nlink == 0);
-        // Without an answer: files that are really called so are rare.
+        // On a timeout, assume that it is deleted: few real names have this suffix.
         deleted = FILES
             .run_within(ANSWER_WITHIN, look)
             .is_none_or(|deleted| deleted == Ok(true));
@@ -190,14 +190,13 @@ pub fn executable(pid: i32) -> Option<Executable> {
     Some(Executable { path, deleted })
 }
 
-/// Whether a process runs something that this agent may not see.
+/// Whether the agent is denied access to the process's executable link.
 pub fn is_hidden(pid: i32) -> bool {
     std::fs::read_link(executable_link(pid))
         .is_err_and(|error| error.kind() == std::io::ErrorKind::PermissionDenied)
 }
 
-/// The SHA-256 of what a process runs, from the very file it was started from, also when that has been
-/// deleted or replaced since.
+/// Hashes the file that a process was started from, even if it has since been deleted or replaced.
 ///
 /// # Errors
 /// A code, as for files; `not_responding` when it lies on a share that does not answer.

@@ -1,9 +1,8 @@
-//! `process.kill`: ends processes that are certainly the ones that were meant.
+//! `process.kill`: kills processes after verifying their identity.
 //!
-//! A process id alone names nothing: it is used again. So the id is first turned into a pidfd, which
-//! holds on to one process; then start time and program are compared with what the order says; then the
-//! signal goes through that same pidfd. Never killed are init, this agent, its parents and kernel
-//! threads. Before Linux 5.3 there is no pidfd, and nothing is killed.
+//! PIDs are reused, so the action first opens a pidfd, which refers to exactly one process. It then compares the start
+//! time and executable with the request, and sends the signal through the same pidfd. It never kills init, kernel
+//! threads, this agent or its ancestors. Before Linux 5.3 there is no pidfd, and nothing is killed.
 
 use std::os::fd::OwnedFd;
 use std::time::Duration;
@@ -44,7 +43,7 @@ const STILL_RUNNING: &str = "still_running";
 struct Parameters {
     processes: Vec<Target>,
     signal: Name,
-    /// Also what they started, and what that started in turn.
+    /// Also kill all descendants.
     #[serde(default)]
     with_children: bool,
 }
@@ -56,7 +55,7 @@ enum Name {
     Term,
 }
 
-/// A process as it was seen: all that is given must still hold.
+/// A process as observed earlier. Every given field must still match.
 #[derive(Clone, Debug, Deserialize)]
 struct Target {
     pid: i32,
@@ -93,19 +92,20 @@ struct Refused {
 
 /// The result of examining a process.
 enum Verdict {
-    /// It is the one.
+    /// The process matches the target.
     Held(OwnedFd, Killed),
-    /// It is not there any more.
+    /// The process no longer exists.
     Gone,
-    /// It is not to be killed.
+    /// The process will not be killed; holds a code and a reason.
     Refused(&'static str, String),
 }
 
 /// Runs the action.
 ///
 /// # Errors
-/// When one of the processes may live on: the code that they share, such as `unsupported` where the kernel has no
-/// pidfd, or `incomplete`. What became of each is in the output; once a signal was sent the end is uncertain.
+/// Fails if any process may have survived. The code is the one that all refusals share, such as `unsupported` without
+/// pidfd, or else `incomplete`. The output has the result for each process. The error is marked uncertain once a signal
+/// has been sent.
 pub async fn run(context: Context) -> Result<Value, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters)?;
     if parameters.processes.len() > PROCESSES_MAX {
@@ -131,7 +131,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
             .iter()
             .any(|(ticks, killed): &(u64, Killed)| (killed.pid, *ticks) == (pid, start_ticks))
         {
-            // It was below another one.
+            // Already handled as a descendant of an earlier target.
             continue;
         }
         let examined = URGENT
@@ -192,7 +192,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
                     }
                 }
                 if parameters.with_children {
-                    // One that is stopped obeys no signal but KILL.
+                    // A stopped process acts only on KILL, so resume them all.
                     go_on(all.iter().map(|held| &held.pidfd));
                 }
             }
@@ -218,7 +218,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
 }
 
 impl Output {
-    /// All of them have ended, or the action has not succeeded.
+    /// Succeeds only if every process has exited.
     fn end(self) -> Result<Value, ActionError> {
         let Some(first) = self.refused.first() else {
             return output(self);
@@ -251,7 +251,7 @@ struct Held {
     killed: Killed,
 }
 
-/// The process and all below it, stopped, and why there may be others.
+/// Stops and returns the process and its descendants, with the reason if the search was incomplete.
 fn with_descendants(top: Held) -> (Vec<Held>, Option<String>) {
     let below = stop_with_descendants(&top.pidfd, top.killed.pid);
     let stopped = below.stopped.into_iter().map(|Stopped { pidfd, process }| {
@@ -269,7 +269,7 @@ fn with_descendants(top: Held) -> (Vec<Held>, Option<String>) {
     (std::iter::once(top).chain(stopped).collect(), below.problem)
 }
 
-/// Holds the process and compares it with what was meant.
+/// Opens a pidfd for the process and compares the process with the target.
 fn examine(target: &Target, protected: &[i32], cancel: &CancellationToken) -> Verdict {
     if target.pid <= 1 || protected.contains(&target.pid) {
         let reason = "init, this agent and its parents are never killed".to_owned();
@@ -292,8 +292,8 @@ fn examine(target: &Target, protected: &[i32], cancel: &CancellationToken) -> Ve
             return Verdict::Refused("unsupported", reason);
         }
     };
-    // From here on the pidfd holds one process. What procfs says now is of that process, unless it has
-    // ended: then the signal below finds nobody.
+    // The pidfd now refers to one process. Either procfs describes that process, or it has exited and the signal will
+    // have no effect.
     let Some(found) = process::read(target.pid) else {
         return Verdict::Gone;
     };
@@ -356,7 +356,7 @@ fn examine(target: &Target, protected: &[i32], cancel: &CancellationToken) -> Ve
     )
 }
 
-/// Whether the process has ended by then. A zombie has: it only waits for its parent to look.
+/// Whether the process exits by the deadline. A zombie counts as exited.
 async fn is_gone_by(pid: i32, start_ticks: u64, deadline: Instant) -> bool {
     loop {
         let there = process::read(pid).filter(|found| found.start_ticks == start_ticks && !found.has_ended());

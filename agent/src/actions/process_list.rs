@@ -69,7 +69,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         .finish(&context, "process.list/processes.jsonl", false)
         .await?;
     let mut not_looked_at = Unseen::default();
-    // Root is kept from seeing a few processes that protect themselves, and anybody else from nearly all.
+    // Only a few self-protecting processes are hidden from root. Nearly all are hidden from other users.
     if by_program && unseen > 0 && !rustix::process::geteuid().is_root() {
         not_looked_at.add(format!(
             "the programs of {unseen} processes, which the agent may not see: it must run as root"
@@ -100,7 +100,7 @@ fn list(parameters: &Parameters, cancel: &CancellationToken) -> Result<(LongList
     })?;
     let mut pids = process::pids().map_err(|error| ActionError::io("listing /proc", &error))?;
     if is_child() {
-        // This process is none of the host's: it ends with this list.
+        // Omit this process: it exists only to produce the list.
         pids.retain(|pid| *pid != rustix::process::getpid().as_raw_pid());
     }
     let mut hashes = HashMap::new();
@@ -123,7 +123,7 @@ fn list(parameters: &Parameters, cancel: &CancellationToken) -> Result<(LongList
         } else {
             None
         };
-        // It may have ended meanwhile, and its id may name another: then what was read of it is mixed.
+        // If the PID was reused meanwhile, the data read may come from two processes.
         if process::read(pid).is_none_or(|now| now.start_ticks != process.start_ticks) {
             continue;
         }
@@ -135,7 +135,8 @@ fn list(parameters: &Parameters, cancel: &CancellationToken) -> Result<(LongList
             exe: exe.path,
             exe_base64: exe.path_base64,
             exe_sha256,
-            // They are in its memory, which is locked while a page of it comes from a share that is gone.
+            // The arguments are in the process's memory, which stays locked during a page fault on an unreachable
+            // share.
             cmdline: FILES
                 .run_within(process::ANSWER_WITHIN, move || process::arguments(pid))
                 .unwrap_or_default(),

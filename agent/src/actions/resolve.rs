@@ -1,8 +1,8 @@
 //! Opening a path beneath a folder, with no link followed on the way.
 //!
-//! The kernel does it in one call, `openat2`. Before Linux 5.6 there is none, and a service with
-//! `RestrictSUIDSGID=`, or an old container runtime, is refused it. There the path is opened part by part, each in
-//! the handle of the part before and never through a link, so that nothing can be swapped in between either.
+//! `openat2` does this in one call. It is missing before Linux 5.6, and blocked by `RestrictSUIDSGID=` and old
+//! container runtimes. The fallback opens each component relative to the previous handle without following links, which
+//! is also safe against races.
 
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 use std::path::{Component, Path};
@@ -20,9 +20,9 @@ const HANDLE: OFlags = OFlags::PATH.union(OFlags::NOFOLLOW).union(OFlags::CLOEXE
 /// Whether mount points on the way are passed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mounts {
-    /// They are.
+    /// Mount points are crossed.
     Cross,
-    /// `XDEV`, also for a folder or a file that is itself mounted there.
+    /// A mount point fails with `XDEV`, even as the last component.
     Stay,
 }
 
@@ -35,7 +35,7 @@ pub fn open_root(root: &Path) -> Result<OwnedFd, Errno> {
     }
 }
 
-/// Opens what lies at a relative path beneath a folder: `LOOP` for a link, wherever in the path.
+/// Opens a relative path beneath a folder. A symlink anywhere in the path fails with `LOOP`.
 pub fn open_beneath(
     folder: BorrowedFd<'_>,
     path: &Path,
@@ -52,8 +52,7 @@ pub fn open_beneath(
     }
 }
 
-/// `PERM` is what some filters answer for a call that they do not know. Where it is about the file, the other way
-/// meets it too.
+/// Some seccomp filters return `PERM` for unknown calls. A real permission error recurs in the fallback.
 fn is_unavailable(error: Errno) -> bool {
     matches!(error, Errno::NOSYS | Errno::PERM)
 }
@@ -71,7 +70,7 @@ fn part_by_part(
             Component::Normal(name) => name,
             Component::RootDir | Component::ParentDir | Component::Prefix(_) => return Err(Errno::XDEV),
         };
-        // A handle opens no device and wakes nobody; of a link it is the link itself.
+        // This `O_PATH` open touches no device, wakes no FIFO writer and follows no symlink.
         let next = openat(&at, name, HANDLE, Mode::empty())?;
         if mounts == Mounts::Stay && mount_of(next.as_fd())? != mount_of(at.as_fd())? {
             return Err(Errno::XDEV);
@@ -84,11 +83,11 @@ fn part_by_part(
     if flags.contains(OFlags::PATH) {
         return Ok(at);
     }
-    // Only a folder has a `.`, and it is the one that the handle holds.
+    // Opening `.` reopens the handle's own folder, and fails for other file types.
     openat(&at, ".", flags, Mode::empty())
 }
 
-/// The id of the mount that a handle is on. The device alone does not tell a folder that is mounted a second time.
+/// The mount id of a handle. The device number alone would not reveal a bind mount.
 fn mount_of(handle: BorrowedFd<'_>) -> Result<u64, Errno> {
     let info = std::fs::read_to_string(format!("/proc/self/fdinfo/{}", handle.as_raw_fd()))
         .map_err(|error| Errno::from_io_error(&error).unwrap_or(Errno::IO))?;

@@ -30,19 +30,19 @@ use super::{ActionError, Context, blocking};
 use crate::child::sandbox::Limits;
 use crate::child::yara::{Found, Item, Match, Request};
 
-/// When `max_file_bytes` is not given.
+/// The default for `max_file_bytes`.
 const FILE_BYTES_DEFAULT: u64 = 64 << 20;
 
-/// When `max_matches` is not given.
+/// The default for `max_matches`.
 const MATCHES_DEFAULT: usize = 1000;
 
-/// When `memory_max` is not given.
+/// The default for `memory_max`.
 const MEMORY_BYTES_DEFAULT: u64 = 512 << 20;
 
 /// Below this a child cannot even start.
 const MEMORY_BYTES_MIN: u64 = 32 << 20;
 
-/// When `cpu_seconds_max` is not given.
+/// The default for `cpu_seconds_max`.
 const CPU_SECONDS_DEFAULT: u64 = 600;
 
 /// One file may take this long.
@@ -122,9 +122,9 @@ struct ProcessProblem {
 /// Runs the action.
 ///
 /// # Errors
-/// `invalid_rules` with the place of the first error; `limit_memory`, `limit_cpu` when the rules alone take
-/// more than they may; `incomplete`, with what was found elsewhere, when a root could not be looked at or there was
-/// nothing to scan; `cancelled` at the deadline too.
+/// `invalid_rules` with the position of the first error; `limit_memory` or `limit_cpu` if the rules alone exceed a
+/// limit; `incomplete`, with the partial output, if a root was unreadable or there was nothing to scan; `cancelled`,
+/// also at the deadline.
 pub async fn run(mut context: Context) -> Result<Value, ActionError> {
     let mut parameters: Parameters = parameters::parse(context.parameters.take())?;
     parameters.rules = rules::text(&context, std::mem::take(&mut parameters.rules)).await?;
@@ -139,7 +139,7 @@ pub async fn run(mut context: Context) -> Result<Value, ActionError> {
     let done = tokio::select! {
         done = &mut work => done,
         () = context.cancel.cancelled() => {
-            // The work notices by itself, unless it waits for its child.
+            // The scan cannot check for cancellation while it waits for its child.
             victim.kill();
             work.await
         }
@@ -184,7 +184,7 @@ fn scan(
         parameters.max_matches.unwrap_or(MATCHES_DEFAULT),
         !parameters.processes.is_empty(),
     );
-    // What ends the scan from within the walk.
+    // The error that aborted the walk, if any.
     let mut failure = None;
     let mut hand_over = |queue: &mut Queue<'_>, subject, results: &mut Results| {
         let pushed = queue.push(subject, &mut |subject, verdict| results.take(subject, verdict));
@@ -264,7 +264,7 @@ fn scan(
     Ok((results, unseen))
 }
 
-/// What was found so far, within the limits of an output.
+/// The results so far, within the output limits.
 struct Results {
     files: LongList<FileMatch>,
     files_scanned: u64,
@@ -392,8 +392,7 @@ impl ProcessMatch {
     }
 }
 
-/// The names of this host's own users. A directory service is not asked: it may be gone, and the answer would be
-/// waited for.
+/// The names of local users. Directory services are not queried, because an unreachable one would block.
 struct Owners(BTreeMap<u32, String>);
 
 impl Owners {
@@ -405,11 +404,11 @@ impl Owners {
             let name = fields.next()?.to_owned();
             Some((fields.nth(1)?.parse().ok()?, name))
         };
-        // The first entry of a number counts, as for the C library.
+        // The first entry for a uid wins, as in the C library.
         Owners(users.lines().rev().filter_map(user).collect())
     }
 
-    /// The number where there is no name.
+    /// Returns the user name, or the numeric uid if there is none.
     fn name(&self, uid: u32) -> String {
         self.0.get(&uid).cloned().unwrap_or_else(|| uid.to_string())
     }

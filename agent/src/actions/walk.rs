@@ -1,11 +1,10 @@
 //! Walking a tree with bounded memory, without following anything out of it.
 //!
-//! Depth first, over handles: a folder is opened by its name in its parent's handle, so a folder that a
-//! race replaces by a symbolic link is refused by the kernel, and listed as such. Memory is one open
-//! handle and one buffer of directory entries per level. Other mounts are not entered (their roots are
-//! listed as `other_mount`), nor are folders elsewhere that a symbolic link leads to (`link_outside`): what
-//! lies there is asked for by naming them as roots. Neither is so much as looked at where it lies on another
-//! machine: that one may be gone, as it is for a host that was isolated, and the kernel waits for it.
+//! The walk is depth first and opens each folder relative to its parent's handle. If a race replaces a folder with a
+//! symlink, the kernel refuses it and the walk reports it. Each level costs one handle and one buffer of directory
+//! entries. Other mounts (`other_mount`) and symlinks to outside folders (`link_outside`) are reported but not entered;
+//! name them as roots to search them. Remote ones are not even inspected, because the kernel blocks if the server is
+//! unreachable, as it is from an isolated host.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -29,11 +28,11 @@ const DEPTH_MAX: usize = 128;
 /// A walk ends, truncated, after this many entries.
 const VISITED_MAX: u64 = 20_000_000;
 
-/// So many links to folders elsewhere are listed: one is enough to know that there is more to look at, and
-/// thousands, as in the images of containers, would leave no room for other problems.
+/// The maximum number of `link_outside` reports. One is enough to show that there is more to search. Container images
+/// have thousands, which would crowd out other problems.
 const LINKS_MAX: usize = 20;
 
-/// A regular file that the walk came by.
+/// A regular file found by the walk.
 pub struct Entry<'a> {
     folder: BorrowedFd<'a>,
     name: &'a [u8],
@@ -41,11 +40,11 @@ pub struct Entry<'a> {
     pub relative: &'a [u8],
     /// The whole path.
     pub absolute: &'a [u8],
-    /// Of the entry itself.
+    /// The entry's own metadata.
     pub stat: &'a Stat,
 }
 
-/// What a walk tells its visitor.
+/// An event that a walk passes to its visitor.
 pub enum Step<'a> {
     /// A regular file.
     File(Entry<'a>),
@@ -60,7 +59,7 @@ pub struct Walked {
     pub visited: u64,
     /// The visitor, or the limit on entries, ended it early.
     pub stopped: bool,
-    /// Roots beneath which nothing could be looked at.
+    /// Roots that could not be read at all.
     pub unseen: Unseen,
     /// Links to folders elsewhere that were listed.
     links: usize,
@@ -76,17 +75,17 @@ impl Entry<'_> {
     /// Opens the file for reading.
     ///
     /// # Errors
-    /// A code: by now it may be something else, or nothing.
+    /// A refusal code. The file may have been replaced or removed since it was listed.
     pub fn open(&self) -> Result<RegularFile, Refusal> {
         beneath::open_file_in(self.folder, self.name)
     }
 }
 
-/// Walks each of `roots`, as far as the fence allows, and shows every regular file to `visit`.
-/// What `exclude` matches is left out, folders with all that is in them.
+/// Walks `roots` within the fence and passes every regular file to `visit`. Skips files and whole folders that match
+/// `exclude`.
 ///
 /// # Errors
-/// `cancelled`. Everything else is told to `visit` as a problem.
+/// `cancelled`. All other errors are passed to `visit` as problems.
 pub fn walk(
     fence: &Fence,
     roots: &[impl AsRef<Path>],
@@ -133,8 +132,8 @@ pub fn walk(
     Ok(walked)
 }
 
-/// Whether a symbolic link leads to a folder that the walk of `roots` does not come by. One that leads up, to
-/// a folder around a root, says nothing about where data lies. What lies on another machine counts as a folder.
+/// Whether a symlink points to a folder outside `roots`. Links to an ancestor of a root are ignored, because they do
+/// not indicate where data is. A remote target is assumed to be a folder.
 fn leads_outside(link: &Path, roots: &[PathBuf], remote: &[PathBuf]) -> bool {
     target_of(link, remote).is_some_and(|(target, is_remote)| {
         !roots
@@ -144,7 +143,7 @@ fn leads_outside(link: &Path, roots: &[PathBuf], remote: &[PathBuf]) -> bool {
     })
 }
 
-/// Walks one tree. The inner error: not even its root could be read, which `visit` has been told.
+/// Walks one tree. The inner error means that the root was unreadable; it has already been passed to `visit`.
 fn walk_one(
     fence: &Fence,
     root: &Path,
@@ -170,7 +169,7 @@ fn walk_one(
     }
     let root_len = path.len() + 1;
     let visited_before = walked.visited;
-    // Known beforehand: to look whether a folder is a mount point can be to mount it, and to wait for its server.
+    // Use the mount table: probing a folder could trigger an automount and block on its server.
     let remote = fence.mounts().remote();
     let mounted =
         target_of(root, remote).map_or_else(BTreeMap::new, |(real, _)| fence.mounts().beneath(&real));
@@ -226,7 +225,7 @@ fn walk_one(
             .dir
             .fd()
             .map_err(|error| ActionError::io("reading a folder", &error.into()))?;
-        // Most entries need no look of their own: the folder says what kind they are.
+        // The directory entry has the file type, so most entries need no `stat`.
         let kind = entry.file_type();
         if !matches!(
             kind,
@@ -275,7 +274,7 @@ fn walk_one(
                             walked.links += 1;
                             visit(Step::Problem(&path, "link_outside"))
                         }
-                        // It was something else a moment ago.
+                        // The entry became a folder after it was listed.
                         FileType::Directory => visit(Step::Problem(&path, refusal)),
                         _ => ControlFlow::Continue(()),
                     },
@@ -383,7 +382,7 @@ mod tests {
         assert_eq!(problems.get("/proc"), Some(&"pseudo_filesystem"));
     }
 
-    /// As a share of a machine that is gone: whoever looks at it waits for ever.
+    /// Simulates an unreachable share, on which every access blocks forever.
     #[test]
     fn a_mount_that_never_answers_holds_up_no_walk() {
         if !rustix::process::geteuid().is_root() || !Path::new("/dev/fuse").exists() {
@@ -398,12 +397,12 @@ mod tests {
         symlink("link", root.join("link2")).expect("linked");
         let walked = std::thread::spawn(move || {
             use rustix::thread::UnshareFlags;
-            // The thread's own view of what is mounted: it ends with the thread.
+            // A private mount namespace, which ends with this thread.
             #[expect(deprecated, reason = "no other thread relies on what this one shares no more")]
             rustix::thread::unshare(UnshareFlags::NEWNS | UnshareFlags::FS).expect("a namespace");
             use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_change};
             mount_change("/", MountPropagationFlags::PRIVATE | MountPropagationFlags::REC).expect("private");
-            // Nobody serves this one.
+            // No daemon serves this FUSE mount.
             let fuse = std::fs::File::options()
                 .read(true)
                 .write(true)

@@ -15,7 +15,7 @@ use serde::Serialize;
 use super::output::Listing;
 use super::{ActionError, Context};
 
-/// The answer waits no longer than this for the cluster to take the list.
+/// The timeout for uploading the list.
 const KEPT_WITHIN: Duration = Duration::from_secs(60);
 
 /// A list that becomes evidence when it outgrows the answer.
@@ -36,7 +36,7 @@ struct Whole {
     bytes: u64,
 }
 
-/// A list as an output has it.
+/// A finished list, ready for the output.
 #[derive(Debug)]
 pub struct Listed<T> {
     /// The items that fit the answer.
@@ -110,7 +110,7 @@ impl<T: Serialize> LongList<T> {
     /// `is_incomplete`: the action left something out for another reason than the length of this list.
     ///
     /// # Errors
-    /// `cancelled`. A cluster that does not take the evidence leaves the list cut, and it says so.
+    /// `cancelled`. If the upload fails, the list is marked as truncated instead.
     pub async fn finish(
         self,
         context: &Context,
@@ -143,7 +143,7 @@ impl<T: Serialize> LongList<T> {
 }
 
 impl<T> Listed<T> {
-    /// Whether something is missing that no evidence has either.
+    /// Whether items are missing from both the output and the evidence.
     pub fn is_incomplete(&self) -> bool {
         self.whole
             .as_ref()

@@ -1,9 +1,9 @@
-//! Actions that only look, each in a process of its own.
+//! Runs each read-only action in its own process.
 //!
-//! Whoever looks at a host's files and processes may be held by the kernel for ever: by a network share whose server is
-//! gone, by a disk that died. A process that is held can be left behind; a thread of the agent would keep the agent from
-//! ending, and what it holds (the lock on the journal) from the next one. So the agent looks at nothing itself: it starts
-//! itself again, hands the order over on a socket, and reads lines of JSON. Closing the socket ends the child.
+//! Reading files and processes can block in the kernel forever, for example on an unreachable share or a failed disk. A
+//! stuck process can be abandoned. A stuck thread would stop the agent from exiting and releasing the journal lock for
+//! its successor. The agent therefore starts a copy of itself, sends the request over a socket, and reads lines of
+//! JSON. Closing the socket ends the child.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -44,23 +44,23 @@ const IN_A_CHILD: &[&str] = &[
     "scan.indicators",
 ];
 
-/// Children at the same time, those included that the kernel holds.
+/// The limit on concurrent children, including those stuck in the kernel.
 const CHILDREN_MAX: usize = 24;
 static PLACES: Semaphore = Semaphore::const_new(CHILDREN_MAX);
 
 /// Children that were left behind and have not ended.
 static HELD: AtomicUsize = AtomicUsize::new(0);
-/// The code under which the host's status reports them.
+/// The problem code for stuck children in the host's status.
 const HELD_PROBLEM: &str = "files_do_not_answer";
 
 /// How long a child may take to be gone once it was killed.
 const GONE_WITHIN: Duration = Duration::from_secs(1);
 
-/// All that a child says, at most: an output of 64 KiB, escaped, and what is to be kept.
+/// The limit on a child's total output: an escaped 64 KiB result plus its upload requests.
 const ANSWERS_BYTES_MAX: u64 = 4 << 20;
-/// Of what a dying child says, this much is read.
+/// The limit on standard error read from a failed child.
 const STDERR_BYTES_MAX: u64 = 4 * 1024;
-/// Codes of errors that are known: the catalogue names fewer.
+/// The limit on interned error codes. The catalogue defines fewer.
 const CODES_MAX: usize = 256;
 
 #[derive(Serialize, Deserialize)]
@@ -74,24 +74,24 @@ struct Order {
     evidence_bytes: usize,
 }
 
-/// What a child says, a line each.
+/// A message from the child, one per line.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Message {
     /// The action has ended.
     Ended(Result<Value, Problem>),
-    /// It has just sent a file that is to become evidence. The answer is a line with the receipt.
+    /// The child has sent a file to upload as evidence. The parent replies with a receipt on one line.
     Keep,
 }
 
-/// What comes with a file that is to become evidence.
+/// The metadata sent with a file to upload as evidence.
 #[derive(Serialize, Deserialize)]
 struct Kept {
     path: Vec<u8>,
     size_bytes_max: u64,
 }
 
-/// An action's error on its way.
+/// The serialisable form of an action's error.
 #[derive(Serialize, Deserialize)]
 struct Problem {
     code: String,
@@ -155,7 +155,7 @@ pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
     let mut order = serde_json::to_vec(&order).map_err(|error| broken(error.into()))?;
     order.push(b'\n');
     let (ours, theirs) = UnixStream::pair().map_err(broken)?;
-    // Not by its path: that may have become another version's since this agent started.
+    // Avoid the executable's path: an upgrade may have replaced the file since the agent started.
     let child = Command::new("/proc/self/exe")
         .arg0("cordon-agent-child")
         .args([CHILD_ARGUMENT, ACTION])
@@ -204,7 +204,7 @@ impl RunningChild {
         }
         let mut stdout = BufReader::new(stdout.take(ANSWERS_BYTES_MAX));
         loop {
-            // Not up to the end of its output: a thread of the child that the kernel holds keeps that open.
+            // Do not read to EOF: a child thread stuck in the kernel keeps the pipe open.
             let mut line = Vec::new();
             stdout.read_until(b'\n', &mut line).await?;
             match serde_json::from_slice(&line) {
@@ -227,7 +227,7 @@ impl RunningChild {
         }
         let mut said = Vec::new();
         let mut stderr = stderr.take(STDERR_BYTES_MAX);
-        // What it does not say in time is not waited for.
+        // On a timeout, use the text read so far.
         let _ = tokio::time::timeout(GONE_WITHIN, stderr.read_to_end(&mut said)).await;
         let said = String::from_utf8_lossy(&said);
         let said = said.lines().next().unwrap_or("it said nothing");
@@ -241,7 +241,7 @@ impl Drop for RunningChild {
         let Some((mut child, place)) = self.child.take() else {
             return;
         };
-        // One that has ended needs no signal.
+        // The child may have exited already.
         let _ = child.start_kill();
         let status = self.status.clone();
         tokio::spawn(async move {
@@ -264,7 +264,7 @@ fn report_held(status: &HostStatus, held: usize) {
     status.raise(HELD_PROBLEM, message);
 }
 
-/// The code as a constant. There are few, so that keeping each once costs nothing.
+/// Interns an error code. There are few codes, so leaking each once is cheap.
 fn known(code: String) -> &'static str {
     static KNOWN: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
@@ -279,7 +279,7 @@ fn known(code: String) -> &'static str {
     code
 }
 
-/// The child's side: does what it reads, answers, and ends.
+/// The child's entry point: reads the request, runs the action and writes the result.
 ///
 /// # Errors
 /// It was not started by an agent.
@@ -291,10 +291,10 @@ pub fn main() -> anyhow::Result<()> {
     let mut evidence = vec![0; order.evidence_bytes];
     io::stdin().lock().read_exact(&mut evidence)?;
     let (receipt, receipts) = mpsc::unbounded_channel();
-    // The agent holds the other end as long as it waits. When it is gone, nobody wants the answer.
+    // The agent keeps the socket open while it waits for the result, so exit on EOF.
     std::thread::spawn(move || {
         for line in io::stdin().lock().lines().map_while(Result::ok) {
-            // Nobody waits for it where the action has ended.
+            // The receiver is gone once the action has ended.
             let _ = receipt.send(line);
         }
         std::process::exit(i32::from(super::EXIT_FAILED));
@@ -309,7 +309,7 @@ pub fn main() -> anyhow::Result<()> {
         .build()?;
     let action = order.action.clone();
     let ended = runtime.block_on(actions::run(&action, order.into_context(agent)));
-    // What hangs must not keep the answer back.
+    // A stuck thread must not delay the result.
     runtime.shutdown_background();
     say(&Message::Ended(ended.map_err(Problem::from)))?;
     Ok(())
@@ -383,7 +383,7 @@ impl EvidenceSink for Agent {
     ) -> BoxFuture<'_, Result<Receipt, ActionError>> {
         async move {
             let broken = |error: io::Error| ActionError::io("handing evidence to the agent", &error);
-            // One at a time, so that each receipt is known to be of its file.
+            // Upload one file at a time, so that receipts cannot be mixed up.
             let mut receipts = self.receipts.lock().await;
             let kept = Kept { path, size_bytes_max };
             send_item(&self.socket, &kept, &[&file]).map_err(broken)?;

@@ -1,9 +1,9 @@
-//! What a child gives up before it looks at hostile data.
+//! Confines a child before it reads hostile data.
 //!
-//! In this order: it dies with its parent; limits; all capabilities; all file systems, TCP and signals to
-//! others (Landlock, as far as the kernel has it); and by seccomp everything that opens, connects,
-//! starts, traces or signals, also where there is no Landlock. What remains: its memory, the descriptors
-//! that it is handed, and threads.
+//! In order, the child arranges to die with its parent, sets resource limits and drops all capabilities. Landlock,
+//! where available, then denies file systems, TCP and signals to other processes. Finally seccomp denies the calls that
+//! open, connect, execute, trace or signal, with or without Landlock. The child can still use its memory, the
+//! descriptors that it receives, and threads.
 
 use std::collections::BTreeMap;
 
@@ -19,24 +19,24 @@ use serde::{Deserialize, Serialize};
 /// How much a child may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Limits {
-    /// Of private memory (`RLIMIT_DATA`): reserved address space does not count, what is written does.
+    /// The limit on private memory (`RLIMIT_DATA`). Address space that is only reserved does not count.
     pub memory_bytes_max: u64,
-    /// Of all its threads.
+    /// The limit on CPU time, summed over all threads.
     pub cpu_s_max: u64,
 }
 
-/// What the kernel did not let a child give up, so that it must not work.
+/// A failure to confine the child, which must then do no work.
 #[derive(Debug, thiserror::Error)]
 pub enum SandboxError {
-    /// The work must not start before.
+    /// The process already has more than one thread.
     #[error("the process has {0} threads already; a child is confined before it starts any")]
     Threads(usize),
     /// A call failed.
     #[error("{what}: {source}")]
     Kernel {
-        /// Doing what.
+        /// The operation that failed.
         what: &'static str,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: std::io::Error,
     },
@@ -48,7 +48,7 @@ pub enum SandboxError {
     Seccomp(String),
 }
 
-/// Gives everything up. Whether the kernel has Landlock is told.
+/// Confines this process. Returns whether Landlock is enforced.
 ///
 /// # Errors
 /// The child must end: it is not confined.
@@ -70,7 +70,7 @@ pub fn enter(limits: Limits) -> Result<bool, SandboxError> {
     }
     set_parent_process_death_signal(Some(Signal::KILL)).map_err(kernel("asking to die with the parent"))?;
     limit(Resource::Data, limits.memory_bytes_max, limits.memory_bytes_max)?;
-    // The soft limit names the reason (SIGXCPU); the hard one cannot be outlived.
+    // The soft limit sends SIGXCPU, which identifies the cause. The hard limit guarantees termination.
     limit(Resource::Cpu, limits.cpu_s_max, limits.cpu_s_max + 1)?;
     limit(Resource::Fsize, 0, 0)?;
     limit(Resource::Core, 0, 0)?;
@@ -117,14 +117,14 @@ fn give_up_files() -> Result<bool, SandboxError> {
 fn give_up_calls() -> Result<(), SandboxError> {
     let mut refused: BTreeMap<i64, Vec<SeccompRule>> =
         REFUSED.iter().map(|call| (*call, Vec::new())).collect();
-    // Signals to itself are how a process ends itself.
+    // A process must be able to signal itself in order to abort.
     let others = condition(0, SeccompCmpOp::Ne, u64::from(std::process::id()))?;
     refused.insert(libc::SYS_tgkill, vec![others]);
     // A new thread is fine, a new process is not.
     let process = condition(0, SeccompCmpOp::MaskedEq(libc::CLONE_THREAD as u64), 0)?;
     refused.insert(libc::SYS_clone, vec![process]);
     install(refused, libc::EPERM)?;
-    // Its flags are out of a filter's sight; told that it does not exist, libc uses `clone`.
+    // Seccomp cannot inspect the flags of `clone3`. ENOSYS makes libc fall back to `clone`.
     install(BTreeMap::from([(libc::SYS_clone3, Vec::new())]), libc::ENOSYS)
 }
 
@@ -167,7 +167,7 @@ const REFUSED: &[i64] = &[
     libc::SYS_pivot_root,
     libc::SYS_chroot,
     libc::SYS_memfd_create,
-    // The network, and anybody else.
+    // The network and other processes.
     libc::SYS_socket,
     libc::SYS_socketpair,
     libc::SYS_connect,
@@ -188,7 +188,7 @@ const REFUSED: &[i64] = &[
     libc::SYS_ptrace,
     libc::SYS_process_vm_readv,
     libc::SYS_process_vm_writev,
-    // Programs, namespaces, and the kernel's own machines.
+    // Executing programs, namespaces, and kernel facilities such as BPF and io_uring.
     libc::SYS_execve,
     libc::SYS_execveat,
     libc::SYS_unshare,

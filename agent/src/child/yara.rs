@@ -20,26 +20,26 @@ use yara::{CompileError, Scanner, compile};
 use super::handover::{receive_item, receive_request, receive_text};
 use super::sandbox::{self, Limits};
 
-/// Matching rules told of one item, at most.
+/// The maximum number of matching rules reported per item.
 const MATCHES_PER_ITEM_MAX: usize = 64;
 
-/// Offsets told of one matching rule, at most.
+/// The maximum number of offsets reported per matching rule.
 const STRINGS_PER_MATCH_MAX: usize = 32;
 
-/// Tags told of one rule, at most.
+/// The maximum number of tags reported per rule.
 const TAGS_MAX: usize = 32;
 
-/// A scan gives way to what the host is there for.
+/// Scans run at a lower priority than the host's workload.
 const NICENESS: i32 = 10;
 
-/// What a child is started with. The text of the rules follows.
+/// The first message to a child. The text of the rules follows.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Request {
-    /// Of the child as a whole.
+    /// The resource limits for the whole child.
     pub limits: Limits,
     /// Items that are scanned at once.
     pub threads: usize,
-    /// Of each file this much is looked at.
+    /// The maximum number of bytes scanned per file.
     pub file_bytes_max: u64,
     /// Whether large files are mapped instead of read.
     pub maps_files: bool,
@@ -47,58 +47,58 @@ pub struct Request {
     pub page_bytes: usize,
 }
 
-/// What is scanned next. Its open files come with it.
+/// A file or process to scan. Its descriptors are sent with it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Item {
     /// The path of the file, or of the program that the process runs.
     pub path: Vec<u8>,
     /// The name of the file's owner, or of the user that the process acts as.
     pub owner: String,
-    /// It may take this long.
+    /// The time limit for this item.
     pub timeout_s: u64,
-    /// Of a process: its readable memory, as addresses and lengths. Its files are `/proc/PID/mem` and
-    /// `/proc/PID/pagemap`. None: a file.
+    /// A process's readable regions as address and length, or `None` for a file. A process comes with descriptors for
+    /// `/proc/PID/mem` and `/proc/PID/pagemap`.
     pub memory: Option<Vec<(u64, u64)>>,
 }
 
-/// What a child answers: first to the rules, then to each item.
+/// A reply from the child: one for the rules, then one per item.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Answer {
     /// The rules are compiled.
     Ready {
-        /// How many there are.
+        /// The number of rules.
         rules: usize,
         /// The kernel confines the child's files with Landlock too.
         landlock: bool,
     },
-    /// They are wrong: the first error, with its line and column.
+    /// The rules are invalid. Holds the first error, with its line and column.
     InvalidRules(String),
-    /// There are too many of them.
+    /// The rule set is too large.
     TooManyRules(String),
     /// An item was dealt with.
     Scanned {
-        /// Which, counted from 0.
+        /// The item's index, from 0.
         item: u64,
-        /// What came of it.
+        /// The result of the scan.
         outcome: Outcome,
     },
 }
 
-/// What came of an item.
+/// The result of scanning one item.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// It was looked at.
+    /// The item was scanned.
     Done {
         /// The rules that match.
         matches: Vec<Match>,
-        /// Of a file that has matches, lower-case hex; otherwise empty.
+        /// The file's hash in lower-case hex if it has matches; otherwise empty.
         sha256: String,
-        /// Not all is told.
+        /// Whether some results were omitted.
         truncated: bool,
     },
-    /// It was not looked at to its end: a code.
+    /// The item was not fully scanned. Holds the error code.
     Skipped(String),
 }
 
@@ -120,7 +120,7 @@ pub struct Match {
 pub struct Found {
     /// `$name`.
     pub identifier: String,
-    /// From the start of the file, in bytes; of a process, the address.
+    /// The byte offset in a file, or the address in a process.
     pub offset: u64,
     /// In bytes.
     pub length: u64,
@@ -207,7 +207,7 @@ fn scan_all(
     }
 }
 
-/// What scanning found, within the limits of an answer.
+/// Converts scan results to an outcome within the reply limits.
 fn outcome(
     scanner: &Scanner,
     results: Result<ScanResult<'_>, (ScanError, ScanResult<'_>)>,
@@ -268,7 +268,7 @@ fn say(answer: &Answer) -> anyhow::Result<()> {
         .context("answering")
 }
 
-/// What all threads together may hold of the items' content.
+/// The memory budget for item content, shared by all threads.
 struct Memory {
     bytes_max: u64,
     held: Mutex<u64>,
@@ -290,7 +290,8 @@ impl Memory {
         }
     }
 
-    /// Waits until so much is free. What is larger than all of it waits until it is alone, and may fail.
+    /// Waits until `bytes` are free. A request larger than the budget waits until it is alone; its allocation may then
+    /// fail.
     fn take(&self, bytes: u64) -> Share<'_> {
         let is_full = |held: &mut u64| *held > 0 && *held + bytes > self.bytes_max;
         let mut held = self

@@ -1,14 +1,14 @@
-//! The cluster's time, by which this host judges certificates whatever its own clock says.
+//! Tracks the cluster's time, so that certificates can be validated when the local clock is wrong.
 //!
-//! A host that lost its date refuses every coordinator by its own clock, and nobody can tell it the time before it has
-//! accepted one. So a coordinator's certificate that is not valid *yet* is accepted: the CA has issued it, so its time has
-//! come, and the clock here is behind. One that has expired by the clock here is accepted for [`AHEAD_MAX`] more, for the
-//! clock may be ahead. Against an old stolen certificate stands the *floor*, the latest time that the cluster told this
-//! host: a certificate that ended before it is refused, whatever the clock says, and the floor never goes back.
+//! A host that lost its date would reject every coordinator, yet must accept one to learn the time. A coordinator's
+//! certificate that is not *yet* valid is therefore accepted: the CA has issued it, so the local clock must be behind.
+//! A certificate that has expired by the local clock is accepted for another [`AHEAD_MAX`], because the clock may be
+//! ahead. The *floor* protects against old stolen certificates. It is the latest time received from the cluster and
+//! never decreases. A certificate that expired before the floor is always rejected.
 //!
-//! One coordinator with a wrong clock must not lift the floor above the certificates of all others, which would lock the
-//! host out. A time more than [`ALONE_MAX`] ahead of the clock here lifts the floor only that far, until another
-//! coordinator tells it too.
+//! One coordinator with a wrong clock must not raise the floor past the expiry of the others' certificates, which would
+//! lock the host out. A single coordinator can raise it to at most [`ALONE_MAX`] ahead of the local clock. Raising it
+//! further takes a second coordinator.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -28,7 +28,7 @@ const AHEAD_MAX: Duration = Duration::from_secs(30 * 86_400);
 const ALONE_MAX: Duration = Duration::from_secs(86_400);
 /// The floor is written again when it has risen by this.
 const KEEP_EVERY: Duration = Duration::from_secs(3_600);
-/// What the clock here may be off without a word.
+/// Clock skew up to this value is not reported.
 const TOLERANCE: Duration = Duration::from_secs(300);
 /// The code of the problem.
 const PROBLEM: &str = "clock";
@@ -36,7 +36,7 @@ const PROBLEM: &str = "clock";
 /// The time as this host knows it.
 #[derive(Debug)]
 pub struct ClusterClock {
-    /// None: nothing outlives this process.
+    /// The file that stores the floor, if it is persistent.
     file: Option<PathBuf>,
     known: Mutex<Known>,
 }
@@ -45,17 +45,17 @@ pub struct ClusterClock {
 struct Known {
     floor: SystemTime,
     kept: SystemTime,
-    /// The cluster's time of the newest session, and the time since boot at which it was told.
+    /// The cluster time from the newest session, and the time since boot at which it was received.
     told: Option<(SystemTime, Duration)>,
-    /// What each coordinator told last, as the time at which this host booted.
+    /// Each coordinator's last reported time, expressed as this host's boot time.
     booted_at: BTreeMap<String, SystemTime>,
 }
 
 impl ClusterClock {
-    /// Kept in a folder.
+    /// Creates a clock whose floor persists in `state_dir`.
     pub fn in_folder(state_dir: &Path) -> ClusterClock {
         let file = state_dir.join(FILE);
-        // Without the file, as after an upgrade, no time was told yet.
+        // A missing file, as after an upgrade, means that no time has been received yet.
         let text = std::fs::read_to_string(&file).unwrap_or_default();
         let seconds = text.trim().parse::<u32>().unwrap_or_default();
         let floor = SystemTime::UNIX_EPOCH + Duration::from_secs(u64::from(seconds));
@@ -65,7 +65,7 @@ impl ClusterClock {
         }
     }
 
-    /// Forgotten with this process.
+    /// Creates a clock that persists nothing.
     pub fn in_memory() -> ClusterClock {
         ClusterClock {
             file: None,
@@ -81,7 +81,7 @@ impl ClusterClock {
             .unwrap_or_else(|| SystemTime::now().max(known.floor))
     }
 
-    /// A coordinator told its time.
+    /// Records the time that a coordinator reported.
     pub fn told(&self, coordinator: &str, at_ms: u64, status: &HostStatus) {
         if at_ms == 0 {
             return;
@@ -91,7 +91,7 @@ impl ClusterClock {
         self.check(status);
     }
 
-    /// Lifts the floor, and reports whether the clock here is right. Cheap: for every heartbeat.
+    /// Raises the floor and reports local clock skew. Cheap enough to call on every heartbeat.
     pub fn check(&self, status: &HostStatus) {
         let own = SystemTime::now();
         let mut known = self.lock();
@@ -157,7 +157,7 @@ impl Known {
         }
     }
 
-    /// To the time that two coordinators agree on, or the newest one's within its bound.
+    /// Raises the floor to the time that two coordinators confirm, or to the newest session's time within its bound.
     fn lift(&mut self, own: SystemTime, since_boot: Duration) {
         let mut all: Vec<SystemTime> = self.booted_at.values().map(|at| *at + since_boot).collect();
         all.sort_unstable();
@@ -170,7 +170,7 @@ impl Known {
     }
 }
 
-/// The time by which a coordinator's certificate is judged; outside of its dates, it is refused.
+/// The time at which to validate a coordinator's certificate. A time outside its validity period rejects it.
 fn judge_at(own: SystemTime, floor: SystemTime, not_before: SystemTime, not_after: SystemTime) -> SystemTime {
     if not_after < floor {
         return floor;
@@ -181,7 +181,7 @@ fn judge_at(own: SystemTime, floor: SystemTime, not_before: SystemTime, not_afte
     }
 }
 
-/// How far the clock here is off, in words; None: it is right.
+/// Describes the local clock's skew. Returns `None` if it is within the tolerance.
 fn difference(own: SystemTime, cluster: SystemTime) -> Option<String> {
     let (off, side) = match own.duration_since(cluster) {
         Ok(ahead) => (ahead, "ahead of"),
@@ -197,7 +197,7 @@ fn difference(own: SystemTime, cluster: SystemTime) -> Option<String> {
     Some(format!("{amount} {side}"))
 }
 
-/// Goes on while the host sleeps, and no change of the date moves it.
+/// The time since boot. It includes suspend and is unaffected by changes to the date.
 fn since_boot() -> Duration {
     #[cfg(target_os = "linux")]
     let clock = rustix::time::ClockId::Boottime;
@@ -213,7 +213,7 @@ mod tests {
 
     const DAY: Duration = Duration::from_secs(86_400);
 
-    /// So many days after the day on which it is played.
+    /// The time `n` days after the test's fixed start date.
     fn day(n: i32) -> SystemTime {
         let today = SystemTime::UNIX_EPOCH + 20_000 * DAY;
         match n {

@@ -1,5 +1,5 @@
-//! The coordinators' enrolment listeners: where an identity is renewed that no session takes any more. An isolated host
-//! must reach them.
+//! The coordinators' enrolment listeners. They renew identities that are no longer accepted for sessions, so an
+//! isolated host must be able to reach them.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -10,7 +10,7 @@ use crate::config::check_endpoint;
 
 /// In the state folder, one endpoint a line.
 const FILE: &str = "enrolment-endpoints";
-/// The port of a coordinator's enrolment listener is its agent port and this, as `cordon init` sets them.
+/// The offset from a coordinator's agent port to its enrolment port, as set by `cordon init`.
 const BESIDE_AGENT_PORT: u16 = 2;
 /// Endpoints that are kept.
 const ENDPOINTS_MAX: usize = 64;
@@ -18,19 +18,19 @@ const ENDPOINTS_MAX: usize = 64;
 /// The list as it is known now. Clones share it.
 #[derive(Clone, Debug)]
 pub struct EnrolmentEndpoints {
-    /// None: nothing outlives this process.
+    /// The file that stores the list, if it is persistent.
     file: Option<PathBuf>,
-    /// As coordinators told them; none, where only an earlier version of them did.
+    /// The endpoints received from coordinators. Older coordinators send none.
     told: Arc<Mutex<Vec<String>>>,
     /// Derived from the agent listeners.
     derived: Arc<[String]>,
 }
 
 impl EnrolmentEndpoints {
-    /// Kept in a folder. `coordinators`: host:port of the agent listeners.
+    /// Creates a list that persists in `state_dir`. `coordinators` has the host:port of each agent listener.
     pub fn in_folder(state_dir: &Path, coordinators: &[String]) -> EnrolmentEndpoints {
         let file = state_dir.join(FILE);
-        // Without the file nothing was told yet.
+        // A missing file means that no list has been received yet.
         let text = std::fs::read_to_string(&file).unwrap_or_default();
         let told = text.lines().map(str::to_owned);
         EnrolmentEndpoints {
@@ -40,7 +40,7 @@ impl EnrolmentEndpoints {
         }
     }
 
-    /// Forgotten with this process.
+    /// Creates a list that is not persisted.
     pub fn in_memory(coordinators: &[String]) -> EnrolmentEndpoints {
         EnrolmentEndpoints {
             file: None,
@@ -49,8 +49,8 @@ impl EnrolmentEndpoints {
         }
     }
 
-    /// host:port of each. A coordinator that `agent.toml` names otherwise than the cluster is in it by both names, for this
-    /// host may reach only one of them.
+    /// Returns each listener's host:port. If `agent.toml` and the cluster name a coordinator differently, both names
+    /// are listed, because this host may reach only one of them.
     pub fn list(&self) -> Vec<String> {
         let mut all = self.told.lock().unwrap_or_else(PoisonError::into_inner).clone();
         for endpoint in self.derived.iter() {
@@ -61,7 +61,7 @@ impl EnrolmentEndpoints {
         all
     }
 
-    /// A coordinator told the cluster's list.
+    /// Stores the list received from a coordinator.
     pub fn told(&self, endpoints: Vec<String>) {
         let endpoints = usable(endpoints.into_iter());
         let mut told = self.told.lock().unwrap_or_else(PoisonError::into_inner);

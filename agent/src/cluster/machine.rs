@@ -1,8 +1,8 @@
-//! What tells this machine from a copy of it.
+//! Distinguishes this machine from its clones.
 //!
-//! Each start of the agent draws a *life*. Each session that the cluster has recorded gives a *mark*, which is kept and
-//! shown in the next one: from then on a copy of this machine shows another. A mark counts only once it is on disk, so
-//! that what a restarted agent shows is never older than what it showed before.
+//! Each start of the agent generates a random *life* id. For each session that it records, the cluster issues a *mark*,
+//! which the agent stores and presents in the next session. From then on a clone presents a different mark. A mark is
+//! used only once it is on disk, so a restarted agent never presents an older one than before.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,20 +14,20 @@ use proto::v1;
 const FILE: &str = "session-mark";
 /// Longest mark.
 const MARK_BYTES_MAX: usize = 64;
-/// What the firmware calls this machine: the same after a move to another hypervisor, another for most copies.
+/// The firmware's machine id. It survives a move to another hypervisor and differs for most clones.
 const HARDWARE: &str = "/sys/class/dmi/id/product_uuid";
 
 /// This machine. Clones share it.
 #[derive(Clone, Debug)]
 pub struct Machine {
     life: Arc<str>,
-    /// None: nothing outlives this process.
+    /// The file that stores the mark, if it is persistent.
     file: Option<PathBuf>,
     mark: Arc<Mutex<String>>,
 }
 
 impl Machine {
-    /// With a life of its own, and the mark that an earlier one kept.
+    /// Generates a new life id and loads the stored mark.
     pub fn in_folder(state_dir: &Path) -> Machine {
         let file = state_dir.join(FILE);
         // Without the file no mark was given yet.
@@ -52,7 +52,7 @@ impl Machine {
         }
     }
 
-    /// Forgotten with this process.
+    /// Creates a machine whose mark is not persisted.
     pub fn in_memory() -> Machine {
         Machine {
             life: hex::encode(rand::random::<[u8; 16]>()).into(),
@@ -61,7 +61,7 @@ impl Machine {
         }
     }
 
-    /// As it is shown to coordinators.
+    /// The description sent to coordinators.
     pub fn to_wire(&self) -> v1::Machine {
         v1::Machine {
             life: self.life.to_string(),
@@ -75,7 +75,7 @@ impl Machine {
         }
     }
 
-    /// The cluster has recorded the session, and gives this mark for the next one.
+    /// Stores the mark that the cluster issued for the next session.
     pub fn marked(&self, mark: String) {
         if mark.is_empty() || mark.len() > MARK_BYTES_MAX {
             return;
@@ -83,7 +83,7 @@ impl Machine {
         if let Some(file) = &self.file
             && let Err(error) = files::replace(file, mark.as_bytes(), files::SECRET_MODE)
         {
-            // The one before stays good.
+            // The previous mark remains valid.
             tracing::warn!(%error, "the mark of this session cannot be kept");
             return;
         }

@@ -1,5 +1,5 @@
-//! What this host remembers of its cluster between sessions: its time, where to renew an identity, and the mark that
-//! tells this machine from a copy of it.
+//! Cluster state that this host keeps between sessions: the time, the enrolment endpoints, and the mark that
+//! distinguishes this machine from its clones.
 
 pub mod clock;
 pub mod enrolment;
@@ -12,10 +12,10 @@ use clock::ClusterClock;
 use enrolment::EnrolmentEndpoints;
 use machine::Machine;
 
-/// All of it. Clones share it.
+/// The stored cluster state. Clones share it.
 #[derive(Clone, Debug)]
 pub struct Cluster {
-    /// By which certificates are judged.
+    /// The clock used to validate certificates.
     pub clock: Arc<ClusterClock>,
     /// The coordinators' enrolment listeners.
     pub enrolment: EnrolmentEndpoints,
@@ -33,7 +33,7 @@ impl Cluster {
         }
     }
 
-    /// Forgotten with this process.
+    /// Creates state that is not persisted.
     pub fn in_memory(coordinators: &[String]) -> Cluster {
         Cluster {
             clock: Arc::new(ClusterClock::in_memory()),

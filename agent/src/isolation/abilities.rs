@@ -1,4 +1,4 @@
-//! What this host's firewall can do, without changing it.
+//! Probes the host's firewall without changing it.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -7,7 +7,7 @@ use super::links::Link;
 use super::nft::{Nft, NftError};
 use super::ruleset::{self, Spec};
 
-/// What the firewall can do; errors say what stands in the way.
+/// The firewall's abilities. An error names the obstacle.
 #[derive(Clone, Debug)]
 pub struct Firewall {
     /// The version of `nft`.
@@ -18,7 +18,7 @@ pub struct Firewall {
     pub guard_links: Result<(), String>,
 }
 
-/// Has the kernel check the rules of an isolation, and lets it forget them.
+/// Has the kernel check the isolation rules without applying them.
 pub async fn look() -> Firewall {
     let nft = match Nft::find() {
         Ok(nft) => nft,

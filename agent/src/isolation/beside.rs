@@ -1,4 +1,4 @@
-//! Holding the isolation beside the agent, on a thread of its own: nothing that hangs in the agent holds it up.
+//! Holds the isolation on its own thread, so that a hang elsewhere in the agent cannot block it.
 
 use std::path::Path;
 use std::sync::mpsc::channel;
@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 use super::hold::hold;
 use crate::status::HostStatus;
 
-/// The agent goes on after this time, whether the first look has ended or not.
+/// The longest that startup waits for the first pass.
 const FIRST_LOOK_MAX: Duration = Duration::from_secs(30);
 
 /// An isolation is held as long as this lives.
@@ -18,7 +18,7 @@ pub struct Held {
 }
 
 impl Held {
-    /// Begins, and returns when an isolation that should be in force is.
+    /// Starts the thread and waits for its first pass, which restores any saved isolation.
     pub fn start(state_dir: &Path, status: HostStatus) -> Held {
         let stop = CancellationToken::new();
         let (looked, first_look) = channel();
@@ -28,7 +28,7 @@ impl Held {
                 .enable_all()
                 .build()?;
             runtime.block_on(hold(&state_dir, status, stop_thread, false, move || {
-                // The agent may have gone on.
+                // The agent may have stopped waiting.
                 let _ = looked.send(());
             }));
             Ok(())
@@ -41,7 +41,7 @@ impl Held {
                 }
             });
         match started {
-            // Nobody sends: the thread has said why.
+            // If the thread fails, it logs the error and drops the sender.
             Ok(_) => drop(first_look.recv_timeout(FIRST_LOOK_MAX)),
             Err(error) => tracing::error!(%error, "an isolation of this host cannot be held"),
         }

@@ -1,5 +1,5 @@
-//! Holding an isolation beside the agent, whether that runs or not: until the host is off, and from its next boot on,
-//! before the network comes up. A systemd unit, there only while the host is isolated, runs `cordon-agent hold`.
+//! Holds an isolation independently of the agent: through shutdown, and after a boot before the network comes up. A
+//! systemd unit runs `cordon-agent hold`. The unit exists only while the host is isolated.
 
 use std::ffi::OsStr;
 use std::io::ErrorKind;
@@ -25,7 +25,7 @@ const START_WITHIN: Duration = Duration::from_secs(5);
 /// Init systems other than systemd.
 const OTHER_INITS: [&str; 5] = ["init", "openrc-init", "runit", "s6-svscan", "busybox"];
 
-/// Has the next boot hold the isolation. False: this host boots without systemd.
+/// Installs the unit for the next boot. Returns false if this host boots with another init system.
 pub fn arrange(state_dir: &Path) -> std::io::Result<bool> {
     match init().as_deref() {
         Some("systemd") => {}
@@ -48,7 +48,7 @@ pub fn arrange(state_dir: &Path) -> std::io::Result<bool> {
     Ok(true)
 }
 
-/// Starts the unit: while the host shuts down it outlives the agent, and the service that flushes the firewall then.
+/// Starts the unit. During shutdown it outlives both the agent and the service that flushes the firewall.
 pub async fn start() {
     if init().as_deref() != Some("systemd") || !paths().0.exists() {
         return;
@@ -67,8 +67,7 @@ pub async fn start() {
     tracing::warn!(why, "only the agent holds the isolation until the next boot");
 }
 
-/// The file that starts this program again. The kernel marks the path of one that was replaced while it ran, as by an
-/// upgrade.
+/// The path of this executable, without the ` (deleted)` suffix that the kernel adds after an upgrade replaces it.
 fn on_disk(running: PathBuf) -> std::io::Result<PathBuf> {
     if running.is_file() {
         return Ok(running);
@@ -103,7 +102,8 @@ fn paths() -> (PathBuf, PathBuf) {
     (units.join(UNIT), units.join(WANTED_BY).join(UNIT))
 }
 
-/// The name of process 1. None: the agent is in a network that is not the host's own, which no boot brings back.
+/// The name of process 1. Returns `None` outside the host's network namespace, because a boot restores no other
+/// namespace.
 fn init() -> Option<String> {
     let network = |process: &str| std::fs::read_link(format!("/proc/{process}/ns/net")).ok();
     if network("1")? != network("thread-self")? {
@@ -112,8 +112,8 @@ fn init() -> Option<String> {
     Some(std::fs::read_to_string("/proc/1/comm").ok()?.trim().to_owned())
 }
 
-/// Nothing stops it when the host shuts down, neither a conflict with that nor the unmounting of the state folder: it
-/// ends with the last processes.
+/// The unit file. It neither conflicts with shutdown nor requires the state folder's mount, so the unit runs until the
+/// last processes are killed.
 fn unit(program: &Path, state_dir: &Path) -> String {
     let mounts = mounts(state_dir);
     let (program, state_dir) = (quoted(program), quoted(state_dir));
@@ -133,8 +133,8 @@ fn unit(program: &Path, state_dir: &Path) -> String {
     )
 }
 
-/// The units that would mount this folder or one above it, each with a space behind it: the name is the escaped path
-/// (systemd.unit(5)). Most are not there, which systemd passes over.
+/// The mount unit names for this folder and its ancestors, each followed by a space. A name is the escaped path
+/// (systemd.unit(5)). Most of these units do not exist, and systemd ignores them.
 fn mounts(folder: &Path) -> String {
     let escaped = |folder: &Path| -> String {
         let path = folder.as_os_str().as_bytes().iter().skip(1);
@@ -152,7 +152,7 @@ fn mounts(folder: &Path) -> String {
     folders.map(|folder| escaped(folder) + ".mount ").collect()
 }
 
-/// As systemd.syntax(7) reads it.
+/// Quotes a path according to systemd.syntax(7).
 fn quoted(path: &Path) -> String {
     let text = path.display().to_string();
     let text = text.replace('\\', "\\\\").replace('"', "\\\"");

@@ -1,4 +1,4 @@
-//! Programs that sit on a link without a trace in traffic control (tcx, netkit): bpf(2), `BPF_PROG_QUERY`.
+//! Finds BPF programs that traffic control does not list (tcx, netkit), using `BPF_PROG_QUERY` of bpf(2).
 
 use rustix::io::Errno;
 

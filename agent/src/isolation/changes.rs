@@ -1,4 +1,4 @@
-//! Hearing from the kernel that somebody changed the firewall, or that a link came, went or was renamed.
+//! Kernel notifications of firewall changes and of added, removed or renamed links.
 
 use std::os::fd::OwnedFd;
 
@@ -24,12 +24,12 @@ const NFTA_GEN_PROC_NAME: u16 = 3;
 pub struct Changes {
     firewall: AsyncFd<OwnedFd>,
     links: AsyncFd<OwnedFd>,
-    /// Who changed the firewall last, in words.
+    /// A description of the process that last changed the firewall.
     by: Option<String>,
 }
 
 impl Changes {
-    /// From now on. Needs a tokio runtime.
+    /// Subscribes to changes. Needs a tokio runtime.
     pub fn listen() -> std::io::Result<Self> {
         Ok(Changes {
             firewall: register(open(Some(protocol::NETFILTER), FIREWALL)?)?,
@@ -38,7 +38,7 @@ impl Changes {
         })
     }
 
-    /// Waits for a change. Many at once are one.
+    /// Waits for a change. Pending notifications are coalesced.
     pub async fn next(&mut self) -> std::io::Result<()> {
         tokio::select! {
             ready = self.firewall.readable() => {
@@ -57,9 +57,9 @@ impl Changes {
         Ok(())
     }
 
-    /// Who changed the firewall last, since this was asked before.
+    /// Returns the process that last changed the firewall, if any did since the previous call.
     pub fn by(&mut self) -> Option<String> {
-        // What has come meanwhile is still in the socket.
+        // Newer notifications may still be in the socket.
         if let Ok(Some(by)) = drain(self.firewall.get_ref()) {
             self.by = Some(by);
         }
@@ -73,7 +73,7 @@ fn register(socket: OwnedFd) -> std::io::Result<AsyncFd<OwnedFd>> {
     Ok(unsafe { AsyncFd::register(socket) }?)
 }
 
-/// Reads everything that waits. Gives who made the last change of the firewall.
+/// Reads all pending notifications. Returns the process that last changed the firewall.
 fn drain(socket: &OwnedFd) -> std::io::Result<Option<String>> {
     let mut by = None;
     let mut buffer = vec![0u8; 64 * 1024];
@@ -88,7 +88,7 @@ fn drain(socket: &OwnedFd) -> std::io::Result<Option<String>> {
                     .next_back()
                     .or(by);
             }
-            // More came than the socket holds: that there was something is enough.
+            // An overflow is harmless: it is enough to know that something changed.
             Err(Errno::NOBUFS | Errno::INTR) => {}
             Err(Errno::AGAIN) => return Ok(by),
             Err(error) => return Err(error.into()),

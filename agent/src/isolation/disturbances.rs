@@ -1,4 +1,4 @@
-//! What others did to the rules of an isolation: how often, and what the cluster hears of it.
+//! Counts outside changes to the isolation rules and reports them to the cluster.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -8,39 +8,39 @@ use tokio::time::Instant;
 use super::state::Saved;
 use crate::status::HostStatus;
 
-/// Changes that come together are looked at together.
+/// The delay that coalesces a burst of changes.
 const SETTLE: Duration = Duration::from_millis(20);
 
-/// Somebody who removes the rules in a loop is answered this late at most: the rules are to be back within two
-/// seconds, and the host has other work.
+/// The maximum backoff when a process removes the rules in a loop. It limits the load on the host while still restoring
+/// the rules within two seconds.
 const SETTLE_MAX: Duration = Duration::from_millis(800);
 
-/// Disturbances within this time make the next answer slower.
+/// Disturbances within this window increase the backoff.
 const RECENT: Duration = Duration::from_secs(10);
 
 /// A disturbance is reported for this long.
 const REPORTED_FOR: Duration = Duration::from_secs(3_600);
 
-/// Of those, this many are counted.
+/// The maximum number of disturbances counted.
 const COUNTED_MAX: usize = 100;
 
-/// The code of what is reported.
+/// The problem code in the host's status.
 pub const DISTURBED: &str = "isolation_disturbed";
 
 /// Disturbances of one isolation.
 #[derive(Default)]
 pub struct Disturbances {
     times: VecDeque<Instant>,
-    /// Those of the record at the last look; None: there was no look yet.
+    /// The saved disturbances as of the last pass, or `None` before the first pass.
     known: Option<Vec<String>>,
 }
 
 impl Disturbances {
-    /// Reports what is new in the record. An agent and the unit that holds the isolation from boot on both watch, and
-    /// either may have put the rules back. `just_now`: this holder has.
+    /// Reports new disturbances in the saved record. Either the agent or the boot unit may have restored the rules.
+    /// `just_now` means that this holder did.
     pub fn report(&mut self, status: &HostStatus, saved: &Saved, just_now: bool, was_covered: bool) {
         let known = self.known.replace(saved.disturbances.clone());
-        // What was there before the first look is no news.
+        // Disturbances from before the first pass are not new.
         let is_new = |known: Vec<String>| saved.disturbances.iter().any(|one| !known.contains(one));
         if let Some(last) = saved.disturbances.last()
             && (known.is_some_and(is_new) || just_now)
@@ -52,7 +52,7 @@ impl Disturbances {
         }
     }
 
-    /// There is no isolation, so the next one begins without any.
+    /// Resets the history while the host is not isolated.
     pub fn forget(&mut self, status: &HostStatus) {
         self.times.clear();
         self.known = Some(Vec::new());
@@ -88,7 +88,7 @@ impl Disturbances {
         format!("This host's firewall was changed by {last}. The isolation's rules are back; {meanwhile}")
     }
 
-    /// How many there were lately.
+    /// The number of recent disturbances.
     fn recent(&self) -> usize {
         self.times.iter().filter(|then| then.elapsed() < RECENT).count()
     }

@@ -42,7 +42,7 @@ impl Document {
         Document { commands }
     }
 
-    /// How many objects are there when it was carried out.
+    /// The number of objects that exist after the document is applied.
     pub fn objects(&self) -> usize {
         let count = |verb| {
             let commands = self.commands.iter();
@@ -67,7 +67,7 @@ pub fn removal(with_links: bool) -> Document {
     }
 }
 
-/// Builds the commands that put one of our tables in place of what it was.
+/// Builds the commands that replace one of our tables.
 pub struct Builder {
     family: &'static str,
     commands: Vec<String>,
@@ -84,7 +84,7 @@ impl Builder {
         }
     }
 
-    /// All that was built, and what `other` built, as one transaction.
+    /// Combines this builder's commands and those of `other` into one transaction.
     pub fn finish(mut self, other: Option<Builder>) -> Document {
         self.commands
             .extend(other.into_iter().flat_map(|other| other.commands));
@@ -93,14 +93,14 @@ impl Builder {
         }
     }
 
-    /// A set of what `kind` names.
+    /// Adds a set with elements of type `kind`.
     pub fn set(&mut self, name: &str, kind: &str, elements: &[String]) {
         self.add_set(name, &format!("type {kind};"), elements);
     }
 
     /// The set whose elements the kernel drops when the isolation is over.
     pub fn lease(&mut self, kind: &str, keys: &[&str], lease_s: u64) {
-        // In two units: nft reads eight digits of each at most.
+        // Split into days and seconds, because nft parses at most eight digits per unit.
         let (days, rest) = (lease_s / DAY_S, lease_s % DAY_S);
         let elements: Vec<String> = keys
             .iter()

@@ -1,5 +1,5 @@
-//! The guard of the links: it judges frames that never pass the rules for the host's own packets, whatever
-//! made them: raw sockets, macvlan and its children, bridges, virtual machines. Pure: no IO.
+//! The link guard filters frames that bypass the host's IP rules: those of raw sockets, macvlan and its children,
+//! bridges and virtual machines. Pure: no IO.
 
 use std::collections::BTreeSet;
 
@@ -12,10 +12,10 @@ const ARP_FRAME_BYTES: u16 = 42;
 /// Ethernet's header, and the longest message of a spanning tree with its padding.
 const SPANNING_TREE_BYTES_MAX: u16 = 60;
 
-/// Frames a second of ARP, and of spanning trees. More would be a way out.
+/// The rate limit for ARP and spanning tree frames. A higher rate would allow exfiltration.
 const PER_SECOND_MAX: u32 = 50;
 
-/// What an 802.1X port, or an access point, is opened with (EAPOL).
+/// EAPOL, which authenticates the host to an 802.1X port or an access point.
 const EAPOL: LinkControl = LinkControl {
     protocol: "0x888e",
     addresses: "{ 01:80:c2:00:00:03, 01:80:c2:00:00:0e }",
@@ -24,9 +24,9 @@ const EAPOL: LinkControl = LinkControl {
     per_second: 10,
 };
 
-/// What a host and the switch at the other end of its cable say to each other. Bridges keep it to themselves, unless
-/// they were told otherwise (Linux: `group_fwd_mask`). 01:80:c2:00:00:00 is not among the addresses: a Linux bridge
-/// without spanning tree, its default, passes on what is sent there.
+/// A control protocol between a host and its switch. Bridges do not forward these frames unless configured to (Linux:
+/// `group_fwd_mask`). The address 01:80:c2:00:00:00 is excluded, because a Linux bridge forwards it when spanning tree
+/// is off, which is the default.
 struct LinkControl {
     protocol: &'static str,
     addresses: &'static str,
@@ -36,7 +36,7 @@ struct LinkControl {
 }
 
 const LINK_CONTROL: [LinkControl; 3] = [
-    // Link aggregation (LACP), and what else IEEE calls slow protocols, with the length that it gives them.
+    // LACP and the other IEEE slow protocols, limited to their standard length.
     LinkControl {
         protocol: "0x8809",
         addresses: "01:80:c2:00:00:02",
@@ -86,8 +86,8 @@ pub fn guard(spec: &Spec, lease_s: u64) -> Option<Builder> {
             let of_link = format!("{short}{}", link.index);
             builder.base_chain(&of_link, hook, Some(&link.name));
             if link.wireless {
-                // An access point is spoken to by its own address; without an answer to its next key it
-                // sends the host away.
+                // EAPOL goes to the access point's own address. The access point disconnects a host that does not
+                // answer a rekey.
                 let keys = format!("meta protocol {}", EAPOL.protocol);
                 let few = few(direction, EAPOL.bytes_max, EAPOL.per_second);
                 builder.rule(&of_link, &format!("{keys} {few} accept"));
@@ -107,14 +107,14 @@ fn accept_link_control(builder: &mut Builder, chain: &str, direction: Direction)
         let few = few(direction, control.bytes_max, control.per_second);
         builder.rule(chain, &format!("{to_switch} {few} accept"));
     }
-    // A host that is a bridge itself would close loops without it. It has no protocol number but a length, and says
-    // what it is behind it (LLC: 42 42 03).
+    // A bridging host needs spanning tree to avoid loops. These frames have a length instead of an EtherType, and are
+    // identified by their LLC header (42 42 03).
     let spanning_tree = "ether daddr 01:80:c2:00:00:00 ether type <= 1500 @ll,112,24 0x424203";
     let few = few(direction, SPANNING_TREE_BYTES_MAX, PER_SECOND_MAX);
     builder.rule(chain, &format!("{spanning_tree} {few} accept"));
 }
 
-/// Questions and answers about IPv4 addresses, without anything behind them.
+/// Accepts ARP. Outgoing frames must be IPv4 requests or replies without trailing data.
 fn accept_arp(builder: &mut Builder, chain: &str, direction: Direction) {
     match direction {
         Direction::In => builder.rule(chain, "meta protocol arp accept"),
@@ -129,8 +129,8 @@ fn accept_arp(builder: &mut Builder, chain: &str, direction: Direction) {
     }
 }
 
-/// Packets from the coordinators that were cut into pieces on their way are not whole again here: only the first
-/// piece has ports.
+/// Accepts IPv4 fragments from coordinators and resolvers. This hook runs before reassembly, and only the first
+/// fragment has ports.
 fn accept_fragments(builder: &mut Builder, chain: &str, spec: &Spec) {
     let known = spec.coordinators.iter().map(|address| address.ip());
     let known = known.chain(spec.resolvers.iter().copied());
@@ -143,7 +143,7 @@ fn accept_fragments(builder: &mut Builder, chain: &str, spec: &Spec) {
     builder.rule(chain, &format!("{from_known} ip frag-off & 0x1fff != 0 accept"));
 }
 
-/// Too little to carry anything else out.
+/// Rate and size limits that keep these frames from being used for exfiltration.
 fn few(direction: Direction, bytes_max: u16, per_second: u32) -> String {
     match direction {
         Direction::In => limit(per_second),

@@ -1,8 +1,7 @@
-//! Holding an isolation until it is released or its time is over, against everybody else: a firewall that is
-//! reloaded, a reboot, a link that appears.
+//! Keeps an isolation in force until it is released or expires, despite firewall reloads, reboots and new links.
 //!
-//! One pass ([`Holder::look`]) compares what should be with what is and puts right what differs. It runs when the
-//! agent starts, when the kernel tells of a change, and every few seconds; each pass is enough on its own.
+//! One pass ([`Holder::look`]) reconciles the firewall with the saved state. It runs at startup, on kernel
+//! notifications, and every few seconds. Each pass is sufficient on its own.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -24,45 +23,45 @@ use super::{boot, put_and_list, remove};
 use crate::actions::ActionError;
 use crate::status::{HostStatus, Isolation};
 
-/// A look without any event.
+/// The interval between passes when no event arrives.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 
-/// After a failure.
+/// The delay after a failed pass.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
-/// So often the rules are put back at once for somebody who removes them faster than they are copied.
+/// The limit on immediate retries when a process removes the rules faster than they can be copied.
 const COPY_TRIES_MAX: u32 = 20;
 
-/// After so many of these tries the cluster is told.
+/// The problem is reported to the cluster after this many failed tries.
 const TOLD_AFTER: u32 = 3;
 
-/// What is left of the lease is written down this often, for the next boot.
+/// The interval for saving the remaining lease time, which the next boot needs.
 const NOTE_EVERY: Duration = Duration::from_secs(60);
 
-/// The kernel may end a lease this much earlier than the agent counts: that is the end, and nobody's deed.
+/// The kernel may expire a lease this much earlier than the agent expects. That does not count as tampering.
 const ENDING: Duration = Duration::from_secs(2);
 
-/// The codes of what is reported.
+/// The problem codes in the host's status.
 const NOT_HELD: &str = "isolation_not_held";
 const BYPASSED: &str = "isolation_bypassed";
 
-/// What a look found.
+/// The result of one pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Restored {
     /// No isolation is to be held.
     Nothing,
-    /// It is in force as it was.
+    /// The isolation is in force and unchanged.
     Kept,
-    /// It was put back, for the rest of its time.
+    /// The isolation was restored for its remaining time.
     PutBack,
-    /// Its time is over; its traces were removed.
+    /// The isolation has expired and was cleaned up.
     Ended,
 }
 
-/// Brings the firewall to what the agent remembers of it, once.
+/// Reconciles the firewall with the saved state once.
 ///
 /// # Errors
-/// As nft's, and `io` for the agent's memory.
+/// The errors of nft, or `io` if the saved state cannot be read or written.
 pub async fn restore(state_dir: &Path) -> Result<Restored, ActionError> {
     let mut holder = Holder::new(state_dir, HostStatus::default());
     let found = holder.look(None).await;
@@ -70,8 +69,8 @@ pub async fn restore(state_dir: &Path) -> Result<Restored, ActionError> {
     found
 }
 
-/// Holds the isolation of this host, if there is one, until `stop`; with `until_ended` only as long as there is one.
-/// Calls `looked` after the first look.
+/// Holds this host's isolation, if any, until `stop`. With `until_ended`, also returns once the host is not isolated.
+/// Calls `looked` after the first pass.
 pub async fn hold(
     state_dir: &Path,
     status: HostStatus,
@@ -126,12 +125,12 @@ async fn next(changes: &mut Option<Changes>) -> std::io::Result<()> {
 struct Holder {
     state_dir: PathBuf,
     status: HostStatus,
-    /// What the record was on when it was seen last.
+    /// The device of the state folder when the record was last seen.
     disk: Option<u64>,
     owned: Owned,
     /// When the isolation ends, as seen last.
     ends: Option<Instant>,
-    /// When something else is to be let through, as seen last.
+    /// When the allowed traffic next changes, as of the last pass.
     changes: Option<Instant>,
     disturbances: Disturbances,
 }
@@ -149,7 +148,7 @@ impl Holder {
         }
     }
 
-    /// Compares and puts right. `by`: who changed the firewall last.
+    /// Runs one reconciliation pass. `by` is the process that last changed the firewall.
     async fn look(&mut self, by: Option<String>) -> Result<Restored, ActionError> {
         let load = || {
             Saved::load(&self.state_dir)
@@ -159,7 +158,7 @@ impl Holder {
         if load()?.is_some() {
             self.disk = disk;
         } else if disk != self.disk && self.ends.is_some_and(|ends| ends > Instant::now()) {
-            // It was unmounted, not forgotten: the host shuts down, and is isolated to the last.
+            // The state folder was unmounted during shutdown. The host must stay isolated until it is off.
             return Ok(Restored::Kept);
         }
         let (_lock, saved) = loop {
@@ -170,7 +169,7 @@ impl Holder {
             };
             let saved = load()?;
             if saved.as_ref().is_none_or(|saved| !saved.confirmed) {
-                // Whoever changes or lifts the isolation has the lock and waits for this.
+                // A task that changes or lifts the isolation holds the lock and waits for the owned tables to go.
                 self.owned.give_up().await;
             }
             match (lock, saved) {
@@ -252,7 +251,7 @@ impl Holder {
             saved.disturbed(format!("{by}: {what}"));
         }
         saved.note_time().map_err(|error| not_remembered(&error))?;
-        // The rules are in force whether they are remembered or not.
+        // Enforce the rules even if saving fails.
         let remembered = saved.save(&self.state_dir);
         for failed in 1..=COPY_TRIES_MAX {
             if self.owned.copy(nft, &self.state_dir, &saved.spec, left).await {
@@ -276,7 +275,7 @@ impl Holder {
         Ok(Restored::PutBack)
     }
 
-    /// The time is over.
+    /// Cleans up an expired isolation.
     async fn end(&mut self, nft: &Nft) -> Result<Restored, ActionError> {
         self.owned.give_up().await;
         remove(nft).await?;
@@ -306,10 +305,10 @@ impl Holder {
         self.status.clear(NOT_HELD);
     }
 
-    /// Somebody removes the rules faster than they are put back.
+    /// Reports that a process removes the rules faster than they are restored.
     fn is_overrun(&self) {
         self.status.set_isolation(None);
-        // That one says that the rules are back.
+        // That problem's message would claim that the rules are restored.
         self.status.clear(DISTURBED);
         self.status.raise(
             NOT_HELD,
@@ -323,7 +322,7 @@ impl Holder {
         let found = match programs() {
             _ if are_accepted => Vec::new(),
             Ok(found) => found,
-            // What was seen last still counts.
+            // Keep the previous status.
             Err(error) => return tracing::debug!(%error, "programs on links are not looked for"),
         };
         if found.is_empty() {
@@ -349,7 +348,7 @@ impl Holder {
     }
 
     fn next_look(&self) -> Duration {
-        // Soon after, so that what is in force and reported is true.
+        // Wake just after each deadline, to keep the rules and the status current.
         let soon_after = |then| until(then) + Duration::from_millis(10);
         let next = [self.ends, self.changes]
             .into_iter()
@@ -360,7 +359,7 @@ impl Holder {
     }
 }
 
-/// Tells the cluster what is in force.
+/// Publishes the current isolation in the host's status.
 pub fn report(status: &HostStatus, saved: &Saved, left: Duration) {
     status.set_isolation(Some(Isolation {
         until: std::time::Instant::now() + left,

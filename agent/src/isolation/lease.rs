@@ -1,32 +1,32 @@
-//! How long an isolation still lasts: by time that passed, never by the wall clock, which may be wrong by years.
+//! The remaining time of an isolation. It uses elapsed time, because the wall clock may be wrong by years.
 
 use std::time::Duration;
 
 use rustix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
 
-/// The kernel counts a lease too, without the time asleep. At more than this between the two it is set anew.
+/// The kernel's lease timer excludes suspend. It is reset when it differs from ours by more than this.
 pub const DRIFT: Duration = Duration::from_secs(5);
 
-/// The rest of an isolation's time, written down now and then. What passes while the host is off does not count:
-/// nothing on it could say how long that was.
+/// The remaining time of an isolation, saved periodically. Time while the host is off does not count, because the host
+/// cannot measure it reliably.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lease {
-    /// The boot that `ends_ms` is of.
+    /// The boot that `ends_ms` refers to.
     boot_id: String,
     /// Milliseconds since that boot, time asleep included.
     ends_ms: u64,
-    /// When this was written: for a later boot.
+    /// The time remaining when this was written, for use after a reboot.
     left_ms: u64,
 }
 
 impl Lease {
-    /// From now on, for this long.
+    /// Creates a lease that ends after `left`.
     pub fn new(left: Duration) -> std::io::Result<Self> {
         Ok(Lease::of_boot(boot_id()?, left))
     }
 
-    /// Of another boot, or of this one, with so much left now.
+    /// Creates a lease for the given boot, with `left` remaining.
     pub fn of_boot(boot_id: String, left: Duration) -> Self {
         Lease {
             boot_id,
@@ -35,10 +35,10 @@ impl Lease {
         }
     }
 
-    /// What is left.
+    /// The remaining time.
     pub fn left(&self) -> Duration {
         let left_ms = if self.is_of_this_boot() {
-            // Never more than it was, whatever is in the file.
+            // Never exceed the saved remainder, even if `ends_ms` is wrong.
             self.ends_ms.saturating_sub(since_boot_ms()).min(self.left_ms)
         } else {
             self.left_ms
@@ -51,7 +51,7 @@ impl Lease {
         Duration::from_millis(self.left_ms).saturating_sub(self.left())
     }
 
-    /// Firewall rules do not survive a reboot.
+    /// Whether the lease was written during this boot. Firewall rules do not survive a reboot.
     pub fn is_of_this_boot(&self) -> bool {
         boot_id().is_ok_and(|boot_id| boot_id == self.boot_id)
     }

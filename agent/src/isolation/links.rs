@@ -22,7 +22,7 @@ const IFLA_XDP: u16 = 43;
 const IFLA_XDP_ATTACHED: u16 = 2;
 const TCA_KIND: u16 = 1;
 const TCA_OPTIONS: u16 = 2;
-/// What the filters of a link's incoming packets are beneath, of `clsact` and of `ingress`.
+/// The parent handle of ingress filters, for both the `clsact` and `ingress` qdiscs.
 const INGRESS: u32 = 0xffff_fff2;
 
 /// A link other than loopback.
@@ -32,7 +32,7 @@ pub struct Link {
     pub index: u32,
     /// Its name now.
     pub name: String,
-    /// To an access point.
+    /// Whether this is a wireless link.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wireless: bool,
 }
@@ -53,9 +53,9 @@ pub fn links() -> Result<BTreeSet<Link>, ActionError> {
     Ok(links.into_iter().map(|(link, _)| link).collect())
 }
 
-/// Programs that may redirect packets before the firewall sees them, as `LINK: KIND`. What leaves through the host's
-/// own stack is judged in any case; what others send through this host (pods, containers, virtual machines) is not,
-/// where such a program carries it on.
+/// Lists programs that may redirect packets before the firewall sees them, as `LINK: KIND`. Traffic from the host's own
+/// stack is always filtered. Such a program can let traffic from pods, containers and virtual machines bypass the
+/// rules.
 ///
 /// # Errors
 /// `io`: nothing was found, and not everything could be looked at.

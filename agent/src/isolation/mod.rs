@@ -1,16 +1,16 @@
-//! Cutting a host off the network, and letting it back.
+//! Isolates a host from the network, and releases it.
 //!
-//! What holds, whatever fails:
-//! - **Atomic.** All rules come in one transaction, and go in one ([`ruleset`]).
-//! - **Nobody is stranded.** The kernel itself ends the isolation when its lease is over. At first that is
-//!   only `confirm_within`; the whole `ttl` is set when a *new* connection to a coordinator has succeeded
-//!   through the rules, and they are taken back at once when it has not.
-//! - **Held.** Whoever removes the rules, and whatever happens to the links, they are put back until the host is
-//!   released or the time is over ([`mod@hold`]).
-//! - **Survives the agent and the boot.** The rules are the kernel's; what was set is in the agent's state folder
-//!   ([`state`]), written before it is set, and is in force again before the network is ([`boot`]).
-//! - **Time that passed counts**, not what the clock says ([`lease`]).
-//! - **Nobody else's rules are touched**, and edits of ours by somebody else are told at the release.
+//! These guarantees hold under any failure:
+//! - **Atomic.** One transaction adds all rules, and one removes them ([`ruleset`]).
+//! - **No host is stranded.** The kernel ends the isolation when its lease expires. The first lease lasts only
+//!   `confirm_within`. It is extended to `ttl` once a *new* connection to a coordinator succeeds through the rules.
+//!   Otherwise the rules are rolled back at once.
+//! - **Held.** If the rules are removed or the links change, the rules are restored, until release or expiry
+//!   ([`mod@hold`]).
+//! - **Survives restarts and reboots.** The rules live in the kernel. They are saved in the state folder before they
+//!   are applied ([`state`]), and restored at boot before the network comes up ([`boot`]).
+//! - **Elapsed time counts**, not the wall clock ([`lease`]).
+//! - **Other rules are never touched.** Outside edits to our rules are reported at release.
 //!
 //! Deliberately absent: names in rules (addresses are resolved before), and connection tracking.
 
@@ -61,28 +61,28 @@ const CONFIRM_WITHIN_MIN: Duration = Duration::from_secs(2);
 /// Between two attempts to confirm.
 const RETRY_AFTER: Duration = Duration::from_millis(250);
 
-/// What removes the rules of a new isolation must be answered within this time.
+/// The deadline for a new isolation to become stable if a process keeps removing its rules.
 const HELD_WITHIN: Duration = Duration::from_secs(5);
 
-/// Rules that are there at so many looks are left alone.
+/// The rules count as stable after this many consecutive checks find them intact.
 const LOOKS_UNDISTURBED: u32 = 4;
 
-/// Between two of those looks.
+/// The interval between those checks.
 const LOOK_AGAIN: Duration = Duration::from_millis(30);
 
-/// Links may come and go while the rules are made for them.
+/// The retry limit. Links can appear and disappear while their rules are built.
 const ATTEMPTS_MAX: usize = 5;
 
-/// An isolation that is asked for.
+/// A request to isolate the host.
 #[derive(Clone, Debug)]
 pub struct Order {
     /// The run that asks for it.
     pub run_id: String,
     /// The host's resolvers stay reachable.
     pub dns: bool,
-    /// What stays reachable besides.
+    /// Additional peers that stay reachable.
     pub peers: BTreeSet<Peer>,
-    /// What programs on the host's links carry past the firewall is accepted.
+    /// Isolate even if programs on the host's links may carry packets past the firewall.
     pub programs: bool,
     /// How long it lasts.
     pub ttl: Duration,
@@ -97,24 +97,24 @@ pub struct Isolated {
     pub isolated: bool,
     /// Milliseconds since 1970; 0 when it is not in force.
     pub lease_until_ms: u64,
-    /// What stays reachable, in words.
+    /// Descriptions of the destinations that stay reachable.
     pub allowed: Vec<String>,
     /// TCP connections that were live and are not any more.
     pub connections_cut: u64,
-    /// Of the rules.
+    /// The hash of the rules.
     pub ruleset_sha256: String,
-    /// Codes of what is less than it could be.
+    /// Warning codes, such as for protection that this host lacks.
     pub warnings: Vec<&'static str>,
 }
 
 /// A release that was carried out.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Released {
-    /// Nothing of ours judges packets any more.
+    /// Whether all our rules are removed.
     pub released: bool,
     /// The lease was still running.
     pub was_isolated: bool,
-    /// What somebody else changed in our tables.
+    /// Outside changes to our tables.
     pub foreign_edits: Vec<String>,
     /// The runs that keep the host isolated, the newest first.
     pub isolated_by: Vec<String>,
@@ -137,7 +137,7 @@ pub async fn isolate(
         }
     }
     let mut coordinators = surroundings::resolve(&environment.coordinators, &environment.addresses).await?;
-    // Where an expired certificate is renewed. Without an address for it the host is still isolated.
+    // The enrolment listeners renew expired certificates. Isolate the host even if they cannot be resolved.
     match surroundings::resolve(&environment.enrolment.list(), &environment.addresses).await {
         Ok(enrolment) => coordinators.extend(enrolment),
         Err(error) => tracing::warn!(%error, "no enrolment listener stays reachable"),
@@ -166,7 +166,7 @@ pub async fn isolate(
     warnings.extend(narrow_to_kernel(&nft, &mut spec).await?);
 
     let before = observe(&nft).await?;
-    // What cannot be read must not keep a host from being isolated; it is replaced below.
+    // An unreadable record must not prevent isolation. It is replaced below.
     let saved = Saved::load(state_dir).unwrap_or_default();
     let previous = saved
         .and_then(Saved::into_held)
@@ -197,12 +197,12 @@ pub async fn isolate(
     remember(state_dir, Saved::trial(spec.clone(), trial, previous.clone()))?;
     let tried = async {
         put_in_place(&nft, &mut spec, trial).await?;
-        // Until then the rules from before judge packets as well.
+        // The owned copy of the previous rules filters packets until it is gone.
         owned::gone(&nft).await?;
         // The kernel would end a first trial at its deadline: a success after that would prove nothing.
         let margin = (confirm_within / 4).min(Duration::from_secs(1));
         confirm(environment, started + confirm_within - margin, cancel).await?;
-        // Before the lease is: a crash between the two must not leave an isolation that nobody holds.
+        // Save before extending the lease, so that a crash in between cannot leave an isolation without a holder.
         remember(state_dir, held(&spec))?;
         put_and_list(&nft, &mut spec, lasts()).await
     };
@@ -249,7 +249,7 @@ pub async fn isolate(
             0
         }
     };
-    // What holds the isolation from now on needs the lock.
+    // The holder needs the lock from here on.
     drop(lock);
     boot::start().await;
     wait_until_held(&nft, &spec).await?;
@@ -263,8 +263,8 @@ pub async fn isolate(
     })
 }
 
-/// Lets this host back: removes our tables, and nothing else. `undone_run`: only what this run ordered is taken back, and
-/// the host stays isolated while other runs want it.
+/// Releases this host by removing only our tables. With `undone_run`, withdraws only that run's order; the host stays
+/// isolated while other runs require it.
 ///
 /// # Errors
 /// `denied`, `refused`, `timeout`, `io`: the isolation is still in force, and ends with its lease.
@@ -292,7 +292,7 @@ pub async fn release(environment: &Environment, undone_run: Option<&str>) -> Res
     let mut edits = Vec::new();
     if let Some(saved) = &saved {
         edits.clone_from(&saved.disturbances);
-        // A reboot takes the tables away, and that is nobody's edit.
+        // Tables lost in a reboot do not count as an outside edit.
         if !saved.baseline.is_empty() && (now.present || saved.lease.is_of_this_boot()) {
             edits.extend(foreign_edits(&saved.baseline, &now, &links::links()?));
         }
@@ -340,7 +340,7 @@ pub async fn release(environment: &Environment, undone_run: Option<&str>) -> Res
     })
 }
 
-/// Waits until nobody undoes the isolation any more: the rules have a copy that only the agent can change, or stay.
+/// Waits until the isolation is stable: either an owned copy exists, or the rules stay intact over several checks.
 async fn wait_until_held(nft: &Nft, spec: &Spec) -> Result<(), ActionError> {
     let objects = ruleset::isolation(spec, 1).objects();
     let deadline = Instant::now() + HELD_WITHIN;
@@ -406,7 +406,7 @@ async fn check(mut spec: Spec, mut warnings: Vec<&'static str>) -> Result<Isolat
     })
 }
 
-/// Leaves out of `spec` what this kernel or nft cannot do, and says so.
+/// Removes features from `spec` that this kernel or nft lacks, and returns warnings for them.
 async fn narrow_to_kernel(nft: &Nft, spec: &mut Spec) -> Result<Vec<&'static str>, ActionError> {
     let unguarded = ["egress_guard_off", "ingress_guard_off"];
     for (frames, warnings) in [
@@ -438,7 +438,7 @@ async fn narrow_to_kernel(nft: &Nft, spec: &mut Spec) -> Result<Vec<&'static str
     ))
 }
 
-/// Puts the rules in force for so long, on the links that are there now.
+/// Applies the rules to the current links, with a lease of `lasts`.
 async fn put_in_place(nft: &Nft, spec: &mut Spec, lasts: Duration) -> Result<(), ActionError> {
     match nft.apply(&ruleset::isolation(spec, seconds(lasts))).await {
         Err(NftError::Refused(_)) => {}
@@ -449,7 +449,7 @@ async fn put_in_place(nft: &Nft, spec: &mut Spec, lasts: Duration) -> Result<(),
     Ok(nft.apply(&ruleset::isolation(spec, seconds(lasts))).await?)
 }
 
-/// Asks a coordinator over a new connection, again and again until the deadline.
+/// Probes a coordinator over a new connection, retrying until the deadline.
 async fn confirm(
     environment: &Environment,
     deadline: Instant,
@@ -487,14 +487,14 @@ async fn put_and_list(nft: &Nft, spec: &mut Spec, lasts: Duration) -> Result<Vec
         put_in_place(nft, spec, lasts).await?;
         let lines = observe(nft).await?.lines;
         attempts += 1;
-        // Somebody may have removed a part between the two: that must not pass for what we put there.
+        // Another process may have removed rules before the listing. That must not become the baseline.
         if lines.len() == ruleset::isolation(spec, 1).objects() || attempts == ATTEMPTS_MAX {
             return Ok(lines);
         }
     }
 }
 
-/// Puts back what was before an attempt: nothing, or the isolation that was in force.
+/// Rolls back a failed attempt, restoring the previous isolation if there was one.
 async fn take_back(nft: &Nft, state_dir: &Path, previous: Option<Saved>) -> Result<(), ActionError> {
     let Some(mut previous) = previous else {
         remove(nft).await?;
@@ -506,7 +506,7 @@ async fn take_back(nft: &Nft, state_dir: &Path, previous: Option<Saved>) -> Resu
     remember(state_dir, Ok(previous))
 }
 
-/// Removes our tables; that of the links only exists where the kernel has its family.
+/// Removes our tables. The link table exists only if the kernel supports the netdev family.
 async fn remove(nft: &Nft) -> Result<(), ActionError> {
     match nft.apply(&document::removal(true)).await {
         Err(NftError::Refused(_)) => Ok(nft.apply(&document::removal(false)).await?),
@@ -514,7 +514,7 @@ async fn remove(nft: &Nft) -> Result<(), ActionError> {
     }
 }
 
-/// Writes down what is about to be, or is, in force.
+/// Saves the record of a pending or active isolation.
 fn remember(state_dir: &Path, saved: std::io::Result<Saved>) -> Result<(), ActionError> {
     saved.and_then(|saved| saved.save(state_dir)).map_err(|error| {
         ActionError::io(

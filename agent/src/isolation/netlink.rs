@@ -1,4 +1,4 @@
-//! Speaking netlink(7): just enough to ask for a list, to give an order, and to hear of changes.
+//! A minimal netlink(7) client for dumps, commands and notifications.
 
 use std::os::fd::OwnedFd;
 
@@ -10,12 +10,12 @@ use rustix::net::{
 
 /// A request.
 pub const NLM_F_REQUEST: u16 = 0x1;
-/// It is to be answered, also when it succeeds.
+/// Requests an acknowledgement, even on success.
 pub const NLM_F_ACK: u16 = 0x4;
-/// All of a kind.
+/// Requests all objects of a kind.
 pub const NLM_F_DUMP: u16 = 0x300;
 
-/// The answer to an order, or why a list ends early.
+/// An acknowledgement, or the error that ends a dump.
 pub const NLMSG_ERROR: u16 = 2;
 const NLMSG_DONE: u16 = 3;
 
@@ -23,13 +23,14 @@ const NLMSG_DONE: u16 = 3;
 const HEADER_BYTES: usize = 16;
 /// `struct nlattr`.
 const ATTRIBUTE_HEADER_BYTES: usize = 4;
-/// Flags in an attribute's type: it has attributes in it, its byte order.
+/// The nested and byte-order flags in an attribute's type.
 const ATTRIBUTE_FLAGS: u16 = 0xc000;
 
-/// What one answer may hold.
+/// The size of the receive buffer.
 const BUFFER_BYTES: usize = 64 * 1024;
 
-/// A socket of this network namespace; `protocol` None: links, addresses and routes. `groups`: the changes that it hears of, a bit for each group.
+/// Opens a socket in this network namespace. A `protocol` of `None` selects rtnetlink. `groups` is the bit mask of
+/// multicast groups to subscribe to.
 pub fn open(protocol: Option<Protocol>, groups: u32) -> rustix::io::Result<OwnedFd> {
     let flags = if groups == 0 {
         SocketFlags::CLOEXEC
@@ -43,7 +44,7 @@ pub fn open(protocol: Option<Protocol>, groups: u32) -> rustix::io::Result<Owned
     Ok(socket)
 }
 
-/// Gives an order and hears how it went.
+/// Sends a command and waits for its acknowledgement.
 pub fn order(socket: &OwnedFd, kind: u16, body: &[u8]) -> rustix::io::Result<()> {
     let message = message(kind, NLM_F_REQUEST | NLM_F_ACK, body);
     send(socket, &message, SendFlags::empty())?;
@@ -106,7 +107,7 @@ pub fn messages(mut bytes: &[u8]) -> Vec<(u16, &[u8])> {
     messages
 }
 
-/// The attributes in `bytes`, each its type and its value. What is no attribute ends them.
+/// Parses attributes as type and value, stopping at the first malformed one.
 pub fn attributes(mut bytes: &[u8]) -> Vec<(u16, &[u8])> {
     let mut attributes = Vec::new();
     while let Some((header, _)) = bytes.split_at_checked(ATTRIBUTE_HEADER_BYTES) {
@@ -129,7 +130,7 @@ pub fn attribute<'a>(attributes: &[(u16, &'a [u8])], wanted: u16) -> Option<&'a 
         .map(|(_, value)| *value)
 }
 
-/// A text of the kernel, which ends with a zero.
+/// Decodes a NUL-terminated string.
 pub fn text(value: &[u8]) -> String {
     let end = value.iter().position(|byte| *byte == 0).unwrap_or(value.len());
     String::from_utf8_lossy(&value[..end]).into_owned()

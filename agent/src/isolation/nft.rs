@@ -23,13 +23,13 @@ pub struct Nft {
     program: PathBuf,
 }
 
-/// Why nft did not do it.
+/// A failure of nft.
 #[derive(Debug, thiserror::Error)]
 pub enum NftError {
     /// Not installed.
     #[error("this host has no `nft` program (looked in {} and PATH): install nftables", FOLDERS.join(", "))]
     Missing,
-    /// Not allowed to.
+    /// Permission was denied.
     #[error("nft may not change the firewall: run the agent as root, or give it CAP_NET_ADMIN ({0})")]
     Denied(String),
     /// The kernel or nft itself refused; nothing was changed.
@@ -38,13 +38,13 @@ pub enum NftError {
     /// It could not be run.
     #[error("running {program}: {source}")]
     Io {
-        /// Which.
+        /// The path of nft.
         program: PathBuf,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: std::io::Error,
     },
-    /// It may or may not have done it.
+    /// nft timed out. The change may or may not have been applied.
     #[error("nft did not answer within {WITHIN:?}")]
     Timeout,
     /// The tables of an owner are still there.
@@ -74,12 +74,12 @@ impl Nft {
             .ok_or(NftError::Missing)
     }
 
-    /// Carries all of it out, or nothing.
+    /// Applies the document atomically.
     pub async fn apply(&self, document: &Document) -> Result<(), NftError> {
         self.run(&["-f", "-"], Some(document.text())).await.map(drop)
     }
 
-    /// Asks nft and the kernel whether they would take it.
+    /// Validates the document with nft and the kernel, without applying it.
     pub async fn check(&self, document: &Document) -> Result<(), NftError> {
         self.run(&["-c", "-f", "-"], Some(document.text()))
             .await
@@ -117,7 +117,7 @@ impl Nft {
             .any(is_such))
     }
 
-    /// An nft that does what is written to it, line by line, until its input ends.
+    /// Starts an interactive nft, which executes lines until its input is closed.
     pub fn shell(&self) -> Result<Child, NftError> {
         Command::new(&self.program)
             .arg("-i")

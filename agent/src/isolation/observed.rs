@@ -1,4 +1,4 @@
-//! What is really in the firewall, and how it differs from what was put there.
+//! Reads our tables from the firewall and compares them with the rules that were applied.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,10 +8,10 @@ use super::document::{INET, NETDEV};
 use super::links::Link;
 use super::nft::{Nft, NftError};
 
-/// At most this many edits are told.
+/// The maximum number of edits reported.
 const EDITS_MAX: usize = 100;
 
-/// Of one edit, at most this many characters.
+/// The maximum length of one reported edit, in characters.
 const EDIT_LENGTH_MAX: usize = 400;
 
 /// Our tables as they are.
@@ -19,9 +19,9 @@ const EDIT_LENGTH_MAX: usize = 400;
 pub struct Observed {
     /// Our table is there.
     pub present: bool,
-    /// The lease runs: packets are being judged.
+    /// Whether the lease is active, so that packets are filtered.
     pub leased: bool,
-    /// How long it still runs, in seconds (the kernel's word).
+    /// The remaining lease time in seconds, according to the kernel.
     pub lease_left_s: u64,
     /// Every object but the lease's elements, one a line, without the kernel's handles.
     pub lines: Vec<String>,
@@ -43,8 +43,8 @@ pub async fn observe(nft: &Nft) -> Result<Observed, NftError> {
     Ok(observed)
 }
 
-/// What somebody else changed since `baseline` was listed. `links`: those that are there now; the kernel takes the
-/// rules of the others away with them.
+/// Lists outside changes since `baseline`. `links` are the current links; the kernel itself removes the rules of a
+/// deleted link.
 pub fn foreign_edits(baseline: &[String], now: &Observed, links: &BTreeSet<Link>) -> Vec<String> {
     if !now.present {
         return vec!["the isolation's table was deleted by somebody else".to_owned()];
@@ -74,7 +74,7 @@ pub fn foreign_edits(baseline: &[String], now: &Observed, links: &BTreeSet<Link>
         .collect()
 }
 
-/// A chain, or a rule in one, that is named after the number of a link which is not there.
+/// Whether the line is a chain or rule of a link that no longer exists.
 fn is_of_lost_link(line: &str, links: &BTreeSet<Link>) -> bool {
     let object: Value = serde_json::from_str(line).unwrap_or_default();
     let name = object["chain"]["name"]
@@ -112,8 +112,7 @@ impl Observed {
     }
 }
 
-/// The same value with its keys in order: whether serde_json keeps the order in which they came depends on
-/// what else is built into the executable.
+/// Sorts object keys recursively. serde_json's own key order depends on the features that other crates enable.
 fn sorted(value: &Value) -> Value {
     match value {
         Value::Object(fields) => {

@@ -1,5 +1,5 @@
-//! The runs that want this host isolated. Each has one order; the host stays isolated until the longest has ended, and
-//! the newest says what is let through.
+//! Isolation orders, one per run. The host stays isolated until the last one expires. The newest one determines the
+//! allowed traffic.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -11,15 +11,15 @@ use super::lease::Lease;
 use super::ruleset::Spec;
 use crate::peer::Peer;
 
-/// Orders remembered, at most. Of more, the one that ends first is forgotten.
+/// The limit on stored orders. Beyond it, the order that expires first is dropped.
 const ORDERS_MAX: usize = 100;
 
-/// What one run asked for.
+/// One run's isolation request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunOrder {
-    /// Empty: the isolation is of an agent that did not remember whose it was.
+    /// Empty if an older agent saved the isolation without its run.
     pub run_id: String,
-    /// What is left of the time that the run asked for.
+    /// The remainder of the requested duration.
     pub lease: Lease,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     resolvers: BTreeSet<IpAddr>,
@@ -30,7 +30,7 @@ pub struct RunOrder {
 }
 
 impl RunOrder {
-    /// The order of a run that lets through what `spec` does.
+    /// Creates an order that allows the same traffic as `spec`.
     pub fn new(run_id: &str, spec: &Spec, lease: Lease) -> Self {
         RunOrder {
             run_id: run_id.to_owned(),
@@ -41,7 +41,7 @@ impl RunOrder {
         }
     }
 
-    /// The rules of this order, with the coordinators and links of those that are in force.
+    /// Combines this order's exemptions with the coordinators and links of `in_force`.
     pub fn spec(&self, in_force: &Spec) -> Spec {
         Spec {
             resolvers: self.resolvers.clone(),
@@ -61,7 +61,7 @@ pub fn add(orders: &mut Vec<RunOrder>, newest: RunOrder) {
     orders.push(newest);
 }
 
-/// Takes back the order of a run. One whose run is not known may be its own, if it has no other.
+/// Withdraws a run's order. If the run has none, withdraws the order without a run id, which may belong to it.
 pub fn take_back(orders: &mut Vec<RunOrder>, run_id: &str) {
     let is_known = orders.iter().any(|order| order.run_id == run_id);
     let taken = if is_known { run_id } else { "" };

@@ -1,8 +1,7 @@
 //! A second copy of the rules, in tables that nobody else can change or flush (nft: `flags owner`, Linux 5.12).
 //!
-//! The kernel gives such a table to the process that made it, and takes it away when that process ends. So the
-//! tables that stay are the ordinary ones; these only close the moment between `flush ruleset` and the time when
-//! the ordinary ones are back.
+//! The kernel deletes an owned table when the process that created it exits. The ordinary tables are therefore the
+//! durable ones. The copy only covers the gap between a `flush ruleset` and their restoration.
 
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
@@ -18,27 +17,27 @@ use super::lease::DRIFT;
 use super::nft::{Nft, NftError};
 use super::ruleset::{self, Spec};
 
-/// The second tables are called so, and by the process that holds them: an agent, or what holds since the boot.
+/// The name prefix of owned tables. The PID of the holder (the agent or the boot unit) and a counter follow.
 const OWNED: &str = "cordon_held";
 
-/// In the agent's state folder: what nft is told to read.
+/// The file in the state folder from which nft loads the copy.
 const FILE: &str = "isolation.nft";
 
-/// nft takes milliseconds for it.
+/// The timeout for creating or removing a copy, which normally takes milliseconds.
 const WITHIN: Duration = Duration::from_secs(3);
 
-/// Where the owner of a table is asked for again, when this host had no such thing.
+/// The delay before retrying on a host that did not support owned tables.
 const AGAIN_AFTER: Duration = Duration::from_secs(600);
 
 /// The copy, if there is one, and the process that it belongs to.
 #[derive(Default)]
 pub struct Owned {
     owner: Option<Child>,
-    /// What it is a copy of: the digest of the rules, and when they end.
+    /// The digest and expiry time of the copied rules.
     of: Option<(String, Instant)>,
-    /// How many copies there were.
+    /// The number of copies attempted, used for unique table names.
     made: u64,
-    /// This nft or kernel knows no owners.
+    /// The earliest retry, set if this nft or kernel does not support owned tables.
     not_before: Option<Instant>,
 }
 
@@ -55,7 +54,7 @@ impl Owned {
             return true;
         }
         self.made += 1;
-        // A name of its own, so that the copy before holds until this one is there.
+        // Use a unique name, so that the previous copy stays in force until this one is loaded.
         let name = format!("{OWNED}{}_{}", std::process::id(), self.made);
         match make(
             nft,
@@ -86,14 +85,14 @@ impl Owned {
     /// Takes the copy away.
     pub async fn give_up(&mut self) {
         if let Some(mut owner) = self.owner.take() {
-            // It has nothing to finish, and the kernel takes its tables away at once.
+            // Killing is safe: the owner has no pending work, and the kernel deletes its tables at once.
             if let Err(error) = owner.kill().await {
                 tracing::debug!(%error, "the owner of the second copy had ended");
             }
         }
     }
 
-    /// Its owner lives.
+    /// Whether the process that owns the copy is alive.
     pub fn is_in_force(&mut self) -> bool {
         self.owner
             .as_mut()
@@ -101,7 +100,7 @@ impl Owned {
     }
 }
 
-/// Waits until no agent holds a copy of what was in force before: it would judge packets too.
+/// Waits until all owned copies are gone, because they would keep enforcing the previous rules.
 ///
 /// # Errors
 /// As nft's; `Held` when the owner does not let go.
@@ -144,7 +143,7 @@ async fn make(
     let Some(stdin) = owner.stdin.as_mut() else {
         return Ok(None);
     };
-    // An nft without its shell has ended already.
+    // An nft built without interactive mode has already exited.
     if stdin
         .write_all(format!("include \"{}\"\n", path.display()).as_bytes())
         .await

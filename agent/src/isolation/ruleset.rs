@@ -25,43 +25,43 @@ use crate::peer::{Peer, PeerPort};
 /// The longest payload of an IPv6 packet that finds neighbours: a solicitation with two options has 40 bytes.
 const NEIGHBOUR_BYTES_MAX: u16 = 64;
 
-/// The packet opens a TCP connection.
+/// Matches a packet that opens a TCP connection.
 const OPENS: &str = "tcp flags & (fin | syn | rst | ack) == syn";
 
-/// It belongs to one that is open.
+/// Matches any other TCP packet.
 const OPENS_NOT: &str = "tcp flags & (fin | syn | rst | ack) != syn";
 
-/// What an isolation lets through, and where it is in force.
+/// The traffic that an isolation allows, and the links that it covers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Spec {
     /// The coordinators' listeners for agents and for enrolment.
     pub coordinators: BTreeSet<SocketAddr>,
     /// Resolvers that may be asked; empty: no DNS.
     pub resolvers: BTreeSet<IpAddr>,
-    /// What the playbook lets through besides.
+    /// Additional peers that the playbook allows.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub peers: BTreeSet<Peer>,
-    /// Links whose frames are judged too.
+    /// Links whose frames are also filtered.
     #[serde(default)]
     pub guarded: BTreeSet<Link>,
-    /// Which of those frames this kernel can judge.
+    /// The directions in which this kernel can filter frames.
     #[serde(default)]
     pub frames: Frames,
-    /// What programs on the links carry past the firewall is accepted.
+    /// Whether programs on the links that may bypass the firewall are tolerated.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub programs: bool,
 }
 
-/// Which frames of the links are judged.
+/// The directions in which link frames are filtered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Frames {
-    /// All.
+    /// Incoming and outgoing frames.
     #[default]
     Both,
     /// Only those that come in: Linux before 5.16, nft before 1.0.1.
     Received,
-    /// None.
+    /// No frames.
     Neither,
 }
 
@@ -74,7 +74,7 @@ pub enum Direction {
     Out,
 }
 
-/// Puts the isolation in place of whatever isolation there was, at once, for `lease_s` seconds.
+/// Builds a transaction that replaces any existing isolation with this one, for `lease_s` seconds.
 pub fn isolation(spec: &Spec, lease_s: u64) -> Document {
     let mut builder = Builder::new(INET);
     builder.lease("nf_proto", &["ipv4", "ipv6"], lease_s);
@@ -90,7 +90,7 @@ pub fn isolation(spec: &Spec, lease_s: u64) -> Document {
     builder.rule("output", "meta nfproto != @lease accept");
     builder.rule("output", "oif lo accept");
     accept_remote(&mut builder, "output", Direction::Out, spec);
-    // The host's own programs hear of it at once instead of waiting; nothing of this leaves the host.
+    // Reject, so that local programs fail at once instead of timing out. The rejections never leave the host.
     builder.rule("output", &format!("{OPENS} reject with tcp reset"));
     builder.rule(
         "output",
@@ -110,7 +110,7 @@ impl Spec {
         hex::encode(Sha256::digest(isolation(self, 0).text()))
     }
 
-    /// What it lets through, in words.
+    /// Describes the allowed traffic.
     pub fn allowed(&self) -> Vec<String> {
         let mut allowed = vec![
             "loopback".to_owned(),
@@ -123,7 +123,7 @@ impl Spec {
         allowed
     }
 
-    /// Whether a TCP connection goes on under it.
+    /// Whether the isolation allows this TCP connection.
     pub fn allows_tcp(&self, local_port: u16, remote: &SocketAddr) -> bool {
         let by_peer = |peer: &Peer| {
             let port = peer
@@ -136,7 +136,7 @@ impl Spec {
             || self.peers.iter().any(by_peer)
     }
 
-    /// Every IPv6 address that neighbours are found for by name.
+    /// The IPv6 destinations to which neighbour discovery may be sent.
     fn neighbours(&self) -> Vec<String> {
         let coordinators = self.coordinators.iter().map(SocketAddr::ip);
         let single = coordinators.chain(self.resolvers.iter().copied());
@@ -182,7 +182,7 @@ pub fn address_sets(builder: &mut Builder, spec: &Spec) {
     }
 }
 
-/// Lets through what the isolation allows, and what keeps an address and a way to it alive.
+/// Accepts the allowed traffic, plus the protocols that keep the host's address and routes working.
 pub fn accept_remote(builder: &mut Builder, chain: &str, direction: Direction, spec: &Spec) {
     accept_endpoints(builder, chain, direction, !spec.resolvers.is_empty());
     for peer in &spec.peers {
@@ -197,7 +197,7 @@ pub fn accept_remote(builder: &mut Builder, chain: &str, direction: Direction, s
     accept_dhcp(builder, chain, direction);
 }
 
-/// The coordinators' listeners and the resolvers. What comes in from them must not open a connection.
+/// Accepts traffic with coordinators and resolvers. They may not open TCP connections to this host.
 fn accept_endpoints(builder: &mut Builder, chain: &str, direction: Direction, dns: bool) {
     let (address, port) = direction.remote();
     let tcp = match direction {
@@ -215,8 +215,7 @@ fn accept_endpoints(builder: &mut Builder, chain: &str, direction: Direction, dn
     }
 }
 
-/// Conversations with a peer that either end may begin: a responder comes from a jump host, and the host
-/// asks a patch server.
+/// Accepts traffic with a peer. Either end may connect: a responder from a jump host, or this host to a patch server.
 fn accept_peer(builder: &mut Builder, chain: &str, direction: Direction, peer: &Peer) {
     let (address, port) = direction.remote();
     let own_port = if port == "dport" { "sport" } else { "dport" };
@@ -227,7 +226,7 @@ fn accept_peer(builder: &mut Builder, chain: &str, direction: Direction, peer: &
         return;
     };
     let transport = if udp { "udp" } else { "tcp" };
-    // The end with the port is asked by the other one: it opens no connection from there.
+    // The end with the listed port is the server, and may not open connections from that port.
     for (of, asked_end_speaks) in [
         (port, direction == Direction::In),
         (own_port, direction == Direction::Out),
@@ -251,7 +250,7 @@ fn accept_neighbours(builder: &mut Builder, chain: &str, direction: Direction, s
             builder.rule(chain, "icmpv6 type mld-listener-query ip6 hoplimit 1 accept");
         }
         Direction::Out => {
-            // Routers carry a packet on whatever it says it is: only short ones, and only to where neighbours are.
+            // Routers forward a packet whatever its ICMP type, so allow only short ones to known destinations.
             let discovery = "icmpv6 type { nd-router-solicit, nd-neighbor-solicit, nd-neighbor-advert }";
             let neighbours = any_of(&spec.neighbours());
             let short = format!("ip6 hoplimit 255 ip6 length <= {NEIGHBOUR_BYTES_MAX}");

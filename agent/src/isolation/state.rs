@@ -1,4 +1,4 @@
-//! What this agent remembers of its isolation, across crashes and reboots.
+//! The saved isolation state, which survives crashes and reboots.
 
 use std::fs::File;
 use std::io::{ErrorKind, Write};
@@ -20,13 +20,13 @@ use crate::room::with_room;
 /// In the agent's state folder.
 const FILE: &str = "isolation.json";
 
-/// The form of the file.
+/// The version of the file format.
 const VERSION: u32 = 1;
 
 /// Between two attempts to take the lock.
 pub const LOCK_EVERY: Duration = Duration::from_millis(20);
 
-/// Disturbances remembered, at most: the last.
+/// The number of most recent disturbances that are saved.
 const DISTURBANCES_MAX: usize = 20;
 
 /// An isolation that was put in place.
@@ -34,7 +34,7 @@ const DISTURBANCES_MAX: usize = 20;
 #[serde(deny_unknown_fields)]
 pub struct Saved {
     version: u32,
-    /// What it lets through.
+    /// The allowed traffic.
     pub spec: Spec,
     /// How long it lasts. Files of version 0.1 have the two fields below instead.
     #[serde(default)]
@@ -53,13 +53,13 @@ pub struct Saved {
     /// While this one is on trial: the isolation that stays in force if it fails.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous: Option<Box<Saved>>,
-    /// What others did to the rules, which were put back.
+    /// Outside changes after which the rules were restored.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub disturbances: Vec<String>,
 }
 
 impl Saved {
-    /// An isolation that has yet to prove that it strands nobody.
+    /// Creates an unconfirmed isolation: no coordinator has been reached through its rules yet.
     pub fn trial(spec: Spec, lasts: Duration, previous: Option<Saved>) -> std::io::Result<Self> {
         Ok(Saved {
             version: VERSION,
@@ -95,13 +95,13 @@ impl Saved {
         orders
     }
 
-    /// The runs that want it now, as far as they are known.
+    /// The known ids of runs with an unexpired order.
     pub fn runs(&self) -> Vec<String> {
         let runs = self.running_orders().into_iter().map(|order| order.run_id);
         runs.filter(|run| !run.is_empty()).collect()
     }
 
-    /// What is to be let through now: what the newest order does whose time is not over.
+    /// The rules that should apply now, from the newest unexpired order.
     pub fn wanted_spec(&self) -> Spec {
         let orders = self.running_orders();
         orders
@@ -109,13 +109,13 @@ impl Saved {
             .map_or_else(|| self.spec.clone(), |newest| newest.spec(&self.spec))
     }
 
-    /// Until then it is the same that is to be let through.
+    /// The time until the newest order expires and the allowed traffic may change.
     pub fn newest_left(&self) -> Duration {
         let orders = self.running_orders();
         orders.last().map_or(Duration::ZERO, |newest| newest.lease.left())
     }
 
-    /// Writes down what is left of each lease: the next boot cannot tell how much of it has passed.
+    /// Updates the remaining time of each lease, because the next boot cannot compute it.
     pub fn note_time(&mut self) -> std::io::Result<()> {
         let orders = self.orders.iter_mut().map(|order| &mut order.lease);
         for lease in orders.chain([&mut self.lease]) {
@@ -124,7 +124,7 @@ impl Saved {
         Ok(())
     }
 
-    /// The isolation that is to be held: of a trial that nobody finished, the one before.
+    /// The isolation to hold: this one if it is confirmed, otherwise the previous one.
     pub fn into_held(self) -> Option<Saved> {
         if self.confirmed {
             Some(self)
@@ -133,7 +133,7 @@ impl Saved {
         }
     }
 
-    /// Adds what somebody did to the rules, as the last.
+    /// Records an outside change to the rules as the most recent one.
     pub fn disturbed(&mut self, what: String) {
         self.disturbances.retain(|known| *known != what);
         if self.disturbances.len() == DISTURBANCES_MAX {
@@ -142,7 +142,7 @@ impl Saved {
         self.disturbances.push(what);
     }
 
-    /// What is remembered, if anything.
+    /// Loads the saved state, if any.
     ///
     /// # Errors
     /// The file cannot be read, or is not ours.
@@ -164,7 +164,7 @@ impl Saved {
         Ok(Some(saved))
     }
 
-    /// Remembers this instead of what was remembered before; on disk when it returns, be that full or not.
+    /// Durably replaces the saved state. Uses reserved space if the disk is full.
     pub fn save(&self, state_dir: &Path) -> std::io::Result<()> {
         with_room(state_dir, || self.write(state_dir))
     }
@@ -183,7 +183,7 @@ impl Saved {
         File::open(state_dir)?.sync_all()
     }
 
-    /// Forgets.
+    /// Deletes the saved state.
     pub fn forget(state_dir: &Path) -> std::io::Result<()> {
         match std::fs::remove_file(state_dir.join(FILE)) {
             Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
@@ -192,11 +192,11 @@ impl Saved {
     }
 }
 
-/// Whoever has it may change the isolation of this host: one at a time, of all processes.
+/// An exclusive lock, across processes, on changing this host's isolation.
 pub struct Lock(#[expect(dead_code, reason = "closing it lets the next one in")] OwnedFd);
 
 impl Lock {
-    /// Waits until nobody else has it.
+    /// Waits for the lock and takes it.
     ///
     /// # Errors
     /// `io`: there is no state folder.
@@ -209,7 +209,7 @@ impl Lock {
         }
     }
 
-    /// None: somebody has it.
+    /// Takes the lock, or returns `None` if it is held.
     ///
     /// # Errors
     /// `io`: there is no state folder.

@@ -1,4 +1,4 @@
-//! What an isolation must know of the host: its coordinators' addresses, its resolvers.
+//! Finds the coordinator and resolver addresses that isolation rules need.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
@@ -7,13 +7,13 @@ use std::time::Duration;
 use crate::actions::ActionError;
 use crate::addresses::Addresses;
 
-/// How long DNS is waited for where it answered before.
+/// The DNS timeout for a name that has a cached address.
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 
 /// Addresses let through, at most; a name that resolves to more is not a coordinator's.
 const ADDRESSES_MAX: usize = 64;
 
-/// The addresses of the coordinators' agent listeners: what DNS says now, or what is remembered while it is silent.
+/// Resolves the coordinators' listeners, using cached addresses if DNS does not respond.
 ///
 /// # Errors
 /// `unresolvable` when not one of them has an address: an isolation would cut the agent off.
@@ -46,7 +46,7 @@ pub async fn resolve(
 
 /// The resolvers that programs on this host ask, other than itself.
 pub fn resolvers() -> BTreeSet<IpAddr> {
-    // Where the host runs a resolver of its own, the second file says whom that one asks.
+    // If the host runs systemd-resolved, the second file lists its upstream servers.
     ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"]
         .iter()
         .filter_map(|path| std::fs::read_to_string(path).ok())

@@ -1,4 +1,4 @@
-//! Taking back what one run ordered, while other runs want the host isolated.
+//! Withdraws one run's isolation order while other runs still need the host isolated.
 
 use super::nft::Nft;
 use super::orders::{longest, take_back};
@@ -6,12 +6,11 @@ use super::state::Saved;
 use super::{hold, links, owned, put_and_list, remember};
 use crate::actions::{ActionError, Environment};
 
-/// Takes back the order of this run, and puts the newest of the others in force until the longest of them ends. Gives
-/// the runs that still isolate the host, the newest first. Without any, nothing was changed, and
-/// the isolation can be lifted.
+/// Withdraws this run's order and applies the newest remaining one until the last one expires. Returns the remaining
+/// runs, newest first. If there are none, nothing is changed and the caller can lift the isolation.
 ///
 /// # Errors
-/// As nft's, and `io`: the host is still isolated. When it is uncertain by which rules, the holder puts them right.
+/// The errors of nft, or `io`. The host stays isolated, and the holder corrects the rules if necessary.
 pub async fn undo(
     nft: &Nft,
     environment: &Environment,
@@ -33,7 +32,7 @@ pub async fn undo(
     let runs = runs.collect();
 
     let state_dir = environment.state_dir.as_path();
-    // As a trial at first: whoever holds a second copy of the rules from before lets go of it.
+    // Save as a trial first, which makes holders drop their owned copies of the old rules.
     let held = Saved::confirmed(spec.clone(), orders.clone());
     remember(
         state_dir,

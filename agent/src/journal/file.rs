@@ -1,16 +1,16 @@
 //! The journal's file.
 //!
-//! `<folder>/journal-<16 hex digits>.log`: the magic number, then frames. A frame is
-//! `length: u32 LE | crc32c(length and payload): u32 LE | payload`, its payload a JSON array of records. What
-//! is made durable together is one frame, so a crash can tear the last frame only: it is cut off. A bad frame
-//! with a good one behind it is damage, and the journal is refused rather than half believed.
+//! `<folder>/journal-<16 hex digits>.log` has the magic number, then frames. A frame is `length: u32 LE | crc32c(length
+//! and payload): u32 LE | payload`. The payload is a JSON array of records. Each durable write is one frame, so a crash
+//! can tear only the last frame, which is then truncated. A bad frame followed by a good one is corruption, and the
+//! whole journal is rejected.
 //!
-//! Outcomes that the cluster holds are kept until the machine forgets them (at most 1,024 of them or 8 MiB by
-//! default), so that repeats are answered. When more than half of a file of 4 MiB is forgotten, what is left
-//! is written to the next file, which then takes the old one's place: the folder stays below about 30 MiB.
+//! Committed outcomes are retained to answer repeated assignments, until the state machine forgets them (by default
+//! beyond 1,024 outcomes or 8 MiB). Once a file reaches 4 MiB and more than half is forgotten, the live records are
+//! compacted into the next file. The folder stays below about 30 MiB.
 //!
-//! Behind its end the file holds blocks of the disk that are not used yet, so that records can be written while the disk
-//! is full. Its length does not tell: older agents read it as ever.
+//! Blocks are preallocated past the end of the file, so that records can be written on a full disk. This does not
+//! change the file's length, so older agents can still read it.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
@@ -26,9 +26,9 @@ use super::record::Record;
 
 const MAGIC: &[u8; 8] = b"CORDONJ1";
 const FRAME_HEAD_BYTES: usize = 8;
-/// No frame is longer; a batch of the greatest outcomes stays below.
+/// The size limit for a frame. A batch of maximum-size outcomes fits.
 const FRAME_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// Blocks that are held behind the end: thousands of small outcomes, or dozens of the greatest.
+/// The space preallocated past the end: enough for thousands of small outcomes or dozens of the largest.
 const ROOM_BYTES: u64 = 2 * 1024 * 1024;
 /// Files smaller than this are not worth compacting.
 const COMPACT_BYTES_MIN: u64 = 4 * 1024 * 1024;
@@ -43,7 +43,7 @@ pub enum JournalError {
         doing: &'static str,
         /// Which file or folder.
         path: PathBuf,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
@@ -58,10 +58,10 @@ pub enum JournalError {
         path: PathBuf,
         /// Where the bad frame begins.
         offset: u64,
-        /// What is wrong.
+        /// A description of the damage.
         problem: String,
     },
-    /// Another agent works on it.
+    /// Another agent holds the journal's lock.
     #[error("another agent runs with the journal {}: stop it first", path.display())]
     InUse {
         /// The folder.
@@ -82,16 +82,16 @@ pub struct FileJournal {
     next_order: u64,
     live_bytes: u64,
     compact_bytes_min: u64,
-    /// Up to here the file's blocks are held.
+    /// The end of the preallocated space.
     room_end: u64,
     _lock: File,
 }
 
-/// What is known of an attempt without reading the file.
+/// The in-memory index entry of an attempt.
 #[derive(Clone, Debug, Default)]
 struct Attempt {
     order: u64,
-    /// More than one would be a broken promise; counted so that it cannot be hidden by compaction.
+    /// More than one intent would violate at-most-once execution. The count keeps compaction from hiding that.
     intents: u32,
     intent: Option<Intent>,
     /// Where the frame with its outcome begins.
@@ -146,7 +146,7 @@ impl FileJournal {
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes).map_err(io("read", &path))?;
         if bytes.len() < MAGIC.len() {
-            // Made and not filled in, or torn while it was.
+            // The file is new, or a crash interrupted its initialisation.
             file.set_len(0).map_err(io("cut", &path))?;
             file.write_all_at(MAGIC, 0)
                 .and_then(|()| file.sync_all())
@@ -181,7 +181,7 @@ impl FileJournal {
                 .map_err(io("cut", &path))?;
         }
         journal.end = good;
-        // Older files are what a compaction had replaced when it was cut short.
+        // Older files are left over from an interrupted compaction.
         for old in numbers.iter().filter(|old| **old != number) {
             let old = path_of(folder, *old);
             fs::remove_file(&old).map_err(io("remove", &old))?;
@@ -208,7 +208,7 @@ impl FileJournal {
         self.take_in(offset, frame.len() as u64, records);
         if self.end > self.compact_bytes_min && self.end > 2 * self.live_bytes {
             match self.compact() {
-                // The records are written; the old file goes on, and this is tried again later.
+                // The records are durable. Keep using the old file and retry the compaction later.
                 Err(error) if room::is_full(&error) => {
                     self.compact_bytes_min = self.end + COMPACT_BYTES_MIN / 4;
                     tracing::warn!(%error, "the journal is not compacted");
@@ -220,7 +220,7 @@ impl FileJournal {
         Ok(())
     }
 
-    /// Holds blocks behind the end. On a full disk, and where the file system cannot, there is what there is.
+    /// Preallocates blocks past the end. Best effort: the disk may be full, or the file system may lack support.
     fn hold_room(&mut self) {
         if self.room_end >= self.end + ROOM_BYTES / 2 {
             return;
@@ -257,7 +257,7 @@ impl FileJournal {
         Ok(records.1.iter().rfind(of_key).and_then(Record::to_outcome))
     }
 
-    /// What a machine starts from.
+    /// The recovered state from which the state machine starts.
     ///
     /// # Errors
     /// When the file cannot be read.
@@ -340,7 +340,7 @@ impl FileJournal {
         attempt
     }
 
-    /// Writes what is not forgotten to the next file, and goes on there.
+    /// Copies the live records to the next file and switches to it.
     fn compact(&mut self) -> Result<(), JournalError> {
         let number = self.number + 1;
         let path = path_of(&self.folder, number);
@@ -415,7 +415,7 @@ impl FileJournal {
     }
 }
 
-/// Every record of the journal in this folder, without holding it: an end that is being written is left out.
+/// Reads all records without locking the journal. A partly written last frame is ignored.
 ///
 /// # Errors
 /// When it is damaged or cannot be read.

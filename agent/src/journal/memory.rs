@@ -7,7 +7,7 @@ use crate::session::event::{Intent, Outcome, Recovered, RecoveredAttempt};
 
 use super::record::Record;
 
-/// What a file journal would hold, and the order of its first writes.
+/// An in-memory journal that keeps attempts in the order of their first write.
 #[derive(Debug, Default)]
 pub struct MemoryJournal {
     attempts: BTreeMap<AttemptKey, Attempt>,
@@ -24,7 +24,7 @@ struct Attempt {
 }
 
 impl MemoryJournal {
-    /// Takes the records in.
+    /// Applies the records.
     pub fn append(&mut self, records: &[Record]) {
         for record in records {
             match record {
@@ -63,7 +63,7 @@ impl MemoryJournal {
         self.attempts.get(key)?.outcome.clone()
     }
 
-    /// What it holds.
+    /// The recovered state from which the state machine starts.
     pub fn recovered(&self) -> Recovered {
         let mut ordered: Vec<_> = self.attempts.iter().collect();
         ordered.sort_by_key(|(_, attempt)| attempt.order);

@@ -1,7 +1,7 @@
-//! What this agent was about to do and how it ended, on disk before it acts and before it reports.
+//! The agent's write-ahead journal. An intent is durable before its action runs, and an outcome before it is reported.
 //!
-//! [`record`] holds the records, [`mod@file`] the file that they are in, [`memory`] the journal of a swarm whose
-//! agents need no disk, [`dump`] what people and tests read.
+//! [`record`] defines the records and [`mod@file`] stores them on disk. [`memory`] is the diskless journal for a swarm.
+//! [`dump`] prints a journal for people and tests.
 
 pub mod dump;
 pub mod file;
@@ -18,7 +18,7 @@ pub use self::record::Record;
 /// Where an agent keeps its journal.
 #[derive(Debug)]
 pub enum Journal {
-    /// In its state folder: what an endpoint uses.
+    /// On disk in the state folder, as on a real host.
     File(Box<FileJournal>),
     /// In memory: for thousands of agents in one process. It forgets everything with the process.
     Memory(MemoryJournal),
@@ -50,7 +50,7 @@ impl Journal {
         }
     }
 
-    /// What it holds, for a machine that starts.
+    /// The recovered state from which the state machine starts.
     ///
     /// # Errors
     /// When the file cannot be read.
@@ -61,7 +61,7 @@ impl Journal {
         }
     }
 
-    /// Whether an append takes the time of a disk.
+    /// Whether an append waits for disk IO.
     pub fn is_slow(&self) -> bool {
         matches!(self, Journal::File(_))
     }

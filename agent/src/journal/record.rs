@@ -6,25 +6,25 @@ use serde::{Deserialize, Serialize};
 use crate::actions::AttemptKey;
 use crate::session::event::{Failure, Intent, Outcome, Status};
 
-/// One thing that the journal says.
+/// One journal entry.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "record", rename_all = "snake_case")]
 pub enum Record {
-    /// About to act.
+    /// The agent is about to run an action.
     Intent {
-        /// Which attempt.
+        /// The attempt.
         #[serde(flatten)]
         key: Key,
-        /// What.
+        /// The action's name.
         action: String,
-        /// What it does to the host.
+        /// The action's impact.
         impact: Impact,
         /// The agent's clock.
         at_ms: u64,
     },
-    /// Ended.
+    /// An attempt has ended.
     Outcome {
-        /// Which attempt.
+        /// The attempt.
         #[serde(flatten)]
         key: Key,
         /// How: `succeeded`, `failed`, `cancelled` or `unknown`.
@@ -32,10 +32,10 @@ pub enum Record {
         /// A JSON object as text; empty: none.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         output: String,
-        /// Unless it succeeded.
+        /// The error code, absent on success.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         error_code: Option<String>,
-        /// For people.
+        /// The human-readable error message.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         error_message: Option<String>,
         /// The agent's clock.
@@ -45,13 +45,13 @@ pub enum Record {
     },
     /// The cluster holds the outcome.
     Acknowledged {
-        /// Of which attempt.
+        /// The attempt.
         #[serde(flatten)]
         key: Key,
     },
-    /// These are no longer kept.
+    /// These attempts are no longer retained.
     Forget {
-        /// Which.
+        /// The attempts to drop.
         keys: Vec<Key>,
         /// Tokens up to this are refused from now on.
         floor: u64,
@@ -148,7 +148,7 @@ impl Record {
             "succeeded" => Status::Succeeded,
             "failed" => Status::Failed,
             "cancelled" => Status::Cancelled,
-            // Also what a newer agent wrote and this one does not know: in doubt.
+            // This includes statuses written by a newer agent.
             _ => Status::Unknown,
         };
         Some(Outcome {

@@ -16,29 +16,29 @@ use crate::dial::dial;
 use super::event::Outcome;
 use super::lapsed::Lapsed;
 
-/// Messages that the connection has not taken yet; at more, it is given up.
+/// The capacity of the send queue. The connection is dropped if it overflows.
 const OUTGOING_MAX: usize = 256;
-/// Messages of the coordinator.
+/// The size limit for a coordinator's message.
 const MESSAGE_BYTES_MAX: usize = 2 * 1024 * 1024;
-/// HTTP/2 windows: what a coordinator may send ahead. Small, for an idle agent is to be small.
+/// The HTTP/2 flow-control windows. They are small to keep an idle agent's memory low.
 const WINDOW_BYTES: u32 = 128 * 1024;
 
-/// What the driver hears.
+/// An event for the driver.
 pub enum Event {
-    /// The stream is about to be opened: what is put into `outgoing` is said on it.
+    /// The stream is about to open. Messages put into `outgoing` are sent on it.
     Connected {
         connection: u64,
         outgoing: mpsc::Sender<v1::AgentMessage>,
         channel: Channel,
     },
-    /// The cluster has renewed the identity without a session, which waits for the answer: it was kept.
+    /// The identity was renewed without a session. The connection waits on `kept` until the driver has saved it.
     Renewed {
         reply: v1::EnrollReply,
         kept: oneshot::Sender<Result<(), String>>,
     },
-    /// The session is over, or never was.
+    /// The session ended or could not be established.
     Lost { connection: u64, ended: Ended },
-    /// The coordinator said something.
+    /// A message arrived from the coordinator.
     Received {
         connection: u64,
         message: v1::CoordinatorMessage,
@@ -51,7 +51,7 @@ pub enum Event {
 pub struct Ended {
     /// For the log.
     pub reason: String,
-    /// The coordinator does not take the identity as it is.
+    /// Whether the coordinator rejected the agent's identity.
     pub is_identity_refused: bool,
 }
 
@@ -64,7 +64,7 @@ impl From<String> for Ended {
     }
 }
 
-/// Holds one session; why it ended. `lapsed`: the identity is renewed before.
+/// Runs one session and returns why it ended. With `lapsed`, renews the identity first.
 pub async fn converse(
     connection: u64,
     endpoint: &str,
@@ -77,7 +77,7 @@ pub async fn converse(
     if let Some(lapsed) = lapsed
         && let Err(problem) = renew(&lapsed, addresses, tls, events).await
     {
-        // The certificate may be good all the same: the clock here may be ahead, or the coordinator have been behind.
+        // The certificate may still be valid: the local clock may be ahead, or the coordinator may have lagged.
         tracing::warn!(problem, "the agent's identity is not renewed");
     }
     let options = ConnectOptions {
@@ -96,7 +96,7 @@ pub async fn converse(
         }
     };
     let (outgoing, messages) = mpsc::channel(OUTGOING_MAX);
-    // Hello goes into the channel before the call, for a coordinator need not answer before it has read it.
+    // Queue Hello before the call, because a coordinator may not respond until it has read it.
     let connected = Event::Connected {
         connection,
         outgoing,
@@ -131,7 +131,7 @@ pub async fn converse(
     }
 }
 
-/// Gets a new identity and waits until it is kept and shown.
+/// Obtains a new identity and waits until the driver has saved and installed it.
 async fn renew(
     lapsed: &Lapsed,
     addresses: &Addresses,

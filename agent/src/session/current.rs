@@ -1,4 +1,4 @@
-//! The connection that the session stands on, for whoever else has something to send.
+//! Shares the session's connection with other users, such as uploads.
 
 use tokio::sync::watch;
 use tonic::transport::Channel;
@@ -18,12 +18,12 @@ impl Default for Current {
 }
 
 impl Current {
-    /// The session stands on this from now on, or on nothing.
+    /// Sets or clears the session's connection.
     pub fn set(&self, channel: Option<Channel>) {
         self.channel.send_replace(channel);
     }
 
-    /// Waits until there is one.
+    /// Waits for a connection and returns it.
     pub async fn get(&self) -> Channel {
         let mut receiver = self.channel.subscribe();
         loop {
@@ -31,7 +31,7 @@ impl Current {
                 return channel;
             }
             if receiver.changed().await.is_err() {
-                // The sender lives in `self`, so this does not happen; never is the honest answer.
+                // Unreachable, because `self` owns the sender.
                 return std::future::pending().await;
             }
         }

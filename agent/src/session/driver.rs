@@ -1,4 +1,4 @@
-//! Carries out what the machine decides: one task owns the machine, the connection and the journal.
+//! Performs the IO for the state machine. One task owns the machine, the connection and the journal.
 
 mod identity;
 mod journal;
@@ -56,29 +56,29 @@ pub struct Parts {
     pub tls: ClientTls,
     /// The identity; None when `tls` is kept fresh by someone else.
     pub renewal: Option<Renewal>,
-    /// What this host allows.
+    /// The host's local policy.
     pub policy: Policy,
-    /// Whether isolation is real here.
+    /// Whether isolation rules are applied or only checked.
     pub isolation: IsolationMode,
     /// The agent's own folder.
     pub state_dir: PathBuf,
-    /// What is remembered of the cluster; its clock is the one of `tls`.
+    /// The stored cluster state. `tls` uses the same clock.
     pub cluster: Cluster,
-    /// Where the last session was.
+    /// The coordinator of the last session.
     pub last: LastCoordinator,
-    /// Where the coordinators are, by their names.
+    /// The cache of the coordinators' addresses.
     pub addresses: Addresses,
-    /// The machine's bounds; `endpoints` and `first` in it are set from the two above.
+    /// The state machine's limits. Its `endpoints` and `first` are overwritten from `endpoints` and `last`.
     pub settings: Settings,
     /// In the state folder or in memory.
     pub journal: Journal,
-    /// Does what is assigned.
+    /// Runs the assigned actions.
     pub executor: Arc<dyn Executor>,
-    /// What the agent says of its host.
+    /// The source of the host's facts.
     pub facts: Facts,
-    /// What is observed on this host.
+    /// The host status that is reported to the cluster.
     pub status: HostStatus,
-    /// For everything that is spread at random.
+    /// The seed for all jitter.
     pub seed: u64,
 }
 
@@ -93,7 +93,7 @@ pub enum AgentError {
     JournalThread(String),
 }
 
-/// Runs an agent until it is stopped; then waits for what is urgent, for at most ten seconds by default.
+/// Runs an agent until it is stopped, then waits for urgent work, by default for up to ten seconds.
 ///
 /// # Errors
 /// When the journal fails.
@@ -101,7 +101,7 @@ pub async fn run(parts: Parts, stop: CancellationToken) -> Result<(), AgentError
     Box::pin(Driver::new(parts)?.run(stop)).await
 }
 
-/// The journal comes back from its thread, with what was written.
+/// The writer thread's result: the journal, the records, and whether they were written.
 type Batch = (Journal, Vec<Record>, Result<(), JournalError>);
 
 struct Driver {
@@ -113,7 +113,7 @@ struct Driver {
     tls: ClientTls,
     connect_within: Duration,
     renewal: Option<Renewal>,
-    /// A coordinator did not take the identity.
+    /// Whether a coordinator rejected the identity.
     is_identity_refused: bool,
     cluster: Cluster,
     policy: Policy,
@@ -136,13 +136,14 @@ struct Driver {
 
     /// None while a batch is being written.
     journal: Option<Journal>,
-    /// Writes the journal; None: that is in memory. Nothing else waits for this thread, or makes it wait.
+    /// The journal's dedicated thread, or `None` for an in-memory journal. Other work cannot delay it or be delayed by
+    /// it.
     writer: Option<Worker>,
     writing: Option<oneshot::Receiver<Batch>>,
     /// When to retry a write that failed on a full disk.
     write_from: Option<Instant>,
     to_write: Vec<Record>,
-    /// Of the records in `to_write`, and of the batch that is being written.
+    /// The confirmations owed for `to_write` and, in `confirming`, for the batch being written.
     to_confirm: Vec<Written>,
     confirming: Vec<Written>,
     to_recall: Vec<AttemptKey>,
@@ -206,7 +207,7 @@ impl Driver {
             last: parts.last,
             addresses: parts.addresses,
             tls,
-            // A little less than the machine waits, so that it hears why.
+            // Slightly shorter than the state machine's timeout, so that it receives the actual error.
             connect_within: Duration::from_millis(settings.times.connect_ms_max).mul_f32(0.9),
             renewal: parts.renewal,
             is_identity_refused: false,
@@ -290,7 +291,8 @@ impl Driver {
                     .due()
                     .duration_since(self.cluster.clock.now())
                     .unwrap_or_default();
-                // Clocks are set while a session lasts, and a certificate that has ended makes no new connection.
+                // Recheck regularly: the clock may be set during a session, and an expired certificate cannot
+                // reconnect.
                 Instant::now() + until.min(CLOCK_EVERY)
             });
         let looks = self.writer.is_some();
@@ -415,7 +417,7 @@ impl Driver {
                 let events = self.events_in.clone();
                 tokio::spawn(async move {
                     let outcome = attempt.await;
-                    // Nobody listens any more when the agent has ended; the journal holds the intent.
+                    // The receiver is gone if the agent has stopped. The intent is in the journal.
                     let _ = events.send(Event::Ended { key, outcome }).await;
                 });
             }
@@ -437,7 +439,7 @@ impl Driver {
                     tracing::info!(coordinator = endpoint, "attached");
                     self.last.attached(endpoint);
                 }
-                // The others are remembered too, for a day without DNS.
+                // Cache the other coordinators' addresses too, in case DNS fails later.
                 self.addresses.refresh(&self.endpoints);
             }
             Notice::Detached { reason, retry_in_ms } => tracing::info!(reason, retry_in_ms, "not attached"),

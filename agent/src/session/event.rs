@@ -1,4 +1,4 @@
-//! Everything that goes into the machine and everything that comes out of it.
+//! The inputs and outputs of the session's state machine.
 
 use catalogue::Impact;
 
@@ -9,92 +9,92 @@ use crate::actions::AttemptKey;
 pub struct Now {
     /// Milliseconds since any fixed moment; never goes back. Every deadline is on this clock.
     pub monotonic_ms: u64,
-    /// Milliseconds since 1970: only for what people read.
+    /// Milliseconds since 1970. Used only for timestamps that people read.
     pub wall_ms: u64,
 }
 
-/// What happens to the machine.
+/// An event for the state machine.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Input {
     /// The stream that `Output::Connect` asked for is open; nothing was sent on it yet.
     Connected {
-        /// Which; one that the machine has given up is ignored.
+        /// The connection id. Abandoned connections are ignored.
         connection: u64,
     },
     /// The connection could not be made, or ended.
     Lost {
-        /// Which; one that the machine has given up is ignored.
+        /// The connection id. Abandoned connections are ignored.
         connection: u64,
         /// For the log.
         reason: String,
     },
-    /// The coordinator said something.
+    /// A message arrived from the coordinator.
     Received {
-        /// On which connection; one that the machine has given up is ignored.
+        /// The connection id. Abandoned connections are ignored.
         connection: u64,
-        /// What.
+        /// The parsed message.
         message: Received,
     },
-    /// What was asked to be written is on disk.
+    /// A requested journal write is durable.
     Written(Written),
     /// The answer to `Output::Recall`; None when the journal does not hold the outcome any more.
     Recalled {
-        /// Of which attempt.
+        /// The attempt.
         key: AttemptKey,
-        /// As it was written.
+        /// The outcome from the journal.
         outcome: Option<Outcome>,
     },
-    /// What `Output::Run` asked for has ended.
+    /// An attempt started by `Output::Run` has ended.
     Ended {
-        /// Which attempt.
+        /// The attempt.
         key: AttemptKey,
-        /// How.
+        /// The attempt's outcome.
         outcome: Outcome,
     },
-    /// Take no more work, let what is urgent finish, then say `Output::Stopped`.
+    /// Stop accepting work, let urgent work finish, then emit `Output::Stopped`.
     Shutdown,
     /// The deadline that the machine named has come.
     Wake,
 }
 
-/// What a coordinator says, parsed.
+/// A parsed message from a coordinator.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Received {
     /// The answer to Hello.
     Welcome {
-        /// How often it wants a heartbeat.
+        /// The requested heartbeat interval.
         heartbeat_ms: u64,
-        /// How long its silence is borne.
+        /// How long the coordinator may be silent before the session is dropped.
         lease_ms: u64,
-        /// The greatest message that it takes.
+        /// The largest message that the coordinator accepts.
         message_bytes_max: u64,
     },
-    /// Something to do.
+    /// A request to run an attempt.
     Assign(Box<Assignment>),
-    /// Something to stop.
+    /// A request to stop an attempt.
     Cancel {
-        /// Which attempt.
+        /// The attempt.
         key: AttemptKey,
-        /// Why.
+        /// The reason for the cancellation.
         reason: String,
     },
-    /// Reports that are on a majority, or that will never be taken.
+    /// Reports that the cluster has committed or permanently refused.
     Committed {
         /// Started reports.
         started: Vec<AttemptKey>,
         /// Ended reports.
         ended: Vec<AttemptKey>,
-        /// With the reason.
+        /// Refused reports, each with its reason.
         refused: Vec<(AttemptKey, String)>,
     },
     /// The coordinator closes the session.
     Goodbye {
-        /// Why.
+        /// The reason for closing.
         reason: String,
-        /// Another coordinator would do better.
+        /// Whether to reconnect to a different coordinator.
         retry_elsewhere: bool,
     },
-    /// Anything else: it only proves that the node is there.
+    /// Any other message. It only shows that the coordinator is alive.
     Other,
 }
 
@@ -107,7 +107,7 @@ pub struct Assignment {
     pub action: String,
     /// A JSON object, as text.
     pub parameters_json: String,
-    /// The greater one of what the catalogue and the coordinator say.
+    /// The higher of the catalogue's impact and the coordinator's.
     pub impact: Impact,
     /// Goes before collection and scans.
     pub urgent: bool,
@@ -115,11 +115,11 @@ pub struct Assignment {
     pub timeout_ms: u64,
     /// Not to be begun later than this after it was received; 0: no bound.
     pub start_within_ms: u64,
-    /// It undoes what its run did.
+    /// Whether the attempt undoes an earlier step of its run.
     pub is_undo: bool,
     /// Attempts below this number belong to an earlier task with the same key. None: the coordinator does not say.
     pub first_attempt: Option<u32>,
-    /// The guard's refusal: it will not be run, and this is its outcome.
+    /// The guard's refusal, if any. A refused attempt does not run and ends with this failure.
     pub refusal: Option<Failure>,
 }
 
@@ -128,7 +128,7 @@ pub struct Assignment {
 pub struct Failure {
     /// Stable, `[a-z_]+`.
     pub code: String,
-    /// For people.
+    /// A human-readable description.
     pub message: String,
 }
 
@@ -137,9 +137,9 @@ pub struct Failure {
 pub struct Intent {
     /// The attempt.
     pub key: AttemptKey,
-    /// What is about to be done.
+    /// The action's name.
     pub action: String,
-    /// What it does to the host.
+    /// The action's impact.
     pub impact: Impact,
     /// The agent's clock.
     pub at_ms: u64,
@@ -148,11 +148,11 @@ pub struct Intent {
 /// How an attempt ended: durable before it is reported.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
-    /// Which way.
+    /// The final status.
     pub status: Status,
     /// A JSON object of at most 64 KiB as text; empty when there is none.
     pub output_json: String,
-    /// Unless it succeeded.
+    /// The failure, absent on success.
     pub error: Option<Failure>,
     /// The agent's clock; when it never started, the time of the decision.
     pub started_at_ms: u64,
@@ -160,7 +160,7 @@ pub struct Outcome {
     pub ended_at_ms: u64,
 }
 
-/// Which way an attempt ended.
+/// The final status of an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {
     /// Done.
@@ -173,7 +173,7 @@ pub enum Status {
     Unknown,
 }
 
-/// What is on disk now.
+/// A journal record that has become durable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Written {
     /// The intent of this attempt.
@@ -182,10 +182,10 @@ pub enum Written {
     Outcome(AttemptKey),
 }
 
-/// What the journal held when the agent started.
+/// The journal's contents at startup.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Recovered {
-    /// Assignments up to this token were forgotten: what is not in `records` is never run.
+    /// Attempts with tokens up to this value may have been forgotten. Those missing from `records` are never run.
     pub floor: u64,
     /// In the order in which they were first written.
     pub records: Vec<RecoveredAttempt>,
@@ -198,41 +198,41 @@ pub struct RecoveredAttempt {
     pub key: AttemptKey,
     /// None: it ended without having been begun.
     pub intent: Option<Intent>,
-    /// None: the agent died in between.
+    /// `None` if the agent died between the intent and the outcome.
     pub outcome: Option<Outcome>,
     /// The cluster has committed the outcome.
     pub acknowledged: bool,
 }
 
-/// What the machine asks of the world.
+/// A request from the state machine to its driver.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Output {
     /// Open a session; answered by `Input::Connected` or `Input::Lost`.
     Connect {
-        /// Names it from now on; greater than all before.
+        /// The new connection's id, greater than all earlier ones.
         connection: u64,
         /// Index into the list of coordinators.
         endpoint: usize,
     },
     /// Give the connection up. No answer is needed.
     Disconnect {
-        /// Which.
+        /// The connection id.
         connection: u64,
         /// For the log.
         reason: String,
     },
-    /// Say this on the connection. What cannot be sent is dropped by a `Lost`.
+    /// Send a message. If that fails, drop it and report `Lost`.
     Send {
-        /// On which.
+        /// The connection id.
         connection: u64,
-        /// What.
+        /// The message to send.
         message: Sent,
     },
     /// Make the intent durable, then answer `Written::Intent`.
     WriteIntent(Intent),
     /// Make the outcome durable, then answer `Written::Outcome`.
     WriteOutcome {
-        /// Of which attempt.
+        /// The attempt.
         key: AttemptKey,
         /// How it ended.
         outcome: Outcome,
@@ -241,60 +241,60 @@ pub enum Output {
     Acknowledge(AttemptKey),
     /// Forget these attempts; all tokens up to `floor` are refused from now on. Losing this is harmless.
     Forget {
-        /// Which.
+        /// The attempts to drop.
         keys: Vec<AttemptKey>,
-        /// Kept with them, in the same write.
+        /// The new floor, stored in the same write.
         floor: u64,
     },
     /// Read an outcome; answered by `Input::Recalled`.
     Recall(AttemptKey),
-    /// Carry it out now; answered by `Input::Ended`. Said at most once for each attempt.
+    /// Run the attempt now; answered by `Input::Ended`. Emitted at most once per attempt.
     Run(Box<Assignment>),
     /// Ask a running attempt to stop; it still ends by `Input::Ended`.
     CancelRun {
-        /// Which.
+        /// The attempt.
         key: AttemptKey,
-        /// Why.
+        /// The reason for the cancellation.
         reason: String,
     },
     /// For the log.
     Notice(Notice),
-    /// The machine is done after `Input::Shutdown`; it says nothing more.
+    /// The last output, emitted when `Input::Shutdown` is complete.
     Stopped,
 }
 
-/// What the agent says to a coordinator. The caller fills in what only it knows (facts, versions).
+/// A message to a coordinator. The driver adds the data that the machine lacks (facts, versions).
 #[derive(Clone, Debug, PartialEq)]
 pub enum Sent {
     /// The first message of a session.
     Hello {
-        /// What was begun here and whose end is not committed.
+        /// Started attempts whose outcome is not yet committed.
         running: Vec<AttemptKey>,
     },
-    /// The agent is there.
+    /// A liveness signal.
     Heartbeat {
         /// From 1, per session.
         sequence: u64,
     },
-    /// What happened.
+    /// A batch of reports.
     Reports(Vec<Report>),
 }
 
-/// What happened to one attempt.
+/// A report on one attempt.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Report {
     /// It has begun.
     Started {
-        /// Which.
+        /// The attempt.
         key: AttemptKey,
         /// The agent's clock.
         at_ms: u64,
     },
     /// It has ended.
     Ended {
-        /// Which.
+        /// The attempt.
         key: AttemptKey,
-        /// How.
+        /// The attempt's outcome.
         outcome: Outcome,
     },
 }
@@ -309,30 +309,30 @@ pub enum Notice {
     },
     /// A session is gone, or could not be made.
     Detached {
-        /// Why.
+        /// The cause.
         reason: String,
         /// When the next try comes.
         retry_in_ms: u64,
     },
-    /// An assignment older than what is known was dropped.
+    /// An assignment was dropped because a newer one is known.
     Fenced {
-        /// Which.
+        /// The attempt.
         key: AttemptKey,
         /// The newest token seen for the task.
         newest: u64,
     },
     /// The cluster will never take this report.
     ReportRefused {
-        /// Which attempt.
+        /// The attempt.
         key: AttemptKey,
-        /// Why.
+        /// The reason for the refusal.
         reason: String,
     },
     /// An attempt was under way when the agent died.
     Interrupted {
-        /// Which.
+        /// The attempt.
         key: AttemptKey,
-        /// What it is now.
+        /// The status assigned during recovery.
         status: Status,
     },
 }
@@ -352,7 +352,7 @@ impl Outcome {
         }
     }
 
-    /// About how much it takes in memory, in a message and on disk.
+    /// The approximate size in memory, in a message and on disk.
     pub fn size_bytes(&self) -> usize {
         let error = self.error.as_ref().map_or(0, |e| e.code.len() + e.message.len());
         self.output_json.len() + error + 64

@@ -1,4 +1,4 @@
-//! What waits to be run: two lanes, so that containing never queues behind collecting.
+//! The run queue. It has two lanes, so that containment never waits behind collection.
 
 use std::collections::VecDeque;
 
@@ -7,7 +7,7 @@ use super::event::Assignment;
 /// An assignment and when it came.
 #[derive(Clone, Debug)]
 pub struct Waiting {
-    /// What to do.
+    /// The attempt to run.
     pub assignment: Box<Assignment>,
     /// On the monotonic clock.
     pub received_ms: u64,
@@ -51,7 +51,7 @@ impl Lanes {
         }
     }
 
-    /// Queues it; gives it back when its lane is full.
+    /// Queues the assignment, or returns it if its lane is full.
     pub fn push(&mut self, waiting: Waiting) -> Result<(), Waiting> {
         let lane = self.lane(waiting.assignment.urgent);
         if lane.waiting.len() >= lane.waiting_max {
@@ -61,7 +61,7 @@ impl Lanes {
         Ok(())
     }
 
-    /// Takes a slot for the next that has one, the urgent lane first.
+    /// Dequeues the next assignment whose lane has a free slot, and takes the slot. The urgent lane goes first.
     pub fn begin_next(&mut self) -> Option<Waiting> {
         for lane in [&mut self.urgent, &mut self.normal] {
             if lane.busy < lane.slots
@@ -80,7 +80,7 @@ impl Lanes {
         lane.busy = lane.busy.saturating_sub(1);
     }
 
-    /// Takes what waits and satisfies the condition out of its queue.
+    /// Removes and returns the queued assignments that match `condition`.
     pub fn take(&mut self, mut condition: impl FnMut(&Waiting) -> bool) -> Vec<Waiting> {
         let mut taken = Vec::new();
         for lane in [&mut self.urgent, &mut self.normal] {
@@ -94,10 +94,10 @@ impl Lanes {
         taken
     }
 
-    /// The first moment at which something that waits is too late.
+    /// The earliest time at which a queued assignment misses its start deadline.
     pub fn next_deadline_ms(&self) -> Option<u64> {
         let queues = self.urgent.waiting.iter().chain(&self.normal.waiting);
-        // At that moment it may still begin; just after it is too late.
+        // The start deadline is inclusive, so add 1 ms.
         queues
             .filter_map(Waiting::start_by_ms)
             .map(|by_ms| by_ms.saturating_add(1))

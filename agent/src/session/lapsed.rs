@@ -1,5 +1,5 @@
-//! Renews an identity that no coordinator takes for a session any more, at the enrolment listeners: its certificate
-//! has expired while the host or the cluster was away, or an administrator gave this machine another identity.
+//! Renews an identity through the enrolment listeners when sessions reject it. Either the certificate expired while the
+//! host or the cluster was offline, or an administrator gave this machine a new identity.
 
 use std::time::Duration;
 
@@ -11,19 +11,19 @@ use tonic::Code;
 use crate::addresses::Addresses;
 use crate::dial::dial;
 
-/// For one listener. A connection attempt has time for two that are dead.
+/// The timeout per listener. It lets one connection attempt get past two dead listeners.
 const EACH_WITHIN: Duration = Duration::from_secs(2);
 
-/// What has to be done before a session.
+/// A renewal to perform before opening a session.
 pub struct Lapsed {
     /// host:port of the enrolment listeners, in the order in which they are asked.
     pub endpoints: Vec<String>,
-    /// The proof of the old key, and the new one.
+    /// The request for the new key, signed with the old key.
     pub request: v1::RenewIdentityRequest,
 }
 
 impl Lapsed {
-    /// The first answer that is one. The error is why there is none, for the log.
+    /// Tries the listeners in order until one succeeds or refuses definitively. The error is for the log.
     pub async fn renew(&self, addresses: &Addresses, tls: &ClientTls) -> Result<v1::EnrollReply, String> {
         let mut problem = "no enrolment listener is known".to_owned();
         for endpoint in &self.endpoints {
@@ -61,7 +61,7 @@ impl Lapsed {
             .await;
         reply.map(tonic::Response::into_inner).map_err(|status| Refused {
             reason: format!("{endpoint}: {}", status.message()),
-            // The cluster has decided: the others say the same.
+            // These are decisions of the cluster, so every listener would return them.
             is_final: matches!(
                 status.code(),
                 Code::FailedPrecondition | Code::PermissionDenied | Code::NotFound | Code::InvalidArgument

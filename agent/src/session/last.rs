@@ -1,21 +1,21 @@
-//! Which coordinator the agent was attached to last, over its own restarts: that one may hold the part of an upload
-//! that was under way, so it is tried first. A note, not a record: losing it costs a repeated upload.
+//! Remembers the last coordinator across restarts. It is tried first, because it may hold a partial upload. This is
+//! only a hint: losing it costs a repeated upload.
 
 use std::path::{Path, PathBuf};
 
 /// In the state folder.
 const FILE: &str = "last-coordinator";
 
-/// The note.
+/// The endpoint of the last session.
 #[derive(Debug, Default)]
 pub struct LastCoordinator {
-    /// None: nothing outlives this process.
+    /// The file that stores the endpoint, if it is persistent.
     file: Option<PathBuf>,
     known: Option<String>,
 }
 
 impl LastCoordinator {
-    /// Kept in a folder.
+    /// Loads the endpoint stored in `state_dir`.
     pub fn in_folder(state_dir: &Path) -> LastCoordinator {
         let file = state_dir.join(FILE);
         // Unreadable or absent: then any coordinator is as good as another.
@@ -26,13 +26,13 @@ impl LastCoordinator {
         }
     }
 
-    /// Which of these it is, if it is one of them still.
+    /// The index of the last coordinator in `endpoints`, if it is still listed.
     pub fn among(&self, endpoints: &[String]) -> Option<usize> {
         let known = self.known.as_ref()?;
         endpoints.iter().position(|endpoint| endpoint == known)
     }
 
-    /// A session has begun.
+    /// Records the endpoint of a new session.
     pub fn attached(&mut self, endpoint: &str) {
         if self.known.as_deref() == Some(endpoint) {
             return;

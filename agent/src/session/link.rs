@@ -1,30 +1,31 @@
-//! The connection to one coordinator at a time: which one next, after what pause, and whether it still lives.
+//! The connection's state: coordinator selection, backoff and liveness.
 
 use super::jitter::Jitter;
 
-/// Bounds of what a coordinator may ask for.
+/// The allowed ranges for the intervals that a coordinator requests.
 const HEARTBEAT_MS: (u64, u64) = (200, 600_000);
 const LEASE_MS: (u64, u64) = (1_000, 3_600_000);
 
-/// The times of a connection. The defaults suit a fleet; a simulation may take shorter ones.
+/// Connection timeouts and delays. The defaults suit a fleet; a simulation may use shorter ones.
 #[derive(Clone, Debug)]
 pub struct LinkTimes {
-    /// TCP, TLS and HTTP/2 together.
+    /// The connect timeout, covering TCP, TLS and HTTP/2.
     pub connect_ms_max: u64,
-    /// The same, where a session broke and is to be taken up again: whoever is gone must not be waited for long.
+    /// The connect timeout when returning to the coordinator of a broken session. It is short, because that coordinator
+    /// may be dead.
     pub return_ms_max: u64,
-    /// From Hello to Welcome.
+    /// The timeout from Hello to Welcome.
     pub greeting_ms_max: u64,
-    /// After a session that had lived: a random pause up to this, so that the agents of a node that died
-    /// do not all arrive elsewhere in the same moment.
+    /// The maximum random delay after an established session ends. It keeps a dead node's agents from all reconnecting
+    /// at once.
     pub spread_ms: u64,
-    /// After the first failure; doubled with each one that follows, with half of it at random.
+    /// The backoff after the first failure. It doubles with each further failure, and half of it is jitter.
     pub backoff_ms_min: u64,
     /// Longest pause.
     pub backoff_ms_max: u64,
     /// A session shorter than this counts as a failure.
     pub proven_ms: u64,
-    /// A session of at least this is taken up again where it was.
+    /// If a session breaks after lasting this long, the same coordinator is tried first.
     pub settled_ms: u64,
 }
 
@@ -43,7 +44,7 @@ impl Default for LinkTimes {
     }
 }
 
-/// The connection and what comes after it.
+/// The current connection and the reconnection state.
 #[derive(Debug)]
 pub struct Link {
     times: LinkTimes,
@@ -77,22 +78,22 @@ struct Live {
     message_bytes_max: usize,
 }
 
-/// What time has brought.
+/// An action triggered by a timer.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Due {
     /// Open this connection to this coordinator.
     Connect {
-        /// Its name.
+        /// The new connection's id.
         connection: u64,
         /// Index into the list.
         endpoint: usize,
     },
-    /// Nothing came in time: give the connection up.
+    /// The connection timed out and must be dropped.
     Silent {
-        /// Why.
+        /// A description of the timeout.
         reason: String,
     },
-    /// Say that the agent is there.
+    /// Send a heartbeat.
     Heartbeat {
         /// From 1.
         sequence: u64,
@@ -100,8 +101,8 @@ pub enum Due {
 }
 
 impl Link {
-    /// `endpoints` coordinators, in a random order but for the one to try first. The first try comes after a random part of `spread_ms`,
-    /// so that a fleet that was switched on at once does not arrive at once.
+    /// Orders `endpoints` coordinators randomly, with `first` at the front. The first try is delayed randomly by up to
+    /// `spread_ms`, so that hosts started together do not connect together.
     pub fn new(
         endpoints: usize,
         first: Option<usize>,
@@ -126,17 +127,17 @@ impl Link {
         }
     }
 
-    /// The connection that counts now.
+    /// The id of the current connection.
     pub fn connection(&self) -> u64 {
         self.connection
     }
 
-    /// Which coordinator that is.
+    /// The index of the current coordinator.
     pub fn endpoint(&self) -> usize {
         self.order.get(self.cursor).copied().unwrap_or(0)
     }
 
-    /// Welcome was heard.
+    /// Whether Welcome has been received.
     pub fn is_live(&self) -> bool {
         matches!(self.phase, Phase::Live(_))
     }
@@ -149,7 +150,7 @@ impl Link {
         )
     }
 
-    /// Reports for one message, in bytes: a margin below what the coordinator takes.
+    /// The byte budget for reports in one message, with a margin below the coordinator's limit.
     pub fn reports_bytes_max(&self) -> usize {
         match &self.phase {
             Phase::Live(live) => live.message_bytes_max.saturating_mul(3) / 4,
@@ -157,7 +158,7 @@ impl Link {
         }
     }
 
-    /// The stream is open. False when nobody waits for it.
+    /// Handles an opened stream. Returns false if no connection was pending.
     pub fn connected(&mut self, now_ms: u64) -> bool {
         let Phase::Connecting { .. } = self.phase else {
             return false;
@@ -168,8 +169,7 @@ impl Link {
         true
     }
 
-    /// The coordinator takes the agent. True when the session begins with this; a Welcome within a session
-    /// only changes its times.
+    /// Handles Welcome. Returns true if it starts the session; a later Welcome only updates the timing.
     pub fn welcomed(
         &mut self,
         now_ms: u64,
@@ -205,7 +205,7 @@ impl Link {
         }
     }
 
-    /// The node said anything at all.
+    /// Records that a message arrived, which renews the lease.
     pub fn heard(&mut self, now_ms: u64) {
         if let Phase::Live(live) = &mut self.phase {
             live.heard_ms = now_ms;
@@ -219,8 +219,8 @@ impl Link {
         }
     }
 
-    /// The connection broke, or none came about. A session that had lived is taken up where it was, where an upload
-    /// may have its part: soon, and once. The pause until the next try, in ms.
+    /// Handles a broken or failed connection, and returns the retry delay in ms. After a settled session, the same
+    /// coordinator gets one quick retry, because it may hold a partial upload.
     pub fn broken(&mut self, now_ms: u64, jitter: &mut Jitter) -> u64 {
         if !self.has_lived(now_ms, self.times.settled_ms) {
             return self.lost(now_ms, true, jitter);
@@ -230,9 +230,10 @@ impl Link {
         self.wait(now_ms, jitter.between(0, self.times.spread_ms / 4))
     }
 
-    /// The connection is gone, or given up; `elsewhere`: the next coordinator's turn. The pause until then, in ms.
+    /// Handles a lost or abandoned connection, and returns the retry delay in ms. `elsewhere` selects the next
+    /// coordinator.
     pub fn lost(&mut self, now_ms: u64, elsewhere: bool, jitter: &mut Jitter) -> u64 {
-        // Nobody being there any more is no failure of this agent's: it moves on as if it had not looked.
+        // A failed return to the previous coordinator does not count towards the backoff.
         let returned = std::mem::take(&mut self.returning);
         let pause_ms = if returned || self.has_lived(now_ms, self.times.proven_ms) {
             self.failures = 0;
@@ -265,7 +266,7 @@ impl Link {
         self.phase = Phase::Closed;
     }
 
-    /// What is due now; ask again until None.
+    /// Returns the next due action. Call it until it returns `None`.
     pub fn due(&mut self, now_ms: u64) -> Option<Due> {
         match &mut self.phase {
             Phase::Waiting { until_ms } if *until_ms <= now_ms && !self.order.is_empty() => {
@@ -302,7 +303,7 @@ impl Link {
         }
     }
 
-    /// When [`Link::due`] has something to say, if nothing else happens before.
+    /// The time at which [`Link::due`] next returns an action, unless another event comes first.
     pub fn next_deadline_ms(&self) -> Option<u64> {
         match &self.phase {
             Phase::Waiting { until_ms } => (!self.order.is_empty()).then_some(*until_ms),

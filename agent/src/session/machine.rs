@@ -22,17 +22,17 @@
 //! - `Connect` is answered by `Input::Connected` or `Input::Lost`; afterwards by `Received` and at most one
 //!   `Lost`. Inputs of a connection that the machine has given up are ignored.
 //!
-//! # What it promises
+//! # Guarantees
 //!
-//! - `Run` is said at most once for an attempt, over all crashes; and for contain and above at most once for
-//!   a *task* whose effect happened or may have happened: a later attempt reports the earlier success, or
-//!   ends `unknown`/`already_done` if the earlier outcome is unknown.
-//! - An attempt that was under way in a crash ends `failed`/`interrupted` when it only
-//!   observes or collects, `unknown`/`interrupted` otherwise.
-//! - An assignment older than the newest seen of its task is dropped; one that lies below what the journal
-//!   remembers ends `failed`/`stale_assignment`. A cancel of such an attempt is answered with `unknown`.
-//! - Every outcome is reported until the cluster has committed or refused it, on whatever node.
-//! - What is urgent never waits for what is not.
+//! - `Run` is emitted at most once per attempt, even across crashes. For impact contain and above, it is not emitted
+//!   again for a *task* that had or may have had its effect. A later attempt reports the earlier success, or ends
+//!   `unknown`/`already_done` if the earlier outcome is unknown.
+//! - An attempt interrupted by a crash ends `failed`/`interrupted` if it only observes or collects, and
+//!   `unknown`/`interrupted` otherwise.
+//! - An assignment older than the newest one of its task is dropped. One below the journal's floor ends
+//!   `failed`/`stale_assignment`. Cancelling such an attempt yields `unknown`.
+//! - Every outcome is resent, to any node, until the cluster commits or refuses it.
+//! - Urgent work never waits for other work.
 
 use std::collections::VecDeque;
 
@@ -51,8 +51,8 @@ use super::link::{Due, Link, LinkTimes};
 use super::outbox::Outbox;
 use super::tasks::{Judgement, Standing, Tasks};
 
-/// Attempts that Hello names: coordinators take no more. Those that run come first; the ends of the others
-/// are reported right after.
+/// The coordinators' limit on attempts listed in Hello. Running attempts come first; the outcomes of the others are
+/// reported right afterwards.
 const HELLO_RUNNING_MAX: usize = 1_000;
 
 /// The bounds of one agent.
@@ -60,26 +60,26 @@ const HELLO_RUNNING_MAX: usize = 1_000;
 pub struct Settings {
     /// How many coordinators there are to choose from.
     pub endpoints: usize,
-    /// The one to try first.
+    /// The index of the coordinator to try first.
     pub first: Option<usize>,
-    /// Contain, kill, cancel and release at the same time.
+    /// The limit on concurrent urgent attempts: contain, kill, cancel and release.
     pub urgent_slots: usize,
-    /// Everything else at the same time.
+    /// The limit on all other concurrent attempts.
     pub normal_slots: usize,
-    /// What may wait in each lane; more ends `failed`/`busy`.
+    /// The queue capacity of each lane. Further assignments end `failed`/`busy`.
     pub waiting_max: usize,
     /// Outcomes that are kept after the cluster has committed them, to answer repeats.
     pub retained_max: usize,
-    /// The same, in bytes.
+    /// The limit on the total size of retained outcomes.
     pub retained_bytes_max: usize,
     /// After `Input::Shutdown`: how long running work and unsent reports may still take.
     pub shutdown_ms_max: u64,
-    /// Of the connection.
+    /// The connection's timeouts and delays.
     pub times: LinkTimes,
 }
 
 impl Settings {
-    /// What suits an endpoint.
+    /// The defaults for a real host.
     pub fn new(endpoints: usize) -> Settings {
         Settings {
             endpoints,
@@ -112,7 +112,7 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// Takes up what the journal holds. Attempts that were under way are ended here.
+    /// Recovers from the journal's contents, and ends the attempts that were interrupted.
     pub fn new(settings: Settings, recovered: Recovered, seed: u64, now: Now) -> Machine {
         let mut jitter = Jitter::new(seed);
         let link = Link::new(
@@ -169,7 +169,7 @@ impl Machine {
         self.advance(now);
     }
 
-    /// What is to be done next, oldest first.
+    /// Returns the oldest pending output.
     pub fn poll_output(&mut self) -> Option<Output> {
         let output = self.outputs.pop_front();
         if output.is_none() && self.outputs.capacity() > 64 {
@@ -249,7 +249,7 @@ impl Machine {
                     }));
                     self.end(key.clone(), outcome, true);
                 }
-                // Neither: the record says nothing, and nothing was done.
+                // Without an intent or an outcome, the attempt never ran.
                 (None, None) => {}
             }
             if let Some(impact) = impact {
@@ -334,7 +334,7 @@ impl Machine {
         }
     }
 
-    /// The cluster holds the attempt's end, or will never take it.
+    /// Handles a final report that the cluster committed or permanently refused.
     fn report_settled(&mut self, key: AttemptKey) {
         let Some(outcome) = self.outbox.ended(&key) else {
             return;
@@ -346,7 +346,7 @@ impl Machine {
 
     fn assigned(&mut self, now: Now, assignment: Box<Assignment>) {
         if self.stopping_by_ms.is_some() {
-            // It is handed out again when the agent is back, here or elsewhere.
+            // A coordinator resends the assignment when the agent reconnects.
             return;
         }
         let key = assignment.key.clone();
@@ -408,7 +408,7 @@ impl Machine {
     fn judge(&self, key: &AttemptKey) -> Judgement {
         let judgement = self.tasks.judge(key);
         if Fault::SkipFencing.is_planted() && judgement != Judgement::UnderWay {
-            // The planted fault: only what is under way at this moment is not begun again.
+            // The planted fault: only attempts still in progress are deduplicated.
             return match self.tasks.get(key) {
                 Some(Standing::Ending { .. }) => Judgement::UnderWay,
                 _ => Judgement::New,
@@ -436,7 +436,7 @@ impl Machine {
         if let Some(outcome) = outcome
             && self.link.is_live()
         {
-            // Committed before: said once, not kept in the outbox.
+            // The outcome is already committed, so send it once, bypassing the outbox.
             self.send(Sent::Reports(vec![Report::Ended { key, outcome }]));
         }
     }
@@ -445,7 +445,7 @@ impl Machine {
         match self.tasks.judge(&key) {
             Judgement::UnderWay => self.stop_attempt(now, &key, &reason),
             Judgement::Ended => self.answer_again(key),
-            // Cancelled before it came: noted, so that the assignment finds it ended.
+            // The cancellation overtook the assignment. Record an outcome so that it never runs.
             Judgement::New => {
                 let outcome = Outcome::not_run(Status::Cancelled, "cancelled", reason, now.wall_ms);
                 self.end(key, outcome, false);
@@ -458,7 +458,7 @@ impl Machine {
         }
     }
 
-    /// What lies below the floor may have been done and forgotten: it is never run.
+    /// Ends an attempt below the floor without running it, because it may have run and been forgotten.
     fn end_forgotten(&mut self, now: Now, key: AttemptKey, floor: u64, status: Status) {
         let message = format!(
             "the assignment's token {} is not above {floor}, below which this agent's journal was compacted",
@@ -468,7 +468,7 @@ impl Machine {
         self.end(key, outcome, false);
     }
 
-    /// Stops an attempt wherever it stands.
+    /// Stops an attempt in any state.
     fn stop_attempt(&mut self, now: Now, key: &AttemptKey, reason: &str) {
         match self.tasks.get_mut(key) {
             Some(Standing::Held(..) | Standing::Waiting) => {
@@ -567,7 +567,7 @@ impl Machine {
         self.end(key, outcome, true);
     }
 
-    /// The attempt has this outcome as soon as it is written.
+    /// Starts writing the outcome, which takes effect once it is durable.
     fn end(&mut self, key: AttemptKey, outcome: Outcome, begun: bool) {
         self.writing += 1;
         self.tasks.set(
@@ -609,7 +609,7 @@ impl Machine {
             return;
         }
         self.stopping_by_ms = Some(now.monotonic_ms + self.settings.shutdown_ms_max);
-        // What only waits is dropped without a word: nothing was begun, and it is handed out again.
+        // Drop queued non-urgent work without a report. It has not started and will be resent.
         self.lanes.take(|waiting| !waiting.assignment.urgent);
         let running = self.tasks.begun_not_committed(usize::MAX);
         for key in running {
@@ -625,7 +625,7 @@ impl Machine {
         }
     }
 
-    /// What follows from every input: begin what has a slot, say what is due, keep the connection.
+    /// Runs after every input: starts queued attempts, sends due reports, and maintains the connection.
     fn advance(&mut self, now: Now) {
         for late in self
             .lanes

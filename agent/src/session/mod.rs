@@ -1,10 +1,10 @@
 //! The agent's side of a session with a coordinator.
 //!
-//! All decisions are in [`machine::Machine`], which does no IO, reads no clock and draws nothing from the
-//! system: [`event`] holds its inputs and outputs, [`tasks`] what it knows of attempts (fencing), [`lanes`]
-//! what waits, [`outbox`] what the cluster has not committed yet, [`link`] the connection. Around it
-//! [`driver`] does what it decides, [`connection`] speaks, [`wire`] parses, [`current`] shares the connection with uploads,
-//! [`last`] remembers where it led, and [`lapsed`] renews an identity that no session takes any more.
+//! [`machine::Machine`] makes all decisions, without IO, clocks or system randomness. [`event`] defines its inputs and
+//! outputs. [`tasks`] tracks and fences attempts, [`lanes`] queues them, [`outbox`] holds uncommitted reports, and
+//! [`link`] tracks the connection. [`driver`] performs the IO: [`connection`] runs the stream, [`wire`] converts
+//! messages, [`current`] shares the connection with uploads, [`last`] remembers the last coordinator, and [`lapsed`]
+//! renews an identity that sessions reject.
 
 pub mod connection;
 pub mod current;

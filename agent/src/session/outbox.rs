@@ -13,14 +13,14 @@ pub const RESEND_MS_MAX: u64 = 60_000;
 /// Reports in one message.
 pub const REPORTS_PER_MESSAGE_MAX: usize = 256;
 
-/// At most one report per attempt: an end stands for its start too.
+/// Holds at most one report per attempt, because an end report implies the start.
 #[derive(Debug, Default)]
 pub struct Outbox {
     /// By the order in which they happened.
     pending: BTreeMap<u64, Pending>,
     /// Where each attempt's report is.
     places: BTreeMap<AttemptKey, u64>,
-    /// (when to send, which), on the monotonic clock.
+    /// Pairs of monotonic send time and key in `pending`.
     due: BTreeSet<(u64, u64)>,
     next_place: u64,
 }
@@ -51,7 +51,7 @@ impl Outbox {
         self.due.insert((0, place));
     }
 
-    /// The cluster has the start.
+    /// Removes a start report that the cluster has committed.
     pub fn started_committed(&mut self, key: &AttemptKey) {
         if let Some(place) = self.places.get(key)
             && matches!(self.pending[place].report, Report::Started { .. })
@@ -60,7 +60,7 @@ impl Outbox {
         }
     }
 
-    /// The cluster has the end (or will never take it). The outcome that was waiting, if one was.
+    /// Removes the report of an attempt whose end was committed or refused. Returns its pending outcome, if any.
     pub fn ended(&mut self, key: &AttemptKey) -> Option<Outcome> {
         match self.remove(key)? {
             Report::Ended { outcome, .. } => Some(outcome),
@@ -68,7 +68,7 @@ impl Outbox {
         }
     }
 
-    /// Everything is to be sent again: there is a new session.
+    /// Makes every report due, for a new session.
     pub fn resend_all(&mut self) {
         self.due.clear();
         for (place, pending) in &mut self.pending {
@@ -78,7 +78,7 @@ impl Outbox {
         }
     }
 
-    /// This one is to be sent again at once. False when it is not here.
+    /// Makes the attempt's report due now. Returns false if there is none.
     pub fn resend(&mut self, key: &AttemptKey) -> bool {
         let Some(place) = self.places.get(key) else {
             return false;
@@ -126,7 +126,7 @@ impl Outbox {
         self.due.first().map(|(due, _)| *due)
     }
 
-    /// Nothing is left to say.
+    /// Whether no reports are pending.
     pub fn is_empty(&self) -> bool {
         self.pending.is_empty()
     }

@@ -1,5 +1,5 @@
-//! What the agent knows of every attempt: the fence. An attempt passes from one state to the next and never
-//! back; what was forgotten lies below the floor and is refused.
+//! Tracks the state of every attempt, for fencing. States only advance. Forgotten attempts lie below the floor and are
+//! refused.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -18,7 +18,7 @@ pub struct TaskId {
 }
 
 impl TaskId {
-    /// The task that an attempt is of.
+    /// The task to which an attempt belongs.
     pub fn of(key: &AttemptKey) -> TaskId {
         TaskId {
             run_id: key.run_id.clone(),
@@ -28,29 +28,29 @@ impl TaskId {
     }
 }
 
-/// Where an attempt stands.
+/// The state of an attempt.
 #[derive(Clone, Debug)]
 pub enum Standing {
     /// An older attempt of the task has not ended yet.
     Held(Box<Assignment>, u64),
     /// The attempt with this number has succeeded. Its outcome is being read, and becomes the outcome of this attempt.
     Recalling(u32),
-    /// In its lane.
+    /// Queued in its lane.
     Waiting,
-    /// The intent is being written. `stop`: why it is not to be begun after all.
+    /// The intent is being written. If `stop` is set, the attempt will not start.
     Intending {
-        /// What will be run.
+        /// The attempt to run.
         assignment: Box<Assignment>,
         /// When it is too late to begin, on the monotonic clock.
         start_by_ms: Option<u64>,
-        /// A cancel came meanwhile.
+        /// The reason of a cancellation that arrived during the write.
         stop: Option<String>,
     },
     /// Being carried out.
     Running {
-        /// Its lane.
+        /// Whether the attempt is in the urgent lane.
         urgent: bool,
-        /// What it does to the host.
+        /// The action's impact.
         impact: Impact,
         /// A cancel was passed on.
         cancelled: bool,
@@ -75,7 +75,7 @@ pub enum Standing {
 #[derive(Debug, Default)]
 pub struct Tasks {
     by_id: BTreeMap<TaskId, Task>,
-    /// Outcomes that the cluster holds, oldest first, with about their size: kept to answer repeats.
+    /// Committed outcomes with their approximate sizes, oldest first. They are retained to answer repeats.
     committed: VecDeque<(AttemptKey, usize)>,
     committed_bytes: usize,
     floor: u64,
@@ -96,7 +96,7 @@ struct Attempt {
     standing: Standing,
 }
 
-/// What an assignment is to this agent.
+/// The classification of an assignment against the known attempts.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Judgement {
     /// Not seen before, and newer than all of its task.
@@ -105,20 +105,20 @@ pub enum Judgement {
     UnderWay,
     /// This very attempt has ended.
     Ended,
-    /// Older than what is known of its task.
+    /// Superseded by a known attempt of the same task.
     Fenced {
         /// The newest token seen for the task.
         newest: u64,
     },
-    /// Older than what the agent remembers at all.
+    /// Older than the agent's retained history.
     Forgotten {
-        /// What lies at or below this is not remembered.
+        /// The highest forgotten token.
         floor: u64,
     },
 }
 
 impl Tasks {
-    /// Nothing known, but that tokens up to `floor` are forgotten.
+    /// Creates an empty table in which tokens up to `floor` count as forgotten.
     pub fn new(floor: u64) -> Tasks {
         Tasks {
             floor,
@@ -126,7 +126,7 @@ impl Tasks {
         }
     }
 
-    /// What an assignment or a cancel with this key is.
+    /// Classifies an assignment or cancellation by its key.
     pub fn judge(&self, key: &AttemptKey) -> Judgement {
         let Some(task) = self.by_id.get(&TaskId::of(key)) else {
             return if key.token <= self.floor {
@@ -154,12 +154,12 @@ impl Tasks {
         }
     }
 
-    /// Where the attempt stands.
+    /// The attempt's state.
     pub fn get(&self, key: &AttemptKey) -> Option<&Standing> {
         self.attempt(key).map(|attempt| &attempt.standing)
     }
 
-    /// Where the attempt stands, to be changed.
+    /// The attempt's state, mutably.
     pub fn get_mut(&mut self, key: &AttemptKey) -> Option<&mut Standing> {
         let task = self.by_id.get_mut(&TaskId::of(key))?;
         let attempt = task
@@ -169,7 +169,7 @@ impl Tasks {
         Some(&mut attempt.standing)
     }
 
-    /// The attempt stands here from now on.
+    /// Sets the attempt's state.
     pub fn set(&mut self, key: &AttemptKey, standing: Standing) {
         let task = self.by_id.entry(TaskId::of(key)).or_default();
         task.newest_token = task.newest_token.max(key.token);
@@ -185,7 +185,7 @@ impl Tasks {
         task.attempts.insert(key.attempt, attempt);
     }
 
-    /// The attempts of the same task that have not ended, but for this one; oldest first.
+    /// The task's other unfinished attempts, oldest first.
     pub fn others_under_way(&self, key: &AttemptKey) -> Vec<AttemptKey> {
         self.others(key)
             .filter(|(_, attempt)| !matches!(attempt.standing, Standing::Ended { .. }))
@@ -237,8 +237,7 @@ impl Tasks {
         Some(held)
     }
 
-    /// What was begun and whose end the cluster may not hold: what runs first, then what is still to be
-    /// reported, at most `max` of them.
+    /// Up to `max` started attempts whose outcome is not known to be committed. Running attempts come first.
     pub fn begun_not_committed(&self, max: usize) -> Vec<AttemptKey> {
         let mut running = Vec::new();
         let mut keys = Vec::new();
@@ -270,7 +269,7 @@ impl Tasks {
         running
     }
 
-    /// The cluster holds the outcome. True when that is news.
+    /// Marks the outcome as committed. Returns true if that changed anything.
     pub fn committed(&mut self, key: &AttemptKey, outcome_bytes: usize) -> bool {
         let Some(task) = self.by_id.get_mut(&TaskId::of(key)) else {
             return false;
@@ -291,7 +290,7 @@ impl Tasks {
         true
     }
 
-    /// Drops the oldest committed outcomes once the bounds are exceeded, a tenth at a time: what was dropped.
+    /// Once a limit is exceeded, drops the oldest committed outcomes down to 90 % of the limits. Returns their keys.
     pub fn forget(&mut self, retained_max: usize, retained_bytes_max: usize) -> Vec<AttemptKey> {
         if self.committed.len() <= retained_max && self.committed_bytes <= retained_bytes_max {
             return Vec::new();
@@ -310,7 +309,7 @@ impl Tasks {
                 continue;
             };
             if task.attempts.values().any(|attempt| !attempt.committed) {
-                // What an earlier attempt did decides whether a later one may run.
+                // Keep this outcome: it decides whether a later attempt may run.
                 self.committed.push_back((key, bytes));
                 continue;
             }

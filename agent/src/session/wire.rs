@@ -1,4 +1,4 @@
-//! Between the wire's messages and the machine's.
+//! Converts between wire messages and the state machine's types.
 
 use catalogue::Impact;
 use proto::v1;
@@ -8,7 +8,7 @@ use crate::guard::{self, Policy};
 
 use super::event::{Assignment, Failure, Outcome, Received, Report};
 
-/// What a coordinator's message is to the agent.
+/// A coordinator's message, classified by its handler.
 #[derive(Debug)]
 pub enum Incoming {
     /// For the machine.
@@ -17,8 +17,8 @@ pub enum Incoming {
     Renewed(v1::RenewReply),
 }
 
-/// Parses a message and judges what it assigns. What is malformed is dropped with a warning: the
-/// coordinator's deadline ends it.
+/// Parses a message and checks any assignment against the policy. A malformed message is dropped with a warning; the
+/// coordinator's deadline then ends the task.
 pub fn incoming(message: v1::CoordinatorMessage, policy: &Policy) -> Incoming {
     use v1::coordinator_message::Body;
     Incoming::Machine(match message.body {
@@ -52,7 +52,7 @@ pub fn incoming(message: v1::CoordinatorMessage, policy: &Policy) -> Incoming {
             retry_elsewhere: goodbye.retry_elsewhere,
         },
         Some(Body::Renewed(reply)) => return Incoming::Renewed(reply),
-        // The driver keeps it.
+        // The driver stores the mark.
         Some(Body::Mark(_)) | None => Received::Other,
     })
 }
@@ -109,7 +109,7 @@ fn ended(outcome: Outcome) -> v1::Ended {
 
 fn assignment(assign: v1::Assign, policy: &Policy) -> Option<Assignment> {
     let key = assign.key.and_then(key)?;
-    // An impact that this agent does not know is the worst that it knows.
+    // Treat an unknown impact as the highest one.
     let claimed = [
         Impact::Observe,
         Impact::Collect,

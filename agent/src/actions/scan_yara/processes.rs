@@ -1,7 +1,7 @@
 //! Processes whose memory is scanned: chosen, and opened for the child.
 //!
-//! Never scanned are init, kernel threads, and this agent with its children, whose memory has the rules themselves.
-//! Where the local policy confines actions on files to some folders, only programs from there are looked into.
+//! Init and kernel threads are never scanned. Neither are this agent and its children, whose memory contains the rules.
+//! If the local policy has roots, only processes whose executable is beneath them are scanned.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -24,10 +24,10 @@ use crate::threads::FILES;
 /// One process may take this long.
 const PROCESS_TIMEOUT_S: u64 = 600;
 
-/// A process as `process.kill` names it, or those that fit as `process.list` chooses them. All that is given must hold.
+/// Selects one process as `process.kill` does, or several as `process.list` does. Every given field must match.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Wanted {
-    /// None: `name` and `exe` are globs, and every process that fits is meant.
+    /// If `None`, `name` and `exe` are globs that select every matching process.
     pid: Option<i32>,
     start_ticks: Option<u64>,
     name: Option<String>,
@@ -55,7 +55,7 @@ impl Processes<'_> {
         }
     }
 
-    /// The numbers of all that are meant, each once, with what must hold of it.
+    /// Maps each selected PID to the conditions that its process must meet.
     ///
     /// # Errors
     /// A glob is wrong, or `/proc` cannot be read.
@@ -86,7 +86,7 @@ impl Processes<'_> {
         Ok(chosen)
     }
 
-    /// Opens the memory of one.
+    /// Opens the memory of a process.
     ///
     /// # Errors
     /// A code: `gone`, `other_program`, `protected`, `outside_policy`, `denied`, ...
@@ -109,7 +109,7 @@ impl Processes<'_> {
         let open = |name: &str| File::open(format!("/proc/{pid}/{name}")).map_err(|error| code_of_io(&error));
         let files = vec![open("mem")?, open("pagemap")?];
         let memory = regions(pid)?;
-        // It may have ended meanwhile, and its number may name another.
+        // The process may have exited, and its PID may have been reused.
         if process::read(pid).is_none_or(|now| now.start_ticks != process.start_ticks) {
             return Err("gone");
         }
@@ -153,10 +153,10 @@ impl Wanted {
     }
 }
 
-/// Readable memory, without what belongs to devices and the kernel: reading it could do something.
+/// Lists readable memory regions. Device and kernel mappings are excluded, because reads could have side effects.
 fn regions(pid: i32) -> Result<Vec<(u64, u64)>, Refusal> {
     let maps = std::fs::read(format!("/proc/{pid}/maps")).map_err(|error| code_of_io(&error))?;
-    // Programs hide beneath /dev too, so what is mapped decides, not its path.
+    // Malware also hides beneath /dev, so check the type of the mapped file as well as its path.
     let is_file = |start: u64, end: u64| {
         std::fs::metadata(format!("/proc/{pid}/map_files/{start:x}-{end:x}"))
             .is_ok_and(|mapped| mapped.is_file())
@@ -165,8 +165,8 @@ fn regions(pid: i32) -> Result<Vec<(u64, u64)>, Refusal> {
     Ok(lines.filter_map(|line| region(line, is_file)).collect())
 }
 
-/// The address and length of `start-end permissions offset device inode path`. The path can be any bytes: who is
-/// looked for may have chosen them.
+/// Parses the address and length from `start-end permissions offset device inode path`. An attacker may choose the
+/// path, so it can contain any bytes.
 fn region(line: &[u8], is_file: impl Fn(u64, u64) -> bool) -> Option<(u64, u64)> {
     let mut fields = line.splitn(6, |byte| *byte == b' ');
     let (start, end) = std::str::from_utf8(fields.next()?).ok()?.split_once('-')?;

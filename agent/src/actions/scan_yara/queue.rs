@@ -1,7 +1,7 @@
-//! Files and processes on their way through the child: a few ahead of their results, which come in order.
+//! Pipelines files and processes through the scanner child, and delivers the results in order.
 //!
-//! When a child dies, what it was looking at is tried again one by one in new children, so that the one that
-//! ends them is known and all others are scanned.
+//! When a child dies, its pending subjects are retried one at a time in new children. This identifies the subject that
+//! caused the death and lets all others be scanned.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -12,7 +12,7 @@ use crate::actions::ActionError;
 use crate::actions::process::Process;
 use crate::child::yara::{Answer, Item, Match, Outcome};
 
-/// After so many children have died of what they looked at, the scan ends.
+/// The scan ends after this many children have died.
 const CHILDREN_MAX: usize = 16;
 
 /// Subjects without a result, for each thread of the child.
@@ -21,17 +21,17 @@ const AHEAD_PER_THREAD: usize = 8;
 /// Results that may wait behind a slow subject. The other threads stay busy while one scans a large file.
 const WAITING_MAX: usize = 1024;
 
-/// Something to scan, open.
+/// An open file or process to scan.
 pub struct Subject {
     /// Its description for the child.
     pub item: Item,
     /// Its open files, until it has a result.
     pub files: Vec<File>,
-    /// None: a file.
+    /// The process, or `None` for a file.
     pub process: Option<Process>,
 }
 
-/// What was found in a subject.
+/// The matches in one subject.
 pub struct Found {
     /// The rules that match.
     pub matches: Vec<Match>,
@@ -41,7 +41,7 @@ pub struct Found {
     pub truncated: bool,
 }
 
-/// What was found, or the code of why it was not looked at to its end.
+/// The matches, or an error code if the subject was not fully scanned.
 pub type Verdict = Result<Found, &'static str>;
 
 /// Takes results in the order in which the subjects came.
@@ -83,7 +83,7 @@ impl<'a> Queue<'a> {
         })
     }
 
-    /// Hands a subject over, and gives what is known by now. Breaks when nothing more should come.
+    /// Submits a subject and delivers finished results to `sink`. Returns `Break` when the caller should stop.
     ///
     /// # Errors
     /// The scan was cancelled, or no new child could be started.
@@ -161,7 +161,7 @@ impl<'a> Queue<'a> {
                 return Ok(());
             }
         }
-        // Anything else is no answer: the child is not to be trusted any more.
+        // Anything else is a protocol failure, so replace the child.
         self.recover()
     }
 

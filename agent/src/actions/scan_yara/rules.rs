@@ -15,10 +15,10 @@ const BYTES_MAX: u64 = 16 << 20;
 /// Texts that are kept for the next tasks with the same rules.
 const KEPT_MAX: usize = 4;
 
-/// The text that is meant by the parameter `rules`.
+/// Resolves the parameter `rules` to the text of the rules.
 ///
 /// # Errors
-/// The cluster does not give the evidence, or it is no text.
+/// The evidence cannot be fetched or is not text.
 pub async fn text(context: &Context, rules: String) -> Result<String, ActionError> {
     let Some(sha256) = rules.strip_prefix(EVIDENCE) else {
         return Ok(rules);

@@ -1,4 +1,4 @@
-//! The child that scans, as its parent sees it: started, asked, and found out about when it dies.
+//! The parent's side of the scanner child: starts it, exchanges messages, and diagnoses its death.
 
 use std::io::{BufRead, BufReader, Read};
 use std::os::fd::OwnedFd;
@@ -18,26 +18,26 @@ use crate::child::handover::{send_item, send_request, send_text};
 use crate::child::yara::{Answer, Request};
 use crate::child::{CHILD_ARGUMENT, SCAN_YARA};
 
-/// An answer, at most: bounded by the child's own limits, but the child is not trusted.
+/// The size limit for a reply. The child limits its replies too, but is not trusted.
 const ANSWER_BYTES_MAX: u64 = 1 << 20;
 
-/// Answers that are read before they are asked for. More than are ever under way.
+/// The capacity of the reply channel. It exceeds the number of replies that can be outstanding.
 const ANSWERS_MAX: usize = 256;
 
-/// Of what a dying child says, this much is read.
+/// The limit on standard error read from a failed child.
 const STDERR_BYTES_MAX: u64 = 64 * 1024;
 
 /// The current child, so that a cancellation can kill it.
 #[derive(Clone, Default)]
 pub struct Victim(Arc<Mutex<Option<OwnedFd>>>);
 
-/// What every child of a scan is started with.
+/// The settings shared by all children of a scan.
 pub struct Order<'a> {
     /// Limits.
     pub request: Request,
     /// The text of the rules.
     pub rules: &'a str,
-    /// Learns of each child.
+    /// Tracks the current child, for cancellation.
     pub victim: &'a Victim,
     /// Ends the scan.
     pub cancel: &'a CancellationToken,
@@ -70,7 +70,7 @@ impl Worker {
     pub fn start(order: &Order<'_>) -> Result<Self, ActionError> {
         let broken = |error: std::io::Error| ActionError::io("starting the scanner's process", &error);
         let (ours, theirs) = UnixStream::pair().map_err(broken)?;
-        // Not by its path: that may have become another version's since this agent started.
+        // Avoid the executable's path: an upgrade may have replaced the file since the agent started.
         let mut child = Command::new("/proc/self/exe")
             .arg0("cordon-agent-child")
             .args([CHILD_ARGUMENT, SCAN_YARA])
@@ -135,7 +135,7 @@ impl Worker {
         }
     }
 
-    /// Hands something over.
+    /// Sends a subject to the child.
     ///
     /// # Errors
     /// The child is gone.
@@ -148,7 +148,7 @@ impl Worker {
     /// Waits for the next answer.
     ///
     /// # Errors
-    /// The child is gone, or says what is no answer.
+    /// The child has exited or sent an invalid reply.
     pub fn answer(&self) -> std::io::Result<Answer> {
         self.answers
             .recv()
@@ -163,7 +163,7 @@ impl Worker {
     fn end_with_message(&mut self) -> (Death, String) {
         self.socket = None;
         let mut said = Vec::new();
-        // A dying child has said what it had to say; one that answered nonsense is ended.
+        // A failing child exits on its own. One that sent an invalid reply may have to be killed.
         let ended = self.child.try_wait().ok().flatten();
         let status = match ended {
             Some(status) => Some(status),
@@ -207,7 +207,7 @@ impl Worker {
     }
 }
 
-/// Passes on what the child answers, until it ends or nobody listens.
+/// Forwards the child's replies until its output ends or the receiver is dropped.
 fn read_answers(stdout: ChildStdout, sender: &SyncSender<std::io::Result<Answer>>) {
     let mut stdout = BufReader::new(stdout);
     loop {
@@ -233,7 +233,7 @@ impl Drop for Worker {
 }
 
 impl Victim {
-    /// The child is not reaped yet, so its id names it and nobody else.
+    /// The child has not been reaped, so its PID cannot have been reused.
     fn set(&self, child: &Child) {
         let pid = i32::try_from(child.id()).ok().and_then(Pid::from_raw);
         let pidfd = pid.and_then(|pid| pidfd_open(pid, PidfdFlags::empty()).ok());
@@ -250,7 +250,7 @@ impl Victim {
 }
 
 impl Death {
-    /// As outputs and errors carry it.
+    /// The code used in outputs and errors.
     pub fn code(self) -> &'static str {
         match self {
             Death::Memory => "limit_memory",

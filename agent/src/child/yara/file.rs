@@ -1,4 +1,4 @@
-//! Scanning a file, and what rules may ask about it besides its content.
+//! Scans a file and sets the external variables that describe it to the rules.
 
 use std::fs::File;
 use std::io::{ErrorKind, Read, Seek};
@@ -10,13 +10,13 @@ use yara::Scanner;
 
 use super::{Item, Memory, Outcome, Request, outcome};
 
-/// A buffer that is larger is given back after its file.
+/// A larger buffer is freed after use.
 const BUFFER_BYTES_KEPT: usize = 8 << 20;
 
 /// A smaller file is quicker to read than to map.
 const MAPPED_BYTES_MIN: u64 = 128 << 10;
 
-/// What a file of a kind begins with, and its name as public rules write it (`filetype == "EXE"`). The first that fits counts.
+/// Magic bytes and the type names that public rules use (`filetype == "EXE"`). The first match wins.
 const TYPES: &[(&[u8], &str)] = &[
     (b"MZ", "EXE"),
     (b"\x7fELF", "ELF"),
@@ -55,7 +55,7 @@ const TYPES: &[(&[u8], &str)] = &[
 /// Scans a file that came with its item.
 ///
 /// # Errors
-/// A code: why it was not looked at to its end.
+/// An error code if the file was not fully scanned.
 pub(super) fn scan(
     scanner: &mut Scanner,
     item: &Item,
@@ -131,7 +131,7 @@ pub(super) fn describe(scanner: &mut Scanner, item: &Item, file_type: &str) {
         item.owner.as_bytes(),
     ];
     for (variable, value) in yara::VARIABLES.into_iter().zip(values) {
-        // It is defined, as text, with every set of rules.
+        // Every rule set defines these variables as strings.
         let defined = scanner.define_symbol(variable, value);
         debug_assert!(defined.is_ok(), "{variable}");
     }

@@ -23,7 +23,7 @@ const IN_USE: u64 = 0b11 << 62;
 /// Scans the memory of the process whose `mem` and `pagemap` came with the item.
 ///
 /// # Errors
-/// A code: why it was not looked at to its end.
+/// An error code if the process was not fully scanned.
 pub(super) fn scan(
     scanner: &mut Scanner,
     item: &Item,
@@ -118,7 +118,7 @@ impl FragmentedMemory for ProcessMemory {
 }
 
 impl ProcessMemory {
-    /// Fills the buffer with a piece. Whether anything of it is in use.
+    /// Reads a piece into the buffer. Returns whether any of its pages is in use.
     fn read(&mut self, piece: RegionDescription) -> Option<bool> {
         let pages = piece.length / self.page_bytes;
         let mut map = vec![0u8; pages * 8];
@@ -138,7 +138,7 @@ impl ProcessMemory {
                 page += 1;
             }
             let run = begin * self.page_bytes..page * self.page_bytes;
-            // What cannot be read (memory of a device, a page that is gone by now) stays zero.
+            // Unreadable pages (device memory, or unmapped meanwhile) stay zero.
             any |= !run.is_empty()
                 && self
                     .mem

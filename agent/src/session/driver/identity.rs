@@ -48,7 +48,7 @@ impl Driver {
             return None;
         }
         let mut endpoints = self.cluster.enrolment.list();
-        // Another one first each time, so that a dead one delays only some tries.
+        // Rotate the endpoints, so that a dead one delays only some tries.
         let first = connection as usize % endpoints.len().max(1);
         endpoints.rotate_left(first);
         match renewal.request_without_session(self.cluster.machine.to_wire()) {

@@ -11,11 +11,11 @@ use crate::session::event::Input;
 
 /// The most records that wait for the next write because they are not urgent.
 const NOTES_MAX: usize = 64;
-/// After this a write is tried again that found no room on the disk.
+/// The retry delay for a write that failed on a full disk.
 const FULL_RETRY: Duration = Duration::from_secs(1);
 
 impl Driver {
-    /// Begins to write what waits. True when it is done already.
+    /// Starts writing the queued records. Returns true if the write completed synchronously.
     pub(super) fn write(&mut self) -> Result<bool, AgentError> {
         let pressing = !self.to_confirm.is_empty() || self.to_write.len() >= NOTES_MAX || self.stopped;
         if self.to_write.is_empty() || !pressing || self.write_from.is_some_and(|from| from > Instant::now())

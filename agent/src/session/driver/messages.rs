@@ -56,7 +56,7 @@ impl Driver {
         self.current.set(None);
     }
 
-    /// Keeps what a coordinator tells of the cluster.
+    /// Stores the cluster state that a coordinator's message carries.
     pub(super) fn learn(&mut self, message: &v1::CoordinatorMessage) {
         match &message.body {
             Some(Told::Welcome(welcome)) => {
@@ -126,7 +126,7 @@ impl Driver {
         }
     }
 
-    /// The facts, when they are others than those that were sent; else nothing.
+    /// Returns the facts if they changed since they were last sent, otherwise an empty string.
     fn changed_facts(&mut self) -> String {
         if self.facts_read.elapsed() < FACTS_EVERY {
             return String::new();
