@@ -9,10 +9,10 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use tonic::transport::Channel;
 
-use crate::addresses::{ANSWER_WITHIN_IF_KNOWN, Addresses};
+use crate::addresses::{Addresses, DNS_TIMEOUT_IF_CACHED};
 
 /// The delay before the next address is tried while the previous one has not responded.
-const NEXT_AFTER: Duration = Duration::from_millis(300);
+const NEXT_ADDRESS_DELAY: Duration = Duration::from_millis(300);
 
 /// Connects to the coordinator at `host:port` within `options.connect_timeout`, and remembers by which address.
 ///
@@ -50,7 +50,7 @@ async fn dial_patiently(
             (address, connected)
         }
     };
-    let mut left = addresses.of(endpoint, ANSWER_WITHIN_IF_KNOWN).await?.into_iter();
+    let mut left = addresses.of(endpoint, DNS_TIMEOUT_IF_CACHED).await?.into_iter();
     let mut attempts: FuturesUnordered<_> = left.next().map(attempt).into_iter().collect();
     let mut first_problem = None;
     loop {
@@ -66,7 +66,7 @@ async fn dial_patiently(
                 }
                 None => return Err(first_problem.unwrap_or_else(|| format!("{endpoint} has no address"))),
             },
-            () = tokio::time::sleep(NEXT_AFTER), if left.len() > 0 => {
+            () = tokio::time::sleep(NEXT_ADDRESS_DELAY), if left.len() > 0 => {
                 attempts.extend(left.next().map(attempt));
             }
         }

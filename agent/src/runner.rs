@@ -35,7 +35,7 @@ impl Executor for Actions {
     fn run(&self, action: String, context: Context) -> BoxFuture<'static, Result<Value, ActionError>> {
         Box::pin(async move {
             #[cfg(target_os = "linux")]
-            if child::action::is_for_a_child(&action) {
+            if child::action::runs_in_child(&action) {
                 return child::action::run(&action, context).await;
             }
             actions::run(&action, context).await

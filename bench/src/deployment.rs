@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use proto::v1;
-use testbed::{Api, Cluster, OperatorClient, Reality, World, has_ended, request_id, run_in_words};
+use testbed::{Api, Cluster, OperatorClient, Reality, World, has_ended, request_id, run_summary_line};
 
 /// Members of the cluster.
 const NODES: usize = 3;
@@ -98,7 +98,7 @@ pub async fn succeeded(api: &mut Api, run_id: &str) -> anyhow::Result<v1::Run> {
         .await
         .with_context(|| format!("run {run_id} did not end within {} s", RUN_MAX.as_secs()))??;
     if run.status != "succeeded" {
-        bail!("run {run_id}: {}", run_in_words(&run));
+        bail!("run {run_id}: {}", run_summary_line(&run));
     }
     Ok(run)
 }

@@ -9,7 +9,7 @@ use engine::events::{read, weigh};
 use engine::id::{AgentId, AttemptKey, RunId};
 use engine::leader::{Answer, Input, Leader, Now, Output, Settings};
 use engine::limits::EVENTS_MAX;
-use engine::plan::{Ground, draw};
+use engine::plan::{ClusterView, draw};
 use engine::{Actor, Command, Effect, State, Timestamp};
 use serde_json::json;
 
@@ -260,7 +260,7 @@ impl Bench {
         let manifest = playbook::compile(playbook)?.manifest;
         let inputs = playbook::bind_inputs(&manifest, inputs)?;
         let named = playbook::named_hosts(&manifest, &inputs, &json!({}));
-        let ground = Ground::of(&self.fleet.state, named.as_ref(), &BTreeSet::new());
+        let ground = ClusterView::of(&self.fleet.state, named.as_ref(), &BTreeSet::new());
         let plan = draw(manifest, inputs, json!({}), &ground, "ada")?;
         self.runs += 1;
         let start = plan.start(RunId(uuid::Uuid::from_u128(self.runs)), None);

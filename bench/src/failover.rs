@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use serde_json::json;
-use testbed::{OperatorClient, run_in_words};
+use testbed::{OperatorClient, run_summary_line};
 use tokio_util::sync::CancellationToken;
 
 use crate::deployment::Deployment;
@@ -84,6 +84,6 @@ async fn one_run(operator: &OperatorClient, hosts: &[String]) -> anyhow::Result<
         .await;
     let id = started.context("the run does not start")?.run_id;
     let run = operator.ended(&id, RUN_MAX).await?;
-    anyhow::ensure!(run.status == "succeeded", "run {id}: {}", run_in_words(&run));
+    anyhow::ensure!(run.status == "succeeded", "run {id}: {}", run_summary_line(&run));
     Ok(id)
 }

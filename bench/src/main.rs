@@ -160,7 +160,7 @@ fn main() -> anyhow::Result<ExitCode> {
         return Ok(code);
     }
     let bench = Args::parse().bench;
-    allow_files()?;
+    raise_open_file_limit()?;
     let runtime = tokio::runtime::Runtime::new()?;
     runtime.block_on(async {
         match bench {
@@ -204,7 +204,7 @@ fn main() -> anyhow::Result<ExitCode> {
 
 /// Raises the open-file limit to its maximum. The swarm needs one descriptor per agent, and so do the coordinators,
 /// which inherit the limit.
-fn allow_files() -> anyhow::Result<()> {
+fn raise_open_file_limit() -> anyhow::Result<()> {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let maximum = getrlimit(Resource::Nofile).maximum;
     let limit = Rlimit {

@@ -42,7 +42,7 @@ use crate::raft::{self, Halted, PeerDirectory, RaftConfig, RaftHandle};
 use crate::storage::FirstStart;
 
 /// How often the address book is compared with the replicated one.
-const BOOK_LOOK: Duration = Duration::from_millis(500);
+const ADDRESS_BOOK_POLL: Duration = Duration::from_millis(500);
 /// How long a leader that stops waits for another to take over.
 const HAND_OVER: Duration = Duration::from_secs(2);
 /// How long sessions get to say goodbye when a node stops.
@@ -284,7 +284,7 @@ impl App {
             )
             .run(),
         );
-        spawn(&mut tasks, "evidence upkeep", evidence.keep_copies());
+        spawn(&mut tasks, "evidence upkeep", evidence.run_repairs());
         spawn(
             &mut tasks,
             "certificate renewal",
@@ -293,7 +293,7 @@ impl App {
         spawn(
             &mut tasks,
             "the address book",
-            keep_book(control, peers, directory),
+            sync_address_book(control, peers, directory),
         );
         Ok(App {
             name: config.name.clone(),
@@ -421,9 +421,9 @@ fn spawn(
 }
 
 /// Keeps the peer clients in sync with the replicated address book.
-async fn keep_book(control: Control, peers: PeerClients, directory: PeerDirectory) {
+async fn sync_address_book(control: Control, peers: PeerClients, directory: PeerDirectory) {
     let mut known: Vec<NodeInfo> = Vec::new();
-    let mut every = tokio::time::interval(BOOK_LOOK);
+    let mut every = tokio::time::interval(ADDRESS_BOOK_POLL);
     every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         every.tick().await;
@@ -452,7 +452,7 @@ fn is_revoked(state: &engine::State, name: &str) -> bool {
 async fn revoked(raft: &RaftHandle, name: &str) {
     loop {
         let is_revoked = raft.with_state(|state| is_revoked(state, name));
-        tokio::time::sleep(BOOK_LOOK).await;
+        tokio::time::sleep(ADDRESS_BOOK_POLL).await;
         if is_revoked {
             return;
         }

@@ -14,7 +14,7 @@ use crate::config::Config;
 use crate::raft::RaftHandle;
 
 /// The interval between renewal checks. It is short because a suspended virtual machine may wake up past expiry.
-const RENEWAL_LOOK: Duration = Duration::from_secs(5);
+const RENEWAL_POLL: Duration = Duration::from_secs(5);
 /// The pause after a renewal that failed.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(60);
 
@@ -203,7 +203,7 @@ impl Credentials {
                     }
                 }
             }
-            tokio::time::sleep(RENEWAL_LOOK).await;
+            tokio::time::sleep(RENEWAL_POLL).await;
         }
     }
 

@@ -24,10 +24,10 @@ mod start;
 
 pub use crate::two_people::LabelRule;
 pub use access::{AccessCommand, RefusedCall};
-pub use decision::{Born, Decision, Gated, NewTask, NewTasks, NewUndo, Verdict};
+pub use decision::{Decision, Gated, InitialOutcome, NewTask, NewTasks, NewUndo, Verdict};
 pub use events::{Hit, NewEvent, Schedule, TakeEvents};
 pub use evidence::{Custody, HandedIn};
-pub use foretold::{Foreseen, Foretold};
+pub use foretold::{PlanMetadata, StepMetadata};
 pub use hosts::{
     HostStatus, Problem, RenewIdentity, ReportedIsolation, SessionClosed, SessionOpened, ShownMachine,
 };

@@ -52,7 +52,7 @@ pub struct Event {
 
 /// The result of matching events, before it is proposed.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Weighed {
+pub struct MatchedEvents {
     /// What to propose; None: nothing listens to any of them.
     pub command: Option<TakeEvents>,
     /// The matches of each event.
@@ -149,7 +149,7 @@ pub struct Asked {
 /// Matches events against all listeners, and drops duplicates. `now` is the calling node's clock.
 ///
 /// Conditions may be slow. A caller that shares the state should copy the [`Listeners`] and evaluate them separately.
-pub fn weigh(state: &State, now: Timestamp, events: &[Event]) -> Weighed {
+pub fn weigh(state: &State, now: Timestamp, events: &[Event]) -> MatchedEvents {
     let Ok(asked) = Listeners::to(state, events).ask(events, |_| Ok::<_, Infallible>(()));
     asked.weighed(state, now)
 }
@@ -274,7 +274,7 @@ impl Asked {
     }
 
     /// Drops known duplicates, so an event storm is counted rather than logged. `now` is this node's clock.
-    pub fn weighed(self, state: &State, now: Timestamp) -> Weighed {
+    pub fn weighed(self, state: &State, now: Timestamp) -> MatchedEvents {
         let now = now.max(state.now());
         let mut deduplicated = BTreeMap::new();
         let mut taken = TakeEvents {
@@ -310,7 +310,7 @@ impl Asked {
         }
         taken.deduplicated = deduplicated.into_iter().collect();
         let nothing = taken.events.is_empty() && taken.deduplicated.is_empty() && taken.broken.is_empty();
-        Weighed {
+        MatchedEvents {
             command: (!nothing).then_some(taken),
             matched: all,
         }

@@ -238,14 +238,14 @@ impl FromStr for AgentId {
                 rule: "1 to 63 of a-z, 0-9 and -",
                 instead: text
                     .contains(|c: char| c.is_ascii_alphanumeric())
-                    .then(|| wished_id(text)),
+                    .then(|| id_from_hostname(text)),
             })
         }
     }
 }
 
 /// Derives an agent id from a host name, replacing invalid characters with `-`. Never empty.
-pub(crate) fn wished_id(hostname: &str) -> String {
+pub(crate) fn id_from_hostname(hostname: &str) -> String {
     let id: String = hostname
         .chars()
         .take(50)

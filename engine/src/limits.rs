@@ -53,11 +53,11 @@ pub const RUN_TARGETS_MAX: usize = 200_000;
 pub const STEP_TASKS_MAX: usize = 100_000;
 /// Evaluation steps in one planning pass over a run, during which the log is not applied. At the limit the planner
 /// proposes its decisions so far. It may overrun by one expression, which has its own limit.
-pub const LOOK_STEPS_MAX: u64 = playbook::eval::STEPS_MAX;
+pub const PASS_EVAL_STEPS_MAX: u64 = playbook::eval::STEPS_MAX;
 /// Evaluation steps for a gate's condition across all tasks of a step. Tasks beyond the limit need approval.
-pub const GATE_STEPS_MAX: u64 = 10 * LOOK_STEPS_MAX;
+pub const GATE_STEPS_MAX: u64 = 10 * PASS_EVAL_STEPS_MAX;
 /// Evaluation steps for all tasks of one step, across all planning passes. More is refused.
-pub const STEP_STEPS_MAX: u64 = 200 * LOOK_STEPS_MAX;
+pub const STEP_STEPS_MAX: u64 = 200 * PASS_EVAL_STEPS_MAX;
 /// Steps of one run, `finally` included.
 pub const STEPS_MAX: usize = playbook::manifest::STEPS_MAX;
 /// Steps of one run, including undo steps and their notifications.

@@ -14,7 +14,7 @@ use playbook::nearest;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::id::{AgentId, wished_id};
+use crate::id::{AgentId, id_from_hostname};
 
 /// The label in which admins record a device's id in another system (OCSF's `device.uid`).
 pub const DEVICE_LABEL: &str = "device_uid";
@@ -139,7 +139,7 @@ impl Named<'_> {
         }
         let fits = |own: &str| {
             let own = normal(own);
-            let rest = id.strip_prefix(wished_id(&own).as_str());
+            let rest = id.strip_prefix(id_from_hostname(&own).as_str());
             let is_of_id = rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('-'));
             !own.is_empty() && is_of_id && is_same(&own, name)
         };
@@ -239,7 +239,7 @@ impl<'a> Names<'a> {
         let address: Option<IpAddr> = name.parse().ok();
         if address.is_none() {
             // The id of every matching host starts with this prefix.
-            let begin = wished_id(stem(&name));
+            let begin = id_from_hostname(stem(&name));
             let from = self
                 .hosts
                 .partition_point(|host| host.id.as_str() < begin.as_str());

@@ -6,10 +6,10 @@ use playbook::canonical::canonical_json;
 use playbook::manifest::{Kind, Manifest, Over, Step};
 use serde_json::Value;
 
-use crate::command::{Foreseen, LabelRule};
+use crate::command::{LabelRule, StepMetadata};
 use crate::hash::Bound;
 use crate::id::{AgentId, Digest};
-use crate::two_people::{why_two, why_two_of_run};
+use crate::two_people::{two_person_reason, two_person_reason_for_run};
 
 /// The frozen content of a plan.
 pub(crate) struct Frozen<'a> {
@@ -20,7 +20,7 @@ pub(crate) struct Frozen<'a> {
     /// The target sets, each sorted.
     pub targets: &'a BTreeMap<String, Vec<AgentId>>,
     /// Indexed by step number.
-    pub steps: &'a [Foreseen],
+    pub steps: &'a [StepMetadata],
     /// The triggering event, or null.
     pub event: &'a Value,
     /// The triggering group of events, or null.
@@ -71,8 +71,8 @@ impl Frozen<'_> {
                     .and_then(|set| self.targets.get(set))
                     .map_or(&[][..], Vec::as_slice);
                 match declared.kind {
-                    Kind::Playbook { .. } => why_two_of_run(foreseen.impact),
-                    _ => why_two(foreseen.impact, hosts.len(), fleet, || {
+                    Kind::Playbook { .. } => two_person_reason_for_run(foreseen.impact),
+                    _ => two_person_reason(foreseen.impact, hosts.len(), fleet, || {
                         hosts
                             .iter()
                             .filter_map(&labels)

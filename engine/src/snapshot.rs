@@ -254,7 +254,7 @@ impl State {
                     run.id
                 )));
             }
-            if !run.undoes_what_is_there() {
+            if !run.undo_is_consistent() {
                 return Err(SnapshotError::Damaged(format!(
                     "run {} undoes what it has not done",
                     run.id
@@ -331,7 +331,7 @@ impl State {
             }
         }
         if !run.status.is_end() {
-            (0..run.steps.len() as u16).for_each(|step| run.weigh_hosts(step));
+            (0..run.steps.len() as u16).for_each(|step| run.update_free_hosts(step));
         }
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! Which hosts are critical, and when a playbook's own gate needs two people whatever its quorum says.
 //!
-//! While roles are on, the cluster's policy ([`crate::access::Policy`]) replaces [`why_two`].
+//! While roles are on, the cluster's policy ([`crate::access::Policy`]) replaces [`two_person_reason`].
 
 use std::collections::BTreeMap;
 
@@ -41,7 +41,7 @@ pub(crate) fn is_critical(labels: &BTreeMap<String, String>) -> bool {
 }
 
 /// Why starting a playbook of this impact needs two people. Its hosts are not known yet.
-pub(crate) fn why_two_of_run(impact: catalogue::Impact) -> Option<String> {
+pub(crate) fn two_person_reason_for_run(impact: catalogue::Impact) -> Option<String> {
     (impact > catalogue::Impact::Collect).then(|| {
         format!(
             "what it starts may be {}, on hosts that are not known yet, so two people must agree",
@@ -51,13 +51,13 @@ pub(crate) fn why_two_of_run(impact: catalogue::Impact) -> Option<String> {
 }
 
 /// Why rolling back child runs of this impact needs two people.
-pub(crate) fn why_two_of_rollback(impact: catalogue::Impact) -> Option<String> {
+pub(crate) fn two_person_reason_for_rollback(impact: catalogue::Impact) -> Option<String> {
     (impact > catalogue::Impact::Collect)
         .then(|| "what it undoes took two people to begin, so two people must agree".to_owned())
 }
 
 /// Why tasks on this many hosts need two people. None: one is enough.
-pub(crate) fn why_two(
+pub(crate) fn two_person_reason(
     impact: catalogue::Impact,
     hosts: usize,
     fleet: usize,

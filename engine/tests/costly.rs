@@ -9,7 +9,7 @@
 mod world;
 
 use engine::Actor;
-use engine::limits::LOOK_STEPS_MAX;
+use engine::limits::PASS_EVAL_STEPS_MAX;
 use playbook::eval::steps_taken;
 use world::{World, uuid};
 
@@ -48,7 +48,7 @@ fn a_look_takes_so_much_and_the_next_one_goes_on() {
         let commands = world.proposed();
         let taken = steps_taken() - before;
         // One expression is begun within the bound, and has its own.
-        assert!(taken < 2 * LOOK_STEPS_MAX, "one look took {taken} steps");
+        assert!(taken < 2 * PASS_EVAL_STEPS_MAX, "one look took {taken} steps");
         if commands.is_empty() {
             break;
         }

@@ -24,7 +24,7 @@ fn about_to_end() -> (World, Vec<engine::Command>) {
 
 fn status(world: &World) -> (&'static str, &'static str) {
     let run = world.state.runs_newest_first().next().expect("the run");
-    (run.status.as_str(), run.rollback_word())
+    (run.status.as_str(), run.rollback_status())
 }
 
 #[test]

@@ -15,7 +15,8 @@ use crate::nearest;
 use crate::problem::{Place, Problem, Problems};
 pub use hosts::{by_id, hosts_in, name_hosts};
 pub use targets::{
-    Candidate, FindHost, Resolved, Untold, grave_step, named_hosts, reads_facts, reads_ids, resolve_targets,
+    Candidate, FindHost, Resolved, UnevaluatedHosts, disruptive_step, named_hosts, reads_facts, reads_ids,
+    resolve_targets,
 };
 use type_names::{how_given, how_written};
 pub use type_names::{parse_type, type_name};

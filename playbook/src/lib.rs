@@ -34,8 +34,8 @@ pub mod yaml;
 mod yara;
 
 pub use bind::{
-    Candidate, FindHost, Resolved, Untold, bind_form, bind_inputs, by_id, canonical_value,
-    check as check_value, grave_step, hosts_in, inputs_of_event, name_hosts, named_hosts, parse_type,
+    Candidate, FindHost, Resolved, UnevaluatedHosts, bind_form, bind_inputs, by_id, canonical_value,
+    check as check_value, disruptive_step, hosts_in, inputs_of_event, name_hosts, named_hosts, parse_type,
     reads_facts, reads_ids, refanged_inputs, resolve_targets, type_name,
 };
 pub use compile::{Compiled, TEXT_BYTES_MAX, compile, schema};

@@ -38,12 +38,12 @@ impl Schedule {
         // Parse the whole expression first, so that an error refers to the text as written.
         let whole = parser
             .parse(&fields.join(" "))
-            .map_err(|error| what_is_wrong(&parser, &fields, error))?;
+            .map_err(|error| describe_cron_error(&parser, &fields, error))?;
         let any = match times_of_day(minutes, hours) {
             Some(times) => times
                 .map(|(minute, hour)| parser.parse(&format!("{minute} {hour} {days}")))
                 .collect::<Result<_, _>>()
-                .map_err(|error| what_is_wrong(&parser, &fields, error))?,
+                .map_err(|error| describe_cron_error(&parser, &fields, error))?,
             None => vec![whole],
         };
         let schedule = Schedule { any, zone };
@@ -77,7 +77,7 @@ fn times_of_day<'a>(minutes: &'a str, hours: &'a str) -> Option<impl Iterator<It
 }
 
 /// Describes a parse error, naming the invalid field if one fails by itself.
-fn what_is_wrong(parser: &CronParser, fields: &[&str], error: CronError) -> String {
+fn describe_cron_error(parser: &CronParser, fields: &[&str], error: CronError) -> String {
     let names = [
         ("minute", "0 to 59"),
         ("hour", "0 to 23"),

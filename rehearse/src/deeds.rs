@@ -5,12 +5,12 @@ use engine::id::TaskKey;
 use engine::{Actor, Command, Reply};
 
 use crate::fakes::{holds, parsed};
-use crate::suite::{Deed, Happening, Settled, Which};
+use crate::suite::{OperatorCommand, ScheduledCommand, Settled, Which};
 use crate::world::{RUN, World};
 
 impl World<'_> {
     /// Applies one operator's command, and compares any refusal with the test file.
-    pub(crate) fn does(&mut self, happening: &Happening) {
+    pub(crate) fn does(&mut self, happening: &ScheduledCommand) {
         let why = match self.command_of(&happening.what) {
             Err(why) => Some(why),
             Ok(command) => match self.apply(Actor::Operator(happening.by.clone()), command) {
@@ -22,31 +22,31 @@ impl World<'_> {
         self.heed(happening.place, &what, happening.refused.as_deref(), why);
     }
 
-    fn command_of(&self, deed: &Deed) -> Result<Command, String> {
+    fn command_of(&self, deed: &OperatorCommand) -> Result<Command, String> {
         let (run, reason) = (RUN, |reason: &String| reason.clone());
         let subject = self.subject().ok_or("there is no run")?;
         Ok(match deed {
-            Deed::Cancel(why) => Command::CancelRun {
+            OperatorCommand::Cancel(why) => Command::CancelRun {
                 run,
                 reason: reason(why),
                 rollback: None,
             },
-            Deed::CancelAndRollBack(why) => Command::CancelRun {
+            OperatorCommand::CancelAndRollBack(why) => Command::CancelRun {
                 run,
                 reason: reason(why),
                 rollback: Some(Rollback::Everything),
             },
-            Deed::RollBack(why) => Command::RollbackRun {
+            OperatorCommand::RollBack(why) => Command::RollbackRun {
                 run,
                 reason: reason(why),
                 revision: subject.revision,
             },
-            Deed::Pause(why) => Command::PauseRun {
+            OperatorCommand::Pause(why) => Command::PauseRun {
                 run,
                 reason: reason(why),
             },
-            Deed::Resume => Command::ResumeRun { run },
-            Deed::Retry { step, unknown } => Command::RetryRun {
+            OperatorCommand::Resume => Command::ResumeRun { run },
+            OperatorCommand::Retry { step, unknown } => Command::RetryRun {
                 run,
                 step: match step {
                     None => None,
@@ -54,7 +54,7 @@ impl World<'_> {
                 },
                 unknown: *unknown,
             },
-            Deed::Settle(settled) => Command::SettleTask {
+            OperatorCommand::Settle(settled) => Command::SettleTask {
                 task: self.task_of(settled)?,
                 succeeded: settled.succeeded,
                 reason: reason(&settled.reason),
@@ -90,17 +90,17 @@ impl World<'_> {
     }
 }
 
-impl Deed {
+impl OperatorCommand {
     /// Its name in the test file.
     fn word(&self) -> &'static str {
         match self {
-            Deed::Cancel(_) => "cancel",
-            Deed::CancelAndRollBack(_) => "cancel_and_rollback",
-            Deed::RollBack(_) => "rollback",
-            Deed::Pause(_) => "pause",
-            Deed::Resume => "resume",
-            Deed::Retry { .. } => "retry",
-            Deed::Settle(_) => "settle",
+            OperatorCommand::Cancel(_) => "cancel",
+            OperatorCommand::CancelAndRollBack(_) => "cancel_and_rollback",
+            OperatorCommand::RollBack(_) => "rollback",
+            OperatorCommand::Pause(_) => "pause",
+            OperatorCommand::Resume => "resume",
+            OperatorCommand::Retry { .. } => "retry",
+            OperatorCommand::Settle(_) => "settle",
         }
     }
 }

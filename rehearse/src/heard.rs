@@ -4,7 +4,7 @@ use engine::command::Hit;
 use engine::events::weigh;
 use engine::{Actor, Command};
 
-use crate::people::Unheard;
+use crate::people::UnexpectedResult;
 use crate::suite::Incoming;
 use crate::world::{NODE, World};
 
@@ -13,7 +13,7 @@ impl World<'_> {
     pub(crate) fn comes_in(&mut self, incoming: &Incoming) {
         let weighed = weigh(&self.state, self.now(), std::slice::from_ref(&incoming.event));
         for message in weighed.matched.into_iter().flat_map(|matched| matched.problems) {
-            self.unheard.push(Unheard {
+            self.unheard.push(UnexpectedResult {
                 code: "T0208",
                 place: incoming.place,
                 message,
@@ -29,7 +29,7 @@ impl World<'_> {
             self.used.insert(incoming.place);
         }
         if goes_on && incoming.ignored {
-            self.unheard.push(Unheard {
+            self.unheard.push(UnexpectedResult {
                 code: "T0201",
                 place: incoming.place,
                 message: "this event should be ignored, but a step continued with it".to_owned(),

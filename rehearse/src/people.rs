@@ -12,7 +12,7 @@ use crate::suite::{Says, Word};
 use crate::world::{Event, RUN, World};
 
 /// An answer, command or event whose result differs from the test file's expectation.
-pub(crate) struct Unheard {
+pub(crate) struct UnexpectedResult {
     pub code: &'static str,
     pub place: Place,
     pub message: String,
@@ -100,7 +100,7 @@ impl World<'_> {
             (Some(_), None) => format!("{what} was expected to be refused, but was accepted"),
             (None, Some(why)) => format!("{what} was refused: {why}"),
         };
-        self.unheard.push(Unheard {
+        self.unheard.push(UnexpectedResult {
             code: "T0206",
             place,
             message,

@@ -71,7 +71,7 @@ pub(crate) struct Given {
     /// Events during the run, by time.
     pub events: Vec<Incoming>,
     /// What people do to the run, by time.
-    pub meanwhile: Vec<Happening>,
+    pub meanwhile: Vec<ScheduledCommand>,
 }
 
 /// A host.
@@ -158,20 +158,20 @@ pub(crate) struct Incoming {
 
 /// Something that a person does to the run.
 #[derive(Clone, Debug)]
-pub(crate) struct Happening {
+pub(crate) struct ScheduledCommand {
     pub place: Place,
     /// Counted from the run's start.
     pub at_ms: u64,
     /// The operator's id.
     pub by: String,
-    pub what: Deed,
+    pub what: OperatorCommand,
     /// The engine refuses it, and the reason contains this text.
     pub refused: Option<String>,
 }
 
 /// An operator's command. The strings are reasons.
 #[derive(Clone, Debug)]
-pub(crate) enum Deed {
+pub(crate) enum OperatorCommand {
     Cancel(String),
     /// Cancels the run and undoes what it did.
     CancelAndRollBack(String),

@@ -15,8 +15,8 @@ use sha2::Digest as _;
 
 use crate::fakes::{self, Question};
 use crate::fleet::{self, Fleet};
-use crate::people::Unheard;
-use crate::suite::{Answer, Ends, Fake, Given, Happening, Host, Incoming, Says, Suite};
+use crate::people::UnexpectedResult;
+use crate::suite::{Answer, Ends, Fake, Given, Host, Incoming, Says, ScheduledCommand, Suite};
 use crate::trace::Asked;
 
 /// The most moments in one case. Large playbooks over many hosts need far fewer.
@@ -41,7 +41,7 @@ pub(crate) enum Event<'a> {
     /// An event comes in.
     Incoming(&'a Incoming),
     /// A person does something to the run.
-    Deed(&'a Happening),
+    OperatorCommand(&'a ScheduledCommand),
 }
 
 /// Why a case did not reach its end.
@@ -82,7 +82,7 @@ pub(crate) struct World<'a> {
     pub unanswered: Vec<Unanswered>,
     /// Approval requests whose answers are scheduled.
     pub heard: BTreeSet<ApprovalId>,
-    pub unheard: Vec<Unheard>,
+    pub unheard: Vec<UnexpectedResult>,
     /// The places of the fakes and answers that were used.
     pub used: BTreeSet<Place>,
     /// The triggers that took the case's event or group, from 0.
@@ -133,7 +133,7 @@ impl<'a> World<'a> {
             world.at(incoming.at_ms, Event::Incoming(incoming));
         }
         for happening in &given.meanwhile {
-            world.at(happening.at_ms, Event::Deed(happening));
+            world.at(happening.at_ms, Event::OperatorCommand(happening));
         }
         world
     }
@@ -412,7 +412,7 @@ impl<'a> World<'a> {
             }
             Event::Says(approval, number) => self.answer(approval, number),
             Event::Incoming(incoming) => self.comes_in(incoming),
-            Event::Deed(happening) => {
+            Event::OperatorCommand(happening) => {
                 self.deeds_left -= 1;
                 self.does(happening);
             }

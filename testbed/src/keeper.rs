@@ -46,7 +46,7 @@ pub fn main(args: &[String]) -> ExitCode {
             Ok(code) => code,
             Err(problem) => refuse(problem),
         },
-        Some(INSIDE) => match namespace::settle_machine(hostname) {
+        Some(INSIDE) => match namespace::set_up_machine(hostname) {
             Ok(()) => serve(true),
             Err(error) => refuse(error.to_string()),
         },

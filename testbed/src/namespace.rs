@@ -88,7 +88,7 @@ pub fn enter_machine() -> Result<(), NamespaceError> {
 }
 
 /// Sets up a machine from its first process: makes mounts private, mounts its own `/proc`, and sets its host name.
-pub fn settle_machine(hostname: &str) -> Result<(), NamespaceError> {
+pub fn set_up_machine(hostname: &str) -> Result<(), NamespaceError> {
     let failed = |what| {
         move |errno: rustix::io::Errno| NamespaceError {
             what,
@@ -173,5 +173,5 @@ pub fn run_trial() -> Result<(), String> {
 
 /// The entry point of the trial's own child.
 pub fn run_trial_inside() -> Result<(), String> {
-    settle_machine("trial").map_err(|error| error.to_string())
+    set_up_machine("trial").map_err(|error| error.to_string())
 }

@@ -266,7 +266,7 @@ impl OperatorClient {
             Ok(if has_ended(&run) {
                 Ok(run)
             } else {
-                Err(run_in_words(&run))
+                Err(run_summary_line(&run))
             })
         })
         .await
@@ -349,7 +349,7 @@ pub fn has_ended(run: &v1::Run) -> bool {
 }
 
 /// The run's state in a line, for errors.
-pub fn run_in_words(run: &v1::Run) -> String {
+pub fn run_summary_line(run: &v1::Run) -> String {
     let steps: Vec<String> = run
         .steps
         .iter()

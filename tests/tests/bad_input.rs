@@ -101,7 +101,7 @@ fn a_file_name_that_is_not_utf8() {
             .start_run(&one_step("find", "file.find", find), &json!({}))
             .await?;
         let run = deployment.operator.ended(&run.run_id, RUN_MAX).await?;
-        assert_eq!(run.status, "succeeded", "{}", testbed::run_in_words(&run));
+        assert_eq!(run.status, "succeeded", "{}", testbed::run_summary_line(&run));
         let task = deployment.operator.tasks(&run).await?.remove(0);
         let output: serde_json::Value = serde_json::from_str(&task.output_json)?;
         assert!(output["matches"][0]["path_base64"].is_string(), "{output}");
@@ -111,7 +111,7 @@ fn a_file_name_that_is_not_utf8() {
             .start_run(&one_step("collect", "file.collect", collect), &json!({}))
             .await?;
         let run = deployment.operator.ended(&run.run_id, RUN_MAX).await?;
-        assert_eq!(run.status, "succeeded", "{}", testbed::run_in_words(&run));
+        assert_eq!(run.status, "succeeded", "{}", testbed::run_summary_line(&run));
         let record = deployment.operator.evidence(&run.id).await?.remove(0);
         assert!(record.path_bytes.ends_with(b"bad-\xff\xfe.txt"), "{record:?}");
         deployment.end().await

@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use serde_json::{Value, json};
 use support::{Deployment, RUN_MAX, in_real_world, in_world, same_state_everywhere};
-use testbed::{level, run_in_words};
+use testbed::{level, run_summary_line};
 
 /// One after another they would take longer than the leader lives.
 const ITEMS: usize = 18;
@@ -116,7 +116,7 @@ fn each_child_is_started_once_though_the_leader_dies() {
             leader.ready().await?;
         }
         let run = operator.ended(&id, RUN_MAX).await?;
-        assert_eq!(run.status, "succeeded", "{}", run_in_words(&run));
+        assert_eq!(run.status, "succeeded", "{}", run_summary_line(&run));
         let outputs: Value = serde_json::from_str(&run.outputs_json)?;
         assert_eq!(outputs["numbers"], json!((0..ITEMS).collect::<Vec<_>>()));
         let items: BTreeSet<u32> = run.children.iter().map(|child| child.item).collect();
@@ -140,7 +140,7 @@ fn each_child_is_started_once_though_the_leader_dies() {
             );
             assert_eq!(child["requester"], json!(run.requester));
             let child = operator.run(child["id"].as_str().context("an id")?).await?;
-            assert_eq!(child.status, "succeeded", "{}", run_in_words(&child));
+            assert_eq!(child.status, "succeeded", "{}", run_summary_line(&child));
             for task in operator.tasks(&child).await? {
                 assert_eq!((task.status.as_str(), task.attempts), ("succeeded", 1));
             }
@@ -189,7 +189,7 @@ fn what_children_did_is_undone_by_the_rollback_of_the_run_above() {
         cordon(&["playbook", "publish", &file])?;
         let id = operator.start_run(CUT_MANY, &json!({})).await?.run_id;
         let run = operator.ended(&id, RUN_MAX).await?;
-        assert_eq!(run.status, "succeeded", "{}", run_in_words(&run));
+        assert_eq!(run.status, "succeeded", "{}", run_summary_line(&run));
         let said = cordon(&[
             "run",
             "rollback",
@@ -222,7 +222,7 @@ fn what_children_did_is_undone_by_the_rollback_of_the_run_above() {
         assert_eq!(run.children.len(), 2);
         for child in &run.children {
             let child = operator.run(&child.run_id).await?;
-            assert_eq!(child.rollback, "succeeded", "{}", run_in_words(&child));
+            assert_eq!(child.rollback, "succeeded", "{}", run_summary_line(&child));
             let tasks = operator.tasks(&child).await?;
             let undone: Vec<_> = tasks.iter().filter(|task| task.step == "undo-cut").collect();
             assert_eq!(undone.len(), 1, "each host is released once");

@@ -34,7 +34,7 @@ fn everything_but_the_coordinators_is_cut_until_the_lease_ends() {
             .start_run(&one_step("cut", "host.isolate", parameters), &json!({}))
             .await?;
         let run = deployment.operator.ended(&run.run_id, RUN_MAX).await?;
-        assert_eq!(run.status, "succeeded", "{}", testbed::run_in_words(&run));
+        assert_eq!(run.status, "succeeded", "{}", testbed::run_summary_line(&run));
 
         assert_eq!(
             reached(agent, &other).await?,

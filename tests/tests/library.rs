@@ -9,7 +9,7 @@ use proto::v1;
 use serde_json::{Value, json};
 use sha2::Digest as _;
 use support::{Deployment, RUN_MAX, in_real_world, one_step};
-use testbed::{OperatorClient, WorldError, level, request_id, run_in_words};
+use testbed::{OperatorClient, WorldError, level, request_id, run_summary_line};
 
 /// How long a level that comes by itself may take on a busy machine.
 const LEVEL_MAX: Duration = Duration::from_secs(60);
@@ -32,7 +32,7 @@ async fn outputs(operator: &OperatorClient, text: &str, inputs: &Value) -> anyho
 
 async fn ended(operator: &OperatorClient, id: &str) -> anyhow::Result<Value> {
     let run = operator.ended(id, RUN_MAX).await?;
-    anyhow::ensure!(run.status == "succeeded", "{}", run_in_words(&run));
+    anyhow::ensure!(run.status == "succeeded", "{}", run_summary_line(&run));
     Ok(serde_json::from_str(&run.outputs_json)?)
 }
 
@@ -115,7 +115,7 @@ fn what_is_planted_on_one_host_is_found_there_cut_off_and_let_go() {
             .start_run(&one_step("cut", "host.isolate", parameters), &json!({}))
             .await?;
         let cut = operator.ended(&id.run_id, RUN_MAX).await?;
-        assert_eq!(cut.status, "succeeded", "{}", run_in_words(&cut));
+        assert_eq!(cut.status, "succeeded", "{}", run_summary_line(&cut));
         let node = &cluster.nodes[0];
         let (bob, carol) = (
             cluster.another_operator("bob", node)?,

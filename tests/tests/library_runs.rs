@@ -17,7 +17,7 @@ use sha2::{Digest as _, Sha256};
 use support::{Deployment, RUN_MAX, in_real_world};
 use testbed::{
     AgentProcess, Cluster, Launch, Machine, OperatorClient, World, WorldError, all_online, has_ended, level,
-    request_id, run_in_words,
+    request_id, run_summary_line,
 };
 
 const PORT: u16 = 8080;
@@ -433,11 +433,11 @@ impl Stage {
             }
             Ok(match has_ended(&run) {
                 true => Ok(run),
-                false => Err(run_in_words(&run)),
+                false => Err(run_summary_line(&run)),
             })
         })
         .await?;
-        anyhow::ensure!(run.status == "succeeded", "{name}: {}", run_in_words(&run));
+        anyhow::ensure!(run.status == "succeeded", "{name}: {}", run_summary_line(&run));
         let asked = asked.into_inner().expect("not poisoned");
         let asks: BTreeSet<String> = asks.iter().map(|step| (*step).to_owned()).collect();
         anyhow::ensure!(asked == asks, "{name} asked for {asked:?}, not {asks:?}");

@@ -20,7 +20,7 @@ fn an_odd_root_is_searched_scanned_and_collected() {
                 .await
                 .unwrap();
             let run = operator.ended(&run.run_id, RUN_MAX).await.unwrap();
-            assert_eq!(run.status, "succeeded", "{}", testbed::run_in_words(&run));
+            assert_eq!(run.status, "succeeded", "{}", testbed::run_summary_line(&run));
             serde_json::from_str(&operator.tasks(&run).await.unwrap()[0].output_json).unwrap()
         };
         // The agent reports the name of a file, and a folder then takes that name.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use proto::v1;
 use serde_json::json;
 use support::Deployment;
-use testbed::{AgentProcess, Cluster, Node, OperatorClient, WorldError, level, request_id, run_in_words};
+use testbed::{AgentProcess, Cluster, Node, OperatorClient, WorldError, level, request_id, run_summary_line};
 
 /// Writes before the loss.
 const WRITES: usize = 300;
@@ -267,7 +267,7 @@ async fn collect(deployment: &Deployment, agent: &AgentProcess) -> anyhow::Resul
     let playbook = support::one_step("collect", "file.collect", with);
     let run = deployment.operator.start_run(&playbook, &json!({})).await?;
     let run = deployment.operator.ended(&run.run_id, support::RUN_MAX).await?;
-    anyhow::ensure!(run.status == "succeeded", "{}", run_in_words(&run));
+    anyhow::ensure!(run.status == "succeeded", "{}", run_summary_line(&run));
     Ok(deployment.operator.evidence(&run.id).await?.remove(0).sha256)
 }
 

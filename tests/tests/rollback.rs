@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use serde_json::{Value, json};
 use support::{Deployment, RUN_MAX, in_real_world, same_state_everywhere};
-use testbed::{AgentProcess, Machine, level, run_in_words};
+use testbed::{AgentProcess, Machine, level, run_summary_line};
 
 const PORT: u16 = 8080;
 /// How long a level that comes by itself may take on a busy machine.
@@ -37,7 +37,7 @@ fn a_rollback_outlives_the_leader_and_releases_each_host_once() {
 
         let id = operator.start_run(PLAYBOOK, &json!({})).await?.run_id;
         let run = operator.ended(&id, RUN_MAX).await?;
-        assert_eq!(run.status, "succeeded", "{}", run_in_words(&run));
+        assert_eq!(run.status, "succeeded", "{}", run_summary_line(&run));
         for agent in agents {
             assert!(!reaches(agent, &other).await?, "{} is cut off", agent.id());
         }
@@ -117,7 +117,7 @@ fn a_rollback_outlives_the_leader_and_releases_each_host_once() {
             (run.status.as_str(), run.rollback.as_str()),
             ("succeeded", "succeeded"),
             "{}",
-            run_in_words(&run)
+            run_summary_line(&run)
         );
         assert!(run.not_undone.is_empty(), "{:?}", run.not_undone);
         let tasks = operator.tasks(&run).await?;

@@ -74,7 +74,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         ttl: parameters.ttl.0,
         confirm_within: parameters.confirm_within.map_or(CONFIRM_WITHIN, |span| span.0),
     };
-    let environment = appliable(&context.environment, parameters.dry_run)?;
+    let environment = isolation_environment(&context.environment, parameters.dry_run)?;
     let isolated = isolate(order, &environment, &context.cancel).await?;
     Ok(json!({
         "isolated": isolated.isolated,
@@ -90,7 +90,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
 ///
 /// # Errors
 /// `not_applied` if the host is in check mode and this is not a dry run.
-pub(super) fn appliable(
+pub(super) fn isolation_environment(
     environment: &Arc<Environment>,
     is_dry_run: bool,
 ) -> Result<Arc<Environment>, ActionError> {

@@ -5,7 +5,7 @@
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::host_isolate::appliable;
+use super::host_isolate::isolation_environment;
 use super::{ActionError, Context, parameters};
 use crate::isolation::release;
 
@@ -19,7 +19,7 @@ struct Parameters {
 /// Runs the action.
 pub async fn run(context: Context) -> Result<Value, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters)?;
-    let environment = appliable(&context.environment, parameters.dry_run)?;
+    let environment = isolation_environment(&context.environment, parameters.dry_run)?;
     let undone_run = context.is_undo.then_some(context.key.run_id.as_str());
     let released = release(&environment, undone_run).await?;
     let mut output = json!({

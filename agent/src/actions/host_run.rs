@@ -26,9 +26,9 @@ const STDERR_BYTES_MAX: usize = 16 * 1024;
 /// The limit on standard error quoted in a failure message.
 const TOLD_CHARS_MAX: usize = 500;
 /// How long to wait for output after the program exits. A background process may hold the pipes open.
-const REST_WITHIN: Duration = Duration::from_secs(1);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// The program's `PATH`.
-const SEARCHED: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+const PROGRAM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 #[derive(Clone, Debug, Deserialize)]
 struct Parameters {
@@ -134,7 +134,7 @@ fn start(parameters: &Parameters) -> Result<Child, ActionError> {
     Command::new(&parameters.program)
         .args(&parameters.arguments)
         .env_clear()
-        .env("PATH", SEARCHED)
+        .env("PATH", PROGRAM_PATH)
         .current_dir("/")
         .process_group(0)
         .stdin(Stdio::piped())
@@ -184,7 +184,7 @@ impl Said {
 
     /// Returns the text, with invalid UTF-8 escaped, and whether it is truncated.
     async fn whole(mut self) -> (String, bool) {
-        let is_whole = tokio::time::timeout(REST_WITHIN, &mut self.reads).await.is_ok();
+        let is_whole = tokio::time::timeout(DRAIN_TIMEOUT, &mut self.reads).await.is_ok();
         self.reads.abort();
         let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
         let (text, cut) = bounded(&ExactPath::new(&kept.0).path, self.bytes_max);

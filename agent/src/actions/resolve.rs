@@ -47,7 +47,7 @@ pub fn open_beneath(
         Mounts::Stay => STRICT | ResolveFlags::NO_XDEV,
     };
     match openat2(folder, path, flags, Mode::empty(), strict) {
-        Err(error) if is_unavailable(error) => part_by_part(folder, path, flags, mounts),
+        Err(error) if is_unavailable(error) => open_by_component(folder, path, flags, mounts),
         opened => opened,
     }
 }
@@ -57,7 +57,7 @@ fn is_unavailable(error: Errno) -> bool {
     matches!(error, Errno::NOSYS | Errno::PERM)
 }
 
-fn part_by_part(
+fn open_by_component(
     folder: BorrowedFd<'_>,
     path: &Path,
     flags: OFlags,

@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::processes::{Processes, Wanted};
 use self::queue::{Queue, Subject, Verdict};
-use self::worker::{Order, Victim};
+use self::worker::{ChildKiller, Order};
 use super::beneath::{Fence, RegularFile};
 use super::filter::{Filter, FilterParameters};
 use super::missing::{Missing, Unseen};
@@ -130,7 +130,7 @@ pub async fn run(mut context: Context) -> Result<Value, ActionError> {
     parameters.rules = rules::text(&context, std::mem::take(&mut parameters.rules)).await?;
     let missing = parameters.missing;
     let fence = Fence::new(&context.environment.roots);
-    let victim = Victim::default();
+    let victim = ChildKiller::default();
     let work = blocking({
         let (victim, cancel) = (victim.clone(), context.cancel.clone());
         move || scan(parameters, &fence, &victim, &cancel)
@@ -151,7 +151,7 @@ pub async fn run(mut context: Context) -> Result<Value, ActionError> {
 fn scan(
     parameters: Parameters,
     fence: &Fence,
-    victim: &Victim,
+    victim: &ChildKiller,
     cancel: &CancellationToken,
 ) -> Result<(Results, Unseen), ActionError> {
     let filter = Filter::new(&parameters.filter)?;

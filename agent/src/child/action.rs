@@ -123,7 +123,7 @@ impl From<Problem> for ActionError {
 }
 
 /// Whether an action is to be done in a child.
-pub fn is_for_a_child(action: &str) -> bool {
+pub fn runs_in_child(action: &str) -> bool {
     IN_A_CHILD.contains(&action)
 }
 

@@ -82,8 +82,8 @@ pub fn enter(limits: Limits) -> Result<bool, SandboxError> {
         inheritable: CapabilitySet::empty(),
     };
     set_capabilities(None, none).map_err(kernel("giving up capabilities"))?;
-    let landlock = give_up_files()?;
-    give_up_calls()?;
+    let landlock = apply_landlock()?;
+    apply_seccomp()?;
     Ok(landlock)
 }
 
@@ -102,7 +102,7 @@ fn limit(resource: Resource, soft: u64, hard: u64) -> Result<(), SandboxError> {
 }
 
 /// No rule is added, so everything that Landlock handles is denied.
-fn give_up_files() -> Result<bool, SandboxError> {
+fn apply_landlock() -> Result<bool, SandboxError> {
     let abi = ABI::V6;
     let status = Ruleset::default()
         .set_compatibility(CompatLevel::BestEffort)
@@ -114,7 +114,7 @@ fn give_up_files() -> Result<bool, SandboxError> {
     Ok(status.ruleset != landlock::RulesetStatus::NotEnforced)
 }
 
-fn give_up_calls() -> Result<(), SandboxError> {
+fn apply_seccomp() -> Result<(), SandboxError> {
     let mut refused: BTreeMap<i64, Vec<SeccompRule>> =
         REFUSED.iter().map(|call| (*call, Vec::new())).collect();
     // A process must be able to signal itself in order to abort.

@@ -11,7 +11,7 @@ use crate::config::check_endpoint;
 /// In the state folder, one endpoint a line.
 const FILE: &str = "enrolment-endpoints";
 /// The offset from a coordinator's agent port to its enrolment port, as set by `cordon init`.
-const BESIDE_AGENT_PORT: u16 = 2;
+const ENROLMENT_PORT_OFFSET: u16 = 2;
 /// Endpoints that are kept.
 const ENDPOINTS_MAX: usize = 64;
 
@@ -91,7 +91,7 @@ fn host(endpoint: &str) -> &str {
 /// The enrolment listener of the coordinator with this agent listener.
 fn beside(agent: &str) -> Option<String> {
     let (host, port) = agent.rsplit_once(':')?;
-    let port = port.parse::<u16>().ok()?.checked_add(BESIDE_AGENT_PORT)?;
+    let port = port.parse::<u16>().ok()?.checked_add(ENROLMENT_PORT_OFFSET)?;
     Some(format!("{host}:{port}"))
 }
 

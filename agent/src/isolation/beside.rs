@@ -10,7 +10,7 @@ use super::hold::hold;
 use crate::status::HostStatus;
 
 /// The longest that startup waits for the first pass.
-const FIRST_LOOK_MAX: Duration = Duration::from_secs(30);
+const FIRST_PASS_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// An isolation is held as long as this lives.
 pub struct Held {
@@ -42,7 +42,7 @@ impl Held {
             });
         match started {
             // If the thread fails, it logs the error and drops the sender.
-            Ok(_) => drop(first_look.recv_timeout(FIRST_LOOK_MAX)),
+            Ok(_) => drop(first_look.recv_timeout(FIRST_PASS_TIMEOUT)),
             Err(error) => tracing::error!(%error, "an isolation of this host cannot be held"),
         }
         Held { stop }

@@ -19,7 +19,7 @@ use super::observed::{Observed, foreign_edits, observe};
 use super::owned::Owned;
 use super::ruleset::Spec;
 use super::state::{LOCK_EVERY, Lock, Saved};
-use super::{boot, put_and_list, remove};
+use super::{apply_and_list, boot, remove};
 use crate::actions::ActionError;
 use crate::status::{HostStatus, Isolation};
 
@@ -33,7 +33,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 const COPY_TRIES_MAX: u32 = 20;
 
 /// The problem is reported to the cluster after this many failed tries.
-const TOLD_AFTER: u32 = 3;
+const REPORT_AFTER_TRIES: u32 = 3;
 
 /// The interval for saving the remaining lease time, which the next boot needs.
 const NOTE_EVERY: Duration = Duration::from_secs(60);
@@ -232,10 +232,8 @@ impl Holder {
         let was_covered = self.owned.is_in_force();
         if as_it_was && saved.spec == wanted {
             if saved.lease.age() > NOTE_EVERY {
-                saved.note_time().map_err(|error| not_remembered(&error))?;
-                saved
-                    .save(&self.state_dir)
-                    .map_err(|error| not_remembered(&error))?;
+                saved.note_time().map_err(|error| save_error(&error))?;
+                saved.save(&self.state_dir).map_err(|error| save_error(&error))?;
             }
             self.owned.copy(nft, &self.state_dir, &saved.spec, left).await;
             self.is_isolated(&saved, left);
@@ -243,24 +241,24 @@ impl Holder {
             return Ok(Restored::Kept);
         }
         saved.spec = wanted;
-        saved.baseline = put_and_list(nft, &mut saved.spec, left).await?;
+        saved.baseline = apply_and_list(nft, &mut saved.spec, left).await?;
         if disturbed {
             let by = by.unwrap_or_else(|| "somebody".to_owned());
             let what = edits.first().map_or("the lease was taken away", String::as_str);
             tracing::warn!(by, what, "somebody changed the isolation's rules, which are back");
             saved.disturbed(format!("{by}: {what}"));
         }
-        saved.note_time().map_err(|error| not_remembered(&error))?;
+        saved.note_time().map_err(|error| save_error(&error))?;
         // Enforce the rules even if saving fails.
         let remembered = saved.save(&self.state_dir);
         for failed in 1..=COPY_TRIES_MAX {
             if self.owned.copy(nft, &self.state_dir, &saved.spec, left).await {
                 break;
             }
-            if failed == TOLD_AFTER {
-                self.is_overrun();
+            if failed == REPORT_AFTER_TRIES {
+                self.report_overrun();
             }
-            put_and_list(nft, &mut saved.spec, left).await?;
+            apply_and_list(nft, &mut saved.spec, left).await?;
         }
         let holds = self.owned.is_in_force() || observe(nft).await?.leased;
         if holds {
@@ -269,9 +267,9 @@ impl Holder {
         self.disturbances
             .report(&self.status, &saved, disturbed, was_covered);
         if !holds {
-            self.is_overrun();
+            self.report_overrun();
         }
-        remembered.map_err(|error| not_remembered(&error))?;
+        remembered.map_err(|error| save_error(&error))?;
         Ok(Restored::PutBack)
     }
 
@@ -306,7 +304,7 @@ impl Holder {
     }
 
     /// Reports that a process removes the rules faster than they are restored.
-    fn is_overrun(&self) {
+    fn report_overrun(&self) {
         self.status.set_isolation(None);
         // That problem's message would claim that the rules are restored.
         self.status.clear(DISTURBED);
@@ -372,7 +370,7 @@ fn until(then: Instant) -> Duration {
     then.saturating_duration_since(Instant::now())
 }
 
-fn not_remembered(error: &std::io::Error) -> ActionError {
+fn save_error(error: &std::io::Error) -> ActionError {
     ActionError::io(
         "remembering the isolation, which is in force but would not survive a reboot",
         error,

@@ -65,7 +65,7 @@ const RETRY_AFTER: Duration = Duration::from_millis(250);
 const HELD_WITHIN: Duration = Duration::from_secs(5);
 
 /// The rules count as stable after this many consecutive checks find them intact.
-const LOOKS_UNDISTURBED: u32 = 4;
+const STABLE_CHECKS_MIN: u32 = 4;
 
 /// The interval between those checks.
 const LOOK_AGAIN: Duration = Duration::from_millis(30);
@@ -204,7 +204,7 @@ pub async fn isolate(
         confirm(environment, started + confirm_within - margin, cancel).await?;
         // Save before extending the lease, so that a crash in between cannot leave an isolation without a holder.
         remember(state_dir, held(&spec))?;
-        put_and_list(&nft, &mut spec, lasts()).await
+        apply_and_list(&nft, &mut spec, lasts()).await
     };
     let baseline = match tried.await {
         Ok(baseline) => baseline,
@@ -345,7 +345,7 @@ async fn wait_until_held(nft: &Nft, spec: &Spec) -> Result<(), ActionError> {
     let objects = ruleset::isolation(spec, 1).objects();
     let deadline = Instant::now() + HELD_WITHIN;
     let mut looks = 0;
-    while looks < LOOKS_UNDISTURBED {
+    while looks < STABLE_CHECKS_MIN {
         if owned::is_there(nft).await? {
             return Ok(());
         }
@@ -481,7 +481,7 @@ async fn confirm(
 }
 
 /// As [`put_in_place`]; gives the rules as nft lists them now.
-async fn put_and_list(nft: &Nft, spec: &mut Spec, lasts: Duration) -> Result<Vec<String>, ActionError> {
+async fn apply_and_list(nft: &Nft, spec: &mut Spec, lasts: Duration) -> Result<Vec<String>, ActionError> {
     let mut attempts = 0;
     loop {
         put_in_place(nft, spec, lasts).await?;

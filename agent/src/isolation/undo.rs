@@ -3,7 +3,7 @@
 use super::nft::Nft;
 use super::orders::{longest, take_back};
 use super::state::Saved;
-use super::{hold, links, owned, put_and_list, remember};
+use super::{apply_and_list, hold, links, owned, remember};
 use crate::actions::{ActionError, Environment};
 
 /// Withdraws this run's order and applies the newest remaining one until the last one expires. Returns the remaining
@@ -39,7 +39,7 @@ pub async fn undo(
         held.and_then(|held| Saved::trial(spec.clone(), left, Some(held))),
     )?;
     let put = async {
-        let baseline = put_and_list(nft, &mut spec, left).await?;
+        let baseline = apply_and_list(nft, &mut spec, left).await?;
         owned::gone(nft).await?;
         let mut held = Saved::confirmed(spec.clone(), orders);
         if let Ok(held) = &mut held {

@@ -186,7 +186,7 @@ impl FileJournal {
             let old = path_of(folder, *old);
             fs::remove_file(&old).map_err(io("remove", &old))?;
         }
-        journal.hold_room();
+        journal.preallocate_tail();
         Ok(journal)
     }
 
@@ -216,12 +216,12 @@ impl FileJournal {
                 other => other?,
             }
         }
-        self.hold_room();
+        self.preallocate_tail();
         Ok(())
     }
 
     /// Preallocates blocks past the end. Best effort: the disk may be full, or the file system may lack support.
-    fn hold_room(&mut self) {
+    fn preallocate_tail(&mut self) {
         if self.room_end >= self.end + ROOM_BYTES / 2 {
             return;
         }

@@ -245,7 +245,7 @@ impl Driver {
     async fn run(mut self, stop: CancellationToken) -> Result<(), AgentError> {
         let mut stopping = false;
         self.input(Input::Wake);
-        self.look_for_room();
+        self.check_free_space();
         loop {
             self.carry_out()?;
             if self.stopped && self.writing.is_none() && self.to_write.is_empty() {
@@ -308,7 +308,7 @@ impl Driver {
 
     fn wake(&mut self) {
         self.input(Input::Wake);
-        self.look_for_room();
+        self.check_free_space();
         let now = self.cluster.clock.now();
         if self.machine.is_attached()
             && let Some(renewal) = self.renewal.as_mut().filter(|renewal| renewal.due() <= now)

@@ -12,7 +12,7 @@ use crate::addresses::Addresses;
 use crate::dial::dial;
 
 /// The timeout per listener. It lets one connection attempt get past two dead listeners.
-const EACH_WITHIN: Duration = Duration::from_secs(2);
+const LISTENER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A renewal to perform before opening a session.
 pub struct Lapsed {
@@ -27,14 +27,19 @@ impl Lapsed {
     pub async fn renew(&self, addresses: &Addresses, tls: &ClientTls) -> Result<v1::EnrollReply, String> {
         let mut problem = "no enrolment listener is known".to_owned();
         for endpoint in &self.endpoints {
-            match tokio::time::timeout(EACH_WITHIN, self.ask(endpoint, addresses, tls)).await {
+            match tokio::time::timeout(LISTENER_TIMEOUT, self.ask(endpoint, addresses, tls)).await {
                 Ok(Ok(reply)) => return Ok(reply),
                 Ok(Err(Refused {
                     reason,
                     is_final: true,
                 })) => return Err(reason),
                 Ok(Err(Refused { reason, .. })) => problem = reason,
-                Err(_) => problem = format!("{endpoint} did not answer within {} s", EACH_WITHIN.as_secs()),
+                Err(_) => {
+                    problem = format!(
+                        "{endpoint} did not answer within {} s",
+                        LISTENER_TIMEOUT.as_secs()
+                    )
+                }
             }
         }
         Err(problem)
@@ -47,7 +52,7 @@ impl Lapsed {
         tls: &ClientTls,
     ) -> Result<v1::EnrollReply, Refused> {
         let options = ConnectOptions {
-            connect_timeout: EACH_WITHIN,
+            connect_timeout: LISTENER_TIMEOUT,
             ..ConnectOptions::default()
         };
         let channel = dial(endpoint, addresses, tls, options)

@@ -212,7 +212,7 @@ impl Link {
         }
     }
 
-    fn has_lived(&self, now_ms: u64, at_least_ms: u64) -> bool {
+    fn has_lasted(&self, now_ms: u64, at_least_ms: u64) -> bool {
         match &self.phase {
             Phase::Live(live) => now_ms.saturating_sub(live.since_ms) >= at_least_ms,
             _ => false,
@@ -222,7 +222,7 @@ impl Link {
     /// Handles a broken or failed connection, and returns the retry delay in ms. After a settled session, the same
     /// coordinator gets one quick retry, because it may hold a partial upload.
     pub fn broken(&mut self, now_ms: u64, jitter: &mut Jitter) -> u64 {
-        if !self.has_lived(now_ms, self.times.settled_ms) {
+        if !self.has_lasted(now_ms, self.times.settled_ms) {
             return self.lost(now_ms, true, jitter);
         }
         self.failures = 0;
@@ -235,7 +235,7 @@ impl Link {
     pub fn lost(&mut self, now_ms: u64, elsewhere: bool, jitter: &mut Jitter) -> u64 {
         // A failed return to the previous coordinator does not count towards the backoff.
         let returned = std::mem::take(&mut self.returning);
-        let pause_ms = if returned || self.has_lived(now_ms, self.times.proven_ms) {
+        let pause_ms = if returned || self.has_lasted(now_ms, self.times.proven_ms) {
             self.failures = 0;
             jitter.between(0, self.times.spread_ms)
         } else {

@@ -150,7 +150,7 @@ impl Machine {
             Input::Lost { connection, reason } => {
                 if connection == self.link.connection() && self.link.is_open() {
                     let retry_in_ms = self.link.broken(now.monotonic_ms, &mut self.jitter);
-                    self.tell_detached(reason, retry_in_ms);
+                    self.notify_detached(reason, retry_in_ms);
                 }
             }
             Input::Received { connection, message } => {
@@ -268,10 +268,10 @@ impl Machine {
 
     fn detached(&mut self, now: Now, reason: String, elsewhere: bool) {
         let retry_in_ms = self.link.lost(now.monotonic_ms, elsewhere, &mut self.jitter);
-        self.tell_detached(reason, retry_in_ms);
+        self.notify_detached(reason, retry_in_ms);
     }
 
-    fn tell_detached(&mut self, reason: String, retry_in_ms: u64) {
+    fn notify_detached(&mut self, reason: String, retry_in_ms: u64) {
         self.outputs
             .push_back(Output::Notice(Notice::Detached { reason, retry_in_ms }));
     }

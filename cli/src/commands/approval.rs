@@ -32,9 +32,9 @@ pub async fn run(out: Output, client: &mut Client, command: Approval) -> Result<
             let approval = whole(client, id).await?;
             out.one(&in_words(&approval), &shape::approval(&approval))?;
         }
-        Approval::Approve(say) => say_it(out, client, say, "approve", &[]).await?,
-        Approval::Deny(say) => say_it(out, client, say, "deny", &[]).await?,
-        Approval::Answer { say, set } => say_it(out, client, say, "answer", &set).await?,
+        Approval::Approve(say) => send_verdict(out, client, say, "approve", &[]).await?,
+        Approval::Deny(say) => send_verdict(out, client, say, "deny", &[]).await?,
+        Approval::Answer { say, set } => send_verdict(out, client, say, "answer", &set).await?,
         Approval::Watch => watch(out, client).await?,
     }
     Ok(exit_codes::OK)
@@ -121,7 +121,13 @@ async fn list(out: Output, client: &mut Client, all: bool, run_id: &str, limit: 
 }
 
 /// Answers a request. The answer is bound to the request as it was read, and is refused if that has changed.
-async fn say_it(out: Output, client: &mut Client, say: Say, verdict: &str, set: &[String]) -> Result<()> {
+async fn send_verdict(
+    out: Output,
+    client: &mut Client,
+    say: Say,
+    verdict: &str,
+    set: &[String],
+) -> Result<()> {
     let asked = get(client, say.id, 0).await?;
     let output_json = match verdict {
         "answer" => filled_in(&asked, set)?.to_string(),

@@ -244,7 +244,7 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
         ("begun by", run.parent.as_ref().map(begun_by).unwrap_or_default()),
         (
             "set off by",
-            run.trigger.as_ref().map(set_off_by).unwrap_or_default(),
+            run.trigger.as_ref().map(trigger_text).unwrap_or_default(),
         ),
         ("event", run.event_json.clone()),
         ("group", run.group_json.clone()),
@@ -382,7 +382,7 @@ fn in_doubt(run: &v1::Run) -> String {
 }
 
 /// The trigger, and the hash of its event.
-fn set_off_by(trigger: &v1::SetOff) -> String {
+fn trigger_text(trigger: &v1::SetOff) -> String {
     format!(
         "trigger {}, by what has the SHA-256 {}",
         trigger.trigger_id, trigger.sha256

@@ -59,7 +59,7 @@ pub async fn hand_in(
     {
         let mails = mail::split_mbox(&bytes);
         if mails.len() > 1 {
-            return hand_in_mbox(out, client, &header, mails, args.no_wait).await;
+            return submit_mbox(out, client, &header, mails, args.no_wait).await;
         }
     }
     let report = hand_in_one(client, header, bytes, args.no_wait).await?;
@@ -68,7 +68,7 @@ pub async fn hand_in(
 }
 
 /// Submits each mail by itself. An invalid one does not hold up the others.
-async fn hand_in_mbox(
+async fn submit_mbox(
     out: Output,
     client: &mut Client,
     mbox: &SubmitHeader,

@@ -158,7 +158,7 @@ impl Proof {
             }
             let ends = audit
                 .iter()
-                .filter(|record| record.verb == ENDED && tells_of(record, task))
+                .filter(|record| record.verb == ENDED && concerns_task(record, task))
                 .count();
             match ends {
                 1 => {}
@@ -191,7 +191,7 @@ impl Proof {
 }
 
 /// Whether an audit record is about this task: its detail names the step and ranges of items.
-fn tells_of(record: &v1::AuditRecord, task: &v1::Task) -> bool {
+fn concerns_task(record: &v1::AuditRecord, task: &v1::Task) -> bool {
     #[derive(serde::Deserialize)]
     struct Detail {
         step: String,

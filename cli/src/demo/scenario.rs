@@ -220,7 +220,7 @@ async fn act(
         "The run has {}; the hosts are probed again",
         watched.run.status
     ));
-    story.detail(&testbed::run_in_words(&watched.run));
+    story.detail(&testbed::run_summary_line(&watched.run));
     probes.extend(probe::all(&stage.agents, &targets, "after").await?);
 
     let tasks = operator.tasks(&watched.run).await?;
@@ -234,7 +234,7 @@ async fn act(
             "the run succeeded",
             match watched.run.status.as_str() {
                 "succeeded" => Ok(()),
-                _ => Err(testbed::run_in_words(&watched.run)),
+                _ => Err(testbed::run_summary_line(&watched.run)),
             },
         ),
         Check::new("no task failed or is unknown", check::clean_ends(&tasks, real)),
@@ -375,7 +375,7 @@ async fn watch(
             return Err(WorldError::Awaited {
                 what: "the end of the run".to_owned(),
                 seconds: RUN_MAX.as_secs(),
-                seen: testbed::run_in_words(&run),
+                seen: testbed::run_summary_line(&run),
             });
         }
         // Killed while tasks are in flight: some are assigned or running, none of the isolation has ended.

@@ -147,7 +147,7 @@ pub fn run(state: &State, run: &Run, detail: Detail, now: Timestamp) -> v1::Run 
             .into_iter()
             .map(|waits| approval(state, waits, Detail::Listed, now))
             .collect(),
-        rollback: run.rollback_word().into(),
+        rollback: run.rollback_status().into(),
         not_undone: run.not_undone(),
         trigger: run.trigger.as_ref().map(|trigger| v1::SetOff {
             trigger_id: trigger.by.to_string(),
@@ -232,12 +232,12 @@ fn step(run: &Run, number: u16, full: bool) -> v1::Step {
         ended_at_ms: time(state.ended_at),
         finally: run.is_finally(number) && about.is_none(),
         about: about.map(|of| run.declared(of).name.clone()).unwrap_or_default(),
-        left_out: left_out(run, number).into_iter().map(left_out_there).collect(),
+        left_out: left_out(run, number).into_iter().map(left_out_to_wire).collect(),
     }
 }
 
 /// Hosts that a step leaves out.
-pub fn left_out_there(left_out: LeftOut) -> v1::LeftOut {
+pub fn left_out_to_wire(left_out: LeftOut) -> v1::LeftOut {
     let LeftOut { reason, hosts } = left_out;
     v1::LeftOut {
         reason,

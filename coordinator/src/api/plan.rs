@@ -70,7 +70,7 @@ fn step(step: &PlannedStep) -> v1::PlannedStep {
             .left_out
             .iter()
             .cloned()
-            .map(convert::left_out_there)
+            .map(convert::left_out_to_wire)
             .collect(),
     }
 }

@@ -133,7 +133,7 @@ fn beneath(base: &Url, path: &str) -> Result<Url, String> {
     if !path.starts_with('/') || path.starts_with("//") {
         return Err(format!("the path {path:?} does not begin with one /"));
     }
-    if leads_up(path) || path.contains(['?', '#', '\\']) {
+    if has_dot_segment(path) || path.contains(['?', '#', '\\']) {
         return Err(format!("the path {path:?} has a part that leads elsewhere"));
     }
     let mut url = base.clone();
@@ -146,7 +146,7 @@ fn beneath(base: &Url, path: &str) -> Result<Url, String> {
 }
 
 /// Whether the path has a `.` or `..` segment after any number of percent-decodings.
-fn leads_up(path: &str) -> bool {
+fn has_dot_segment(path: &str) -> bool {
     let mut plain = path.to_owned();
     loop {
         if plain.split(['/', '\\']).any(|part| matches!(part, "." | "..")) {
@@ -215,7 +215,7 @@ async fn outcome(mut response: Response, accept: &[u64], harmless: bool) -> Outc
         Some(Ok(value)) => output.insert("json".into(), value),
         _ if size > 0 => {
             let whole = values::text::decode(&kept).unwrap_or_else(|_| String::from_utf8_lossy(&kept));
-            let text = as_much_as_fits(&whole);
+            let text = truncate_for_output(&whole);
             cut |= text.len() < whole.len();
             output.insert("text".into(), text.into())
         }
@@ -263,7 +263,7 @@ fn json_body(body: &[u8], is_truncated: bool) -> Result<Value, String> {
 }
 
 /// Returns a prefix that fits in a task's output after JSON escaping, which expands control characters.
-fn as_much_as_fits(text: &str) -> &str {
+fn truncate_for_output(text: &str) -> &str {
     let mut end = text.len();
     while Value::from(&text[..end]).to_string().len() > KEPT_BYTES_MAX + KEPT_BYTES_MAX / 8 {
         end = text.floor_char_boundary(end / 2);
@@ -278,9 +278,9 @@ mod tests {
     #[test]
     fn what_is_no_text_is_cut_to_what_fits() {
         let plain = "a".repeat(KEPT_BYTES_MAX);
-        assert_eq!(as_much_as_fits(&plain), plain);
+        assert_eq!(truncate_for_output(&plain), plain);
         let binary = String::from_utf8_lossy(&[0, 255].repeat(KEPT_BYTES_MAX / 2)).into_owned();
-        let kept = as_much_as_fits(&binary);
+        let kept = truncate_for_output(&binary);
         assert!(!kept.is_empty() && Value::from(kept).to_string().len() < 56 << 10);
     }
 

@@ -78,7 +78,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use engine::State;
-    use engine::plan::{Ground, draw};
+    use engine::plan::{ClusterView, draw};
     use serde_json::json;
 
     use super::*;
@@ -100,7 +100,7 @@ steps:
   skipped: {when: inputs.where == "", notify: {to: ["webhook:${inputs.where}"], text: x}}
 "#;
         let manifest = playbook::compile(yaml).unwrap().manifest;
-        let ground = Ground::of(&State::default(), None, &BTreeSet::new());
+        let ground = ClusterView::of(&State::default(), None, &BTreeSet::new());
         let plan = draw(manifest, json!({"where": "cmdb"}), json!({}), &ground, "ada").unwrap();
         let warnings = Connections::default().warnings(&plan);
         let about = |step: &str, what: &str| {

@@ -102,7 +102,7 @@ impl Evidence {
     }
 
     /// Repairs missing copies every minute and after each membership change. Never returns.
-    pub async fn keep_copies(self) {
+    pub async fn run_repairs(self) {
         let mut every = tokio::time::interval(LOOK_EVERY);
         every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut members = BTreeSet::new();

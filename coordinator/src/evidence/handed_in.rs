@@ -27,7 +27,7 @@ pub struct Handed {
 
 impl Evidence {
     /// Starts receiving a file of at most `size_bytes_max` bytes, if the disk has room.
-    pub async fn begin_handing_in(&self, size_bytes_max: u64) -> Result<Handing, EvidenceError> {
+    pub async fn begin_submission(&self, size_bytes_max: u64) -> Result<Handing, EvidenceError> {
         self.inner.store.check_room()?;
         let drawn = uuid::Uuid::now_v7().to_string();
         let name = partial_name(&["handed-in", &drawn]);

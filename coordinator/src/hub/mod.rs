@@ -38,7 +38,7 @@ use presence::Presence;
 use reports::Reports;
 
 /// How often the lease is looked at.
-const LEASE_LOOK: Duration = Duration::from_millis(50);
+const LEASE_POLL: Duration = Duration::from_millis(50);
 
 /// This node's sessions. Cheap to clone.
 #[derive(Clone)]
@@ -170,7 +170,7 @@ impl Hub {
 
     async fn watch_lease(&self) {
         let mut lease = Lease::new(self.now().monotonic_ms);
-        let mut every = tokio::time::interval(LEASE_LOOK);
+        let mut every = tokio::time::interval(LEASE_POLL);
         every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             every.tick().await;

@@ -141,7 +141,7 @@ impl Attached {
             Output::Status(status) => inner.presence.changed(Change::Status(agent, status)).await,
             Output::Renew { current, csr_der } => {
                 if let Some(line) = self.line.clone() {
-                    self.hub.renew_soon(line, current, csr_der);
+                    self.hub.spawn_renewal(line, current, csr_der);
                 }
             }
             Output::Read => {
@@ -185,7 +185,7 @@ impl Attached {
 impl Hub {
     /// Renews an agent's certificate over its live stream. Runs in a separate task, so that committing the key does not
     /// delay other messages.
-    fn renew_soon(&self, line: Arc<Line>, current: Digest, csr_der: Vec<u8>) {
+    fn spawn_renewal(&self, line: Arc<Line>, current: Digest, csr_der: Vec<u8>) {
         let hub = self.clone();
         tokio::spawn(async move {
             let renewed = hub.renew(&line.agent, current, &csr_der).await;

@@ -188,7 +188,7 @@ pub fn refused(key: Option<v1::AttemptKey>, reason: String) -> v1::CoordinatorMe
 }
 
 /// The reply to a heartbeat.
-pub fn sign_of_life() -> v1::CoordinatorMessage {
+pub fn heartbeat_reply() -> v1::CoordinatorMessage {
     message(Body::Committed(v1::ReportsCommitted::default()))
 }
 

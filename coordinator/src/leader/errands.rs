@@ -14,7 +14,7 @@ use crate::connect::Connections;
 use crate::control::Control;
 
 /// The background tasks in progress. Dropping this aborts them all.
-pub(super) struct Errands {
+pub(super) struct BackgroundTasks {
     control: Control,
     connections: Connections,
     done: JoinSet<Done>,
@@ -27,9 +27,9 @@ enum Done {
     Loaded(ListId, Result<List, ListError>),
 }
 
-impl Errands {
-    pub fn new(control: Control, connections: Connections) -> Errands {
-        Errands {
+impl BackgroundTasks {
+    pub fn new(control: Control, connections: Connections) -> BackgroundTasks {
+        BackgroundTasks {
             control,
             connections,
             done: JoinSet::new(),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use engine::id::NodeId;
 
-use super::MEMBERS_LOOK;
+use super::MEMBERS_POLL;
 use crate::control::Control;
 use crate::raft::Change;
 
@@ -20,7 +20,7 @@ pub(super) fn silent(control: &Control) -> BTreeSet<NodeId> {
 
 /// Promotes learners to voters. A lagging learner is refused and retried at the next tick. Never returns.
 pub(super) async fn promote_learners(control: &Control) {
-    let mut every = tokio::time::interval(MEMBERS_LOOK);
+    let mut every = tokio::time::interval(MEMBERS_POLL);
     every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         every.tick().await;

@@ -25,12 +25,12 @@ use crate::config::Config;
 use crate::connect::Connections;
 use crate::control::Control;
 use crate::raft::ProposeError;
-use errands::Errands;
+use errands::BackgroundTasks;
 
 /// The longest sleep, limited because clocks can jump.
 const SLEEP_MAX: Duration = Duration::from_secs(1);
 /// How often the members are looked at.
-const MEMBERS_LOOK: Duration = Duration::from_millis(500);
+const MEMBERS_POLL: Duration = Duration::from_millis(500);
 
 /// Loads a long list from evidence, within a bounded time.
 pub type LoadList = Arc<dyn Fn(ListRequest) -> BoxFuture<'static, Result<List, ListError>> + Send + Sync>;
@@ -78,7 +78,7 @@ impl Leader {
             tokio::select! {
                 _over = self.serve() => {}
                 () = members::promote_learners(&self.control) => {}
-                () = time::keep_right(&self.control) => {}
+                () = time::correct_cluster_time(&self.control) => {}
                 _gone = role.wait_for(|role| !role.is_leader || role.term != term) => {}
             }
             tracing::info!(term, "this node leads no more");
@@ -103,9 +103,9 @@ impl Leader {
         };
         let settings = self.settings();
         let mut machine = self.control.local(|state| Machine::new(settings, state, now()));
-        let mut errands = Errands::new(self.control.clone(), self.connections.clone());
+        let mut errands = BackgroundTasks::new(self.control.clone(), self.connections.clone());
         let mut proposals = FuturesUnordered::new();
-        let mut members = tokio::time::interval(MEMBERS_LOOK);
+        let mut members = tokio::time::interval(MEMBERS_POLL);
         members.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             machine.handle(now(), Input::Room(self.control.raft().has_room_for_runs()));

@@ -11,11 +11,11 @@ use crate::control::Control;
 /// How often the time is compared with the date.
 const LOOK: Duration = Duration::from_secs(1);
 /// The number of consecutive checks that must find the time ahead, because clocks may be set during a comparison.
-const LOOKS_AHEAD: u32 = 5;
+const CHECKS_BEFORE_CORRECTION: u32 = 5;
 
 /// Monitors cluster time for one term. Corrects it only while all members report their clocks: older versions do not,
 /// and would halt on the correcting entry.
-pub(super) async fn keep_right(control: &Control) {
+pub(super) async fn correct_cluster_time(control: &Control) {
     let raft = control.raft();
     // The start of the period in which the time has been ahead without a jump.
     let mut since = None;
@@ -33,7 +33,7 @@ pub(super) async fn keep_right(control: &Control) {
         };
         let since = *since.get_or_insert_with(|| raft.now());
         looks = if are_known { looks + 1 } else { 0 };
-        if looks < LOOKS_AHEAD {
+        if looks < CHECKS_BEFORE_CORRECTION {
             continue;
         }
         looks = 0;

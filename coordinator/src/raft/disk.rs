@@ -178,7 +178,7 @@ fn write_checkpoints(
 
 /// Periodically reports to the driver whether `folder` has space for new runs, until the sender is dropped. The thread
 /// is never joined, because a hung disk could block it forever.
-pub(super) fn measure_room(
+pub(super) fn monitor_free_space(
     folder: PathBuf,
     limits: DiskLimits,
     shared: &Arc<Shared>,

@@ -13,7 +13,7 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::{broadcast, oneshot, watch};
 
 use super::boot::{Boot, BootError};
-use super::disk::{Disk, LogJob, measure_room, thread};
+use super::disk::{Disk, LogJob, monitor_free_space, thread};
 use super::handle::{
     ChangeError, EFFECTS_MAX, EVENTS_MAX, Event, PeerStatus, ProposalReply, ProposeError, RaftConfig,
     RaftHandle, RaftStatus, ReadError, Shared,
@@ -85,7 +85,7 @@ pub async fn start(
     let driver = Driver {
         peers: Peers::new(&config, directory.clone(), Arc::clone(&shared), runtime.clone()),
         fetcher: Fetcher::new(&config, directory, Arc::clone(&shared), runtime),
-        _room: measure_room(config.data_dir.clone(), config.disk, &shared)?,
+        _room: monitor_free_space(config.data_dir.clone(), config.disk, &shared)?,
         tick: Duration::from_millis(config.tick_ms.max(1)),
         election_ticks: config.election_ticks as u32,
         replica,

@@ -10,7 +10,7 @@ use super::cache::Cache;
 use super::io::Halt;
 
 /// A leader's heartbeat commits only what this node has acknowledged to it. `term` is this node's.
-pub(super) fn holds_what_it_acknowledged(
+pub(super) fn check_acknowledged_entries(
     log: &RaftLog<Cache>,
     term: u64,
     heartbeat: &Message,
@@ -27,18 +27,14 @@ pub(super) fn holds_what_it_acknowledged(
 }
 
 /// A leader of this term or a later one holds every entry that this node knows to be committed.
-pub(super) fn leader_holds_what_was_committed(
-    log: &RaftLog<Cache>,
-    term: u64,
-    append: &Message,
-) -> Result<(), Halt> {
+pub(super) fn check_committed_entries(log: &RaftLog<Cache>, term: u64, append: &Message) -> Result<(), Halt> {
     if append.term < term {
         return Ok(());
     }
     let before = (append.index, append.log_term);
     let entries = append.entries.iter().map(|entry| (entry.index, entry.term));
     for (index, term) in std::iter::once(before).chain(entries) {
-        is_committed_as(log, index, term, append.from)?;
+        check_committed_term(log, index, term, append.from)?;
     }
     // A lost vote can produce two leaders in one term, so compare the data too.
     let commands = append
@@ -66,7 +62,12 @@ fn own_entry(log: &RaftLog<Cache>, index: u64) -> Option<&Entry> {
 }
 
 /// Checks that the entry at `index`, if committed here, has the term that the leader claims.
-pub(super) fn is_committed_as(log: &RaftLog<Cache>, index: u64, term: u64, leader: u64) -> Result<(), Halt> {
+pub(super) fn check_committed_term(
+    log: &RaftLog<Cache>,
+    index: u64,
+    term: u64,
+    leader: u64,
+) -> Result<(), Halt> {
     if index > log.committed {
         return Ok(());
     }

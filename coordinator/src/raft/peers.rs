@@ -20,7 +20,7 @@ use tonic::transport::Channel;
 use super::handle::{Event, RaftConfig, Shared};
 use super::io::{Fetched, Halt, SnapshotWanted};
 use super::message::PeerMessage;
-use super::transport::says_removed;
+use super::transport::is_removed_status;
 use crate::storage::Checkpoint;
 
 /// The maximum number of queued batches per peer. Further ones are dropped and reported to Raft.
@@ -187,7 +187,7 @@ impl Peers {
                 self.runtime.spawn(peer.run(batches));
                 stream
             });
-            for messages in in_parts(messages) {
+            for messages in split_into_frames(messages) {
                 let snapshot = messages.iter().any(PeerMessage::is_snapshot);
                 if stream.try_send(Batch { messages, hash }).is_err() {
                     dropped(to, snapshot)?;
@@ -204,7 +204,7 @@ impl Peers {
 }
 
 /// Splits messages, in order, into parts that fit a frame. Raft sends a large backlog to a returning peer.
-fn in_parts(messages: Vec<PeerMessage>) -> Vec<Vec<PeerMessage>> {
+fn split_into_frames(messages: Vec<PeerMessage>) -> Vec<Vec<PeerMessage>> {
     let mut parts = vec![Vec::new()];
     let mut bytes = 0;
     for message in messages {
@@ -311,7 +311,7 @@ impl Peer {
         {
             Ok(_) => "the peer ended the stream".to_owned(),
             Err(status) => {
-                if says_removed(&status) {
+                if is_removed_status(&status) {
                     self.shared.halt(Halt::Removed.into());
                 }
                 status.message().to_owned()
@@ -501,7 +501,7 @@ mod tests {
                 ..Message::default()
             })
         };
-        let parts = in_parts((0..256).map(message).collect());
+        let parts = split_into_frames((0..256).map(message).collect());
         let order: Vec<u64> = parts.iter().flatten().map(|message| message.raft.index).collect();
         assert_eq!(order, (0..256).collect::<Vec<_>>());
         for part in parts {

@@ -50,7 +50,7 @@ use super::membership::Change;
 use super::memory;
 use super::message::{PeerMessage, conf_from_raft, describe, entry_to_log};
 use super::reads::Reads;
-use super::snapshots::{Arriving, Leaving};
+use super::snapshots::{IncomingSnapshot, Leaving};
 use super::time::ClusterTime;
 use crate::storage::{CheckpointMeta, ConfState, HardState};
 
@@ -89,7 +89,7 @@ pub struct Replica {
     time: ClusterTime,
     /// The proposal that sets the cluster's time back, while its outcome is open.
     set_back: Option<ProposalId>,
-    arriving: Arriving,
+    arriving: IncomingSnapshot,
     fetch: Option<SnapshotWanted>,
     leaving: Leaving,
 
@@ -174,7 +174,7 @@ impl Replica {
             reads_failed: Vec::new(),
             contact: Contact::default(),
             set_back: None,
-            arriving: Arriving::default(),
+            arriving: IncomingSnapshot::default(),
             fetch: None,
             writing: VecDeque::new(),
             disk_is_full: false,
@@ -254,7 +254,7 @@ impl Replica {
         self.settle_waiters();
         self.note_role(&mut output);
         output.messages.append(&mut self.released);
-        self.tell_time(&mut output.messages);
+        self.attach_clock_reports(&mut output.messages);
         output.refused.append(&mut self.refused);
         self.settle_set_back(&output);
         output.reads = self.reads.take_finished(self.applied_index());
@@ -262,7 +262,7 @@ impl Replica {
         output.fetch = self.fetch.take();
         output.compact = self.compact.take();
         output.checkpoint = self.begin_checkpoint();
-        Ok(is_something(&output).then_some(output))
+        Ok(has_pending_work(&output).then_some(output))
     }
 
     fn is_leader(&self) -> bool {
@@ -302,7 +302,7 @@ impl Replica {
             return Ok(());
         }
         if message.term() >= self.node.raft.term {
-            self.hear_time(&message);
+            self.record_clock_report(&message);
         }
         let message = message.raft;
         let raft = &self.node.raft;
@@ -325,10 +325,10 @@ impl Replica {
         match message.msg_type {
             MessageType::MsgSnapshot => return self.snapshot_announced(message),
             MessageType::MsgHeartbeat => {
-                memory::holds_what_it_acknowledged(&raft.raft_log, raft.term, &message)?;
+                memory::check_acknowledged_entries(&raft.raft_log, raft.term, &message)?;
             }
             MessageType::MsgAppend => {
-                memory::leader_holds_what_was_committed(&raft.raft_log, raft.term, &message)?;
+                memory::check_committed_entries(&raft.raft_log, raft.term, &message)?;
             }
             _ => {}
         }
@@ -341,7 +341,7 @@ impl Replica {
         };
         let log = &self.node.raft.raft_log;
         if message.term >= self.node.raft.term {
-            memory::is_committed_as(log, meta.index, meta.term, message.from)?;
+            memory::check_committed_term(log, meta.index, meta.term, message.from)?;
         }
         let known = meta.index <= log.committed || log.match_term(meta.index, meta.term);
         if message.term < self.node.raft.term || known {
@@ -641,7 +641,7 @@ impl Replica {
     }
 }
 
-fn is_something(output: &Output) -> bool {
+fn has_pending_work(output: &Output) -> bool {
     !output.messages.is_empty()
         || output.write.is_some()
         || !output.applied.is_empty()

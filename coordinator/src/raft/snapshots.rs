@@ -9,12 +9,12 @@ use crate::storage::CheckpointMeta;
 
 /// An incoming snapshot. The leader's announcement is held here until the fetch completes.
 #[derive(Default)]
-pub(super) struct Arriving {
+pub(super) struct IncomingSnapshot {
     parked: Option<(Message, CheckpointMeta)>,
     arrived: Option<Fetched>,
 }
 
-impl Arriving {
+impl IncomingSnapshot {
     /// Records an announcement and returns the snapshot to fetch, unless that fetch is already running.
     pub(super) fn announced(&mut self, message: Message, meta: CheckpointMeta) -> Option<SnapshotWanted> {
         let from = message.from;

@@ -190,7 +190,7 @@ fn removed(node: u64) -> Status {
 }
 
 /// Whether a peer refuses this node because it was removed.
-pub(super) fn says_removed(status: &Status) -> bool {
+pub(super) fn is_removed_status(status: &Status) -> bool {
     status
         .metadata()
         .get(CODE_KEY)

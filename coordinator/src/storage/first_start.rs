@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 pub use certs::init::FIRST_START_FILE;
 
 use super::error::{REPLACE, StorageError};
-use super::wal::remembers_anything;
+use super::wal::has_stored_data;
 
 /// A data folder that may be used.
 #[derive(Debug)]
@@ -53,7 +53,7 @@ impl FirstStart {
     pub fn check(home: &Path, log: &Path) -> Result<FirstStart, FirstStartError> {
         let file = home.join(FIRST_START_FILE);
         let unspent = file.try_exists().map_err(io("look for", &file))?;
-        if !unspent && !remembers_anything(log)? {
+        if !unspent && !has_stored_data(log)? {
             return Err(FirstStartError::Forgotten {
                 data: log.to_owned(),
                 file,

@@ -250,15 +250,15 @@ pub struct NewTask {
     pub parameters: Option<Arc<str>>,
     /// Set if the task ends on creation, without running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub born: Option<Born>,
+    pub born: Option<InitialOutcome>,
 }
 
 impl NewTask {
     pub(crate) fn size_bytes(&self) -> usize {
         let text = |t: &Option<Arc<str>>| t.as_ref().map_or(0, |t| t.len() + 16);
         let born = match &self.born {
-            Some(Born::Failed(why)) => why.code.len() + why.message.len() + 32,
-            Some(Born::Skipped) => 16,
+            Some(InitialOutcome::Failed(why)) => why.code.len() + why.message.len() + 32,
+            Some(InitialOutcome::Skipped) => 16,
             None => 0,
         };
         16 + text(&self.item) + text(&self.parameters) + born
@@ -268,7 +268,7 @@ impl NewTask {
 /// The outcome of a task that never starts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Born {
+pub enum InitialOutcome {
     /// Its condition is false.
     Skipped,
     /// Its condition or its parameters could not be evaluated, or are not valid.

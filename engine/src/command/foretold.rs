@@ -7,9 +7,9 @@ use crate::id::Digest;
 
 /// Facts about a run that its proposer supplies. `apply` cannot look them up: catalogues differ between builds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Foretold {
+pub struct PlanMetadata {
     /// Indexed by step number.
-    pub steps: Vec<Foreseen>,
+    pub steps: Vec<StepMetadata>,
     /// The hash of the confirmed plan; any other plan is refused. None: any plan is accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected: Option<Digest>,
@@ -17,7 +17,7 @@ pub struct Foretold {
 
 /// The catalogue's data for one step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Foreseen {
+pub struct StepMetadata {
     /// The step's worst-case impact.
     pub impact: Impact,
     /// The action that takes it back.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::Foretold;
+use super::PlanMetadata;
 use crate::id::{AgentId, AttemptKey, Digest, RunId};
 use crate::state::claims::Claims;
 use crate::two_people::LabelRule;
@@ -26,7 +26,7 @@ pub struct StartRun {
     pub config: serde_json::Value,
     /// The plan's catalogue data and expected hash. None: the proposer predates plan hashes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub foretold: Option<Foretold>,
+    pub foretold: Option<PlanMetadata>,
     /// The event that triggered it; null: a person started it.
     #[serde(default, skip_serializing_if = "serde_json::Value::is_null")]
     pub event: serde_json::Value,

@@ -112,12 +112,12 @@ pub fn find_task(run: &Run, step: u16, name: &str) -> Result<About, NoTask> {
             first,
             second,
         }),
-        (None, _) => kept_before(run, step, name).ok_or_else(|| NoTask::Unknown(shown(name))),
+        (None, _) => blocking_task(run, step, name).ok_or_else(|| NoTask::Unknown(shown(name))),
     }
 }
 
 /// The task that blocks a host from a host-by-host step, or else the step. None: the host is not a target.
-fn kept_before(run: &Run, step: u16, host: &str) -> Option<About> {
+fn blocking_task(run: &Run, step: u16, host: &str) -> Option<About> {
     let set = &run.steps[usize::from(step)].shared.as_ref()?.set;
     let host = run.targets.get(set)?.iter().position(|id| id.as_str() == host)? as u32;
     let (mut seen, mut next) = (BTreeSet::new(), vec![step]);
@@ -225,14 +225,14 @@ impl<'a> Explainer<'a> {
                 self.who_did("run.rollback"),
                 self.left("what undoes it is worked out next")
             ),
-            RunStatus::Succeeded => format!("succeeded{}{}", self.took(), self.in_spite_of()),
+            RunStatus::Succeeded => format!("succeeded{}{}", self.took(), self.describe_step_counts()),
             RunStatus::Failed => match self.failed_first() {
                 Some(step) => format!("failed{}: step {}", self.took(), self.named_step(step)),
                 None => format!("failed{}: {}", self.took(), shown(&self.run.reason)),
             },
             RunStatus::Cancelled => format!("was cancelled{}: {}", self.took(), self.cancelled()),
         };
-        let rollback = match self.run.rollback_word() {
+        let rollback = match self.run.rollback_status() {
             "" | "running" => String::new(),
             "nothing" => "; there was nothing to undo".to_owned(),
             "incomplete" => format!(
@@ -343,7 +343,7 @@ impl<'a> Explainer<'a> {
     }
 
     /// Counts the skipped and unsuccessful steps of a successful run.
-    fn in_spite_of(&self) -> String {
+    fn describe_step_counts(&self) -> String {
         let steps = &self.run.steps[..usize::from(self.run.manifest().step_count())];
         let count = |status: StepStatus| steps.iter().filter(|s| s.status == status).count() as u32;
         let bad = count(StepStatus::Failed) + count(StepStatus::Unknown);

@@ -270,7 +270,7 @@ impl Explainer<'_> {
             (TaskStatus::Failed, RUN_FAILED) => format!(
                 "failed{when}{tries}: {}{}",
                 self.error(task),
-                self.way_on_below(step, item)
+                self.child_retry_advice(step, item)
             ),
             (TaskStatus::Failed, "heartbeat") => format!(
                 "failed{when}{tries}: its agent gave no sign of life for {} (timeout.heartbeat)",
@@ -308,7 +308,7 @@ impl Explainer<'_> {
     }
 
     /// Advice on retrying the task's failed child run without starting it over.
-    fn way_on_below(&self, step: u16, item: u32) -> String {
+    fn child_retry_advice(&self, step: u16, item: u32) -> String {
         let Some(child) = self.state.children_of_task(self.run.key(step, item)).last() else {
             return String::new();
         };

@@ -12,7 +12,7 @@ use crate::state::triggers::Trigger;
 use crate::time::Timestamp;
 
 /// The most schedule times computed in one step. Some are slow to compute, and the log is not applied meanwhile.
-const RECKONED_MAX: usize = 8;
+const SCHEDULES_PER_STEP_MAX: usize = 8;
 
 /// The armed schedules.
 #[derive(Debug, Default)]
@@ -68,7 +68,7 @@ impl Calendar {
                     // A new playbook version or an earlier leader's proposal may make this stale. The state then
                     // refuses it, and the schedule is checked again.
                     ctx.propose(Purpose::Schedule, Command::Schedule(times));
-                    if self.open == RECKONED_MAX {
+                    if self.open == SCHEDULES_PER_STEP_MAX {
                         return;
                     }
                 }

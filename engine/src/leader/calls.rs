@@ -121,7 +121,7 @@ impl Calls {
             let is_late = call.answer_by.is_some_and(|by| by <= ctx.now.wall);
             if !is_over && (call.cancel.is_some() || (is_new && is_late)) {
                 let was_sent = self.leave(key, ctx);
-                self.end(key, unmade(&call, was_sent, ctx.now.wall));
+                self.end(key, aborted_outcome(&call, was_sent, ctx.now.wall));
             }
         }
     }
@@ -142,7 +142,7 @@ impl Calls {
             }
         }
         for system in std::mem::take(&mut self.freed) {
-            self.give_turns(&system, ctx);
+            self.start_queued(&system, ctx);
         }
         if !self.is_reporting && !self.ended.is_empty() && self.report_after_ms <= ctx.now.monotonic_ms {
             let count = self.ended.len().min(self.batch_max);
@@ -156,7 +156,7 @@ impl Calls {
     pub fn called(&mut self, ended: CallEnded) {
         let is_made = |known: &Known| known.stage == Stage::Made;
         if self.known.get(&ended.key).is_some_and(is_made) {
-            self.free_turn(ended.key);
+            self.release_call_slot(ended.key);
             self.end(ended.key, ended.outcome);
         }
     }
@@ -219,7 +219,7 @@ impl Calls {
     }
 
     /// Starts a system's queued calls. Queues are separate, so an unresponsive system blocks no other.
-    fn give_turns(&mut self, system: &str, ctx: &mut StepContext<'_>) {
+    fn start_queued(&mut self, system: &str, ctx: &mut StepContext<'_>) {
         let Some(turns) = self.turns.get_mut(system) else {
             return;
         };
@@ -249,12 +249,12 @@ impl Calls {
         self.timeouts.remove(&(known.until_ms, key));
         if known.stage == Stage::Made {
             ctx.outputs.push(Output::Abort(key));
-            self.free_turn(key);
+            self.release_call_slot(key);
         }
         was_sent
     }
 
-    fn free_turn(&mut self, key: AttemptKey) {
+    fn release_call_slot(&mut self, key: AttemptKey) {
         let Some(known) = self.known.get(&key) else { return };
         if let Some(turns) = self.turns.get_mut(&known.system) {
             turns.taken -= 1;
@@ -272,7 +272,7 @@ impl Calls {
 }
 
 /// The outcome of a call that is cancelled, or that timed out before this leader saw it.
-fn unmade(call: &Assignment, was_sent: bool, now: Timestamp) -> Outcome {
+fn aborted_outcome(call: &Assignment, was_sent: bool, now: Timestamp) -> Outcome {
     let is_late = call.answer_by.is_some_and(|by| by <= now);
     match was_sent {
         false => call.not_made(),
@@ -284,11 +284,11 @@ fn unmade(call: &Assignment, was_sent: bool, now: Timestamp) -> Outcome {
 /// The queue key of a call: its connection, else its recipient, else its action.
 fn system_of(call: &Assignment) -> String {
     #[derive(Default, Deserialize)]
-    struct Whom {
+    struct CallDestination {
         connection: Option<Value>,
         to: Option<Value>,
     }
-    let whom: Whom = serde_json::from_str(&call.parameters).unwrap_or_default();
+    let whom: CallDestination = serde_json::from_str(&call.parameters).unwrap_or_default();
     match whom.connection.or(whom.to) {
         Some(Value::String(name)) => name,
         _ => call.action.clone(),

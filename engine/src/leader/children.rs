@@ -16,7 +16,7 @@ use crate::plan::child::{Asked, not_begun, refused};
 use crate::state::State;
 
 /// The most runs drafted concurrently. Each draft may scan the whole fleet.
-const DRAWN_AT_ONCE_MAX: usize = 2;
+const CONCURRENT_DRAFTS_MAX: usize = 2;
 
 /// The attempts that ask for runs.
 #[derive(Debug, Default)]
@@ -66,7 +66,7 @@ impl Children {
             self.later.pop_first();
             self.waiting.push_back(attempt);
         }
-        while self.drawing < DRAWN_AT_ONCE_MAX
+        while self.drawing < CONCURRENT_DRAFTS_MAX
             && let Some(attempt) = self.waiting.pop_front()
         {
             match Asked::of(ctx.state, attempt) {

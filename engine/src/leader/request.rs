@@ -5,7 +5,7 @@
 
 use crate::command::{Outcome, StartChild, StartRun};
 use crate::id::{AttemptKey, RunId};
-use crate::plan::{Ground, child, fired};
+use crate::plan::{ClusterView, child, fired};
 use crate::state::State;
 
 /// A run that is asked for, copied out of the state.
@@ -96,7 +96,7 @@ impl RunRequest {
 
 impl BoundRequest {
     /// Copies the part of the state that planning reads.
-    pub fn ground(&self, state: &State) -> Ground {
+    pub fn ground(&self, state: &State) -> ClusterView {
         match self {
             BoundRequest::Child(_, bound) => bound.ground(state),
             BoundRequest::Firing(_, bound) => bound.ground(state),
@@ -104,7 +104,7 @@ impl BoundRequest {
     }
 
     /// Builds the plan for the new run with id `run`. The cost grows with the size of the fleet.
-    pub fn draw(self, ground: &Ground, run: RunId) -> Drawn {
+    pub fn draw(self, ground: &ClusterView, run: RunId) -> Drawn {
         match self {
             BoundRequest::Child(attempt, bound) => Drawn::Child(attempt, bound.draw(ground, run)),
             BoundRequest::Firing(firing, bound) => Drawn::Firing(firing, bound.draw(ground, run)),

@@ -12,9 +12,9 @@ use catalogue::Impact;
 use playbook::manifest::{Kind, Manifest};
 use serde_json::Value;
 
-use super::{Draft, Ground, PlanError};
+use super::{ClusterView, Draft, PlanError};
 use crate::codes::{EXPECTATION, INPUTS, NO_SUCH_PLAYBOOK, REFUSED, TARGETS, TOO_DEEP};
-use crate::command::{CallEnded, Foreseen, Outcome, OutcomeStatus, StartChild};
+use crate::command::{CallEnded, Outcome, OutcomeStatus, StartChild, StepMetadata};
 use crate::id::{AgentId, AttemptKey, RunId};
 use crate::plan::steer::names_hosts;
 use crate::plan_hash::set_of;
@@ -154,7 +154,7 @@ impl Done {
 
 impl Bound {
     /// Copies the part of the state that planning reads.
-    pub fn ground(&self, state: &State) -> Ground {
+    pub fn ground(&self, state: &State) -> ClusterView {
         let line = state.line_of(self.asked.attempt.task.run);
         let scope = state.scope_below(self.asked.attempt.task.run);
         self.draft
@@ -167,7 +167,7 @@ impl Bound {
     ///
     /// # Errors
     /// How the attempt ends, if there can be no such run.
-    pub fn draw(self, ground: &Ground, run: RunId) -> Result<StartChild, Box<Outcome>> {
+    pub fn draw(self, ground: &ClusterView, run: RunId) -> Result<StartChild, Box<Outcome>> {
         let Asked {
             attempt,
             requester,
@@ -268,7 +268,7 @@ pub(crate) fn impact_of(state: &State, run: &Run, name: &str, version: Option<u3
 pub(crate) fn worst(manifest: &Manifest) -> Impact {
     let steps = manifest.steps.iter().chain(&manifest.finally);
     steps
-        .map(|step| Foreseen::of(step).impact)
+        .map(|step| StepMetadata::of(step).impact)
         .max()
         .unwrap_or(Impact::Observe)
 }
@@ -281,7 +281,7 @@ fn stays_within(
     within: &BTreeSet<AgentId>,
 ) -> Result<(), Box<Outcome>> {
     for step in manifest.steps.iter().chain(&manifest.finally) {
-        let Some(set) = set_of(step).filter(|_| Foreseen::of(step).impact > Impact::Collect) else {
+        let Some(set) = set_of(step).filter(|_| StepMetadata::of(step).impact > Impact::Collect) else {
             continue;
         };
         let outside = targets

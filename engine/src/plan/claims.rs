@@ -7,7 +7,7 @@ use playbook::eval::Scope;
 use playbook::manifest::{Manifest, OnLocked};
 use serde_json::Value;
 
-use super::{Ground, PlanError};
+use super::{ClusterView, PlanError};
 use crate::hash::Bound;
 use crate::id::Digest;
 use crate::state::claims::Claims;
@@ -20,7 +20,7 @@ pub(super) fn claims_of(
     manifest: &Manifest,
     inputs: &Value,
     config: &Value,
-    ground: &Ground,
+    ground: &ClusterView,
 ) -> Result<Claims, PlanError> {
     let mut scope = Scope::new();
     scope.bind("inputs", inputs);
@@ -79,7 +79,7 @@ pub(super) fn drop_held(
     manifest: &Manifest,
     inputs: &mut Value,
     claims: &mut Claims,
-    ground: &Ground,
+    ground: &ClusterView,
 ) -> Result<BTreeSet<String>, PlanError> {
     if !drops(manifest) {
         return Ok(BTreeSet::new());

@@ -10,7 +10,7 @@ use playbook::Problems;
 use playbook::manifest::Manifest;
 use serde_json::Value;
 
-use super::{Ground, Plan, PlanError, draw};
+use super::{ClusterView, Plan, PlanError, draw};
 use crate::id::RunId;
 use crate::state::State;
 
@@ -73,9 +73,9 @@ impl Draft {
         Draft { event, group, ..self }
     }
 
-    /// Copies the part of the state that planning reads. For `but_for`, see [`Ground::of`].
-    pub fn ground(&self, state: &State, but_for: &BTreeSet<RunId>) -> Ground {
-        Ground::of(state, self.named.as_ref(), but_for)
+    /// Copies the part of the state that planning reads. For `but_for`, see [`ClusterView::of`].
+    pub fn ground(&self, state: &State, but_for: &BTreeSet<RunId>) -> ClusterView {
+        ClusterView::of(state, self.named.as_ref(), but_for)
             .with_playbooks(state, &self.manifest)
             .because(self.event.clone(), self.group.clone())
     }
@@ -84,7 +84,7 @@ impl Draft {
     ///
     /// # Errors
     /// Why there can be no such run.
-    pub fn draw(self, ground: &Ground, requester: &str) -> Result<Plan, PlanError> {
+    pub fn draw(self, ground: &ClusterView, requester: &str) -> Result<Plan, PlanError> {
         let mut plan = draw(self.manifest, self.inputs, self.config, ground, requester)?;
         plan.warnings.extend(self.refanged);
         Ok(plan)

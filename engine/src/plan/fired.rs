@@ -12,7 +12,7 @@ use playbook::eval::Scope;
 use playbook::manifest::TriggerOn;
 use serde_json::Value;
 
-use super::{Draft, Ground, PlanError};
+use super::{ClusterView, Draft, PlanError};
 use crate::command::{Fired, StartRun};
 use crate::events::by_key_only;
 use crate::hash::digest_of;
@@ -110,7 +110,7 @@ impl Asked {
 
 impl Bound {
     /// Copies the part of the state that planning reads.
-    pub fn ground(&self, state: &State) -> Ground {
+    pub fn ground(&self, state: &State) -> ClusterView {
         self.draft.ground(state, &BTreeSet::new())
     }
 
@@ -118,7 +118,7 @@ impl Bound {
     ///
     /// # Errors
     /// Why there can be no such run.
-    pub fn draw(self, ground: &Ground, run: RunId) -> Result<StartRun, String> {
+    pub fn draw(self, ground: &ClusterView, run: RunId) -> Result<StartRun, String> {
         let plan = self
             .draft
             .draw(ground, &self.published_by)

@@ -4,13 +4,13 @@ use playbook::eval::{Scope, as_written, steps_taken};
 use playbook::manifest::{Gate, Kind, OnExpiry, Over, Step};
 use serde_json::Value;
 
-use super::ground::Ground;
+use super::ground::ClusterView;
 use super::steer::Chosen;
 use crate::id::AgentId;
 use crate::limits::GATE_STEPS_MAX;
 use crate::planner::target_value;
 use crate::sources::Sources;
-use crate::two_people::{is_critical, why_two, why_two_of_run};
+use crate::two_people::{is_critical, two_person_reason, two_person_reason_for_run};
 
 /// A gate or question in a plan.
 #[derive(Clone, Debug, PartialEq)]
@@ -112,16 +112,16 @@ pub(super) fn of_gate(
     impact: catalogue::Impact,
     tasks: &Tasks<'_>,
     scope: &Scope<'_>,
-    ground: &Ground,
+    ground: &ClusterView,
     requester: &str,
 ) -> PlannedGate {
     let hosts = tasks.hosts;
     let waits = waiting(declared, gate, impact, tasks, scope, ground);
     // As in a run, all hosts of the step count, whether they wait or not.
     let two = match declared.kind {
-        Kind::Playbook { .. } => why_two_of_run(impact),
+        Kind::Playbook { .. } => two_person_reason_for_run(impact),
         _ if ground.policy.is_some() => None,
-        _ => why_two(impact, hosts.len(), ground.fleet, || critical(hosts, ground) > 0),
+        _ => two_person_reason(impact, hosts.len(), ground.fleet, || critical(hosts, ground) > 0),
     }
     .filter(|_| waits != Some(0));
     // Where the rule asks for two, they are two besides the requester.
@@ -148,16 +148,16 @@ pub(super) fn of_gate(
     }
 }
 
-pub(super) fn critical(hosts: &[AgentId], ground: &Ground) -> usize {
+pub(super) fn critical(hosts: &[AgentId], ground: &ClusterView) -> usize {
     let labels = hosts.iter().filter_map(|host| ground.labels(host));
     labels.filter(|labels| is_critical(labels)).count()
 }
 
 /// Describes an ungated step's hosts, if a gate there would need two approvers.
-pub(super) fn ungated(impact: catalogue::Impact, hosts: &[AgentId], ground: &Ground) -> Option<String> {
+pub(super) fn ungated(impact: catalogue::Impact, hosts: &[AgentId], ground: &ClusterView) -> Option<String> {
     let critical = critical(hosts, ground);
     let (count, fleet) = (hosts.len(), ground.fleet);
-    why_two(impact, count, fleet, || critical > 0).filter(|_| count > 0)?;
+    two_person_reason(impact, count, fleet, || critical > 0).filter(|_| count > 0)?;
     let of_them = match critical {
         0 => String::new(),
         critical => format!(", {critical} of them critical"),
@@ -167,7 +167,7 @@ pub(super) fn ungated(impact: catalogue::Impact, hosts: &[AgentId], ground: &Gro
 }
 
 /// Plans a question.
-pub(super) fn of_question(roles: &[String], expires_ms: u64, ground: &Ground) -> PlannedGate {
+pub(super) fn of_question(roles: &[String], expires_ms: u64, ground: &ClusterView) -> PlannedGate {
     PlannedGate {
         is_question: true,
         when: None,
@@ -193,7 +193,7 @@ fn waiting(
     impact: catalogue::Impact,
     tasks: &Tasks<'_>,
     scope: &Scope<'_>,
-    ground: &Ground,
+    ground: &ClusterView,
 ) -> Option<usize> {
     let total = tasks.may_act(&declared.over);
     let Some(when) = &gate.when else { return total };

@@ -11,7 +11,7 @@ use crate::access::Scope;
 use crate::id::{AgentId, RunId};
 use crate::names::{Named, Names};
 use crate::plan::child::{Source, source};
-use crate::plan::policy::PolicyGround;
+use crate::plan::policy::PolicyView;
 use crate::sources::parsed;
 use crate::state::agents::Agent;
 use crate::state::claims::Claims;
@@ -20,14 +20,14 @@ use crate::time::Timestamp;
 
 /// The cluster as it was at one index of the log.
 #[derive(Clone, Debug)]
-pub struct Ground {
+pub struct ClusterView {
     /// The agents that can be targets, sorted by id.
     pub(super) agents: Vec<Known>,
     /// How many agents there are.
     pub(super) fleet: usize,
     pub(super) roles: Roles,
     /// None: roles are off, or nobody reads the plan.
-    pub(super) policy: Option<PolicyGround>,
+    pub(super) policy: Option<PolicyView>,
     /// Locked values (canonical JSON), each with the active run that holds it.
     pub(super) held: BTreeMap<String, RunId>,
     /// Occupied concurrency slots: (playbook, key, run).
@@ -58,11 +58,11 @@ pub(super) struct Known {
     pub copied: Option<String>,
 }
 
-impl Ground {
+impl ClusterView {
     /// Copies the state. If `named` (see [`playbook::named_hosts`]) has only ids, only those agents are copied;
     /// resolving other names needs all agents. Claims of the runs in `but_for` are ignored, so that a run conflicts
     /// neither with its ancestors nor with a repeat of its own request.
-    pub fn of(state: &State, named: Option<&BTreeSet<String>>, but_for: &BTreeSet<RunId>) -> Ground {
+    pub fn of(state: &State, named: Option<&BTreeSet<String>>, but_for: &BTreeSet<RunId>) -> ClusterView {
         let known = |agent: &Agent| {
             // A revoked agent cannot be a target.
             agent.revoked.is_none().then(|| Known {
@@ -85,7 +85,7 @@ impl Ground {
             Some(named) => named.into_iter().filter_map(known).collect(),
         };
         let others = || state.active_runs().filter(|run| !but_for.contains(&run.id));
-        Ground {
+        ClusterView {
             agents,
             fleet: state.agents_total(),
             roles: state.roles().clone(),
@@ -105,26 +105,26 @@ impl Ground {
     }
 
     /// Removes the hosts outside a scope.
-    pub fn within(mut self, scope: &Scope) -> Ground {
+    pub fn within(mut self, scope: &Scope) -> ClusterView {
         self.agents.retain(|known| scope.covers(&known.labels));
         self
     }
 
     /// Prepares for a plan that a person reads: applies the person's scope and adds the policy.
-    pub fn for_person(mut self, state: &State, operator: &str, now: Timestamp) -> Ground {
-        self.policy = PolicyGround::of(state, now);
+    pub fn for_person(mut self, state: &State, operator: &str, now: Timestamp) -> ClusterView {
+        self.policy = PolicyView::of(state, now);
         self.within(state.scope_of(operator))
     }
 
     /// Sets the triggering event or group of events.
-    pub fn because(mut self, event: Value, group: Value) -> Ground {
+    pub fn because(mut self, event: Value, group: Value) -> ClusterView {
         self.unattended = !event.is_null() || !group.is_null();
         (self.event, self.group) = (event, group);
         self
     }
 
     /// Sets whether the run starts without anybody reviewing its plan.
-    pub(super) fn unattended(mut self, unattended: bool) -> Ground {
+    pub(super) fn unattended(mut self, unattended: bool) -> ClusterView {
         self.unattended = unattended;
         self
     }
@@ -140,7 +140,7 @@ impl Ground {
     }
 
     /// Adds the published playbooks that the manifest's steps start.
-    pub fn with_playbooks(mut self, state: &State, manifest: &Manifest) -> Ground {
+    pub fn with_playbooks(mut self, state: &State, manifest: &Manifest) -> ClusterView {
         for step in manifest.steps.iter().chain(&manifest.finally) {
             if let Kind::Playbook { name, version, .. } = &step.kind
                 && let Some(source) = source(state, None, name, *version)

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use playbook::eval::{Scope, steps_taken};
 use playbook::manifest::{Manifest, NeedState, Step};
 
-use super::ground::Ground;
+use super::ground::ClusterView;
 use super::{Sets, set_of};
 use crate::explain::LeftOut;
 use crate::id::AgentId;
@@ -18,7 +18,7 @@ type Skipped<'a> = BTreeMap<&'a AgentId, &'a str>;
 
 /// The hosts on which one step does nothing.
 #[derive(Clone, Default)]
-struct PassedBy<'a> {
+struct ExcludedHosts<'a> {
     /// Hosts on which the condition is false, whatever happens in the run.
     skipped: Skipped<'a>,
     /// Hosts that the step never reaches, because a needed step is skipped there.
@@ -28,17 +28,22 @@ struct PassedBy<'a> {
 }
 
 /// For each step of a plan, the hosts on which it does nothing.
-pub(super) struct Ways<'a>(Vec<PassedBy<'a>>);
+pub(super) struct HostExclusions<'a>(Vec<ExcludedHosts<'a>>);
 
-impl<'a> Ways<'a> {
+impl<'a> HostExclusions<'a> {
     /// Evaluates each step's condition for each host. Run-time names are unbound, so a condition that is false here is
     /// also false in the run.
-    pub fn of(manifest: &'a Manifest, targets: &'a Sets, scope: &Scope<'_>, ground: &Ground) -> Ways<'a> {
+    pub fn of(
+        manifest: &'a Manifest,
+        targets: &'a Sets,
+        scope: &Scope<'_>,
+        ground: &ClusterView,
+    ) -> HostExclusions<'a> {
         let begun_at = steps_taken();
-        let mut ways = Ways(vec![PassedBy::default(); usize::from(manifest.step_count())]);
+        let mut ways = HostExclusions(vec![ExcludedHosts::default(); usize::from(manifest.step_count())]);
         for number in in_order(manifest) {
             let step = manifest.step(number).expect("one of the manifest's steps");
-            let mut passed_by = PassedBy::default();
+            let mut passed_by = ExcludedHosts::default();
             let needs = step
                 .needs
                 .iter()
@@ -99,7 +104,7 @@ impl<'a> Ways<'a> {
         step: &'a Step,
         targets: &'a Sets,
         scope: &Scope<'_>,
-        ground: &Ground,
+        ground: &ClusterView,
     ) -> Skipped<'a> {
         let hosts = set_of(step).and_then(|set| targets.get(set));
         let (Some(when), Some(hosts)) = (&step.when, hosts) else {

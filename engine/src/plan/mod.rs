@@ -1,6 +1,6 @@
 //! Plans: a manifest with its inputs bound and its targets frozen, and what a run of it would do.
 //!
-//! [`Draft`] turns a playbook and its inputs into a plan, using a [`Ground`], a copy of the relevant state. Planning
+//! [`Draft`] turns a playbook and its inputs into a plan, using a [`ClusterView`], a copy of the relevant state. Planning
 //! evaluates expressions, so it runs on the node that received the request, never in `apply`. [`Plan::start`] builds
 //! the command that starts exactly that plan. `apply` recomputes the hash from the command and the targets' current
 //! state, stores it with the run, and refuses the run if a different hash was expected (docs/adr/0026-plan-hash.md).
@@ -25,7 +25,7 @@ use playbook::manifest::{Kind, Manifest, Step, TargetSource, Template};
 use playbook::{Candidate, Problems};
 use serde_json::{Value, json};
 
-use crate::command::{Foreseen, Foretold, LabelRule, StartRun};
+use crate::command::{LabelRule, PlanMetadata, StartRun, StepMetadata};
 use crate::id::{AgentId, Digest, RunId};
 use crate::plan_hash::{Frozen, set_of};
 use crate::state::claims::Claims;
@@ -34,8 +34,8 @@ use crate::two_people::is_critical;
 use claims::claims_of;
 pub use draft::Draft;
 pub use gate::PlannedGate;
-pub use ground::Ground;
-use left_out::Ways;
+pub use ground::ClusterView;
+use left_out::HostExclusions;
 pub use step::{PlannedItems, PlannedStep, Undo};
 
 /// A warning names at most this many hosts.
@@ -71,7 +71,7 @@ pub struct Plan {
     /// The hash of the requested inputs: see [`StartRun::asked`].
     asked: Option<Digest>,
     /// The hashed properties of each step, by number.
-    foreseen: Vec<Foreseen>,
+    foreseen: Vec<StepMetadata>,
     event: Value,
     group: Value,
 }
@@ -169,10 +169,10 @@ pub fn draw(
     manifest: Manifest,
     mut inputs: Value,
     config: Value,
-    ground: &Ground,
+    ground: &ClusterView,
     requester: &str,
 ) -> Result<Plan, PlanError> {
-    steer::no_host_chooses(&manifest)?;
+    steer::refuse_fact_selectors(&manifest)?;
     let named = steer::NamedHosts::of(ground);
     named.put_ids(&manifest, &mut inputs)?;
     let asked = claims::asked(&manifest, &inputs);
@@ -199,7 +199,7 @@ pub fn draw(
         set.and_then(|set| targets.get(set))
             .map_or(&[][..], Vec::as_slice)
     };
-    let ways = Ways::of(&manifest, &targets, &scope, ground);
+    let ways = HostExclusions::of(&manifest, &targets, &scope, ground);
     let mut steps: Vec<_> = (0..manifest.step_count())
         .map(|number| {
             step::of(
@@ -293,7 +293,7 @@ impl Plan {
         StartRun {
             run,
             manifest_hash: self.manifest_hash,
-            foretold: Some(Foretold {
+            foretold: Some(PlanMetadata {
                 steps: self.foreseen,
                 expected,
             }),
@@ -312,12 +312,12 @@ impl Plan {
     }
 }
 
-impl Foretold {
+impl PlanMetadata {
     /// Looks up a manifest's steps in this build's catalogue. `expected` is the hash of the plan that people saw.
-    pub fn of(manifest: &Manifest, expected: Option<Digest>) -> Foretold {
+    pub fn of(manifest: &Manifest, expected: Option<Digest>) -> PlanMetadata {
         let declared = manifest.steps.iter().chain(&manifest.finally);
-        Foretold {
-            steps: declared.map(Foreseen::of).collect(),
+        PlanMetadata {
+            steps: declared.map(StepMetadata::of).collect(),
             expected,
         }
     }
@@ -331,7 +331,7 @@ fn resolve(
     manifest: &Manifest,
     inputs: &Value,
     config: &Value,
-    ground: &Ground,
+    ground: &ClusterView,
     named: &steer::NamedHosts<'_>,
 ) -> Result<(Sets, Vec<String>), Problems> {
     let selects: Vec<_> = manifest
@@ -433,7 +433,7 @@ fn bad_parameters(manifest: &Manifest, scope: &Scope<'_>) -> Vec<String> {
 fn hosts(
     targets: &BTreeMap<String, Vec<AgentId>>,
     steps: &[PlannedStep],
-    ground: &Ground,
+    ground: &ClusterView,
 ) -> Vec<PlannedHost> {
     let grave: BTreeSet<&str> = steps
         .iter()

@@ -7,8 +7,8 @@ use catalogue::Impact;
 use playbook::manifest::OnExpiry;
 
 use super::gate::{PlannedGate, critical};
-use super::left_out::Ways;
-use super::{Ground, PlannedStep, Sets};
+use super::left_out::HostExclusions;
+use super::{ClusterView, PlannedStep, Sets};
 use crate::access::{Footprint, ISOLATE, POLICY_QUORUM, Policy, Scope};
 use crate::id::AgentId;
 use crate::state::State;
@@ -17,7 +17,7 @@ use crate::time::Timestamp;
 
 /// The policy and what it counts, copied from the state.
 #[derive(Clone, Debug)]
-pub(super) struct PolicyGround {
+pub(super) struct PolicyView {
     policy: Policy,
     fleet: usize,
     changed: Vec<AgentId>,
@@ -25,12 +25,12 @@ pub(super) struct PolicyGround {
     approvers: BTreeMap<String, Scope>,
 }
 
-impl PolicyGround {
+impl PolicyView {
     /// None: roles are off.
-    pub fn of(state: &State, now: Timestamp) -> Option<PolicyGround> {
+    pub fn of(state: &State, now: Timestamp) -> Option<PolicyView> {
         let policy = state.policy()?.clone();
         let approvers = state.roles().holders(&policy.approver_roles, None).into_iter();
-        Some(PolicyGround {
+        Some(PolicyView {
             fleet: state.agents.fleet(),
             changed: state.hosts_changed(now).into_iter().cloned().collect(),
             isolated: state.hosts_isolated(now).into_iter().cloned().collect(),
@@ -42,7 +42,7 @@ impl PolicyGround {
     }
 
     /// The approvers whose scope has all hosts of the plan, without the requester.
-    fn people(&self, targets: &Sets, ground: &Ground, requester: &str) -> Vec<String> {
+    fn people(&self, targets: &Sets, ground: &ClusterView, requester: &str) -> Vec<String> {
         let labels = || targets.values().flatten().filter_map(|host| ground.labels(host));
         let has_all = |scope: &Scope| scope.is_whole_fleet() || labels().all(|labels| scope.covers(labels));
         let able = self
@@ -57,8 +57,8 @@ impl PolicyGround {
 pub(super) fn add_gates(
     steps: &mut [PlannedStep],
     targets: &Sets,
-    ways: &Ways<'_>,
-    ground: &Ground,
+    ways: &HostExclusions<'_>,
+    ground: &ClusterView,
     requester: &str,
 ) {
     let Some(known) = &ground.policy else { return };

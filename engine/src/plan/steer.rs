@@ -14,15 +14,15 @@ use playbook::Problems;
 use playbook::manifest::{Expression, Manifest, TargetSource};
 use serde_json::Value;
 
-use super::{Ground, NAMED_MAX, PlanError, Sets};
+use super::{ClusterView, NAMED_MAX, PlanError, Sets};
 use crate::id::AgentId;
 use crate::names::{Names, NoHost};
 
 /// Refuses a target set that selects by self-reported facts, if a step above `collect` uses it.
-pub(super) fn no_host_chooses(manifest: &Manifest) -> Result<(), PlanError> {
+pub(super) fn refuse_fact_selectors(manifest: &Manifest) -> Result<(), PlanError> {
     for (set, declared) in &manifest.targets {
         if let TargetSource::Select(select) = &declared.source
-            && let Some((step, action, impact)) = playbook::grave_step(manifest, set)
+            && let Some((step, action, impact)) = playbook::disruptive_step(manifest, set)
             && playbook::reads_facts(select)
         {
             return Err(PlanError::FactsDecide {
@@ -69,14 +69,14 @@ pub(super) fn names_hosts(manifest: &Manifest, set: &str) -> bool {
 
 /// Resolves the host names in a plan, and records which hosts matched only by self-reported data.
 pub(super) struct NamedHosts<'a> {
-    ground: &'a Ground,
+    ground: &'a ClusterView,
     names: Names<'a>,
     /// The hosts that matched only by self-reported data, each with the name used.
     reported: RefCell<BTreeMap<AgentId, String>>,
 }
 
 impl<'a> NamedHosts<'a> {
-    pub fn of(ground: &'a Ground) -> NamedHosts<'a> {
+    pub fn of(ground: &'a ClusterView) -> NamedHosts<'a> {
         NamedHosts {
             ground,
             names: ground.names(),
@@ -111,7 +111,7 @@ impl<'a> NamedHosts<'a> {
     pub fn unconfirmed(&self, manifest: &Manifest, targets: &Sets) -> Result<Vec<String>, PlanError> {
         let mut warnings = Vec::new();
         for (set, hosts) in targets {
-            let Some((step, action, impact)) = self.grave_step(manifest, set, hosts)? else {
+            let Some((step, action, impact)) = self.disruptive_step(manifest, set, hosts)? else {
                 continue;
             };
             let hosts: Vec<_> = hosts.iter().filter(|host| self.is_unconfirmed(host)).collect();
@@ -138,7 +138,7 @@ impl<'a> NamedHosts<'a> {
     ) -> Result<Vec<String>, PlanError> {
         let mut left_out = Vec::new();
         for (set, hosts) in targets {
-            let Some((step, action, impact)) = self.grave_step(manifest, set, hosts)? else {
+            let Some((step, action, impact)) = self.disruptive_step(manifest, set, hosts)? else {
                 continue;
             };
             let (unconfirmed, confirmed): (Vec<_>, Vec<_>) =
@@ -168,13 +168,13 @@ impl<'a> NamedHosts<'a> {
     }
 
     /// The name, action and impact of a step above `collect` on this set, if the set's hosts are named.
-    fn grave_step(
+    fn disruptive_step(
         &self,
         manifest: &Manifest,
         set: &str,
         hosts: &[AgentId],
     ) -> Result<Option<(String, String, &'static str)>, PlanError> {
-        let grave = playbook::grave_step(manifest, set).filter(|_| names_hosts(manifest, set));
+        let grave = playbook::disruptive_step(manifest, set).filter(|_| names_hosts(manifest, set));
         let Some((step, action, impact)) = grave else {
             return Ok(None);
         };

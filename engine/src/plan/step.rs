@@ -10,9 +10,9 @@ use serde_json::{Map, Value, json};
 
 use super::child::worst;
 use super::gate::{PlannedGate, Tasks, of_gate, of_question, ungated};
-use super::ground::Ground;
-use super::left_out::Ways;
-use crate::command::Foreseen;
+use super::ground::ClusterView;
+use super::left_out::HostExclusions;
+use crate::command::StepMetadata;
 use crate::explain::LeftOut;
 use crate::id::AgentId;
 use crate::plan_hash::set_of;
@@ -122,14 +122,14 @@ impl Undo {
 
 impl PlannedStep {
     /// The properties that are part of the plan's hash.
-    pub(super) fn foreseen(&self) -> Foreseen {
+    pub(super) fn foreseen(&self) -> StepMetadata {
         // An unknown playbook has the highest impact.
         let unknown = if self.starts.is_some() {
             Impact::Configure
         } else {
             Impact::Observe
         };
-        Foreseen {
+        StepMetadata {
             impact: self.impact.unwrap_or(unknown),
             undo: self.undo.action().map(str::to_owned),
             starts: self.starts.as_ref().and_then(|starts| starts.found),
@@ -203,9 +203,9 @@ pub(super) fn of(
     manifest: &Manifest,
     number: u16,
     hosts: &[AgentId],
-    ways: &Ways<'_>,
+    ways: &HostExclusions<'_>,
     scope: &Scope<'_>,
-    ground: &Ground,
+    ground: &ClusterView,
     requester: &str,
 ) -> PlannedStep {
     let is_finally = usize::from(number) >= manifest.steps.len();
@@ -330,11 +330,11 @@ fn impact_and_undo(declared: &Step) -> (Option<Impact>, Undo) {
     }
 }
 
-impl Foreseen {
+impl StepMetadata {
     /// Looks up a step in this build's catalogue.
-    pub fn of(declared: &Step) -> Foreseen {
+    pub fn of(declared: &Step) -> StepMetadata {
         let (impact, undo) = impact_and_undo(declared);
-        Foreseen {
+        StepMetadata {
             impact: match declared.kind {
                 // The child playbook is not available here, so assume the highest impact.
                 Kind::Playbook { .. } => Impact::Configure,

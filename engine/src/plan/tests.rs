@@ -36,8 +36,8 @@ fn known(number: usize, labels: &[(&str, &str)]) -> Known {
 }
 
 /// Two of a hundred hosts.
-fn ground() -> Ground {
-    Ground {
+fn ground() -> ClusterView {
+    ClusterView {
         policy: None,
         event: Value::Null,
         group: Value::Null,
@@ -51,13 +51,13 @@ fn ground() -> Ground {
     }
 }
 
-fn planned(text: &str, inputs: &Value, ground: &Ground) -> Result<Plan, PlanError> {
+fn planned(text: &str, inputs: &Value, ground: &ClusterView) -> Result<Plan, PlanError> {
     let manifest = playbook::compile(text).expect("a playbook").manifest;
     let inputs = playbook::bind_inputs(&manifest, inputs).expect("inputs");
     draw(manifest, inputs, json!({}), ground, "ada")
 }
 
-fn hash(ground: &Ground) -> Digest {
+fn hash(ground: &ClusterView) -> Digest {
     planned(CONTAIN, &json!({}), ground).expect("a plan").hash
 }
 
@@ -125,8 +125,8 @@ fn what_hosts_decide_themselves_is_not_in_the_hash() {
 #[test]
 fn the_catalogue_that_the_plan_was_drawn_with_is_in_the_hash() {
     let plan = planned(CONTAIN, &json!({}), &ground()).expect("a plan");
-    let hash_with = |change: &dyn Fn(&mut Foreseen)| {
-        let mut steps = Foretold::of(&plan.manifest, None).steps;
+    let hash_with = |change: &dyn Fn(&mut StepMetadata)| {
+        let mut steps = PlanMetadata::of(&plan.manifest, None).steps;
         change(&mut steps[1]);
         let frozen = Frozen {
             event: &Value::Null,

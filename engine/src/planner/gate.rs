@@ -9,7 +9,7 @@ use playbook::manifest::{Field, Gate, Over, Step, Template};
 use serde_json::{Map, Value};
 
 use super::run::RunPlanner;
-use crate::command::{Decision, Foreseen, Gated};
+use crate::command::{Decision, Gated, StepMetadata};
 use crate::id::AgentId;
 use crate::limits::{GATE_STEPS_MAX, OUTPUT_BYTES_MAX};
 use crate::plan::steer::Chosen;
@@ -42,7 +42,7 @@ impl RunPlanner<'_> {
             return Some(gated);
         };
         let total = tasks.len();
-        let chosen = Chosen::by(when, Foreseen::of(declared).impact);
+        let chosen = Chosen::by(when, StepMetadata::of(declared).impact);
         if chosen == Chosen::Facts {
             gated
                 .items

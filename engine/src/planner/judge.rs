@@ -11,7 +11,7 @@ use super::scope::error_value;
 use super::work::Work;
 use crate::codes::EXPECTATION;
 use crate::command::{Decision, TaskError, Verdict};
-use crate::limits::LOOK_STEPS_MAX;
+use crate::limits::PASS_EVAL_STEPS_MAX;
 use crate::sources::{Sources, parsed};
 use crate::state::probes::Look;
 
@@ -46,7 +46,7 @@ impl RunPlanner<'_> {
                 continue;
             };
             verdicts.push((item, self.run.task(step, item).attempt, verdict));
-            if steps_taken() - begun_at >= LOOK_STEPS_MAX {
+            if steps_taken() - begun_at >= PASS_EVAL_STEPS_MAX {
                 break;
             }
         }

@@ -12,9 +12,11 @@ use super::RULED_OUT;
 use super::run::{Needs, RunPlanner};
 use super::tell::Message;
 use super::work::Work;
-use crate::command::{Born, Decision, Gated, NewTask, NewTasks, TaskError};
+use crate::command::{Decision, Gated, InitialOutcome, NewTask, NewTasks, TaskError};
 use crate::id::AgentId;
-use crate::limits::{COMMAND_BYTES, LOOK_STEPS_MAX, PARAMETERS_BYTES_MAX, STEP_STEPS_MAX, STEP_TASKS_MAX};
+use crate::limits::{
+    COMMAND_BYTES, PARAMETERS_BYTES_MAX, PASS_EVAL_STEPS_MAX, STEP_STEPS_MAX, STEP_TASKS_MAX,
+};
 use crate::sources::{Sources, parsed};
 use crate::state::StepStatus;
 use crate::state::steps::Shared;
@@ -194,12 +196,12 @@ impl RunPlanner<'_> {
             Items::Once if own.is_some() => NewTasks::Each(vec![on_host(0)]),
             Items::Once => NewTasks::Hosts { count: 1 },
             Items::Hosts if declared.follows() => {
-                let ready = self.hosts_with_lists(step, &sources, self.hosts_to_come(step, hosts));
+                let ready = self.hosts_with_lists(step, &sources, self.pending_hosts(step, hosts));
                 let tasks = groups.fill(ready.into_iter().map(on_host));
-                NewTasks::Each(as_many_as_may_be(tasks, total)?)
+                NewTasks::Each(take_within_budget(tasks, total)?)
             }
             Items::Hosts
-                if own.is_none() && self.hosts_to_come(step, hosts).into_iter().eq(from..shared.total) =>
+                if own.is_none() && self.pending_hosts(step, hosts).into_iter().eq(from..shared.total) =>
             {
                 NewTasks::Hosts { count: groups.room() }
             }
@@ -213,20 +215,20 @@ impl RunPlanner<'_> {
                         host,
                         item: None,
                         parameters: None,
-                        born: Some(Born::Skipped),
+                        born: Some(InitialOutcome::Skipped),
                     },
                     false => on_host(host),
                 });
-                let to_come = self.hosts_to_come(step, hosts).into_iter().map(on_host);
+                let to_come = self.pending_hosts(step, hosts).into_iter().map(on_host);
                 let tasks = groups.fill(anew.chain(to_come));
-                NewTasks::Each(as_many_as_may_be(tasks, total)?)
+                NewTasks::Each(take_within_budget(tasks, total)?)
             }
             Items::Values(values) => {
                 let tasks = values.iter().map(|(value, host)| {
                     self.new_task(declared, &scope, &sources, own, (hosts, *host, Some(value)))
                 });
                 let tasks = groups.fill(gone.into_iter().chain(tasks));
-                NewTasks::Each(as_many_as_may_be(tasks, total)?)
+                NewTasks::Each(take_within_budget(tasks, total)?)
             }
         };
         let gated = match &tasks {
@@ -246,7 +248,7 @@ impl RunPlanner<'_> {
 
     /// The eligible hosts that have no task yet, in rollout order. In a staged rollout critical hosts come last, so
     /// that the action is tried elsewhere first.
-    fn hosts_to_come(&self, step: u16, hosts: &[AgentId]) -> Vec<u32> {
+    fn pending_hosts(&self, step: u16, hosts: &[AgentId]) -> Vec<u32> {
         let (state, declared) = (&self.run.steps[usize::from(step)], self.run.declared(step));
         let mut to_come: Vec<u32> = match declared.follows() {
             true => state.free.iter().copied().collect(),
@@ -308,7 +310,7 @@ impl RunPlanner<'_> {
             host: task.host,
             item: task.item.clone(),
             parameters: None,
-            born: Some(Born::Skipped),
+            born: Some(InitialOutcome::Skipped),
         });
         (gone.collect(), values)
     }
@@ -407,16 +409,16 @@ impl RunPlanner<'_> {
             .filter(|_| declared.when_per_task)
             .map(|when| scope.test(when))
         {
-            Some(Ok(false)) => task.born = Some(Born::Skipped),
+            Some(Ok(false)) => task.born = Some(InitialOutcome::Skipped),
             Some(Err(why)) => {
-                task.born = Some(Born::Failed(TaskError {
+                task.born = Some(InitialOutcome::Failed(TaskError {
                     code: "expression".into(),
                     message: why.to_string(),
                 }));
             }
             Some(Ok(true)) | None => match render(&scope) {
                 Ok(text) => task.parameters = Some(text),
-                Err(why) => task.born = Some(Born::Failed(why)),
+                Err(why) => task.born = Some(InitialOutcome::Failed(why)),
             },
         }
         task
@@ -529,13 +531,13 @@ fn identity(value: &Value) -> String {
 
 /// Creates tasks until one planning pass's budget is spent, and at least one. Later passes create the rest
 /// ([`RunPlanner::open_more`]). Fails if the projected cost of the whole step exceeds its limit.
-pub(super) fn as_many_as_may_be<T>(tasks: impl Iterator<Item = T>, total: usize) -> Result<Vec<T>, String> {
+pub(super) fn take_within_budget<T>(tasks: impl Iterator<Item = T>, total: usize) -> Result<Vec<T>, String> {
     let begun_at = steps_taken();
     let mut made = Vec::new();
     for task in tasks {
         made.push(task);
         let taken = steps_taken() - begun_at;
-        if taken < LOOK_STEPS_MAX {
+        if taken < PASS_EVAL_STEPS_MAX {
             continue;
         }
         let each = taken / made.len() as u64;

@@ -15,12 +15,12 @@ use playbook::manifest::{Kind, NeedState, Over};
 
 use super::lists::{ListState, Lists, Lookup, Reader};
 use crate::command::{Decision, TaskError, Verdict};
-use crate::limits::LOOK_STEPS_MAX;
+use crate::limits::PASS_EVAL_STEPS_MAX;
 use crate::state::tasks::{TaskCounts, TaskStatus};
 use crate::state::{Run, State, StepStatus};
 
 /// Why a step fails that waited for an event.
-const WAITED_IN_VAIN: &str = "expired: no event came in time";
+const WAIT_EXPIRED: &str = "expired: no event came in time";
 
 /// A run with the decisions made in this planning pass.
 pub(super) struct RunPlanner<'a> {
@@ -75,7 +75,7 @@ pub(super) fn plan_run(state: &State, run: &Run, lists: Lookup<'_>) -> Vec<Decis
     if run.paused_at.is_some() {
         // While paused, outcomes are judged so that they are visible, but the run does not advance.
         for step in 0..run.steps.len() as u16 {
-            if plan.has_taken_enough() {
+            if plan.is_budget_spent() {
                 break;
             }
             plan.judge(step);
@@ -134,7 +134,7 @@ impl<'a> RunPlanner<'a> {
     }
 
     /// Whether a retry has reopened a predecessor that the step does not follow host by host.
-    fn goes_on_before(&self, step: u16) -> bool {
+    fn has_reopened_predecessor(&self, step: u16) -> bool {
         let open = self.open_before.get(usize::from(step));
         open.is_some_and(|open| open.whole)
     }
@@ -189,7 +189,7 @@ impl<'a> RunPlanner<'a> {
 
     /// Decides what can be decided about a step; true: it ended.
     fn look(&mut self, step: u16) -> bool {
-        if self.held.contains(&step) || self.has_taken_enough() {
+        if self.held.contains(&step) || self.is_budget_spent() {
             return false;
         }
         let decide = match self.status(step) {
@@ -205,8 +205,8 @@ impl<'a> RunPlanner<'a> {
     }
 
     /// Whether this pass has spent its budget and decided something. The next pass decides the rest.
-    fn has_taken_enough(&self) -> bool {
-        !self.decisions.is_empty() && steps_taken() - self.begun_at >= LOOK_STEPS_MAX
+    fn is_budget_spent(&self) -> bool {
+        !self.decisions.is_empty() && steps_taken() - self.begun_at >= PASS_EVAL_STEPS_MAX
     }
 
     fn look_at_waiting(&mut self, step: u16) -> bool {
@@ -244,7 +244,7 @@ impl<'a> RunPlanner<'a> {
         let mut all = Needs::Hold;
         let declared = self.run.declared(step);
         // With an empty target set, the step depends on its needs as a whole.
-        let by_host = declared.follows() && !self.is_over_nothing(step);
+        let by_host = declared.follows() && !self.has_empty_target_set(step);
         if by_host && self.run.steps[usize::from(step)].free.is_empty() {
             all = match self.run.has_followed(step) {
                 true => return Needs::Never(self.no_host_reason(step)),
@@ -253,7 +253,7 @@ impl<'a> RunPlanner<'a> {
         } else if by_host && declared.strategy.barrier && !self.run.has_all_hosts(step) {
             all = Needs::Open;
         }
-        if self.goes_on_before(step) {
+        if self.has_reopened_predecessor(step) {
             all = Needs::Open;
         }
         for need in declared.needs.iter().filter(|need| !(by_host && need.by_host)) {
@@ -277,7 +277,7 @@ impl<'a> RunPlanner<'a> {
     }
 
     /// The target set that the step goes over has no hosts.
-    fn is_over_nothing(&self, step: u16) -> bool {
+    fn has_empty_target_set(&self, step: u16) -> bool {
         match &self.run.declared(step).over {
             Over::Targets(set) => self.run.targets.get(set).is_none_or(Vec::is_empty),
             _ => false,
@@ -307,7 +307,7 @@ impl<'a> RunPlanner<'a> {
         if self.run.is_wait(step) {
             // An event or the timeout ends a wait.
             let due = self.run.steps[usize::from(step)].due;
-            return due && self.close(step, StepStatus::Failed, WAITED_IN_VAIN);
+            return due && self.close(step, StepStatus::Failed, WAIT_EXPIRED);
         }
         let state = &self.run.steps[usize::from(step)];
         self.judge(step);
@@ -318,7 +318,7 @@ impl<'a> RunPlanner<'a> {
         let complete = self.is_complete(step);
         // A host-by-host step takes each host as it arrives. With a barrier it waits for all, then uses groups like any
         // other step.
-        let at_once = !follows && !self.goes_on_before(step);
+        let at_once = !follows && !self.has_reopened_predecessor(step);
         let in_groups = at_once || (barrier && !state.free.is_empty() && self.run.has_all_hosts(step));
         let waits = match in_groups {
             true => self.run.groups_of(step).is_between(),
@@ -379,7 +379,7 @@ impl<'a> RunPlanner<'a> {
         while let Some(step) = next.pop() {
             let followed: Vec<u16> = self.run.followed(step).map(|need| need.step).collect();
             for other in followed.into_iter().filter(|&other| seen.insert(other)) {
-                if self.run.must_not_fail(other) && self.cannot_but_fail(other) {
+                if self.run.must_not_fail(other) && self.is_certain_to_fail(other) {
                     return true;
                 }
                 next.push(other);
@@ -389,7 +389,7 @@ impl<'a> RunPlanner<'a> {
     }
 
     /// Whether a running step will fail however its open tasks end.
-    fn cannot_but_fail(&mut self, step: u16) -> bool {
+    fn is_certain_to_fail(&mut self, step: u16) -> bool {
         if self.status(step) != StepStatus::Running {
             return false;
         }

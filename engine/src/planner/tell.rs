@@ -7,7 +7,7 @@ use playbook::eval::Scope;
 use playbook::manifest::{Over, Step, Template};
 use serde_json::{Value, json};
 
-use super::open::{Items, Opening, as_many_as_may_be};
+use super::open::{Items, Opening, take_within_budget};
 use super::run::RunPlanner;
 use crate::command::{NewTask, NewTasks, TaskError};
 use crate::limits::{NOTIFY_MS_DEFAULT, PARAMETERS_BYTES_MAX, STEP_TASKS_MAX};
@@ -122,6 +122,6 @@ impl RunPlanner<'_> {
         });
         let groups = self.run.groups(step, total as u32);
         let tasks = groups.fill(gone.into_iter().chain(tasks));
-        Ok((total, as_many_as_may_be(tasks, total)?))
+        Ok((total, take_within_budget(tasks, total)?))
     }
 }

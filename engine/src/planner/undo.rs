@@ -13,9 +13,9 @@ use super::lists::{ListState, bind};
 use super::open::{Opening, parameters};
 use super::run::RunPlanner;
 use super::work::Work;
-use crate::command::{Born, Decision, NewTask, NewTasks, NewUndo, TaskError};
+use crate::command::{Decision, InitialOutcome, NewTask, NewTasks, NewUndo, TaskError};
 use crate::id::{AgentId, TaskKey};
-use crate::limits::{CHILD_MS_DEFAULT, LOOK_STEPS_MAX, RUN_STEPS_MAX};
+use crate::limits::{CHILD_MS_DEFAULT, PASS_EVAL_STEPS_MAX, RUN_STEPS_MAX};
 use crate::sources::{Sources, parsed};
 use crate::state::steps::Shared;
 use crate::state::undo::Did;
@@ -80,7 +80,7 @@ pub fn undo_plan(state: &State, run: &Run) -> Vec<UndoView> {
         }
         let parameters = match &with {
             Some(with) => {
-                let mut all = plan.all_parameters(of, &items, with, 10 * LOOK_STEPS_MAX);
+                let mut all = plan.all_parameters(of, &items, with, 10 * PASS_EVAL_STEPS_MAX);
                 let not_shown = TaskError {
                     code: "expression".into(),
                     message: "working out all of them takes too long to be shown; it is done all the same"
@@ -449,7 +449,7 @@ impl RunPlanner<'_> {
             attempt_ms: Work::Action(action).attempt_ms(),
             parameters: None,
         };
-        let parameters = self.all_parameters(of, &items, &with, LOOK_STEPS_MAX);
+        let parameters = self.all_parameters(of, &items, &with, PASS_EVAL_STEPS_MAX);
         // The next planning pass opens the rest.
         let items = &items[..parameters.len()];
         let hosts = self.run.targets.get(&undone.set).map_or(&[][..], |set| &set[..]);
@@ -468,7 +468,7 @@ impl RunPlanner<'_> {
             let host = host.map(|host| Arc::from(canonical_json(&host.to_string().into())));
             let (parameters, born) = match parameters {
                 Ok(parameters) => (Some(parameters), None),
-                Err(why) => (None, Some(Born::Failed(why))),
+                Err(why) => (None, Some(InitialOutcome::Failed(why))),
             };
             NewTask {
                 host: if called { 0 } else { undone.host },

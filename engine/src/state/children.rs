@@ -192,7 +192,7 @@ impl State {
             .ok_or_else(|| Refusal::Invalid("runs are nested too deep".into()))?;
         let (wait, requester, name) = (*wait, above.requester.clone(), declared.name.clone());
         let root = self.runs.root_of(key.task.run);
-        if let Some(why) = no_place(root, self.runs.active_below(root), self.runs.active().len()) {
+        if let Some(why) = run_limit_problem(root, self.runs.active_below(root), self.runs.active().len()) {
             let why = Some(error(TOO_MANY, why));
             self.end_attempt(&key, &ended(OutcomeStatus::Failed, Value::Null, why), ctx);
             return Ok(Reply::Done);
@@ -259,7 +259,7 @@ impl State {
             } else if self.runs.get(&child).is_some_and(untouched) {
                 self.runs.reopen(child);
                 self.with_run(child, ctx, |run, ctx| {
-                    run.want_undone(by.clone());
+                    run.request_rollback(by.clone());
                     run.roll_back(ctx);
                 });
                 self.record(ctx, "run.rollback", child.to_string(), &json!({"reason": reason}));
@@ -279,7 +279,7 @@ impl State {
         }
         let left = self.children_of_task(task).find_map(|child| {
             let (id, left) = (child.id, child.not_undone().join(", "));
-            match child.rollback_word() {
+            match child.rollback_status() {
                 "succeeded" | "nothing" => None,
                 "incomplete" => Some(format!(
                     "run {id} was rolled back, but for what nothing undoes: {left}"
@@ -368,7 +368,7 @@ impl State {
         }
         self.with_run(id, ctx, |run, ctx| {
             if let Some(by) = undo_by.filter(|_| undoes) {
-                run.want_undone(by);
+                run.request_rollback(by);
                 ctx.out.cascade.push(Cascade::Cancel(id));
             }
             run.cancel(reason, ctx);
@@ -515,12 +515,12 @@ impl Run {
             depth: depth + 1,
             below: below.min(depth_max).checked_sub(1)?,
             alike: alike.saturating_mul(total.max(1)),
-            from_results: self.gives_results(step),
+            from_results: self.passes_host_results(step),
         })
     }
 
     /// Whether the inputs that a step passes to its children may depend on results or facts from hosts.
-    fn gives_results(&self, step: u16) -> bool {
+    fn passes_host_results(&self, step: u16) -> bool {
         let declared = self.declared(step);
         let mut sources = Sources::default();
         if let Kind::Playbook { with, .. } = &declared.kind {
@@ -545,7 +545,7 @@ fn ended(status: OutcomeStatus, output: Value, error: Option<TaskError>) -> Outc
 
 /// The reason why no child run can start now, if any. `below` counts the root's active descendants, and `active` all
 /// active runs in the cluster.
-fn no_place(root: RunId, below: usize, active: usize) -> Option<String> {
+fn run_limit_problem(root: RunId, below: usize, active: usize) -> Option<String> {
     if below >= RUNS_BELOW_MAX {
         Some(format!(
             "{below} runs go on below run {root}, on all levels together, and no run may have more: \
@@ -579,7 +579,7 @@ mod tests {
 
     #[test]
     fn the_last_places_are_for_people() {
-        let place = |below, active| no_place(RunId(uuid::Uuid::nil()), below, active).is_none();
+        let place = |below, active| run_limit_problem(RunId(uuid::Uuid::nil()), below, active).is_none();
         let unasked = ACTIVE_RUNS_MAX - RUNS_FOR_PEOPLE;
         assert!(place(RUNS_BELOW_MAX - 1, unasked - 1));
         assert!(!place(RUNS_BELOW_MAX, unasked - 1));

@@ -26,7 +26,7 @@ use crate::state::children::Cascade;
 use crate::state::enrolment::{not_found, within};
 use crate::state::life::error;
 use crate::state::outbox::RunContext;
-use crate::state::running::OUT_OF_LIMIT;
+use crate::state::running::RUN_TIMED_OUT;
 use crate::state::runs::{Run, RunStatus};
 use crate::state::steps::{StepState, StepStatus};
 use crate::state::tasks::{Task, TaskStatus};
@@ -96,14 +96,14 @@ impl State {
                 "run {id} is about to be rolled back: try again what undoes it, if that fails"
             )));
         }
-        if let Some(above) = self.tries_again(run) {
+        if let Some(above) = self.ancestor_that_may_retry(run) {
             return Err(Refusal::State(format!(
                 "run {above} goes on with the step that began run {id}, and may begin it anew by itself: wait for its end, or cancel it, so that nothing is done twice"
             )));
         }
         // Once a run has undo steps, only those can be retried.
         let undoing = run.undoes_something();
-        let by_people = run.status == RunStatus::Cancelled && run.reason != OUT_OF_LIMIT;
+        let by_people = run.status == RunStatus::Cancelled && run.reason != RUN_TIMED_OUT;
         if run.status == RunStatus::Cancelling || (by_people && !undoing) {
             return Err(Refusal::State(format!(
                 "run {id} is {} ({}): what was stopped with its run is not tried again, start a new run",
@@ -219,7 +219,7 @@ impl State {
                 task.status.as_str()
             )));
         }
-        if run.rollback_word() == "running" {
+        if run.rollback_status() == "running" {
             return Err(Refusal::State(format!(
                 "run {} is being rolled back, by what is known now: settle when that is over",
                 key.run
@@ -234,7 +234,7 @@ impl State {
             run.settle(key.step, key.item, succeeded, reason, ctx);
         });
         if over {
-            self.runs.weigh_again(key, before);
+            self.runs.update_finished_bytes(key, before);
         }
         let detail = json!({"step": name, "item": key.item, "agent": agent, "as": said, "reason": reason});
         self.record(ctx, "task.settle", key.run.to_string(), &detail);
@@ -242,7 +242,7 @@ impl State {
     }
 
     /// The nearest ancestor of a finished run whose task for this branch is still open, and so may retry it.
-    fn tries_again(&self, run: &Run) -> Option<RunId> {
+    fn ancestor_that_may_retry(&self, run: &Run) -> Option<RunId> {
         let mut run = run;
         while let Some(parent) = run.parent.filter(|_| run.status.is_end()) {
             let task = parent.attempt.task;
@@ -311,13 +311,13 @@ impl Run {
     /// Resumes the run, if it is paused.
     pub(super) fn resume(&mut self, ctx: &mut RunContext<'_>) {
         if self.paused_at.is_some() {
-            self.let_clock_go_on(ctx);
+            self.restart_clock(ctx);
             self.ask_after_pause(ctx);
         }
     }
 
     /// Restarts the run's clock, if it is paused, and extends the frozen deadlines.
-    pub(super) fn let_clock_go_on(&mut self, ctx: &mut RunContext<'_>) {
+    pub(super) fn restart_clock(&mut self, ctx: &mut RunContext<'_>) {
         let Some(since) = self.paused_at else { return };
         ctx.out.cascade.push(Cascade::Resume(self.id, since));
         let lost_ms = ctx.now.0 - since.0;
@@ -411,7 +411,7 @@ impl Run {
             // The step was still waiting when the run timed out.
             let cut_short = state.status == StepStatus::Cancelled
                 && state.tasks.is_empty()
-                && self.reason == OUT_OF_LIMIT;
+                && self.reason == RUN_TIMED_OUT;
             let unfounded =
                 cut_short || (matches!(state.status, StepStatus::Failed | StepStatus::Unknown) && clean);
             if !items.is_empty() || unfounded || missed {
@@ -469,7 +469,7 @@ impl Run {
                 // The step's list may have changed since the step stopped.
                 self.steps[usize::from(*step)].may_grow();
             }
-            let asked = self.to_agree(*step, items, ctx);
+            let asked = self.items_needing_approval(*step, items, ctx);
             for &item in items {
                 self.try_again(*step, item, ctx);
             }
@@ -498,11 +498,11 @@ impl Run {
             }
         }
         let main = 0..steps as u16;
-        let thought: Vec<u16> = main.filter(|&step| self.rests_on_an_end(step)).collect();
+        let thought: Vec<u16> = main.filter(|&step| self.depends_on_reopened_step(step)).collect();
         for step in thought {
             self.steps[usize::from(step)].begin_again();
         }
-        self.follow_again();
+        self.reopen_downstream();
         // Other steps may be retried first, so keep the flag until every step reflects the settlement.
         self.settled = (0..steps as u16).any(|step| self.has_missed_hosts(step));
         let ended_badly =
@@ -529,19 +529,19 @@ impl Run {
 
     /// Whether the step ended without tasks (it only computed values, or had no items) and an earlier step was
     /// reopened.
-    fn rests_on_an_end(&self, step: u16) -> bool {
+    fn depends_on_reopened_step(&self, step: u16) -> bool {
         let state = &self.steps[usize::from(step)];
         state.status.is_end()
             && state.tasks.is_empty()
             && !self.is_question(step)
             && !self.is_wait(step)
-            && !self.has_all_before(step)
+            && !self.predecessors_ended(step)
     }
 
     /// Queues a finished task again. Its attempt numbers continue.
     fn try_again(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
         let key = self.key(step, item);
-        self.keep_done(step, item, self.has_done(step, item));
+        self.remember_effect(step, item, self.has_done(step, item));
         // A two-person approval does not carry over to a manual retry.
         self.steps[usize::from(step)].oversight.forget(item);
         let task = self.task_mut(step, item);
@@ -596,8 +596,8 @@ impl Run {
             state.status = StepStatus::Succeeded;
             state.reason.clear();
         }
-        self.undecide_behind(step, self.task(step, item).host);
-        (0..self.manifest.steps.len() as u16).for_each(|step| self.weigh_hosts(step));
+        self.reset_skipped_downstream(step, self.task(step, item).host);
+        (0..self.manifest.steps.len() as u16).for_each(|step| self.update_free_hosts(step));
         self.touch(ctx);
     }
 }

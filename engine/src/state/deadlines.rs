@@ -19,14 +19,14 @@ impl Run {
     pub(crate) fn task_is_due(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
         let now = ctx.now;
         if self.task(step, item).status == TaskStatus::Waiting {
-            self.count_from_when_free(step, item, now);
+            self.defer_timeouts(step, item, now);
         }
         let task = self.task_mut(step, item);
         task.wake = None;
         let (status, stop, attempt) = (task.status, task.stop, task.attempt);
         let attempt = attempt - self.steps[usize::from(step)].attempts_before;
         let first = attempt <= 1;
-        let careful = self.is_careful(step);
+        let careful = self.is_unsafe_to_repeat(step);
         let total_over = self.total_deadline(step, item).is_some_and(|total| total <= now);
         let last_error = self.task(step, item).error.as_deref().cloned();
         let timeout = |what: &str| error("timeout", what);
@@ -123,7 +123,7 @@ impl Run {
     }
 
     /// Whether the impact is `contain` or above. An attempt in doubt is then neither repeated nor reported as not done.
-    pub(super) fn is_careful(&self, step: u16) -> bool {
+    pub(super) fn is_unsafe_to_repeat(&self, step: u16) -> bool {
         self.steps[usize::from(step)]
             .shared
             .as_ref()

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use playbook::manifest::Gate;
 use serde_json::json;
 
-use crate::command::{Born, Decision, Gated, NewTasks, Verdict};
+use crate::command::{Decision, Gated, InitialOutcome, NewTasks, Verdict};
 use crate::effect::Reply;
 use crate::id::RunId;
 use crate::limits::STEP_TASKS_MAX;
@@ -47,7 +47,7 @@ impl State {
             } else if let Decision::Undo { steps, .. } = decision {
                 self.record_undo(id, steps, ctx);
             } else if let Decision::Listen { .. } = decision {
-                self.listen_again(ctx);
+                self.note_listeners_changed(ctx);
             }
         }
         Reply::Planned { stale }
@@ -63,7 +63,7 @@ impl State {
         self.runs.finish(id);
         let Some(run) = self.runs.get(&id) else { return };
         let mut detail = json!({"status": run.status.as_str(), "reason": run.reason});
-        let rollback = run.rollback_word();
+        let rollback = run.rollback_status();
         if !rollback.is_empty() {
             detail["rollback"] = json!(rollback);
         }
@@ -249,8 +249,8 @@ impl Run {
                     task.parameters.clone_from(&new.parameters);
                     match &new.born {
                         None => {}
-                        Some(Born::Skipped) => task.status = TaskStatus::Skipped,
-                        Some(Born::Failed(why)) => {
+                        Some(InitialOutcome::Skipped) => task.status = TaskStatus::Skipped,
+                        Some(InitialOutcome::Failed(why)) => {
                             task.status = TaskStatus::Failed;
                             task.error = Some(Box::new(why.clone()));
                         }

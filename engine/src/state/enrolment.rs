@@ -8,7 +8,7 @@ use crate::access::Party;
 use crate::command::NodeInfo;
 use crate::effect::{Effect, Reply};
 use crate::error::Refusal;
-use crate::id::{AgentId, Digest, NodeId, wished_id};
+use crate::id::{AgentId, Digest, NodeId, id_from_hostname};
 use crate::limits::{LABEL_BYTES_MAX, LABELS_MAX, MESSAGE_BYTES_MAX, NODES_MAX, TOKEN_USES_MAX, TOKENS_MAX};
 use crate::state::agents::Agent;
 use crate::state::nodes::Cluster;
@@ -314,7 +314,7 @@ impl State {
 
     /// An unused id based on the host name, with a prefix of the key's hash appended if needed.
     fn unused_id(&self, hostname: &str, key: &Digest) -> AgentId {
-        let wish = wished_id(hostname);
+        let wish = id_from_hostname(hostname);
         let digits = key.to_string();
         let candidates = std::iter::once(wish.clone())
             .chain([6, 12].iter().map(|&n| format!("{}-{}", wish, &digits[..n])))
@@ -341,7 +341,7 @@ impl State {
         }
         // The reply may have been lost, so repeating the same renewal succeeds.
         if (agent.key == next && agent.previous_key == Some(current))
-            || (agent.accepts_key(&next) && agent.machines.await_key(&current, &next))
+            || (agent.accepts_key(&next) && agent.machines.has_pending_renewal(&current, &next))
         {
             return Ok(Reply::Done);
         }

@@ -28,11 +28,11 @@ impl Run {
     pub(crate) fn has_all_hosts(&self, step: u16) -> bool {
         self.followed(step)
             .all(|need| self.steps[usize::from(need.step)].status.is_end())
-            && self.has_all_before(step)
+            && self.predecessors_ended(step)
     }
 
     /// Whether all of the step's predecessors have ended. Always true unless the run was reopened.
-    pub(crate) fn has_all_before(&self, step: u16) -> bool {
+    pub(crate) fn predecessors_ended(&self, step: u16) -> bool {
         let (mut seen, mut next) = (
             BTreeSet::new(),
             Vec::from_iter((self.reopened_at > 0).then_some(step)),
@@ -87,7 +87,7 @@ impl Run {
     }
 
     /// Counts a waiting task's timeouts only from the end of its retried predecessors.
-    pub(super) fn count_from_when_free(&mut self, step: u16, item: u32, now: Timestamp) {
+    pub(super) fn defer_timeouts(&mut self, step: u16, item: u32, now: Timestamp) {
         if self.reopened_at == 0 {
             return;
         }
@@ -146,19 +146,19 @@ impl Run {
     /// Re-evaluates a host for the following steps, after its task in this step was created, ended or reopened.
     pub(crate) fn host_has_moved(&mut self, step: u16, host: u32) {
         for follower in self.followers(step) {
-            self.weigh_host(follower, host, &OnceCell::new());
+            self.update_free_host(follower, host, &OnceCell::new());
         }
     }
 
     /// Re-evaluates all hosts for the following steps, after this step ended or was reopened.
     pub(crate) fn step_has_moved(&mut self, step: u16) {
         for follower in self.followers(step) {
-            self.weigh_hosts(follower);
+            self.update_free_hosts(follower);
         }
     }
 
     /// Recomputes which hosts may advance to a step that follows others.
-    pub(crate) fn weigh_hosts(&mut self, step: u16) {
+    pub(crate) fn update_free_hosts(&mut self, step: u16) {
         if !self.declared(step).follows() {
             return;
         }
@@ -169,18 +169,19 @@ impl Run {
         self.steps[usize::from(step)].free = BTreeSet::new();
         let before = OnceCell::new();
         for host in 0..hosts {
-            self.weigh_host(step, host, &before);
+            self.update_free_host(step, host, &before);
         }
     }
 
     /// Recomputes whether one host may advance. `before` caches the step's predecessors on first use.
-    fn weigh_host(&mut self, step: u16, host: u32, before: &OnceCell<BTreeSet<(u16, bool)>>) {
+    fn update_free_host(&mut self, step: u16, host: u32, before: &OnceCell<BTreeSet<(u16, bool)>>) {
         let is_through = || {
             let before = before.get_or_init(|| self.before(step));
             before.iter().all(|&other| self.is_through(other, host))
         };
-        let goes_on =
-            !self.steps[usize::from(step)].status.is_end() && self.may_come(step, host) && is_through();
+        let goes_on = !self.steps[usize::from(step)].status.is_end()
+            && self.host_may_advance(step, host)
+            && is_through();
         let free = &mut self.steps[usize::from(step)].free;
         match goes_on {
             true => free.insert(host),
@@ -189,12 +190,12 @@ impl Run {
     }
 
     /// Whether the step has no task on this host yet, and the host meets its per-host needs.
-    fn may_come(&self, step: u16, host: u32) -> bool {
-        self.item_on(step, host).is_none() && self.followed(step).all(|need| self.lets_go(need, host))
+    fn host_may_advance(&self, step: u16, host: u32) -> bool {
+        self.item_on(step, host).is_none() && self.followed(step).all(|need| self.need_is_met_on(need, host))
     }
 
     /// After a task is settled, marks the tasks skipped downstream on its host to be recreated by the next retry.
-    pub(super) fn undecide_behind(&mut self, step: u16, host: u32) {
+    pub(super) fn reset_skipped_downstream(&mut self, step: u16, host: u32) {
         self.settled = true;
         for other in 0..self.manifest.steps.len() as u16 {
             if matches!(self.declared(other).over, Over::ForEach { .. })
@@ -245,11 +246,11 @@ impl Run {
         let hosts = self.targets.get(set).map_or(0, Vec::len) as u32;
         self.declared(step).follows()
             && ended_well(&self.steps[usize::from(step)])
-            && (0..hosts).any(|host| self.may_come(step, host))
+            && (0..hosts).any(|host| self.host_may_advance(step, host))
     }
 
     /// Whether a need is met on this host. If the needed step has no task there, that step's own status decides.
-    fn lets_go(&self, need: &Need, host: u32) -> bool {
+    fn need_is_met_on(&self, need: &Need, host: u32) -> bool {
         let other = &self.steps[usize::from(need.step)];
         let Some(item) = self.item_on(need.step, host) else {
             return other.status.is_end()
@@ -282,7 +283,7 @@ impl Run {
 
     /// Updates the steps downstream of a retry. Marks their skipped tasks to be recreated, and reopens steps that ended
     /// without some of their hosts, because those hosts may now arrive.
-    pub(crate) fn follow_again(&mut self) {
+    pub(crate) fn reopen_downstream(&mut self) {
         let steps = 0..self.manifest.steps.len() as u16;
         // Reopening a step may require reopening its successors, so repeat until nothing changes.
         let mut more = true;
@@ -305,7 +306,7 @@ impl Run {
                 self.steps[usize::from(step)].may_grow();
             }
         }
-        steps.for_each(|step| self.weigh_hosts(step));
+        steps.for_each(|step| self.update_free_hosts(step));
     }
 
     /// Whether the list of a `foreach` step may grow, because a predecessor was reopened.
@@ -314,11 +315,11 @@ impl Run {
         matches!(self.declared(step).over, Over::ForEach { .. })
             && !state.tasks.is_empty()
             && !state.stopped
-            && !self.has_all_before(step)
+            && !self.predecessors_ended(step)
     }
 
     /// Replaces a skipped task with a new one.
-    pub(super) fn make_anew(&mut self, step: u16, item: u32, task: Task) {
+    pub(super) fn replace_skipped_task(&mut self, step: u16, item: u32, task: Task) {
         let state = &mut self.steps[usize::from(step)];
         state.anew.remove(&item);
         state.set_status(item, task.status);
@@ -327,7 +328,7 @@ impl Run {
 
     /// The step's skipped items for which a predecessor has been reopened.
     fn skipped_before(&self, step: u16) -> Vec<u32> {
-        if matches!(self.declared(step).over, Over::Once) || self.has_all_before(step) {
+        if matches!(self.declared(step).over, Over::Once) || self.predecessors_ended(step) {
             return Vec::new();
         }
         let before = self.before(step);

@@ -54,7 +54,12 @@ impl Agent {
 
 impl State {
     /// Records a sighting of a former key. The first one from an address raises an alarm.
-    pub(super) fn meet_former_key(&mut self, id: &AgentId, shown: &ShownMachine, ctx: &mut ApplyContext<'_>) {
+    pub(super) fn record_former_key(
+        &mut self,
+        id: &AgentId,
+        shown: &ShownMachine,
+        ctx: &mut ApplyContext<'_>,
+    ) {
         self.forget_former_keys(id, ctx);
         let now = self.now;
         let Some(agent) = self.agents.get_mut(id) else {

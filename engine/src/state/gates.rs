@@ -51,7 +51,7 @@ impl State {
 impl Run {
     /// Selects the tasks that need approval before their next attempt: those never approved, and those whose approval
     /// is too old. Tasks exempted by the gate's condition need none.
-    pub(super) fn to_agree(&self, step: u16, items: &[u32], ctx: &RunContext<'_>) -> Vec<u32> {
+    pub(super) fn items_needing_approval(&self, step: u16, items: &[u32], ctx: &RunContext<'_>) -> Vec<u32> {
         let state = &self.steps[usize::from(step)];
         let Some(gate) = &self.declared(step).gate else {
             return Vec::new();
@@ -96,7 +96,7 @@ impl Run {
             let begins = |task: &Task| matches!(task.status, TaskStatus::Waiting | TaskStatus::Backoff);
             let waiting = (0u32..).zip(&state.tasks).filter(|(_, task)| begins(task));
             let waiting: Vec<u32> = waiting.map(|(item, _)| item).collect();
-            let again = self.to_agree(step, &waiting, ctx);
+            let again = self.items_needing_approval(step, &waiting, ctx);
             for id in ctx.approvals.waiting_ids(self.id, step) {
                 let old = |approval: &Approval| approval.question.is_none() && approval.is_too_old(ctx.now);
                 if ctx.approvals.get(id).is_some_and(old) {

@@ -7,7 +7,7 @@ use std::borrow::Borrow;
 
 use playbook::manifest::{Strategy, Wave};
 
-use crate::command::{Born, NewTask};
+use crate::command::{InitialOutcome, NewTask};
 use crate::state::Run;
 
 /// A step's progress through its groups.
@@ -84,7 +84,7 @@ impl Groups<'_> {
         let counts_what_ran = self.counts_what_ran;
         let left = self.total.saturating_sub(self.opened);
         tasks.take(left as usize).scan(self.room(), move |room, task| {
-            let fills = !(counts_what_ran && task.borrow().born == Some(Born::Skipped));
+            let fills = !(counts_what_ran && task.borrow().born == Some(InitialOutcome::Skipped));
             *room = room.checked_sub(u32::from(fills))?;
             Some(task)
         })
@@ -167,7 +167,7 @@ mod tests {
             host,
             item: None,
             parameters: None,
-            born: (host % 2 == 0).then_some(Born::Skipped),
+            born: (host % 2 == 0).then_some(InitialOutcome::Skipped),
         };
         let (total, opened) = (9, 1);
         for (counts_what_ran, skipped, last) in [(true, 1, 4), (false, 0, 1)] {

@@ -137,7 +137,7 @@ impl State {
             return self.take_own_identity(id, split, renewal, ctx);
         }
         if agent.accepts_key(current) {
-            self.meet_machine(id, machine, *current, ctx);
+            self.record_machine(id, machine, *current, ctx);
             self.renew_key(id, *current, *next, ctx)?;
             let labels = self.replaceable(id)?.labels.clone();
             return Ok(Reply::Enrolled {
@@ -149,7 +149,7 @@ impl State {
             true => format!("another machine has taken the place of this one as {id}"),
             false => format!("{id} has another key by now"),
         };
-        self.meet_former_key(id, machine, ctx);
+        self.record_former_key(id, machine, ctx);
         // Do not reveal where the agent is: the caller may have stolen the key.
         Ok(Reply::NotRenewed(format!(
             "{why}: remove `identity` from the state folder of this machine's agent, and enrol it with a token of its own"
@@ -199,7 +199,7 @@ impl State {
         );
         // The attached machine will reconnect, and is identified then.
         self.close_session(id, "an administrator told two machines apart: attach again", ctx);
-        self.judge_copies(id, ctx);
+        self.update_copy_alarm(id, ctx);
         Ok(Reply::Enrolled {
             agent: becomes,
             labels: BTreeMap::new(),
@@ -207,7 +207,7 @@ impl State {
     }
 
     /// Notes which machine shows an agent's identity, and raises or ends the alarm about copies.
-    pub(super) fn meet_machine(
+    pub(super) fn record_machine(
         &mut self,
         id: &AgentId,
         shown: &ShownMachine,
@@ -227,7 +227,7 @@ impl State {
                 self.agents.drop_former_keys(id);
             }
         }
-        self.judge_copies(id, ctx);
+        self.update_copy_alarm(id, ctx);
     }
 
     /// Forgets copies that have not been seen for a long time.
@@ -239,12 +239,12 @@ impl State {
             .is_some_and(|agent| agent.machines.is_copied() && agent.machines.forget(now));
         if forgot {
             self.agents.drop_former_keys(id);
-            self.judge_copies(id, ctx);
+            self.update_copy_alarm(id, ctx);
         }
     }
 
     /// Raises or clears the alarm about copies, and updates the readiness of the agent's tasks.
-    fn judge_copies(&mut self, id: &AgentId, ctx: &mut ApplyContext<'_>) {
+    fn update_copy_alarm(&mut self, id: &AgentId, ctx: &mut ApplyContext<'_>) {
         let Some(agent) = self.agents.get_mut(id) else {
             return;
         };
@@ -290,7 +290,7 @@ impl State {
             }
             // The machine already uses its new identity, so the previous key is no longer valid.
             if attached && key != next {
-                self.meet_former_key(&becomes, &renewal.machine, ctx);
+                self.record_former_key(&becomes, &renewal.machine, ctx);
                 return Ok(Reply::NotRenewed(format!(
                     "this machine is agent {becomes} already, with another key: install it anew with `cordon enroll-token \
                      create --agent-id {becomes} --replace`"

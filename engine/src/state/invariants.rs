@@ -45,7 +45,7 @@ impl State {
                 "run {name}: what is over wants nothing undone"
             );
             assert!(
-                run.undoes_what_is_there(),
+                run.undo_is_consistent(),
                 "run {name}: each of its tasks is undone once"
             );
             assert!(

@@ -68,7 +68,7 @@ impl Run {
         }
         let item = before.unwrap_or(self.steps[usize::from(step)].tasks.len() as u32);
         if before.is_some() {
-            self.make_anew(step, item, task);
+            self.replace_skipped_task(step, item, task);
         } else {
             self.steps[usize::from(step)].push(task);
         }
@@ -126,7 +126,7 @@ impl Run {
 
     /// Hands a ready task to its agent: a new attempt, fenced by this log index.
     pub(crate) fn assign(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
-        self.count_from_when_free(step, item, ctx.now);
+        self.defer_timeouts(step, item, ctx.now);
         self.steps[usize::from(step)].set_status(item, TaskStatus::Assigned);
         let task = self.task_mut(step, item);
         task.attempt += 1;
@@ -222,7 +222,7 @@ impl Run {
             self.judge_later(step, item, ctx);
             return;
         }
-        self.keep_done(step, item, did(TaskStatus::Failed, &why.code));
+        self.remember_effect(step, item, did(TaskStatus::Failed, &why.code));
         let pause = pause_ms(self.key(step, item), self.task(step, item).attempt, &retry);
         self.steps[usize::from(step)].set_status(item, TaskStatus::Backoff);
         let task = self.task_mut(step, item);
@@ -279,11 +279,11 @@ impl Run {
         ctx: &mut RunContext<'_>,
     ) {
         let probed = self.probing(step, item).is_some();
-        let (status, why) = match self.unprobed(step, item, why.as_ref()) {
+        let (status, why) = match self.end_inconclusive_probe(step, item, why.as_ref()) {
             Some(unknown) => (TaskStatus::Unknown, Some(unknown)),
             None => (status, why),
         };
-        let (status, why) = match self.is_as_it_was(step, item, status, why.as_ref()) {
+        let (status, why) = match self.stays_in_doubt(step, item, status, why.as_ref()) {
             true => (
                 TaskStatus::Unknown,
                 self.task(step, item).error.as_deref().cloned().or(why),
@@ -329,7 +329,7 @@ impl Run {
 
     /// Whether a manually retried task stays in doubt: an earlier attempt may have taken effect, and the new one never
     /// started.
-    fn is_as_it_was(&self, step: u16, item: u32, to: TaskStatus, why: Option<&TaskError>) -> bool {
+    fn stays_in_doubt(&self, step: u16, item: u32, to: TaskStatus, why: Option<&TaskError>) -> bool {
         let task = self.task(step, item);
         let never_began =
             matches!(task.status, TaskStatus::Waiting | TaskStatus::Gated) && task.started_at.is_none();
@@ -400,7 +400,7 @@ impl Run {
 
     /// Ends a task whose agent was revoked and will never report.
     pub(crate) fn agent_is_gone(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
-        let careful = self.is_careful(step);
+        let careful = self.is_unsafe_to_repeat(step);
         let why = error("revoked", "the agent is denied");
         let status = match self.task(step, item).status {
             TaskStatus::Waiting | TaskStatus::Gated | TaskStatus::Backoff => TaskStatus::Cancelled,
@@ -421,7 +421,7 @@ impl Run {
             "another machine has taken the place of the one that had it",
         );
         match self.task(step, item).status {
-            TaskStatus::Assigned | TaskStatus::Started if self.is_careful(step) => {
+            TaskStatus::Assigned | TaskStatus::Started if self.is_unsafe_to_repeat(step) => {
                 self.end(step, item, TaskStatus::Unknown, Some(why), ctx);
             }
             TaskStatus::Assigned | TaskStatus::Started => self.fail(step, item, why, None, ctx),

@@ -130,7 +130,7 @@ impl Machines {
     }
 
     /// Whether this renewal is already recorded.
-    pub(crate) fn await_key(&self, current: &Digest, next: &Digest) -> bool {
+    pub(crate) fn has_pending_renewal(&self, current: &Digest, next: &Digest) -> bool {
         self.iter()
             .any(|machine| machine.key == *current && machine.next_key == Some(*next))
     }
@@ -212,7 +212,7 @@ impl Machines {
         match shown.mark {
             Some(mark) => {
                 let at = self.0.iter().position(|machine| machine.knows(&mark));
-                let at = at.filter(|&at| !self.0[at].is_older_than_its_record(shown, &mark));
+                let at = at.filter(|&at| !self.0[at].mark_reused_on_other_hardware(shown, &mark));
                 match at {
                     Some(at) => Known::As(at),
                     // Agents begin to keep marks when they are upgraded.
@@ -313,7 +313,7 @@ impl Machine {
     }
 
     /// Whether a mark that was already presented now comes from different hardware, which indicates a copy.
-    fn is_older_than_its_record(&self, shown: &ShownMachine, mark: &Digest) -> bool {
+    fn mark_reused_on_other_hardware(&self, shown: &ShownMachine, mark: &Digest) -> bool {
         self.mark == Some(*mark)
             && !self.hardware.is_empty()
             && !shown.hardware.is_empty()

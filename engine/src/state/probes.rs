@@ -135,7 +135,12 @@ impl Run {
     }
 
     /// Ends an inconclusive probe, if one is in progress. Returns the original error with the probe's appended.
-    pub(super) fn unprobed(&mut self, step: u16, item: u32, why: Option<&TaskError>) -> Option<TaskError> {
+    pub(super) fn end_inconclusive_probe(
+        &mut self,
+        step: u16,
+        item: u32,
+        why: Option<&TaskError>,
+    ) -> Option<TaskError> {
         let about = self.end_probe(step, item)?;
         let seen = why.map_or(String::new(), |why| format!(": {}: {}", why.code, why.message));
         let message = format!(

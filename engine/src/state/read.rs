@@ -190,7 +190,7 @@ impl State {
     }
 
     /// Whether `id` is `run` or one of its descendants.
-    pub fn is_of_run(&self, mut id: RunId, run: RunId) -> bool {
+    pub fn is_run_or_descendant(&self, mut id: RunId, run: RunId) -> bool {
         while id != run {
             match self.run(&id).and_then(|run| run.parent) {
                 Some(parent) => id = parent.attempt.task.run,

@@ -42,7 +42,7 @@ impl State {
             .unwrap_or_else(|| Err("there is no such run".into()));
         // Finished runs are dropped by their size, and a late outcome adds to it.
         if let Some(before) = before {
-            self.runs.weigh_again(task, before);
+            self.runs.update_finished_bytes(task, before);
         }
         taken
     }
@@ -169,7 +169,7 @@ impl Run {
         };
         let may_be_probe = self.probes_made(step, item) > 0;
         // A running rollback has chosen its tasks by their status. Only the undo tasks may still change.
-        let is_frozen = self.undoes(step).is_none() && self.rollback_word() == "running";
+        let is_frozen = self.undoes(step).is_none() && self.rollback_status() == "running";
         is_conclusive && !task.reported && !may_be_probe && !is_frozen
     }
 

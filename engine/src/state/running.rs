@@ -28,7 +28,7 @@ use std::sync::Arc;
 /// The failure reason of a step that was running when its run timed out.
 pub(crate) const OUT_OF_TIME: &str = "timeout: the run took longer than its limit";
 /// The cancellation reason of a run that timed out.
-pub(super) const OUT_OF_LIMIT: &str = "it took longer than its limit";
+pub(super) const RUN_TIMED_OUT: &str = "it took longer than its limit";
 
 impl State {
     pub(super) fn start_run(
@@ -346,7 +346,7 @@ impl Run {
         if self.status != RunStatus::Running {
             return;
         }
-        self.let_clock_go_on(ctx);
+        self.restart_clock(ctx);
         self.status = RunStatus::Cancelling;
         reason.clone_into(&mut self.reason);
         let steps = self.manifest.steps.len() as u16;
@@ -382,14 +382,14 @@ impl Run {
         for &step in &open {
             match self.steps[usize::from(step)].status {
                 StepStatus::Running if self.is_question(step) || self.is_wait(step) => {
-                    self.wait_no_longer(step, ctx);
+                    self.time_out_wait(step, ctx);
                 }
                 StepStatus::Running => OUT_OF_TIME.clone_into(&mut self.steps[usize::from(step)].reason),
                 _ => {}
             }
         }
         if !self.failed {
-            self.cancel(OUT_OF_LIMIT, ctx);
+            self.cancel(RUN_TIMED_OUT, ctx);
             return true;
         }
         for step in open {
@@ -403,7 +403,7 @@ impl Run {
     }
 
     /// Fails a step that waits for an answer or an event, because the run timed out.
-    fn wait_no_longer(&mut self, step: u16, ctx: &mut RunContext<'_>) {
+    fn time_out_wait(&mut self, step: u16, ctx: &mut RunContext<'_>) {
         for id in ctx.approvals.waiting_ids(self.id, step) {
             self.end_approval(id, ApprovalStatus::Cancelled, ctx);
         }

@@ -470,7 +470,7 @@ impl Runs {
     }
 
     /// Updates the memory total after a task of a finished run changed. `before` is its previous size in bytes.
-    pub(crate) fn weigh_again(&mut self, key: TaskKey, before: usize) {
+    pub(crate) fn update_finished_bytes(&mut self, key: TaskKey, before: usize) {
         if let Some(run) = self.by_id.get(&key.run) {
             self.finished_bytes += run.task(key.step, key.item).size_bytes();
             self.finished_bytes -= before;

@@ -84,7 +84,7 @@ impl State {
         }
         if !agent.accepts_key(&opened.key) {
             if let Some(shown) = shown {
-                self.meet_former_key(&opened.agent, shown, ctx);
+                self.record_former_key(&opened.agent, shown, ctx);
             }
             return Err("its key is not the recorded one".into());
         }
@@ -141,7 +141,7 @@ impl State {
             self.raise_alarm(&opened.agent, what, ctx);
         }
         if let Some(shown) = shown {
-            self.meet_machine(&opened.agent, shown, opened.key, ctx);
+            self.record_machine(&opened.agent, shown, opened.key, ctx);
         }
         // If the agent turns out to be copied, the other machine's key stays valid.
         if self

@@ -116,7 +116,7 @@ impl State {
         self.runs.reopen(id);
         let by = ctx.actor.person();
         self.with_run(id, ctx, |run, ctx| {
-            run.want_undone(by);
+            run.request_rollback(by);
             run.roll_back(ctx);
         });
         self.record(ctx, "run.rollback", id.to_string(), &json!({"reason": reason}));
@@ -158,7 +158,7 @@ impl State {
         }
         let by = ctx.actor.person();
         self.with_run(id, ctx, |run, ctx| {
-            run.want_undone(by);
+            run.request_rollback(by);
             run.cancel(reason, ctx);
             // If the run was already cancelled, `cancel` did nothing, but the children still need the rollback.
             ctx.out.cascade.push(Cascade::Cancel(id));
@@ -227,18 +227,18 @@ impl Run {
     /// The items of a step's tasks that did something, or may have, and that nothing undoes yet.
     pub(crate) fn to_undo(&self, of: u16) -> Vec<u32> {
         let taken: BTreeSet<u32> = self
-            .taken_up()
+            .covered_by_undo()
             .filter(|(step, _)| *step == of)
             .map(|(_, item)| item)
             .collect();
         let items = 0..self.steps[usize::from(of)].tasks.len() as u32;
         items
-            .filter(|item| !taken.contains(item) && self.has_left_something(of, *item))
+            .filter(|item| !taken.contains(item) && self.may_have_taken_effect(of, *item))
             .collect()
     }
 
     /// Whether a task took effect, or may have.
-    fn has_left_something(&self, of: u16, item: u32) -> bool {
+    fn may_have_taken_effect(&self, of: u16, item: u32) -> bool {
         let task = self.task(of, item);
         match self.begins_run(of) {
             // The child runs track their own effects, so the task counts unless it never started a run.
@@ -260,7 +260,7 @@ impl Run {
     }
 
     /// Before a retry, records that the previous attempt may have taken effect.
-    pub(super) fn keep_done(&mut self, step: u16, item: u32, did: Did) {
+    pub(super) fn remember_effect(&mut self, step: u16, item: u32, did: Did) {
         if did != Did::Nothing {
             let probes = &mut self.steps[usize::from(step)].probes;
             probes.entry(item).or_default().done_before = true;
@@ -269,7 +269,7 @@ impl Run {
 
     /// The tasks, as (step, item), that an undo task covers, whether it is open, done or retryable. An undo task that
     /// can never start (its parameters could not be rendered) covers nothing, so another may take its place.
-    fn taken_up(&self) -> impl Iterator<Item = (u16, u32)> {
+    fn covered_by_undo(&self) -> impl Iterator<Item = (u16, u32)> {
         let first = usize::from(self.manifest.step_count());
         let steps = self.undo.steps.iter().zip(&self.steps[first..]);
         steps.filter(|(undo, _)| undo.undoes()).flat_map(|(undo, state)| {
@@ -313,7 +313,7 @@ impl Run {
         let later: Vec<_> = later.collect();
         undo.each_item().enumerate().any(|(at, item)| {
             let undone = state.tasks.get(at).map(|task| task.status) == Some(TaskStatus::Succeeded);
-            !undone && !later.iter().any(|undo| undo.has(item)) && self.has_left_something(undo.of, item)
+            !undone && !later.iter().any(|undo| undo.has(item)) && self.may_have_taken_effect(undo.of, item)
         })
     }
 
@@ -387,7 +387,7 @@ impl Run {
 
     /// The status of its rollback: empty, `running`, `nothing` (there was nothing to undo), `succeeded`, `failed` or
     /// `incomplete` (only irreversible changes remain).
-    pub fn rollback_word(&self) -> &'static str {
+    pub fn rollback_status(&self) -> &'static str {
         let mut all = self.undoing_steps();
         let status = |step: u16| self.steps[usize::from(step)].status;
         if self.undo.wanted || all.clone().any(|step| !status(step).is_end()) {
@@ -405,7 +405,7 @@ impl Run {
 
     /// The invariant that undo steps refer to existing steps and tasks, and cover each task at most once. Tasks are not
     /// checked in a trimmed run.
-    pub(crate) fn undoes_what_is_there(&self) -> bool {
+    pub(crate) fn undo_is_consistent(&self) -> bool {
         let there = |undo: &UndoStep| {
             let of = usize::from(undo.of);
             let mut ranges = undo.items.iter();
@@ -416,10 +416,10 @@ impl Run {
         };
         let mut taken = BTreeSet::new();
         self.undo.steps.iter().all(there)
-            && (self.trimmed || self.taken_up().all(|undone| taken.insert(undone)))
+            && (self.trimmed || self.covered_by_undo().all(|undone| taken.insert(undone)))
     }
 
-    pub(super) fn want_undone(&mut self, by: Option<String>) {
+    pub(super) fn request_rollback(&mut self, by: Option<String>) {
         self.undo.wanted = true;
         self.undo.asked_by = by.or_else(|| Some(self.requester.clone()));
     }

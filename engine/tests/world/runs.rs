@@ -126,7 +126,7 @@ impl World {
             // undone RUN: how far that is, and the tasks that do it.
             "undone" => {
                 let run = self.state.run(&RunId(uuid(plain[0]))).expect("a run");
-                let (word, left) = (run.rollback_word(), run.not_undone().join(" "));
+                let (word, left) = (run.rollback_status(), run.not_undone().join(" "));
                 let _ = writeln!(self.out, "  {} rollback={word} left=[{left}]", run.word());
                 for number in run.manifest().step_count()..run.steps.len() as u16 {
                     let step = &run.steps[usize::from(number)];

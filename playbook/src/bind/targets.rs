@@ -38,12 +38,12 @@ pub struct Resolved {
     /// By name: agent ids, sorted and distinct.
     pub sets: BTreeMap<String, Vec<String>>,
     /// For each set, the hosts left out because its condition cannot be evaluated for them.
-    pub untold: BTreeMap<String, Untold>,
+    pub untold: BTreeMap<String, UnevaluatedHosts>,
 }
 
 /// Hosts for which the condition of a target set cannot be evaluated. Its display names the first of them.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Untold {
+pub struct UnevaluatedHosts {
     hosts: Vec<String>,
     /// The evaluation error of the first host.
     why: String,
@@ -72,7 +72,7 @@ pub fn resolve_targets(
                 listed(&scope, template, &known, find).map(|hosts| (hosts, None))
             }
             TargetSource::Select(condition) => {
-                let is_grave = grave_step(manifest, name).is_some();
+                let is_grave = disruptive_step(manifest, name).is_some();
                 selected(&scope, condition, agents, is_grave)
             }
         };
@@ -199,7 +199,7 @@ fn reads_of_host(condition: &Expression, is_meant: impl Fn(&str) -> bool) -> boo
 }
 
 /// A step that does something above `collect` on the hosts of this set, with its action and that action's impact.
-pub fn grave_step<'a>(manifest: &'a Manifest, set: &str) -> Option<(&'a Step, &'a str, Impact)> {
+pub fn disruptive_step<'a>(manifest: &'a Manifest, set: &str) -> Option<(&'a Step, &'a str, Impact)> {
     let steps = manifest.steps.iter().chain(&manifest.finally);
     steps
         .filter_map(|step| {
@@ -265,7 +265,7 @@ fn selected(
     condition: &Expression,
     agents: &[Candidate<'_>],
     is_grave: bool,
-) -> Result<(BTreeSet<String>, Option<Untold>), String> {
+) -> Result<(BTreeSet<String>, Option<UnevaluatedHosts>), String> {
     let mut hosts = BTreeSet::new();
     let (mut untold, mut first) = (Vec::new(), None);
     for Candidate {
@@ -304,10 +304,10 @@ fn selected(
         return Err(why.to_string());
     }
     let why = why.reason.chars().take(WHY_SHOWN).collect();
-    Ok((hosts, Some(Untold { hosts: untold, why })))
+    Ok((hosts, Some(UnevaluatedHosts { hosts: untold, why })))
 }
 
-impl std::fmt::Display for Untold {
+impl std::fmt::Display for UnevaluatedHosts {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let hosts = match self.hosts.len() {
             1 => "1 host".to_owned(),

@@ -64,7 +64,7 @@ impl Compiler {
                 .get("properties")
                 .and_then(|all| all.get(given));
             if let (Some(schema), Some(at)) = (schema, places.get(given)) {
-                for finding in misshapen(template, schema, given) {
+                for finding in field_errors(template, schema, given) {
                     let hint = format!("see `cordon action describe {name}`");
                     self.problem("E0133", *at, format!("`{name}`: {finding}"), hint);
                 }
@@ -151,7 +151,7 @@ pub(super) fn with_defaults(
 }
 
 /// The unknown and the missing fields of a template that contains expressions. The schema checks literals.
-fn misshapen(template: &Template, schema: &Value, path: &str) -> Vec<String> {
+fn field_errors(template: &Template, schema: &Value, path: &str) -> Vec<String> {
     match template {
         Template::Map(fields) => {
             let known = schema.get("properties").and_then(Value::as_object);
@@ -168,7 +168,7 @@ fn misshapen(template: &Template, schema: &Value, path: &str) -> Vec<String> {
             found.extend(missing.map(|field| format!("`{path}`: `{field}` is missing")));
             for (field, template) in fields {
                 if let Some(schema) = known.and_then(|known| known.get(field)) {
-                    found.extend(misshapen(template, schema, &format!("{path}.{field}")));
+                    found.extend(field_errors(template, schema, &format!("{path}.{field}")));
                 }
             }
             found
@@ -176,7 +176,7 @@ fn misshapen(template: &Template, schema: &Value, path: &str) -> Vec<String> {
         Template::List(items) => {
             let schema = schema.get("items").unwrap_or(&Value::Null);
             let each = (0..).zip(items);
-            each.flat_map(|(at, item)| misshapen(item, schema, &format!("{path}[{at}]")))
+            each.flat_map(|(at, item)| field_errors(item, schema, &format!("{path}[{at}]")))
                 .collect()
         }
         Template::Literal(_) | Template::Text(_) | Template::Expression(_) => Vec::new(),

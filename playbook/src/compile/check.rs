@@ -7,7 +7,7 @@ use catalogue::{Impact, RunsOn};
 use super::Compiler;
 use super::index::Steps;
 use super::order::Order;
-use super::reach::is_in_vain;
+use super::reach::needs_fatal_failure;
 use super::step::{Placed, SCOPE, same_set, set_of};
 use super::template::{Place as Where, Use, short};
 use super::view::View;
@@ -208,7 +208,7 @@ impl Compiler {
             {
                 let other = &steps.steps[usize::from(need.step)].step;
                 // Report once for all rounds of a loop.
-                if !is_in_vain(need, other) || !reported.insert(placed.place) {
+                if !needs_fatal_failure(need, other) || !reported.insert(placed.place) {
                     continue;
                 }
                 let name = &other.name;

@@ -25,7 +25,7 @@ impl Compiler {
             if !has_one_task_per_host(step) {
                 continue;
             }
-            let together = is_about_all(step)
+            let together = needs_all_hosts(step)
                 || self.uses[placed.uses.clone()]
                     .iter()
                     .any(|used| reads_all(used, &step.name, among));
@@ -43,7 +43,7 @@ fn has_one_task_per_host(step: &Step) -> bool {
 }
 
 /// Whether the step has a barrier, groups, a gate or a delay, which all apply to its hosts together.
-fn is_about_all(step: &Step) -> bool {
+fn needs_all_hosts(step: &Step) -> bool {
     let strategy = &step.strategy;
     strategy.barrier || strategy.has_groups() || step.gate.is_some() || step.delay_ms > 0
 }

@@ -201,7 +201,7 @@ impl<'a> Reader<'a> {
         let (absence, ended) = self.absence(output, &known)?;
         let is_missed = ended.iter().any(|&ended| {
             let end = End::without_output(&output[1], ended, output.len() == 4);
-            end.breaks(&used.parsed, None) && !self.contradicts(&end) && !self.goes_over_nothing(&end, used)
+            end.breaks(&used.parsed, None) && !self.contradicts(&end) && !self.has_no_tasks_after(&end, used)
         });
         is_missed.then_some(absence)
     }
@@ -215,7 +215,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Whether the reading step has no tasks after this end, so that the read never happens.
-    fn goes_over_nothing(&self, end: &End<'_>, used: &Use) -> bool {
+    fn has_no_tasks_after(&self, end: &End<'_>, used: &Use) -> bool {
         let own = self.own.filter(|_| matches!(used.at, Where::Task(_)));
         let list = own.and_then(|own| own.list(self.uses));
         list.is_some_and(|list| end.empties(&list.parsed))

@@ -204,7 +204,7 @@ impl Compiler {
             .map(|node| self.targets(node))
             .unwrap_or_default();
         let (mut steps, finally) = self.all_steps(root, &fields)?;
-        sets::let_be_empty(&mut targets, || {
+        sets::allow_empty_sets(&mut targets, || {
             steps.iter().chain(&finally).map(|placed| &placed.step)
         });
         self.follow(&mut steps);

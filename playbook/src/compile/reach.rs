@@ -31,14 +31,15 @@ impl Compiler {
     pub(super) fn check_reach(&mut self, steps: &[Placed], sorted: &[usize]) {
         let both = conflicts(steps, sorted);
         let is_false: Vec<bool> = steps.iter().map(|placed| is_false(&placed.step)).collect();
-        let is_in_vain = |at: usize| {
+        let needs_fatal_failure = |at: usize| {
             let mut needs = steps[at].step.needs.iter();
             needs.any(|need| {
-                need.state == NeedState::Failed && is_in_vain(need, &steps[usize::from(need.step)].step)
+                need.state == NeedState::Failed
+                    && needs_fatal_failure(need, &steps[usize::from(need.step)].step)
             })
         };
         let mut never: Vec<bool> = (0..steps.len())
-            .map(|at| is_false[at] || both[at].is_some() || is_in_vain(at))
+            .map(|at| is_false[at] || both[at].is_some() || needs_fatal_failure(at))
             .collect();
         let dead_need = |never: &[bool], at: usize| {
             let mut needs = steps[at].step.needs.iter();
@@ -51,7 +52,8 @@ impl Compiler {
         for (at, placed) in steps.iter().enumerate().filter(|&(at, _)| never[at]) {
             let name = &placed.step.name;
             // It is normal for a loop to end before its last round.
-            if is_in_vain(at) || self.written.is_later_round(name) || !reported.insert(placed.place) {
+            if needs_fatal_failure(at) || self.written.is_later_round(name) || !reported.insert(placed.place)
+            {
                 continue;
             }
             let (why, hint) = if is_false[at] {
@@ -83,7 +85,7 @@ impl Compiler {
 }
 
 /// Whether the needed failure ends the run, so that the need can never start a step.
-pub(super) fn is_in_vain(need: &Need, other: &Step) -> bool {
+pub(super) fn needs_fatal_failure(need: &Need, other: &Step) -> bool {
     // Some hosts may fail without failing the step.
     let in_part = need.by_host && other.strategy.fail_when.is_some();
     other.on_failure != OnFailure::Continue && !in_part

@@ -7,7 +7,7 @@ use catalogue::Impact;
 use crate::manifest::{Kind, Over, Step, TargetSet, TargetSource, impact_of};
 
 /// Allows a `select` set with only read-only steps to be empty, if another set must have hosts.
-pub(super) fn let_be_empty<'a, I: Iterator<Item = &'a Step>>(
+pub(super) fn allow_empty_sets<'a, I: Iterator<Item = &'a Step>>(
     sets: &mut BTreeMap<String, TargetSet>,
     steps: impl Fn() -> I,
 ) {

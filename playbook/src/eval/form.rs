@@ -366,7 +366,8 @@ impl<'s> Form<'_, 's> {
         };
         let is_text = one.contains("string") && other.contains("string");
         if has_order && is_text {
-            return self.report(by_letters(left, right).or_else(|| by_letters(right, left)));
+            return self
+                .report(lexical_order_mistake(left, right).or_else(|| lexical_order_mistake(right, left)));
         }
         // Any value can be compared with null.
         let is_null = |types: &BTreeSet<String>| types.iter().all(|of| of == "null");
@@ -504,13 +505,13 @@ pub(super) fn described(node: &IdedExpr, types: &BTreeSet<String>) -> String {
 }
 
 /// "`inputs.name` is text".
-pub(super) fn is_what(node: &IdedExpr, types: &BTreeSet<String>) -> String {
+pub(super) fn describe_operand(node: &IdedExpr, types: &BTreeSet<String>) -> String {
     let name = name_of(node).map_or("this".to_owned(), |name| format!("`{name}`"));
     format!("{name} is {}", in_words(types))
 }
 
 /// Finds a duration or timestamp that is ordered as text, where "5m" is greater than "30m".
-fn by_letters((node, of): Side<'_>, other: Side<'_>) -> Option<Mistake> {
+fn lexical_order_mistake((node, of): Side<'_>, other: Side<'_>) -> Option<Mistake> {
     let of = of.filter(|of| of.get("ordered").is_none())?;
     let by = of.get("format")?.as_str()?;
     let name = |node| name_of(node).unwrap_or_else(|| "...".to_owned());

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use cel::common::ast::{IdedExpr, operators};
 use serde_json::Value;
 
-use super::form::{Mistake, Side, convert, described, in_words, is_what, name_of, types};
+use super::form::{Mistake, Side, convert, describe_operand, described, in_words, name_of, types};
 use super::{signatures, time};
 
 type Types = BTreeSet<String>;
@@ -23,7 +23,10 @@ pub(super) fn condition((node, of): Side<'_>) -> Option<Mistake> {
         _ => format!("compare it with something, as in `size({name}) > 0`"),
     };
     Some(Mistake::Operand {
-        message: format!("a condition is true or false, and {}", is_what(node, &types)),
+        message: format!(
+            "a condition is true or false, and {}",
+            describe_operand(node, &types)
+        ),
         hint,
     })
 }
@@ -32,7 +35,10 @@ pub(super) fn condition((node, of): Side<'_>) -> Option<Mistake> {
 pub(super) fn range((node, of): Side<'_>) -> Option<Mistake> {
     let types = of.and_then(types)?;
     (!types.contains("array") && !types.contains("object")).then(|| Mistake::Operand {
-        message: format!("only a list can be gone through, and {}", is_what(node, &types)),
+        message: format!(
+            "only a list can be gone through, and {}",
+            describe_operand(node, &types)
+        ),
         hint: "of a text, ask `text.contains(\"part\")`, or make a list of it: `text.split(\",\")`"
             .to_owned(),
     })

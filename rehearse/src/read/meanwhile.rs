@@ -6,7 +6,7 @@ use playbook::yaml::{Data, Node};
 use super::fields::Reader;
 use super::host_of;
 use super::named::step_of;
-use crate::suite::{COMMANDER, Deed, Happening, Settled, Which};
+use crate::suite::{COMMANDER, OperatorCommand, ScheduledCommand, Settled, Which};
 
 /// The fields that name an operator's command.
 const DEEDS: &[&str] = &[
@@ -39,7 +39,7 @@ pub(super) fn meanwhile(
     manifest: &Manifest,
     fleet: &[&str],
     case: &Node,
-) -> Vec<Happening> {
+) -> Vec<ScheduledCommand> {
     let mut all = Vec::new();
     let Some(node) = case.get("meanwhile") else {
         return all;
@@ -51,7 +51,12 @@ pub(super) fn meanwhile(
     all
 }
 
-fn happening(reader: &mut Reader, manifest: &Manifest, fleet: &[&str], node: &Node) -> Option<Happening> {
+fn happening(
+    reader: &mut Reader,
+    manifest: &Manifest,
+    fleet: &[&str],
+    node: &Node,
+) -> Option<ScheduledCommand> {
     let fields = reader.fields(node, "what happens meanwhile", HAPPENING)?;
     let deeds: Vec<&str> = DEEDS
         .iter()
@@ -75,7 +80,7 @@ fn happening(reader: &mut Reader, manifest: &Manifest, fleet: &[&str], node: &No
         Some(node) => reader.text(node, "`refused`").map(Some),
     };
     let what = read_deed(reader, manifest, fleet, deed, fields.get(deed)?);
-    Some(Happening {
+    Some(ScheduledCommand {
         place: node.place,
         at_ms: at_ms?,
         by: by?,
@@ -90,15 +95,15 @@ fn read_deed(
     fleet: &[&str],
     deed: &str,
     node: &Node,
-) -> Option<Deed> {
+) -> Option<OperatorCommand> {
     let what = format!("`{deed}`");
     match deed {
-        "cancel" => reader.text(node, &what).map(Deed::Cancel),
-        "cancel_and_rollback" => reader.text(node, &what).map(Deed::CancelAndRollBack),
-        "rollback" => reader.text(node, &what).map(Deed::RollBack),
-        "pause" => reader.text(node, &what).map(Deed::Pause),
+        "cancel" => reader.text(node, &what).map(OperatorCommand::Cancel),
+        "cancel_and_rollback" => reader.text(node, &what).map(OperatorCommand::CancelAndRollBack),
+        "rollback" => reader.text(node, &what).map(OperatorCommand::RollBack),
+        "pause" => reader.text(node, &what).map(OperatorCommand::Pause),
         "resume" => match reader.flag(node, &what)? {
-            true => Some(Deed::Resume),
+            true => Some(OperatorCommand::Resume),
             false => {
                 reader.problem("T0101", node.place, "`resume` must be true", "");
                 None
@@ -106,7 +111,7 @@ fn read_deed(
         },
         "retry" => {
             if matches!(node.data, Data::Null) {
-                return Some(Deed::Retry {
+                return Some(OperatorCommand::Retry {
                     step: None,
                     unknown: false,
                 });
@@ -123,9 +128,9 @@ fn read_deed(
                 None => false,
                 Some(node) => reader.flag(node, "`unknown`")?,
             };
-            Some(Deed::Retry { step, unknown })
+            Some(OperatorCommand::Retry { step, unknown })
         }
-        _ => settle(reader, manifest, fleet, node).map(Deed::Settle),
+        _ => settle(reader, manifest, fleet, node).map(OperatorCommand::Settle),
     }
 }
 

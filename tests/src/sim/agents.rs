@@ -230,7 +230,7 @@ impl World {
     }
 
     /// Delivers a coordinator's message to an agent.
-    pub(super) fn agent_hears(
+    pub(super) fn deliver_to_agent(
         &mut self,
         number: usize,
         life: u64,

@@ -21,7 +21,7 @@ const RETRY_US_MAX: u64 = 2_000_000;
 /// A client with its script of requests.
 #[derive(Debug)]
 pub(super) struct Client {
-    pub script: Vec<(RequestId, Wish)>,
+    pub script: Vec<(RequestId, ClientOp)>,
     pub at: usize,
     pause_us_max: u64,
     /// The runs that the client started, by script position.
@@ -36,7 +36,7 @@ pub(super) struct Client {
 
 /// An operation in a client's script.
 #[derive(Clone, Debug)]
-pub(super) enum Wish {
+pub(super) enum ClientOp {
     /// Sends this command.
     Ask(Command),
     /// Starts a run. Each try gets a new run id from the node that receives it.
@@ -55,10 +55,10 @@ pub(super) enum Wish {
     Event(String),
 }
 
-impl Wish {
+impl ClientOp {
     /// Whether a refusal is acceptable, because the request may arrive too late.
     fn may_be_refused(&self) -> bool {
-        !matches!(self, Wish::Ask(_) | Wish::Start(_) | Wish::Event(_))
+        !matches!(self, ClientOp::Ask(_) | ClientOp::Start(_) | ClientOp::Event(_))
     }
 }
 
@@ -69,7 +69,7 @@ const ANSWERS: usize = 4;
 const EVENTS: u64 = 3;
 
 impl Client {
-    fn new(script: Vec<(RequestId, Wish)>, pause_us_max: u64) -> Client {
+    fn new(script: Vec<(RequestId, ClientOp)>, pause_us_max: u64) -> Client {
         Client {
             script,
             at: 0,
@@ -104,11 +104,11 @@ impl World {
         }
         let patience = self.rng.between(RETRY_US_MAX / 4, RETRY_US_MAX);
         self.after(patience, Event::ClientTry { client, step });
-        self.client_asks(client, step)
+        self.send_client_request(client, step)
     }
 
     /// Sends the request at this script position, even if it already has a reply.
-    pub(super) fn client_asks(&mut self, client: usize, step: usize) -> Check {
+    pub(super) fn send_client_request(&mut self, client: usize, step: usize) -> Check {
         let alive: Vec<u64> = self
             .nodes
             .values()
@@ -121,12 +121,12 @@ impl World {
         let node = alive[self.rng.below(alive.len())];
         let (request, wish) = self.clients[client].script[step].clone();
         let command = match wish {
-            Wish::Ask(command) => command,
-            Wish::Start(mut start) => {
+            ClientOp::Ask(command) => command,
+            ClientOp::Start(mut start) => {
                 start.run = RunId(self.rng.uuid(EPOCH_MS));
                 Command::StartRun(start)
             }
-            Wish::Cancel => {
+            ClientOp::Cancel => {
                 let run = self.clients[client].run(step);
                 // The rollback preview is fetched once, so that retries send the same command.
                 let chosen = self.clients[client].chosen.get(&step).cloned();
@@ -138,28 +138,30 @@ impl World {
                 self.clients[client].chosen.insert(step, command.clone());
                 command
             }
-            Wish::Pause => Command::PauseRun {
+            ClientOp::Pause => Command::PauseRun {
                 run: self.clients[client].run(step),
                 reason: "to look at it".to_owned(),
             },
-            Wish::Resume => Command::ResumeRun {
+            ClientOp::Resume => Command::ResumeRun {
                 run: self.clients[client].run(step),
             },
-            Wish::Retry => Command::RetryRun {
+            ClientOp::Retry => Command::RetryRun {
                 run: self.clients[client].run(step),
                 step: None,
                 unknown: false,
             },
-            Wish::Event(text) => match self.nodes[&node].weigh(request, &text, self.nodes[&node].time()) {
-                Some(Err(command)) => command,
-                Some(Ok(reply)) => {
-                    let index = self.nodes[&node].applied();
-                    return self.client_answered(client, step, index, &reply);
+            ClientOp::Event(text) => {
+                match self.nodes[&node].weigh(request, &text, self.nodes[&node].time()) {
+                    Some(Err(command)) => command,
+                    Some(Ok(reply)) => {
+                        let index = self.nodes[&node].applied();
+                        return self.client_answered(client, step, index, &reply);
+                    }
+                    // This node does not know the trigger yet.
+                    None => return Ok(()),
                 }
-                // This node does not know the trigger yet.
-                None => return Ok(()),
-            },
-            Wish::Answer => match self.chosen_answer(client, step, node) {
+            }
+            ClientOp::Answer => match self.chosen_answer(client, step, node) {
                 Some(command) => command,
                 // No request is pending. Retry later, or skip this answer once the faults have ended.
                 None => {
@@ -208,11 +210,11 @@ impl World {
 
     pub(super) fn client_answered(&mut self, client: usize, step: usize, index: u64, reply: &Reply) -> Check {
         let (request, wish) = &self.clients[client].script[step];
-        if let (Wish::Event(_), Reply::Refused(Refusal::Stale | Refusal::RequestReused)) = (wish, reply) {
+        if let (ClientOp::Event(_), Reply::Refused(Refusal::Stale | Refusal::RequestReused)) = (wish, reply) {
             // The retry matches the event against the triggers again.
             return Ok(());
         }
-        if let (Wish::Cancel, Reply::Refused(Refusal::State(why))) = (wish, reply)
+        if let (ClientOp::Cancel, Reply::Refused(Refusal::State(why))) = (wish, reply)
             && why.contains("look again")
         {
             let request = RequestId(self.rng.uuid(EPOCH_MS));
@@ -238,14 +240,18 @@ impl World {
             return Ok(());
         }
         self.invariants.acknowledged.acknowledge(index);
-        if let (Wish::Event(text), Reply::Events { fired: 1.., .. }) = (wish, reply) {
+        if let (ClientOp::Event(text), Reply::Events { fired: 1.., .. }) = (wish, reply) {
             self.invariants.one_firing.taken(digest(text));
         }
         let happened = match wish {
-            Wish::Answer => Some(Happened::PersonAnswered),
-            Wish::Pause => Some(Happened::Paused),
-            Wish::Retry => Some(Happened::TriedAgain),
-            Wish::Ask(_) | Wish::Start(_) | Wish::Cancel | Wish::Resume | Wish::Event(_) => None,
+            ClientOp::Answer => Some(Happened::PersonAnswered),
+            ClientOp::Pause => Some(Happened::Paused),
+            ClientOp::Retry => Some(Happened::TriedAgain),
+            ClientOp::Ask(_)
+            | ClientOp::Start(_)
+            | ClientOp::Cancel
+            | ClientOp::Resume
+            | ClientOp::Event(_) => None,
         };
         if let Some(happened) = happened.filter(|_| *reply == Reply::Done) {
             self.tally.note(happened);
@@ -288,12 +294,15 @@ impl World {
             let mut script = Vec::new();
             for _ in 0..self.rng.between(1, 3) {
                 let start = workload::start_run(&mut self.rng, &manifests, &ids, EPOCH_MS);
-                script.push((RequestId(self.rng.uuid(EPOCH_MS)), Wish::Start(Box::new(start))));
+                script.push((
+                    RequestId(self.rng.uuid(EPOCH_MS)),
+                    ClientOp::Start(Box::new(start)),
+                ));
                 let wishes = match self.rng.below(100) {
-                    0..15 => vec![Wish::Cancel],
-                    15..30 => vec![Wish::Pause, Wish::Resume],
-                    30..40 => vec![Wish::Pause, Wish::Cancel],
-                    40..55 => vec![Wish::Retry],
+                    0..15 => vec![ClientOp::Cancel],
+                    15..30 => vec![ClientOp::Pause, ClientOp::Resume],
+                    30..40 => vec![ClientOp::Pause, ClientOp::Cancel],
+                    40..55 => vec![ClientOp::Retry],
                     _ => Vec::new(),
                 };
                 for wish in wishes {
@@ -307,14 +316,14 @@ impl World {
             );
         }
         for client in PEOPLE {
-            let answer = |rng: &mut Rng| (RequestId(rng.uuid(EPOCH_MS)), Wish::Answer);
+            let answer = |rng: &mut Rng| (RequestId(rng.uuid(EPOCH_MS)), ClientOp::Answer);
             let script = (0..ANSWERS).map(|_| answer(&mut self.rng)).collect();
             self.clients.push(Client::new(script, 3_000_000));
             self.after(500_000, Event::ClientTry { client, step: 0 });
         }
         let client = self.clients.len();
         let events = (0..self.rng.between(1, EVENTS)).map(|_| {
-            let wish = Wish::Event(workload::event(&mut self.rng, &ids));
+            let wish = ClientOp::Event(workload::event(&mut self.rng, &ids));
             (RequestId(self.rng.uuid(EPOCH_MS)), wish)
         });
         let events = events.collect();
@@ -386,7 +395,7 @@ pub(super) fn setup_client(rng: &mut Rng, options: &Options) -> Client {
     }
     let script = commands
         .into_iter()
-        .map(|c| (RequestId(rng.uuid(EPOCH_MS)), Wish::Ask(c)))
+        .map(|c| (RequestId(rng.uuid(EPOCH_MS)), ClientOp::Ask(c)))
         .collect();
     Client::new(script, 2_000)
 }

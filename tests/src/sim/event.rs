@@ -64,11 +64,11 @@ pub(super) enum Event {
         node: u64,
     },
     /// A full disk has room again.
-    RoomAgain {
+    DiskSpaceFreed {
         node: u64,
     },
     /// After all other faults, the disk of the node that leads fails.
-    LeaderAils,
+    LeaderDiskFails,
     /// The deadline by which another node must lead.
     LeaderReplaced {
         ill: u64,

@@ -242,13 +242,13 @@ impl World {
             self.tally.note(Happened::LeaderFull);
         }
         self.nodes.get_mut(&node).expect("a node").disk_is_full = true;
-        self.after(for_us, Event::RoomAgain { node });
+        self.after(for_us, Event::DiskSpaceFreed { node });
     }
 
     /// The disk of the node that leads hangs or fills up, in a world where nothing else is wrong.
-    pub(super) fn leader_ails(&mut self) -> Check {
+    pub(super) fn fail_leader_disk(&mut self) -> Check {
         let Some(&ill) = self.serving().first() else {
-            self.after(500_000, Event::LeaderAils);
+            self.after(500_000, Event::LeaderDiskFails);
             return Ok(());
         };
         let for_us = REPLACED_US_MAX + self.rng.between(1_000, 5_000_000);

@@ -119,7 +119,7 @@ impl World {
     }
 
     /// Breaks the streams of a crashed node. Its agents are notified soon, or must detect it themselves.
-    pub(super) fn links_die(&mut self, node: u64) {
+    pub(super) fn break_node_links(&mut self, node: u64) {
         for number in 0..self.agents.len() {
             let connection = self.agents[number]
                 .link

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use engine::command::{Foretold, StartRun};
+use engine::command::{PlanMetadata, StartRun};
 use engine::id::{AgentId, RunId};
 use engine::state::claims::Claims;
 use playbook::manifest::Manifest;
@@ -202,7 +202,7 @@ pub fn start_run(rng: &mut Rng, manifests: &[Manifest], agents: &[AgentId], now_
     StartRun {
         run: RunId(rng.uuid(now_ms)),
         manifest_hash: manifest.sha256().parse().expect("a SHA-256 in hex"),
-        foretold: Some(Foretold::of(&manifest, None)),
+        foretold: Some(PlanMetadata::of(&manifest, None)),
         manifest,
         inputs,
         targets: BTreeMap::from([("all".to_owned(), hosts)]),

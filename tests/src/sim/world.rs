@@ -241,11 +241,11 @@ impl World {
                 self.nodes.get_mut(&node).expect("a node").sync_us = super::node::SYNC_US;
                 Ok(())
             }
-            Event::RoomAgain { node } => {
+            Event::DiskSpaceFreed { node } => {
                 self.nodes.get_mut(&node).expect("a node").disk_is_full = false;
                 Ok(())
             }
-            Event::LeaderAils => self.leader_ails(),
+            Event::LeaderDiskFails => self.fail_leader_disk(),
             Event::LeaderReplaced { ill } => {
                 self.leader_was_replaced = true;
                 self.invariants.service.judge(ill, self.serving())
@@ -277,7 +277,7 @@ impl World {
                 connection,
                 message,
             } => {
-                self.agent_hears(agent, life, connection, *message);
+                self.deliver_to_agent(agent, life, connection, *message);
                 Ok(())
             }
             Event::AgentWrote { agent, life, write } => {
@@ -296,7 +296,7 @@ impl World {
                 life,
                 up,
             } => self.node_from_agent(agent, connection, node, life, up),
-            Event::ClientAgain { client, step } => self.client_asks(client, step),
+            Event::ClientAgain { client, step } => self.send_client_request(client, step),
             Event::ClientTry { client, step } => self.client_try(client, step),
             Event::Fault => self.fault(),
             Event::FaultsEnd => self.heal(),
@@ -342,7 +342,7 @@ impl World {
             agent.planned_crash = None;
             agent.skew_ms = 0;
         }
-        self.after(QUIET_US, Event::LeaderAils);
+        self.after(QUIET_US, Event::LeaderDiskFails);
         self.after(500_000, Event::Look);
         Ok(())
     }

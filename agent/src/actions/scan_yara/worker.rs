@@ -29,7 +29,7 @@ const STDERR_BYTES_MAX: u64 = 64 * 1024;
 
 /// The current child, so that a cancellation can kill it.
 #[derive(Clone, Default)]
-pub struct Victim(Arc<Mutex<Option<OwnedFd>>>);
+pub struct ChildKiller(Arc<Mutex<Option<OwnedFd>>>);
 
 /// The settings shared by all children of a scan.
 pub struct Order<'a> {
@@ -38,7 +38,7 @@ pub struct Order<'a> {
     /// The text of the rules.
     pub rules: &'a str,
     /// Tracks the current child, for cancellation.
-    pub victim: &'a Victim,
+    pub victim: &'a ChildKiller,
     /// Ends the scan.
     pub cancel: &'a CancellationToken,
 }
@@ -232,7 +232,7 @@ impl Drop for Worker {
     }
 }
 
-impl Victim {
+impl ChildKiller {
     /// The child has not been reaped, so its PID cannot have been reused.
     fn set(&self, child: &Child) {
         let pid = i32::try_from(child.id()).ok().and_then(Pid::from_raw);

@@ -81,7 +81,7 @@ impl Driver {
     }
 
     /// Has the journal's thread look for room on the disk, now and then.
-    pub(super) fn look_for_room(&mut self) {
+    pub(super) fn check_free_space(&mut self) {
         let Some(writer) = &self.writer else { return };
         if self
             .room_looked

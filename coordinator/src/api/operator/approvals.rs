@@ -7,7 +7,7 @@ use std::sync::Arc;
 use engine::command::{GiveAnswer, Said};
 use engine::effect::Effect;
 use engine::id::{ApprovalId, RunId};
-use engine::plan::Ground;
+use engine::plan::ClusterView;
 use engine::{Command, State, Timestamp};
 use futures::StreamExt;
 use futures::stream::BoxStream;
@@ -49,7 +49,7 @@ impl Operators {
                 let wanted = state
                     .approvals_before(before)
                     .filter(|approval| asked.all || !approval.status.is_end())
-                    .filter(|approval| run.is_none_or(|run| state.is_of_run(approval.run, run)))
+                    .filter(|approval| run.is_none_or(|run| state.is_run_or_descendant(approval.run, run)))
                     .filter(|approval| state.view_of(&operator).has_approval(approval));
                 let listed = wanted.map(|approval| convert::approval(state, approval, Detail::Listed, now));
                 fill(listed, page(asked.limit), |_| 512)
@@ -142,7 +142,7 @@ impl Operators {
             return Ok(bound);
         }
         let fleet = |state: &State| {
-            Ground::of(state, Some(&named), &BTreeSet::new()).within(state.scope_of(operator))
+            ClusterView::of(state, Some(&named), &BTreeSet::new()).within(state.scope_of(operator))
         };
         let fleet = self.control.query(fleet).await?;
         apart(move || {

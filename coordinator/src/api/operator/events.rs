@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use engine::events::{Event, Listener, Listeners, Matched, Source, Weighed, read};
+use engine::events::{Event, Listener, Listeners, Matched, MatchedEvents, Source, read};
 use engine::id::RequestId;
 use engine::limits::EVENTS_MAX;
 use engine::{Actor, Command, Envelope, Refusal, Reply};
@@ -15,9 +15,9 @@ use super::{Operators, request};
 use crate::api::error::ApiError;
 
 /// The maximum number of evaluations of one request. Events are evaluated again if the listeners change meanwhile.
-const WEIGHED_MAX: usize = 20;
+const EVALUATION_TRIES_MAX: usize = 20;
 /// The time limit for one evaluation of a request's events. Client timeouts are longer.
-const WEIGHING_MAX: Duration = Duration::from_secs(5);
+const EVALUATION_TIMEOUT: Duration = Duration::from_secs(5);
 /// The slowest listeners that an error names.
 const NAMED_MAX: usize = 5;
 
@@ -71,7 +71,7 @@ impl Operators {
         let mut counts = v1::SendEventsReply::default();
         let events: Arc<[Event]> = events.into();
         let permit = CpuPermit::acquire(&self.weighing).await?;
-        for _ in 0..WEIGHED_MAX {
+        for _ in 0..EVALUATION_TRIES_MAX {
             let (listeners, before) = self
                 .control
                 .query(|state| (Listeners::to(state, &events), state.answer_to(&id).cloned()))
@@ -89,7 +89,7 @@ impl Operators {
                     .control
                     .local(|state| asked.weighed(state, self.control.raft().now())),
                 // The request is already committed. After an error, the sender could duplicate it under new ids.
-                Err(TooLong(_)) if before.is_some() => Weighed {
+                Err(TooLong(_)) if before.is_some() => MatchedEvents {
                     command: None,
                     matched: vec![Matched::default(); events.len()],
                 },
@@ -156,7 +156,7 @@ impl<'a> Stopwatch<'a> {
         if let Some((last, since)) = self.now.replace((next, now)) {
             *self.by.entry(last).or_default() += now - since;
         }
-        match now - self.begun < WEIGHING_MAX {
+        match now - self.begun < EVALUATION_TIMEOUT {
             true => Ok(()),
             false => Err(TooLong(self.longest())),
         }

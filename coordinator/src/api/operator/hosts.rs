@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use engine::State;
 use engine::id::AgentId;
 use engine::limits::CRITICAL_LABEL;
-use engine::plan::Ground;
+use engine::plan::ClusterView;
 
 use super::Operators;
 use super::plans::apart;
@@ -30,7 +30,7 @@ impl Operators {
             }
         }
         let named = BTreeSet::from([name.to_owned()]);
-        let fleet = |state: &State| Ground::of(state, Some(&named), &BTreeSet::new());
+        let fleet = |state: &State| ClusterView::of(state, Some(&named), &BTreeSet::new());
         let fleet = self.control.query(fleet).await?;
         let name = name.to_owned();
         apart(move || {

@@ -52,9 +52,9 @@ const PAGE_DEFAULT: usize = 100;
 const PAGE_MAX: usize = 1_000;
 
 /// The maximum number of plans that one node builds concurrently.
-const PLANS_DRAWN_MAX: usize = 2;
+const CONCURRENT_PLANS_MAX: usize = 2;
 /// The maximum number of event requests that one node evaluates concurrently.
-const EVENTS_WEIGHED_MAX: usize = 2;
+const CONCURRENT_EVALUATIONS_MAX: usize = 2;
 
 /// The operators' service.
 pub struct Operators {
@@ -105,9 +105,9 @@ impl Operators {
             connections,
             authorizer,
             about,
-            drawing: Arc::new(Semaphore::new(PLANS_DRAWN_MAX)),
+            drawing: Arc::new(Semaphore::new(CONCURRENT_PLANS_MAX)),
             publishing: Arc::new(Semaphore::new(1)),
-            weighing: Arc::new(Semaphore::new(EVENTS_WEIGHED_MAX)),
+            weighing: Arc::new(Semaphore::new(CONCURRENT_EVALUATIONS_MAX)),
             rules: rules::Checked::default(),
             replaying: Arc::new(Semaphore::new(1)),
         }

@@ -63,7 +63,7 @@ impl Operators {
         }
         let mut handing = self
             .evidence
-            .begin_handing_in(SUBMISSION_BYTES_MAX)
+            .begin_submission(SUBMISSION_BYTES_MAX)
             .await
             .map_err(ApiError::from)?;
         if let Err(error) = receive(&mut handing, first.data, &mut chunks).await {

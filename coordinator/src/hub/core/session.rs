@@ -324,7 +324,7 @@ impl Session {
         self.heard(node);
         match message.body {
             Some(Said::Heartbeat(heartbeat)) => {
-                self.outputs.push_back(Output::Send(wire::sign_of_life()));
+                self.outputs.push_back(Output::Send(wire::heartbeat_reply()));
                 if !heartbeat.facts_json.is_empty() {
                     hello::check_facts(&heartbeat.facts_json)?;
                     self.outputs.push_back(Output::Facts(heartbeat.facts_json));

@@ -49,7 +49,7 @@ impl Replica {
     }
 
     /// Records the clock report in a message of the current or a newer term.
-    pub(super) fn hear_time(&mut self, message: &PeerMessage) {
+    pub(super) fn record_clock_report(&mut self, message: &PeerMessage) {
         let is_from_leader = message.raft.msg_type == MessageType::MsgHeartbeat;
         if message.tells_time() {
             self.time
@@ -58,7 +58,7 @@ impl Replica {
     }
 
     /// Adds clock reports just before sending, because the messages may have waited for the disk.
-    pub(super) fn tell_time(&self, messages: &mut [PeerMessage]) {
+    pub(super) fn attach_clock_reports(&self, messages: &mut [PeerMessage]) {
         for message in messages.iter_mut().filter(|message| message.tells_time()) {
             message.time = Some(self.time.tell(self.is_leader()));
         }

@@ -25,7 +25,7 @@ impl RunPlanner<'_> {
             return None;
         }
         let counts = &self.since_retry(step, counts);
-        if let Some(why) = self.says_against(step, counts, self.must_fail(step, counts)) {
+        if let Some(why) = self.failure_by_rule_or_canary(step, counts, self.must_fail(step, counts)) {
             return Some(why);
         }
         // People must review unknown outcomes before more tasks start.
@@ -59,7 +59,12 @@ impl RunPlanner<'_> {
     }
 
     /// Why the failed tasks fail the step: its failure rule holds, or its canary failed.
-    fn says_against(&self, step: u16, counts: &TaskCounts, rule: Result<bool, String>) -> Option<String> {
+    fn failure_by_rule_or_canary(
+        &self,
+        step: u16,
+        counts: &TaskCounts,
+        rule: Result<bool, String>,
+    ) -> Option<String> {
         match rule {
             Err(why) => return Some(why),
             Ok(true) => return Some(self.failure(step, counts)),
@@ -86,7 +91,7 @@ impl RunPlanner<'_> {
             return (StepStatus::Failed, state.reason.clone());
         }
         let rule = |counts: &TaskCounts| self.has_failed(step, counts, self.total(step, counts));
-        if let Some(why) = self.says_against(step, counts, rule(counts)) {
+        if let Some(why) = self.failure_by_rule_or_canary(step, counts, rule(counts)) {
             return (StepStatus::Failed, why);
         }
         if state.stopped {

@@ -136,7 +136,7 @@ impl State {
                 .is_some_and(|run| run.status == RunStatus::Cancelling)
         };
         stop.paused
-            .retain(|&other| is_cancelled(other) || !self.is_of_run(other, id));
+            .retain(|&other| is_cancelled(other) || !self.is_run_or_descendant(other, id));
         self.access.stop = Some(stop);
         was_paused
     }

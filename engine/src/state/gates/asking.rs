@@ -15,7 +15,7 @@ use crate::state::outbox::RunContext;
 use crate::state::runs::Run;
 use crate::state::tasks::TaskStatus;
 use crate::state::timers::Timer;
-use crate::two_people::{why_two, why_two_of_rollback, why_two_of_run};
+use crate::two_people::{two_person_reason, two_person_reason_for_rollback, two_person_reason_for_run};
 
 impl Run {
     /// Requests approval of a step's gated tasks. A step's own gate waits until the group is complete, then replaces
@@ -147,10 +147,10 @@ impl Run {
         let shared = self.steps[usize::from(step)].shared.as_ref()?;
         let impact = shared.impact;
         if self.begins_run(step) {
-            return why_two_of_run(impact);
+            return two_person_reason_for_run(impact);
         }
         if self.undoes_runs(step) {
-            return why_two_of_rollback(impact);
+            return two_person_reason_for_rollback(impact);
         }
         if ctx.access.policy().is_some() {
             // The policy asks its own two people.
@@ -164,7 +164,7 @@ impl Run {
             .min(shared.total as usize)
             .saturating_mul(alike)
             .min(hosts.len().max(ctx.agents.len()));
-        why_two(impact, count, ctx.agents.len(), || {
+        two_person_reason(impact, count, ctx.agents.len(), || {
             hosts
                 .iter()
                 .filter_map(|id| ctx.agents.get(id))

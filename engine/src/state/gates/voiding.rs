@@ -38,7 +38,7 @@ impl State {
             .collect();
         for key in open {
             self.with_run(key.run, ctx, |run, ctx| {
-                if run.was_let_pass_by_labels(key.step, key.item) {
+                if run.passed_gate_by_labels(key.step, key.item) {
                     run.hold_back(key.step, &[key.item], ctx);
                     run.ask_approval(key.step, ctx);
                     run.touch(ctx);
@@ -143,7 +143,7 @@ impl State {
 
 impl Run {
     /// The task has passed its step's gate by a condition that reads labels, and has not begun.
-    fn was_let_pass_by_labels(&self, step: u16, item: u32) -> bool {
+    fn passed_gate_by_labels(&self, step: u16, item: u32) -> bool {
         let gate = self.declared(step).gate.as_ref();
         let reads_labels = gate
             .and_then(|gate| gate.when.as_ref())

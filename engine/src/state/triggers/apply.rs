@@ -203,12 +203,12 @@ impl State {
                 self.record(ctx, "trigger.hold_ends", lost.id.to_string(), &detail);
             }
         }
-        self.listen_again(ctx);
+        self.note_listeners_changed(ctx);
         Ok(())
     }
 
     /// Records that the set of listeners has changed.
-    pub(in crate::state) fn listen_again(&mut self, ctx: &mut ApplyContext<'_>) {
+    pub(in crate::state) fn note_listeners_changed(&mut self, ctx: &mut ApplyContext<'_>) {
         self.triggers.listeners = self.applied_index;
         ctx.out.triggers = true;
     }
@@ -240,7 +240,7 @@ impl State {
         });
         // Scheduled times that pass while a trigger is disabled do not count as missed.
         (trigger.scheduled, trigger.next_at) = (false, None);
-        self.listen_again(ctx);
+        self.note_listeners_changed(ctx);
         let verb = if enabled {
             "trigger.enable"
         } else {

@@ -62,7 +62,7 @@ impl Compiler {
             let ends = reader.ends(manifest, uses, number, &known).into_iter();
             let mut ends = ends.filter(|(end, _)| end.breaks(&used.parsed, item));
             let found = ends.find(|(end, _)| {
-                !reader.rules_out(end, uses, number, item) && !reader.goes_over_nothing(end, used)
+                !reader.rules_out(end, uses, number, item) && !reader.has_no_tasks_after(end, used)
             });
             let Some((end, absence)) = found else { continue };
             let mut paths = used.parsed.paths.iter();
@@ -198,7 +198,7 @@ impl Reader<'_> {
                     mute.push((end, absence));
                 }
                 if task.is_some_and(|task| task != "succeeded")
-                    && (status != "succeeded" || forgives_all(step))
+                    && (status != "succeeded" || tolerates_all_failures(step))
                 {
                     ends.push((
                         end(true),
@@ -256,7 +256,7 @@ fn reads_filtered_list(source: &str) -> bool {
 }
 
 /// Whether the step can succeed although all tasks failed. `fail_when` is tested with one to three tasks.
-fn forgives_all(step: &Step) -> bool {
+fn tolerates_all_failures(step: &Step) -> bool {
     let Some(rule) = &step.strategy.fail_when else {
         return false;
     };

@@ -65,9 +65,9 @@ impl World {
             self.step(id, Input::Read { id: read })?;
         }
         self.node_work(id)?;
-        self.leader_hears_of_members(id);
-        self.look_after_submissions(id)?;
-        self.look_after_sessions(id)?;
+        self.report_silent_members(id);
+        self.retry_submissions(id)?;
+        self.maintain_sessions(id)?;
         self.node_work(id)
     }
 

@@ -345,7 +345,7 @@ impl World {
     }
 
     /// The hub's periodic maintenance.
-    pub(super) fn look_after_sessions(&mut self, id: u64) -> Check {
+    pub(super) fn maintain_sessions(&mut self, id: u64) -> Check {
         let now = self.node_now(id);
         let node = self.nodes.get_mut(&id).expect("a node");
         let Some(replica) = &node.replica else {

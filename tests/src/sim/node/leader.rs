@@ -100,7 +100,7 @@ impl World {
     }
 
     /// Reports the silent members to the leader.
-    pub(super) fn leader_hears_of_members(&mut self, id: u64) {
+    pub(super) fn report_silent_members(&mut self, id: u64) {
         let now_us = self.now_us;
         let node = self.nodes.get_mut(&id).expect("a node");
         let (Some(leading), Some(replica)) = (&mut node.leading, &node.replica) else {

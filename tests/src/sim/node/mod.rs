@@ -344,7 +344,7 @@ impl World {
         node.presence = PresenceQueue::default();
         node.is_flushing = false;
         node.leading = None;
-        self.links_die(id);
+        self.break_node_links(id);
         Ok(())
     }
 }

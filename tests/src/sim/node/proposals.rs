@@ -153,7 +153,7 @@ impl World {
     }
 
     /// Retries the submissions that are due, and abandons those forwarded to a lost leader.
-    pub(super) fn look_after_submissions(&mut self, id: u64) -> Check {
+    pub(super) fn retry_submissions(&mut self, id: u64) -> Check {
         let node = &self.nodes[&id];
         let Some(role) = node.replica.as_ref().map(Replica::role) else {
             return Ok(());
