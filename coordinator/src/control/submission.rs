@@ -57,11 +57,21 @@ impl Submission {
     ) -> Option<Result<(u64, Reply), SubmitError>> {
         match tried {
             Some(Ok(done)) => return Some(Ok(done)),
-            Some(Err(Tried::Final(error))) => return Some(Err(error)),
-            Some(Err(Tried::Again(error))) => self.last = error,
+            Some(Err(Tried::Final(error))) => {
+                self.record(error);
+                return Some(Err(self.last.clone()));
+            }
+            Some(Err(Tried::Again(error))) => self.record(error),
             None => {}
         }
         (now_ms >= self.deadline_ms).then(|| Err(self.last.clone()))
+    }
+
+    /// Once a try may have been committed, no later failure can claim that nothing was done.
+    fn record(&mut self, error: SubmitError) {
+        if self.last != SubmitError::OutcomeUnknown {
+            self.last = error;
+        }
     }
 }
 
@@ -113,5 +123,26 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::ResumeRun { .. }
         | Command::RetryRun { .. }
         | Command::SettleTask { .. } => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_outcome_outlasts_later_failures() {
+        let envelope = Envelope {
+            request: None,
+            actor: engine::Actor::Operator("alice".into()),
+            command: Command::Tick,
+        };
+        let mut submission = Submission::new(envelope, || unreachable!("a tick needs no id"), 0);
+        let failed = |error| Some(Err(Tried::Again(error)));
+        assert_eq!(submission.tried(1, failed(SubmitError::OutcomeUnknown)), None);
+        assert_eq!(
+            submission.tried(DEADLINE_MS, failed(SubmitError::NoLeader)),
+            Some(Err(SubmitError::OutcomeUnknown))
+        );
     }
 }
