@@ -38,7 +38,7 @@ impl Lapsed {
                     problem = format!(
                         "{endpoint} did not answer within {} s",
                         LISTENER_TIMEOUT.as_secs()
-                    )
+                    );
                 }
             }
         }

@@ -81,7 +81,7 @@ pub enum ApiError {
     TooMany,
     /// Evaluating the conditions for these events takes longer than one request may.
     #[error(
-        "what listens takes too long over {events} events, and none of them was taken; longest took {longest}"
+        "conditions take too long over {events} events, and none of them was taken; longest took {longest}"
     )]
     TooCostly {
         /// The number of events.
@@ -184,7 +184,7 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
         ApiError::Playbook(_) => (
             Code::InvalidArgument,
             "playbook",
-            "mend what is listed; `cordon playbook validate FILE` checks without starting anything",
+            "fix the listed problems; `cordon playbook validate FILE` checks without starting anything",
         ),
         ApiError::Form(_) => (
             Code::InvalidArgument,

@@ -315,11 +315,11 @@ impl Explainer<'_> {
         match child.status {
             _ if child.trimmed || self.run.trimmed => String::new(),
             RunStatus::Failed if !child.undoes_something() => format!(
-                "; `cordon run retry {}` goes on there, and `cordon run retry {}` then takes what it gives",
+                "; `cordon run retry {}` goes on there, and `cordon run retry {}` then takes its outputs",
                 child.id, self.run.id
             ),
             RunStatus::Succeeded => format!(
-                "; it has succeeded since, and `cordon run retry {}` takes what it gives",
+                "; it has succeeded since, and `cordon run retry {}` takes its outputs",
                 self.run.id
             ),
             _ => String::new(),

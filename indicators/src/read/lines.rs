@@ -116,10 +116,10 @@ impl Reader {
             .collect();
         match words.as_slice() {
             [name] if self.lists_filenames && !line.ends_with(':') && is_bare_name(name) => {
-                out.take(&place, name, Hint::File)
+                out.take(&place, name, Hint::File);
             }
             [address, name, ..] if is_own_name(name) && is_own_address(address) => {
-                out.leave_out(&place, line, "a standard entry of a hosts file")
+                out.leave_out(&place, line, "a standard entry of a hosts file");
             }
             [address, names @ ..]
                 if SINKHOLES.contains(address) && names.first().is_some_and(|name| name.contains('.')) =>
@@ -175,12 +175,12 @@ impl Reader {
             let is_in_sentence = !previous.is_empty() && previous.chars().all(char::is_lowercase);
             match word {
                 _ if previous.eq_ignore_ascii_case("version") => {
-                    out.leave_out(&place, written, "a version number")
+                    out.leave_out(&place, written, "a version number");
                 }
                 _ if is_fingerprint && !written.contains('.') => out.leave_out(&place, written, UNSUPPORTED),
                 Err(WINDOWS_PATH) if has_hash => out.note(NAME_BESIDE_HASH),
                 Err(reason) if is_deliberate(reason) => {
-                    out.skip(&place, written, Scrutiny::Unmistakable, reason)
+                    out.skip(&place, written, Scrutiny::Unmistakable, reason);
                 }
                 Err(reason) => read_within(place, written, reason, words.len() == 1, out),
                 Ok(word) if has_hash && word.may_name_file() && !is_in_sentence => out.note(NAME_BESIDE_HASH),
@@ -343,9 +343,9 @@ fn is_own_name(name: &str) -> bool {
 fn without_comment(line: &str) -> &str {
     let is_comment = |rest: &str| match rest.strip_prefix("; ") {
         // A semicolon also separates indicators.
-        Some(rest) => !words(rest)
+        Some(rest) => words(rest)
             .next()
-            .is_some_and(|word| classify(word, Hint::Any).is_ok()),
+            .is_none_or(|word| classify(word, Hint::Any).is_err()),
         None => rest.starts_with('#') || rest.starts_with("//"),
     };
     let start = line

@@ -164,7 +164,7 @@ pub(super) fn read_pattern(place: &str, pattern: &str, out: &mut Collector<'_>) 
                     _ if operator.starts_with(['N', '!']) => out.leave_out(&place, &text, "negated"),
                     Some(_) => out.mark_unread(&place, &text, "only =, IN and ISSUBSET can be searched for"),
                     None if is_other_hash && path.starts_with("file:") && !has_hash => {
-                        out.mark_unread(&place, &text, UNSUPPORTED)
+                        out.mark_unread(&place, &text, UNSUPPORTED);
                     }
                     None if is_other_hash
                         || is_beside_hash

@@ -67,7 +67,7 @@ fn append(fields: &mut Map<String, Value>, name: &str, value: Value) {
         Value::Array(items) => items.push(value),
         // MISP's JSON has arrays here, also of one item.
         field @ Value::Null if value.get("to_ids").or(value.get("meta-category")).is_some() => {
-            *field = json!([value])
+            *field = json!([value]);
         }
         field @ Value::Null => *field = value,
         field => *field = Value::Array(vec![field.take(), value]),

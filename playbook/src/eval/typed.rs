@@ -64,7 +64,7 @@ pub(super) fn names_of(node: &IdedExpr, variables: &Variables) -> Vec<String> {
                 };
                 match super::program::path_of(item) {
                     Some((_, path)) if path[0] == each.iter_var => {
-                        fields.extend(path.into_iter().skip(1).rev())
+                        fields.extend(path.into_iter().skip(1).rev());
                     }
                     _ => return Vec::new(),
                 }

@@ -23,7 +23,7 @@ pub(super) fn search(search: &Search, results: &mut Results) -> Result<bool, Act
         match compare(search, &process, &mut programs, results) {
             Ok(()) => results.searched.processes += 1,
             Err(code) if is_running(&process) => {
-                results.skip(format!("/proc/{}", process.pid).as_bytes(), code)
+                results.skip(format!("/proc/{}", process.pid).as_bytes(), code);
             }
             Err(_) => {}
         }
