@@ -237,7 +237,7 @@ fn parameters_that_are_known_to_fail_are_warned_of() {
         plan.warnings.iter().find(fails).cloned()
     };
     assert_eq!(warned("10.0.0.5:22"), None);
-    let warning = warned("10.0.0.5:22/TCP").expect("a warning");
+    let warning = warned("10.0.0.5:ssh").expect("a warning");
     assert!(warning.contains("`allow[1]`"), "{warning}");
 }
 

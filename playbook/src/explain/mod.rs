@@ -128,6 +128,7 @@ mod tests {
             include_str!("../compile/check.rs"),
             include_str!("../compile/fields.rs"),
             include_str!("../compile/flow/mod.rs"),
+            include_str!("../compile/flow/lengths.rs"),
             include_str!("../compile/guards.rs"),
             include_str!("../compile/kinds.rs"),
             include_str!("../compile/looping.rs"),
