@@ -271,10 +271,31 @@ fn office_files_are_read() {
         ),
         (
             "xl/worksheets/2.xml",
-            "<row><c><is><t>192.0.2.1</t></is></c></row>",
+            r#"<row><c><is><t>192.0.2.1</t></is></c></row><row><c><f>"192.0.2.2"</f><v/></c></row>"#,
         ),
     ]);
-    assert_eq!(read(&workbook), expand("$A 192.0.2.1 !sheet Files, line 7"));
+    assert_eq!(
+        read(&workbook),
+        expand("$A 192.0.2.1 192.0.2.2 !sheet Files, line 7")
+    );
     let text = "<w:p><w:t>$H</w:t><w:t>$H</w:t></w:p><w:p><w:t>a.example</w:t></w:p>";
     assert_eq!(read(&zip(&[("word/document.xml", text)])), expand("$A a.example"));
+}
+
+#[test]
+fn names_of_processes_and_files_are_taken_or_unread() {
+    let stix = |pattern: &str| json!([{"type": "indicator", "pattern": pattern}]).to_string();
+    check(&[
+        ("type,value\nip,192.0.2.1\nprocess,miner", "192.0.2.1 miner"),
+        ("Process: miner", "miner"),
+        ("192.0.2.1\nminer", "192.0.2.1 !line 2"),
+        (
+            "It talks to 192.0.2.1 and drops x.elf there.",
+            "192.0.2.1 !line 1",
+        ),
+        (
+            &stix("[process:name = 'miner' OR process:command_line = 'x -y']"),
+            "miner ![0]",
+        ),
+    ]);
 }

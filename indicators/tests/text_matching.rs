@@ -104,4 +104,14 @@ fn urls_match_as_servers_and_proxies_log_them() {
         "https://share.example/",
     );
     check("http://[2001:db8::7]/a", "[http://[2001:DB8:0::7]:80/a]", "");
+    check(
+        "http://evil.example/dl/",
+        "http://evil.example/dl/x.sh",
+        "http://evil.example/dlx",
+    );
+    check(
+        "http://evil.example/p",
+        "http://evil.example/p/",
+        "http://evil.example/p/x",
+    );
 }

@@ -141,11 +141,11 @@ impl Reader {
                 self.heading(line);
             }
             return match words {
-                [name] if *name == line && is_bare_name(name) => {
-                    out.leave_out(
+                [name] if *name == line && is_bare_name(name) && name.contains(char::is_alphabetic) => {
+                    out.mark_unread(
                         &place,
                         line,
-                        "not an indicator; for a file name write `filename: NAME`",
+                        "if it names a file or a process, write `filename: NAME`",
                     );
                 }
                 _ => out.leave_out(&place, line, UNRECOGNISED),

@@ -84,6 +84,8 @@ pub(super) fn role(name: &str) -> Role {
     let has = |known: &[&str]| has_any(&words, known);
     if words == ["to", "ids"] {
         Role::ToIds
+    } else if words == ["process"] || words == ["process", "name"] {
+        Role::Value(Hint::File)
     } else if words == ["observable", "key"] {
         Role::Type
     } else if words == ["host", "groups"]
@@ -118,7 +120,7 @@ pub(super) fn hint(name: &str) -> Option<Hint> {
     match role(name) {
         // A `file` is given by its hash as often as by its name.
         Role::Value(Hint::File)
-            if !["name", "path"]
+            if !["name", "path", "process"]
                 .iter()
                 .any(|word| name.to_lowercase().contains(word)) =>
         {

@@ -115,6 +115,7 @@ fn read_object(place: &str, object: &Value, out: &mut Collector<'_>) {
                 read_object(&format!("{place}.objects.{key}"), inner, out);
             }
         }
+        "process" if !text("name").is_empty() => out.take(&place, text("name"), Hint::File),
         kind if NETWORK_TYPES.contains(&kind) => out.take(&place, text("value"), Hint::Network),
         kind if OTHER_OBSERVABLES.contains(&kind) => out.leave_out(&place, text("id"), UNSUPPORTED),
         kind if object["pattern"].is_string() || object["hashes"].is_object() => {
@@ -173,6 +174,7 @@ pub(super) fn read_pattern(place: &str, pattern: &str, out: &mut Collector<'_>) 
                     {
                         out.leave_out(&place, &text, UNSUPPORTED);
                     }
+                    None if path.starts_with("process:") => out.mark_unread(&place, &text, UNSUPPORTED),
                     None => out.skip(&place, &text, Scrutiny::Unmistakable, UNSUPPORTED),
                 }
             }
@@ -193,7 +195,7 @@ fn hint(path: &str) -> Option<Hint> {
     }
     let has_addresses = NETWORK_TYPES.contains(&kind) || matches!(kind, "network-traffic" | "email-message");
     match (kind, property) {
-        ("file", "name") | ("process", "image_ref.name") => Some(Hint::File),
+        ("file", "name") | ("process", "name" | "image_ref.name") => Some(Hint::File),
         ("email-message", _) if property.ends_with("body_raw_ref.name") => Some(Hint::File),
         _ => (has_addresses && property.rsplit('.').next() == Some("value")).then_some(Hint::Network),
     }

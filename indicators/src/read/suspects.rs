@@ -42,7 +42,7 @@ pub(crate) enum Scrutiny {
     Remark,
     /// Also a link on its own.
     Field,
-    /// Email addresses and paths.
+    /// Email addresses, file names and paths.
     Prose,
 }
 
@@ -146,7 +146,7 @@ fn least_scrutiny(word: &str, candidate: &Candidate) -> Option<Scrutiny> {
         _ if candidate.is_unmistakable() => Some(Scrutiny::Unmistakable),
         Kind::Domain if candidate.may_name_file() => Some(Scrutiny::Prose),
         Kind::Domain | Kind::Url if is_plausible_site(word, candidate) => Some(Scrutiny::Remark),
-        Kind::Email => Some(Scrutiny::Prose),
+        Kind::Email | Kind::Filename => Some(Scrutiny::Prose),
         Kind::Path if candidate.value.matches('/').count() > 1 => Some(Scrutiny::Prose),
         _ => None,
     }

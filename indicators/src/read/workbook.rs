@@ -74,10 +74,11 @@ struct Cell {
     text: String,
 }
 
-/// The values of the elements of this name, without formulas and phonetic guides.
+/// The values of the elements of this name, without phonetic guides. A formula that was never computed counts as text.
 fn cells<'a>(xml: &'a str, element: &'a str) -> impl Iterator<Item = Cell> {
     let (mut row, mut column, mut text) = (0, 0, String::new());
     let (mut is_shared, mut is_value, mut is_phonetic) = (false, false, false);
+    let (mut is_formula, mut formula) = (false, String::new());
     tokens(xml).filter_map(move |token| {
         match token {
             Token::Open("row", attributes) => {
@@ -91,6 +92,10 @@ fn cells<'a>(xml: &'a str, element: &'a str) -> impl Iterator<Item = Cell> {
                 is_shared = attribute(attributes, "t").is_some_and(|kind| kind == "s");
             }
             Token::Close(name) if name == element && column > 0 => {
+                let formula = take(&mut formula);
+                if text.is_empty() {
+                    text = formula;
+                }
                 return Some(Cell {
                     row,
                     column,
@@ -100,9 +105,12 @@ fn cells<'a>(xml: &'a str, element: &'a str) -> impl Iterator<Item = Cell> {
             }
             Token::Open("t" | "v", _) => is_value = true,
             Token::Close("t" | "v") => is_value = false,
+            Token::Open("f", _) => is_formula = true,
+            Token::Close("f") => is_formula = false,
             Token::Open("rPh", _) => is_phonetic = true,
             Token::Close("rPh") => is_phonetic = false,
             Token::Text(piece) if is_value && !is_phonetic => text.push_str(&piece),
+            Token::Text(piece) if is_formula => formula.push_str(&piece),
             _ => {}
         }
         None

@@ -58,7 +58,11 @@ fn find_on_site(set: &Set, schemes: &[&str], authority: &str, path: &str, found:
                 continue;
             }
             let ends = path.match_indices(ENDS).map(|(at, _)| at);
-            for end in ends.chain([0, path.trim_end_matches(['.', '!']).len(), path.len()]) {
+            let folders = path.match_indices('/').map(|(at, _)| at + 1);
+            for end in
+                ends.chain(folders)
+                    .chain([0, path.trim_end_matches(['.', '!', '/']).len(), path.len()])
+            {
                 let url = values::url_with_path(&format!("{}{}", site.text, &path[..end]));
                 found.extend(set.find(Kind::Url, url.as_bytes()));
                 // A fragment is never sent. On a site's root it is all that identifies the page, so it must be there.

@@ -63,7 +63,10 @@ fn compare(
         .into_iter()
         .flatten()
     };
-    let own_names: Vec<_> = by_name(&exe).collect();
+    let mut own_names: Vec<_> = by_name(&exe).collect();
+    // A process can take another name than that of its program.
+    own_names.extend(set.find(Kind::Filename, process.name.as_bytes()));
+    own_names.dedup();
     own_names
         .iter()
         .for_each(|indicator| add("process", indicator.clone()));
