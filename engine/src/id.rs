@@ -1,7 +1,9 @@
 //! Names of things. All are parsed newtypes: a value of the type is a valid name.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
@@ -30,9 +32,15 @@ pub struct RunId(pub uuid::Uuid);
 pub struct RequestId(pub uuid::Uuid);
 
 /// An agent's id, `[a-z0-9-]{1,63}`. Never reused.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
-pub struct AgentId(String);
+///
+/// Ids key most maps of the state, so they are cheap to clone and to compare. They sort as their texts do.
+#[derive(Clone, PartialEq, Eq, Hash, Deserialize)]
+#[serde(try_from = "String")]
+pub struct AgentId {
+    /// The first bytes of the text, padded with zeros.
+    head: [u8; 16],
+    text: Arc<str>,
+}
 
 /// A coordinator's raft id. Never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -217,7 +225,29 @@ uuid_id!(RequestId, "request id");
 impl AgentId {
     /// The id as text.
     pub fn as_str(&self) -> &str {
-        &self.0
+        &self.text
+    }
+}
+
+impl Ord for AgentId {
+    #[inline]
+    fn cmp(&self, other: &AgentId) -> Ordering {
+        match u128::from_be_bytes(self.head).cmp(&u128::from_be_bytes(other.head)) {
+            Ordering::Equal if self.text.len() >= self.head.len() => self.text.cmp(&other.text),
+            order => order,
+        }
+    }
+}
+
+impl PartialOrd for AgentId {
+    fn partial_cmp(&self, other: &AgentId) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Serialize for AgentId {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&self.text)
     }
 }
 
@@ -230,7 +260,11 @@ impl FromStr for AgentId {
                 .bytes()
                 .all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
         if valid {
-            Ok(AgentId(text.to_owned()))
+            let head = std::array::from_fn(|at| text.as_bytes().get(at).copied().unwrap_or(0));
+            Ok(AgentId {
+                head,
+                text: text.into(),
+            })
         } else {
             Err(InvalidId {
                 what: "agent id",
@@ -270,19 +304,19 @@ impl TryFrom<String> for AgentId {
 
 impl From<AgentId> for String {
     fn from(id: AgentId) -> String {
-        id.0
+        id.as_str().to_owned()
     }
 }
 
 impl fmt::Display for AgentId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        f.write_str(&self.text)
     }
 }
 
 impl fmt::Debug for AgentId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        f.write_str(&self.text)
     }
 }
 
@@ -351,6 +385,18 @@ impl<'de> Deserialize<'de> for Digest {
             deserializer.deserialize_str(Visitor)
         } else {
             deserializer.deserialize_bytes(Visitor)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::AgentId;
+
+    proptest::proptest! {
+        #[test]
+        fn agent_ids_sort_as_their_texts(a in "a{14,17}[0z-]{0,2}", b in "a{14,17}[0z-]{0,2}") {
+            proptest::prop_assert_eq!(a.parse::<AgentId>()?.cmp(&b.parse()?), a.cmp(&b));
         }
     }
 }

@@ -126,6 +126,12 @@ fn kinds_of_value(object: &str, fields: &Map<String, Value>) -> &'static [Kind] 
 }
 
 fn rewrite(kinds: &[Kind], text: &mut String) -> bool {
+    // Most fields have no type, and most addresses are plain IPv4.
+    if kinds.is_empty()
+        || (kinds == [Kind::Ip] && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.')))
+    {
+        return false;
+    }
     match kinds
         .iter()
         .find_map(|&kind| Some((kind, values::parse(kind, text).ok()?)))

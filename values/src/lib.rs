@@ -174,6 +174,14 @@ impl ValueError {
 /// # Errors
 /// The text is not of this type, or has two possible meanings.
 pub fn parse(kind: Kind, text: &str) -> Result<Parsed, ValueError> {
+    // A plan may name thousands of hosts by their ids, which are canonical.
+    let is_id_byte = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-');
+    if kind == Kind::Host && (1..64).contains(&text.len()) && text.bytes().all(is_id_byte) {
+        return Ok(Parsed {
+            text: text.to_owned(),
+            was_defanged: false,
+        });
+    }
     let bare = trim(text);
     let refanged = match kind {
         Kind::Ip | Kind::Cidr | Kind::Email | Kind::Domain | Kind::Host => refang(bare),

@@ -56,14 +56,15 @@ pub fn send_item(mut socket: &UnixStream, item: &impl Serialize, files: &[&File]
     if !ancillary.push(SendAncillaryMessage::ScmRights(&files)) {
         return Err(Error::new(ErrorKind::InvalidInput, "too many files for one item"));
     }
-    // The files travel with the length: a message this short is never sent in parts.
-    sendmsg(
+    // The files travel with the first bytes. A long item may need further writes.
+    let message = [&length[..], &json].concat();
+    let sent = sendmsg(
         socket,
-        &[IoSlice::new(&length)],
+        &[IoSlice::new(&message)],
         &mut ancillary,
         SendFlags::NOSIGNAL,
     )?;
-    socket.write_all(&json)
+    socket.write_all(&message[sent..])
 }
 
 /// Receives the next item with its files. None: there are no more.
