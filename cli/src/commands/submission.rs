@@ -23,6 +23,7 @@ use crate::{
 
 /// The size limit for the event's extra fields.
 const JSON_BYTES_MAX: u64 = 64 << 10;
+const UNKNOWN_MEDIA: &str = "application/octet-stream";
 /// The timeout of one try, including replication to another node.
 const LONGEST: Duration = Duration::from_secs(300);
 
@@ -62,7 +63,17 @@ pub async fn hand_in(
             return submit_mbox(out, client, &header, mails, args.no_wait).await;
         }
     }
+    let is_unrecognised = args.media.is_none() && header.media == UNKNOWN_MEDIA;
+    let cause = match bytes.is_empty() {
+        true => "it is empty",
+        false => "its first line is neither a header nor the `From ` line of an mbox",
+    };
     let report = hand_in_one(client, header, bytes, args.no_wait).await?;
+    if is_unrecognised && report.exit_code != exit_codes::OK {
+        tell(format!(
+            "note: the file was not sent as a mail, because {cause}; `--media` sets its type"
+        ));
+    }
     out.one(&report.text, &report.json)?;
     Ok(report.exit_code)
 }
@@ -151,7 +162,7 @@ fn media_of(file: &Path, bytes: &[u8]) -> &'static str {
     match mail::recognize(bytes) {
         Some(media) => media,
         None if is_named("eml") || is_named("msg") => mail::RFC822,
-        None => "application/octet-stream",
+        None => UNKNOWN_MEDIA,
     }
 }
 
