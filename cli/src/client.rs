@@ -53,7 +53,7 @@ impl Client {
                 exit_codes::DENIED,
                 format!("the certificate in {} has expired", context.identity.display()),
             )
-            .with_hint("an operator's lasts 12 hours; `cordon auth request` begins its renewal"));
+            .with_hint("an operator's certificate lasts 12 hours; renew it with `cordon auth request`"));
         }
         let roots = Roots::load(&context.roots).map_err(|error| CliError::invalid(error.to_string()))?;
         let tls = ClientTls::new(Some(identity), &roots, &context.trust_domain)

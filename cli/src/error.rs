@@ -96,7 +96,7 @@ impl CliError {
                 "cannot {verb} {}: it is longer than {TEXT_BYTES_MAX} bytes",
                 path.display()
             );
-            return Err(CliError::invalid(what).with_hint("name the file that is meant"));
+            return Err(CliError::invalid(what).with_hint("check that this is the right file"));
         }
         CliError::decode(verb, path, &bytes)
     }
@@ -165,7 +165,7 @@ impl From<Status> for CliError {
             Some(value.to_str().ok()?.to_owned())
         };
         let what = match status.message() {
-            "" => format!("the coordinator answered {:?} and no more", status.code()),
+            "" => format!("the coordinator answered {:?} without details", status.code()),
             message => message.to_owned(),
         };
         CliError {
@@ -227,7 +227,8 @@ impl From<PersonError> for CliError {
             ),
             PersonError::Blocks { .. } => (
                 exit_codes::INVALID,
-                "`operator sign` takes the whole output of `auth request`, and `auth install` that of `operator sign`",
+                "pass the whole output of `auth request` to `operator sign`, and the whole output of \
+                 `operator sign` to `auth install`",
             ),
             _ => return CliError::invalid(error.to_string()),
         };

@@ -101,9 +101,7 @@ impl Output {
                 exit_codes::OUTPUT,
                 format!("cannot write the answer to standard output: {error}"),
             )
-            .with_hint(
-                "make room where standard output goes, or send it elsewhere; what was asked for was done",
-            )),
+            .with_hint("free some space or redirect the output; the command itself was carried out")),
             _ => Ok(()),
         }
     }

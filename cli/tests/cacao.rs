@@ -140,7 +140,7 @@ fn signatures_of_every_form_hold_for_their_document_only() {
                 *changed.pointer_mut(pointer).unwrap() = value;
                 let (code, _, said) = import(folder, &changed.to_string(), &[]);
                 assert_eq!(code, 7, "{said}");
-                assert!(said.contains("does not hold"), "{said}");
+                assert!(said.contains("is not valid: "), "{said}");
             }
             // What a signature says of itself is signed by the forms of the standard.
             let mut renamed = document.clone();
@@ -148,7 +148,7 @@ fn signatures_of_every_form_hold_for_their_document_only() {
             let (code, _, said) = import(folder, &renamed.to_string(), &[]);
             assert_eq!(code, if form == "bare" { 0 } else { 7 }, "{said}");
             assert_eq!(
-                said.contains("not what it says of itself"),
+                said.contains("not over the signature's own fields"),
                 form == "bare",
                 "{said}"
             );

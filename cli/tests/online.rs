@@ -681,7 +681,7 @@ async fn evidence_is_resumed_elsewhere_and_verified() {
     let lie = "0".repeat(64);
     let output = cluster.cordon(&format!("evidence get {lie} --to lie")).await;
     assert_eq!(output.status.code(), Some(1));
-    assert!(err(&output).contains("nothing was kept"));
+    assert!(err(&output).contains("nothing was saved"));
     assert!(!cluster.path("lie").exists() && !cluster.path("lie.part").exists());
 }
 
@@ -755,7 +755,7 @@ async fn a_run_colours_the_picture_of_what_it_ran_and_of_nothing_else() {
     let output = cluster.cordon("playbook graph p.yaml --run r1").await;
     assert_eq!(output.status.code(), Some(6));
     assert!(
-        err(&output).contains("compiles to something else"),
+        err(&output).contains("compiles to a different manifest"),
         "{}",
         err(&output)
     );

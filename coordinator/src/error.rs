@@ -19,7 +19,7 @@ use crate::protocol::{APPROVAL_KEY, CODE_KEY, HINT_KEY};
 #[derive(Debug, thiserror::Error)]
 pub enum ApiError {
     /// The table does not allow it, or the certificate is not one that may call.
-    #[error("this certificate may not call that")]
+    #[error("this certificate may not make this call")]
     NotAllowed,
     /// Roles, scope or denylist forbid the call.
     #[error(transparent)]
@@ -52,7 +52,7 @@ pub enum ApiError {
     #[error("the playbook cannot be run as asked:\n{0}")]
     Playbook(String),
     /// The answer does not match the form. Holds the full text of all problems.
-    #[error("the answer is not what is asked for:\n{0}")]
+    #[error("the answer does not match the form:\n{0}")]
     Form(String),
     /// The target set of an action above `collect` depends on facts that hosts report about themselves.
     #[error(transparent)]
@@ -61,7 +61,7 @@ pub enum ApiError {
     #[error(transparent)]
     Host(#[from] NoHost),
     /// The name matches only the host's self-reported name or address.
-    #[error("only {host} itself says that it is {name:?} (its host name or address)")]
+    #[error("{name:?} matches only the host name or address that {host} reports about itself")]
     NamesItself {
         /// Its agent.
         host: AgentId,
@@ -81,7 +81,7 @@ pub enum ApiError {
     TooMany,
     /// Evaluating the conditions for these events takes longer than one request may.
     #[error(
-        "conditions take too long over {events} events, and none of them was taken; longest took {longest}"
+        "evaluating the conditions for {events} events takes too long, so no event was accepted; slowest: {longest}"
     )]
     TooCostly {
         /// The number of events.
@@ -199,7 +199,7 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
         ApiError::NamesItself { .. } => (
             Code::InvalidArgument,
             "facts_decide",
-            "name it by its id: what hosts report of themselves changes nothing",
+            "use the agent's id: self-reported names cannot select hosts for changes",
         ),
         ApiError::Host(NoHost::Unknown { .. }) => (
             Code::NotFound,
@@ -224,8 +224,8 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
         ApiError::TooCostly { .. } => (
             Code::ResourceExhausted,
             "too_costly",
-            "send fewer at once; if it is one, give those triggers a `when` that goes through less of it, or hold them back \
-             with `cordon trigger disable`",
+            "send fewer events at once; if a single event is too slow, simplify the `when` of those \
+             triggers, or disable them with `cordon trigger disable`",
         ),
         ApiError::RequestTooLarge { .. } => (
             Code::OutOfRange,
@@ -320,7 +320,7 @@ fn describe_refusal(refusal: &Refusal) -> (Code, &'static str, &'static str) {
         Refusal::Exists { what, .. } if what == "agent" => (
             Code::AlreadyExists,
             "exists",
-            "choose another name, or, for that same machine installed anew, give `--replace`",
+            "choose another name, or use `--replace` if the same machine was reinstalled",
         ),
         Refusal::Exists { .. } => (Code::AlreadyExists, "exists", "choose another name"),
         Refusal::Token(_) => (
@@ -331,12 +331,12 @@ fn describe_refusal(refusal: &Refusal) -> (Code, &'static str, &'static str) {
         Refusal::RequestReused => (
             Code::AlreadyExists,
             "request_reused",
-            "draw a new request id for a new request",
+            "use a new request id for each new request",
         ),
         Refusal::State(_) => (
             Code::FailedPrecondition,
             "state",
-            "look at what it is doing now, then decide again",
+            "check the current state, then decide again",
         ),
         Refusal::Limit { .. } => (
             Code::ResourceExhausted,
@@ -347,12 +347,12 @@ fn describe_refusal(refusal: &Refusal) -> (Code, &'static str, &'static str) {
         Refusal::Full(_) => (
             Code::ResourceExhausted,
             "full",
-            "send it again in a moment; nothing of it was taken",
+            "send the request again in a moment; none of it was accepted",
         ),
         Refusal::OtherPlan { .. } => (
             Code::FailedPrecondition,
             "plan_changed",
-            "look at what would run now with `cordon playbook plan`, have that approved, and give its hash",
+            "review the current plan with `cordon playbook plan`, have it approved, and pass its hash",
         ),
         Refusal::Denied(denial) => describe_denial(denial),
         Refusal::Unknown { what, .. } => (
@@ -409,7 +409,7 @@ fn describe_answer(refusal: &AnswerRefusal) -> (Code, &'static str, &'static str
         AnswerRefusal::Late { .. } => (
             Code::FailedPrecondition,
             "approval_late",
-            "`cordon approval show` says how it ended; what still waits is in `cordon approval list`",
+            "`cordon approval show` says how it ended; `cordon approval list` shows pending requests",
         ),
         AnswerRefusal::Repeated { .. } => (
             Code::AlreadyExists,
@@ -429,12 +429,12 @@ fn describe_answer(refusal: &AnswerRefusal) -> (Code, &'static str, &'static str
         AnswerRefusal::Changed { .. } => (
             Code::FailedPrecondition,
             "approval_changed",
-            "look at it again with `cordon approval show`, and answer what it asks now",
+            "the request has changed: review it with `cordon approval show`, then answer again",
         ),
         AnswerRefusal::Kind { .. } => (
             Code::InvalidArgument,
             "approval_kind",
-            "`cordon approval answer` fills in a question, `approve` lets tasks go; `deny` says no to either",
+            "use `cordon approval answer` for a question and `approve` for tasks; `deny` rejects either",
         ),
         AnswerRefusal::Unreasoned => (Code::InvalidArgument, "approval_reason", "give it with --reason"),
     }
@@ -450,7 +450,7 @@ fn describe_evidence(error: &EvidenceError) -> (Code, &'static str, &'static str
         EvidenceError::NotCollecting(_) => (
             Code::PermissionDenied,
             "not_collecting",
-            "only actions with the impact collect upload",
+            "only actions with the impact `collect` may upload evidence",
         ),
         EvidenceError::Quarantined(_) => (
             Code::FailedPrecondition,
@@ -460,17 +460,13 @@ fn describe_evidence(error: &EvidenceError) -> (Code, &'static str, &'static str
         EvidenceError::NotNamed(_) => (
             Code::PermissionDenied,
             "not_named",
-            "hand the file in, and give `sha256:` and its hash as the parameter",
+            "submit the file, and pass `sha256:` and its hash as the parameter",
         ),
-        EvidenceError::UploadId(_) => (
-            Code::InvalidArgument,
-            "upload_id",
-            "draw an id within the grammar",
-        ),
+        EvidenceError::UploadId(_) => (Code::InvalidArgument, "upload_id", "use a well-formed upload id"),
         EvidenceError::Offset { .. } => (
             Code::FailedPrecondition,
             "offset",
-            "ask EvidenceOffset and go on there",
+            "call EvidenceOffset and resume from that offset",
         ),
         EvidenceError::TooLarge { .. } => (
             Code::ResourceExhausted,
@@ -487,7 +483,8 @@ fn describe_evidence(error: &EvidenceError) -> (Code, &'static str, &'static str
         EvidenceError::NoSecondCopy(_) => (
             Code::Unavailable,
             "no_second_copy",
-            "it is tried again, and goes on at its end once another node takes a copy: start the nodes that do not answer, make room on those that are full",
+            "the upload is retried and completes once another node stores a copy: start the nodes that \
+             do not answer, and free space on full nodes",
         ),
         EvidenceError::NotFound(_) => (
             Code::NotFound,

@@ -45,13 +45,13 @@ fn a_step_cannot_follow_a_success_and_a_failure_of_the_same_step() {
 ";
     assert_eq!(
         told(steps),
-        ["`both` never begins: by what it needs, `a` would have to succeed and to fail"]
+        ["`both` never begins: its needs require `a` both to succeed and to fail"]
     );
     // Of several hosts one can fail and another not.
     let hosts = steps.replace("decide: [{else: {x: 1}}]", "do: host.info, targets: all");
     assert_eq!(
         told(&hosts),
-        ["`both` never begins: by what it needs, `a` would have to succeed and to fail"]
+        ["`both` never begins: its needs require `a` both to succeed and to fail"]
     );
     let hosts = hosts.replace(
         "both: {do: host.info, targets: all",

@@ -96,7 +96,7 @@ pub(super) async fn run(context: Context) -> Result<Value, ActionError> {
         for group in &groups {
             group
                 .install(&mut installer)
-                .map_err(|error| ActionError::io("only some files may be restored", &error).uncertain())?;
+                .map_err(|error| ActionError::io("the restore may be incomplete", &error).uncertain())?;
         }
         if installer.files == 0 {
             let message = "the snapshot has no file in these paths: check them, or give an earlier `point`";
@@ -231,7 +231,7 @@ impl Group {
                 || !folders.all(|folder| metadata(folder).is_ok_and(|found| found.is_dir()))
             {
                 let message = format!(
-                    "the snapshot does not have {}, or not as the folder that it is now",
+                    "{} is missing from the snapshot, or is a folder on the host but not in the snapshot",
                     path.display()
                 );
                 return Err(ActionError::new("not_found", message));

@@ -133,7 +133,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     if output.files.is_empty() && left_out > 0 {
         // The files exist, so `missing: allow` does not apply.
         unseen.add(format!(
-            "{left_out} file(s) were there and not one was kept: `skipped` says why"
+            "{left_out} file(s) were found, but none was collected: `skipped` says why"
         ));
         return Missing::Fail.end(&unseen, output);
     }

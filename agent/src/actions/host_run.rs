@@ -74,7 +74,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     let mut child = tokio::select! {
         started = starting => started?,
         () = context.cancel.cancelled() => {
-            let message = "the program had not begun when it was to end, and may begin still";
+            let message = "the task was stopped while the program was starting; the program may still start";
             return Err(ActionError::new("cancelled", message).uncertain());
         }
     };
@@ -99,7 +99,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
             let _ = kill_process_group(group, Signal::KILL);
         }
         let _ = child.wait().await;
-        let message = "the program was ended before it was through, and may have done its work";
+        let message = "the program was killed before it finished, and may have taken effect";
         return Err(ActionError::new("cancelled", message).uncertain());
     };
     let status = ended.map_err(|error| ActionError::io("waiting for the program", &error).uncertain())?;
@@ -142,10 +142,9 @@ fn start(parameters: &Parameters) -> Result<Child, ActionError> {
         .kill_on_drop(true)
         .spawn()
         .map_err(|error| match error.kind() {
-            std::io::ErrorKind::NotFound => ActionError::new(
-                "not_found",
-                format!("there is no program {program}, or what it is written for"),
-            ),
+            std::io::ErrorKind::NotFound => {
+                ActionError::new("not_found", format!("{program} or its interpreter was not found"))
+            }
             std::io::ErrorKind::PermissionDenied => {
                 ActionError::new("denied", format!("{program} cannot be run: {error}"))
             }

@@ -43,9 +43,9 @@ impl MissingTargets {
             "not_found" => "is not there",
             "denied" => "may not be read by the agent",
             "outside_policy" => "is outside of this host's policy",
-            "symlink" => "is, or lies behind, a symbolic link: name what it leads to",
-            "not_a_folder" => "is no folder",
-            "not_regular" => "is no regular file",
+            "symlink" => "is a symbolic link or is behind one: use the link's target",
+            "not_a_folder" => "is not a folder",
+            "not_regular" => "is not a regular file",
             "not_responding" => "is on a share that does not answer",
             other => other,
         };
@@ -79,8 +79,8 @@ impl Missing {
             more => format!(", and {more} more"),
         };
         let message = format!(
-            "not all that was named could be looked at: {}{others}. The output has what was found elsewhere. Correct \
-             what is named, or write `missing: allow` where it may be absent",
+            "some targets could not be examined: {}{others}. The output has the results for the others. \
+             Correct the targets, or set `missing: allow` if they may be absent",
             named.join("; ")
         );
         Err(ActionError::new("incomplete", message).with_output(result))

@@ -186,7 +186,7 @@ pub trait EvidenceSink: Send + Sync {
         _size_bytes_max: u64,
         _cancel: CancellationToken,
     ) -> BoxFuture<'_, Result<Vec<u8>, ActionError>> {
-        let message = format!("there is no cluster here that has the evidence {sha256}");
+        let message = format!("cannot fetch the evidence {sha256} without a cluster");
         Box::pin(async { Err(ActionError::new("unsupported", message)) })
     }
 }
@@ -239,7 +239,7 @@ impl ActionError {
 
     /// The task was cancelled, or its time is over, before anything was changed.
     pub fn cancelled() -> Self {
-        Self::new("cancelled", "the task was cancelled, or its time was over")
+        Self::new("cancelled", "the task was cancelled or timed out")
     }
 
     /// Wraps an unexpected IO error.

@@ -48,7 +48,7 @@ impl Patterns {
                 .literal_separator(true)
                 .backslash_escape(true)
                 .build()
-                .map_err(|error| wrong(format!("{text:?} is no glob: {}", error.kind())))?;
+                .map_err(|error| wrong(format!("{text:?} is not a valid glob: {}", error.kind())))?;
             if text.contains('/') {
                 paths.add(glob)
             } else {
@@ -96,7 +96,7 @@ fn plain(text: &str) -> Result<String, String> {
     let parts: Vec<&str> = text.split('/').collect();
     if parts.contains(&"..") {
         return Err(format!(
-            "{text:?} fits no path, for none has a `..`: write where it leads to"
+            "{text:?} contains `..` and can never match: write the path without `..`"
         ));
     }
     let said: Vec<&str> = parts

@@ -286,8 +286,8 @@ fn examine(target: &Target, protected: &[i32], cancel: &CancellationToken) -> Ve
         }
         Err(error) => {
             let reason = format!(
-                "the kernel gives no pidfd ({error}), without which another process could be hit: it takes Linux 5.3, \
-                 and a service or container that allows the call"
+                "the kernel gives no pidfd ({error}), so the wrong process could be killed. This action \
+                 needs Linux 5.3, and a service or container that allows pidfd_open"
             );
             return Verdict::Refused("unsupported", reason);
         }
@@ -321,7 +321,7 @@ fn examine(target: &Target, protected: &[i32], cancel: &CancellationToken) -> Ve
             None => {
                 return Verdict::Refused(
                     "other_program",
-                    format!("what it runs cannot be seen; {wanted} was meant"),
+                    format!("its executable cannot be determined; expected {wanted}"),
                 );
             }
         }
@@ -334,8 +334,8 @@ fn examine(target: &Target, protected: &[i32], cancel: &CancellationToken) -> Ve
                 return Verdict::Refused("other_program", reason);
             }
             Err("not_responding") => {
-                let reason = "its program lies on a share that does not answer, so `exe_sha256` cannot be compared: \
-                     leave it out, `pid` and `start_ticks` name the process";
+                let reason = "its program is on a share that does not answer, so `exe_sha256` cannot be compared. \
+                 Leave it out: `pid` and `start_ticks` identify the process";
                 return Verdict::Refused("not_responding", reason.to_owned());
             }
             Err(refusal) => {

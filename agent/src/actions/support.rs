@@ -11,7 +11,7 @@ use super::confined_open::{Fence, open_folder_in};
 /// `process.kill`.
 pub fn can_kill() -> Result<(), String> {
     pidfd_open(getpid(), PidfdFlags::empty()).map_err(|error| {
-        format!("no pidfd ({error}): it takes Linux 5.3, and a service or container that allows pidfd_open")
+        format!("no pidfd ({error}): this needs Linux 5.3, and a service or container that allows pidfd_open")
     })?;
     // CAP_SYS_PTRACE is needed to verify the identity of another user's process.
     holds(CapabilitySet::KILL, "CAP_KILL").and_then(|()| holds(CapabilitySet::SYS_PTRACE, "CAP_SYS_PTRACE"))
@@ -46,9 +46,9 @@ fn holds(capability: CapabilitySet, name: &str) -> Result<(), String> {
     match capabilities(None) {
         Ok(held) if held.effective.contains(capability) => Ok(()),
         Ok(_) => Err(format!(
-            "the agent lacks {name}, as when it does not run as root: it reaches its own user's things only"
+            "the agent lacks {name}, so it can access only its own user's files and processes: run it as root"
         )),
-        Err(error) => Err(format!("the kernel does not tell the agent's rights: {error}")),
+        Err(error) => Err(format!("cannot read the agent's capabilities: {error}")),
     }
 }
 

@@ -165,7 +165,7 @@ impl Whole {
         line.push(b'\n');
         let bytes = self.bytes + line.len() as u64;
         if bytes > WHOLE_LIST_BYTES_MAX {
-            return Err(std::io::Error::other("it has more bytes than a list may have"));
+            return Err(std::io::Error::other("the list exceeds the size limit"));
         }
         self.lines.write_all(&line)?;
         self.bytes = bytes;
@@ -182,9 +182,12 @@ impl Whole {
         let (key, cancel) = (context.key.clone(), context.cancel.clone());
         let evidence = &context.environment.evidence;
         let kept = evidence.put(key, file, path, WHOLE_LIST_BYTES_MAX, cancel);
-        let receipt = tokio::time::timeout(KEPT_WITHIN, kept)
-            .await
-            .map_err(|_| ActionError::new("timeout", format!("it was not taken within {KEPT_WITHIN:?}")))??;
+        let receipt = tokio::time::timeout(KEPT_WITHIN, kept).await.map_err(|_| {
+            ActionError::new(
+                "timeout",
+                format!("the upload did not finish within {KEPT_WITHIN:?}"),
+            )
+        })??;
         Ok((receipt.sha256, receipt.size_bytes))
     }
 }

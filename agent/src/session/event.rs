@@ -113,7 +113,7 @@ pub struct Assignment {
     pub urgent: bool,
     /// How long it may run, from its start.
     pub timeout_ms: u64,
-    /// Not to be begun later than this after it was received; 0: no bound.
+    /// The attempt must start within this time after it is received. 0 means no limit.
     pub start_within_ms: u64,
     /// Whether the attempt undoes an earlier step of its run.
     pub is_undo: bool,

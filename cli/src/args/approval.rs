@@ -4,9 +4,9 @@ use clap::{Args, Subcommand};
 
 #[derive(Debug, Subcommand)]
 pub enum Approval {
-    /// List what waits, the newest first.
+    /// List pending approvals and questions, the newest first.
     List {
-        /// Also those that are over.
+        /// Include those that have ended.
         #[arg(long)]
         all: bool,
         #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
@@ -14,28 +14,28 @@ pub enum Approval {
         #[arg(long, default_value_t = 50)]
         limit: u32,
     },
-    /// Show what will happen to which hosts, who answered, and how many are missing.
+    /// Show a request: its effect on each host, who has answered, and how many answers are missing.
     Show { id: u64 },
-    /// Let it happen, for your part.
+    /// Approve a request. It may need other approvers too.
     Approve(AnswerArgs),
-    /// Say no: it does not happen, whatever others say.
+    /// Deny a request. One denial overrides all approvals.
     Deny(AnswerArgs),
     /// Fill in the form of a question.
     Answer {
         #[command(flatten)]
         say: AnswerArgs,
-        /// A field. JSON where its type asks for it; an element of a list may be given alone.
+        /// A form field. Use JSON if its type needs JSON. A single list item can be given without brackets.
         #[arg(long, value_name = "NAME=VALUE")]
         set: Vec<String>,
     },
-    /// Follow what waits, until it is stopped.
+    /// Follow pending requests until interrupted.
     Watch,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct AnswerArgs {
     pub id: u64,
-    /// Why. It is kept, with your name.
+    /// The reason. It is recorded with your name.
     #[arg(long)]
     pub reason: String,
     /// The binding that `show` printed. Any other one is refused [default: the current binding]

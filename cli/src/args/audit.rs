@@ -6,22 +6,22 @@ use super::time::moment_ms;
 
 #[derive(Debug, Subcommand)]
 pub enum Audit {
-    /// List records in order: the newest; as JSON, and with --after, from the oldest on.
+    /// List audit records in order. Shows the newest; with JSON output or --after, starts from the oldest.
     List {
-        /// Start behind this sequence number.
+        /// Start after this sequence number.
         #[arg(long, value_name = "SEQUENCE")]
         after: Option<u64>,
-        /// The newest, also as JSON.
+        /// Show the newest records, also with JSON output.
         #[arg(long, conflicts_with = "after")]
         newest: bool,
         #[arg(long, default_value_t = 200)]
         limit: u32,
         #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
         run: String,
-        /// Only what this person did, what was done for this person's runs, and changes to this person.
+        /// Only records of this person's actions and runs, and of changes to this person.
         #[arg(long, value_parser = NonEmptyStringValueParser::new())]
         person: Option<String>,
-        /// Only what concerns this host.
+        /// Only records about this host.
         #[arg(long, value_parser = NonEmptyStringValueParser::new())]
         host: Option<String>,
         /// Only this action (host.isolate), verb (run.start), or noun of either (run).

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 
 #[derive(Debug, Args)]
 pub(crate) struct Init {
-    /// An empty or absent folder.
+    /// A folder that is empty or does not exist yet.
     pub dir: PathBuf,
     #[arg(long, default_value = certs::init::TRUST_DOMAIN_DEFAULT, value_name = "DOMAIN")]
     pub trust_domain: String,
@@ -22,7 +22,7 @@ pub(crate) struct Init {
 pub enum Operator {
     /// Sign the request of `cordon auth request` for 12 hours, offline.
     Sign(Sign),
-    /// Refuse a person's certificates, and end that person's streams.
+    /// Revoke a person's certificates and close that person's streams.
     Revoke(Revoke),
     /// Issue a certificate for 12 hours, with a new key. Prefer `sign`, with which the key stays with its owner.
     Issue {
@@ -41,21 +41,21 @@ pub enum Coordinator {
         /// A member of the cluster, to renew.
         #[arg(required_unless_present_any = ["add", "replace"])]
         name: Option<String>,
-        /// Make the folder of another member instead, which joins with `cordon cluster add`.
+        /// Create the folder for an additional member, which joins with `cordon cluster add`.
         #[arg(long, value_name = "NAME=HOST", conflicts_with = "name")]
         add: Option<String>,
-        /// Make the folder of a new member in the place of this one, which is lost: with its name and
-        /// addresses, or with those of --add.
+        /// Create the folder for a member that replaces this lost one. It keeps the old name and
+        /// addresses, unless --add gives new ones.
         #[arg(long, value_name = "NAME", conflicts_with = "name")]
         replace: Option<String>,
     },
-    /// Refuse a coordinator's certificates, and end its connections.
+    /// Revoke a coordinator's certificates and close its connections.
     Revoke(Revoke),
 }
 
 #[derive(Debug, Subcommand)]
 pub enum Auth {
-    /// Make a key on this machine, and a request to have it signed. Your present certificate goes on working.
+    /// Create a key on this machine and a signing request. Your current certificate stays valid.
     Request {
         /// A file for the request [default: standard output]
         #[arg(long, value_name = "FILE")]
@@ -65,7 +65,7 @@ pub enum Auth {
     Install {
         /// The signer's answer; `-` is standard input.
         file: PathBuf,
-        /// The key, if another program made it and the request.
+        /// The private key, if another program created the key and the request.
         #[arg(long, value_name = "FILE")]
         key_file: Option<PathBuf>,
     },
@@ -79,7 +79,7 @@ pub enum Auth {
 pub struct Sign {
     /// The folder of `cordon init`.
     pub dir: PathBuf,
-    /// Who the person is. A name in the request is ignored.
+    /// The person's name. A name in the request is ignored.
     pub name: String,
     /// The request; `-` is standard input.
     pub request: PathBuf,
@@ -93,18 +93,18 @@ pub struct Sign {
 
 #[derive(Debug, Args)]
 pub struct Revoke {
-    /// Whose certificates. Without --key, --serial or --issued-before, this name is refused for good.
+    /// The owner of the certificates. Without --key, --serial or --issued-before, the name is revoked permanently.
     pub name: String,
-    /// Why. It is kept, with your name.
+    /// The reason. It is recorded with your name.
     #[arg(long)]
     pub reason: String,
-    /// Only those for the key with this fingerprint.
+    /// Only certificates for the key with this fingerprint.
     #[arg(long, group = "only", value_name = "SHA256", value_parser = fingerprint)]
     pub key: Option<String>,
-    /// Only the one with this serial number.
+    /// Only the certificate with this serial number.
     #[arg(long, group = "only", value_name = "HEX", value_parser = serial)]
     pub serial: Option<String>,
-    /// Only those issued before this time: `now`, RFC 3339, a date, or how long ago, such as `2h`.
+    /// Only certificates issued before this time: `now`, RFC 3339, a date, or how long ago, such as `2h`.
     #[arg(long, group = "only", value_name = "TIME", value_parser = super::time::moment_ms)]
     pub issued_before: Option<u64>,
     /// Accept a name, key or serial number that the cluster has not seen yet.

@@ -5,11 +5,11 @@ use playbook::manifest::Type;
 
 #[derive(Debug, Subcommand)]
 pub enum Cluster {
-    /// Show the members, and who does not answer.
+    /// Show the members and whether each one responds.
     Status,
-    /// Add a member that waits with `join = true`.
+    /// Add a member that was started with `join = true`.
     Add {
-        /// Its name.
+        /// The member's name.
         name: String,
         #[arg(long)]
         raft_id: u64,
@@ -22,34 +22,34 @@ pub enum Cluster {
         #[arg(long, value_name = "HOST:PORT")]
         enroll: String,
     },
-    /// Remove a member for good.
+    /// Remove a member permanently.
     Remove {
         raft_id: u64,
-        /// Do not ask before.
+        /// Do not ask for confirmation.
         #[arg(long)]
         confirm: bool,
-        /// Go on even where no other member holds a piece of evidence that this one held.
+        /// Remove the member even if it holds the only copy of some evidence.
         #[arg(long)]
         lose_evidence: bool,
     },
-    /// Hand leadership to a member.
+    /// Transfer leadership to a member.
     Transfer { raft_id: u64 },
 }
 
 #[derive(Debug, Subcommand)]
 pub enum Constant {
-    /// Set one. Runs that go on keep what they were planned with.
+    /// Set a constant. Active runs keep the value that they were planned with.
     Set {
         name: String,
-        /// JSON, or text as it is typed
+        /// The value: JSON or plain text
         value: String,
         /// Check the value against an input type, such as `ip` or `list<sha256>`, and store its canonical spelling
         #[arg(long = "type", value_name = "TYPE", value_parser = input_type)]
         kind: Option<Type>,
     },
-    /// Remove one.
+    /// Remove a constant.
     Unset { name: String },
-    /// List them.
+    /// List the constants.
     List,
 }
 

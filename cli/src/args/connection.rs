@@ -7,9 +7,9 @@ use clap::Subcommand;
 pub enum Connection {
     /// List a coordinator's connections, and the actions that each provides.
     List,
-    /// Let every coordinator try a connection, and say what is wrong. It changes nothing.
+    /// Test a connection from every coordinator and report problems. Changes nothing.
     Test {
-        /// As in `[connections.NAME]`.
+        /// The connection's name, as in `[connections.NAME]`.
         name: String,
     },
 }

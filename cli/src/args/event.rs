@@ -6,26 +6,26 @@ use clap::{Args, Subcommand};
 
 #[derive(Debug, Subcommand)]
 pub enum Event {
-    /// Send OCSF events: one JSON object, a list, or a stream of objects. The exit code is 7 when some were refused, and 6 when a run was.
+    /// Send OCSF events: one JSON object, a list, or a stream of objects. The exit code is 7 if an event was refused, and 6 if a run was refused.
     Send(SendEvents),
     /// Find stored events, the newest first. The exit code is 10 when some could not be checked.
     Search(SearchEvents),
-    /// Say how events are read, which triggers match and what would run. Nothing is stored or started.
+    /// Show how events are parsed, which triggers match and what would run. Nothing is stored or started.
     Test(TestEvents),
 }
 
 #[derive(Debug, Args)]
 pub struct TestEvents {
-    /// Where they are; `-` is standard input.
+    /// The file with the events; `-` is standard input.
     #[arg(default_value = "-")]
     pub file: PathBuf,
-    /// The OCSF class, by name or number, of events that name none.
+    /// The OCSF class, by name or number, for events that have no class.
     #[arg(long, conflicts_with = "webhook")]
     pub class: Option<String>,
-    /// They are requests for this webhook, and need not be OCSF.
+    /// Treat the input as requests for this webhook. It need not be OCSF.
     #[arg(long, value_name = "NAME")]
     pub webhook: Option<String>,
-    /// They are alerts or log lines for this mapping: a name or a file.
+    /// Treat the input as alerts or log lines for this mapping (a name or a file).
     #[arg(long, conflicts_with_all = ["class", "webhook"])]
     pub mapping: Option<String>,
 }
@@ -37,10 +37,10 @@ pub struct SearchEvents {
     /// A condition over `event` and `config`, such as 'event.user.name == "root"'.
     #[arg(long = "where", value_name = "CONDITION")]
     pub condition: Option<String>,
-    /// How far back.
+    /// How far back to search.
     #[arg(long, alias = "since", default_value = "24h", value_name = "DURATION", value_parser = values::parse_duration)]
     pub within: u64,
-    /// The highest number of results.
+    /// The maximum number of results.
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub limit: u32,
     /// Search this connection instead of the cluster's own events. Repeat it for several.
@@ -53,58 +53,58 @@ const FOR_EVENTS: [&str; 4] = ["class", "mapping", "webhook", "file"];
 
 #[derive(Debug, Default, Args)]
 pub struct SendEvents {
-    /// Where they are; `-` is standard input.
+    /// The file with the events; `-` is standard input.
     #[arg(default_value = "-")]
     pub file: PathBuf,
-    /// The OCSF class, by name or number, of events that name none.
+    /// The OCSF class, by name or number, for events that have no class.
     #[arg(long, conflicts_with = "webhook")]
     pub class: Option<String>,
-    /// They are requests for this webhook, and need not be OCSF.
+    /// Treat the input as requests for this webhook. It need not be OCSF.
     #[arg(long, value_name = "NAME")]
     pub webhook: Option<String>,
-    /// They are alerts or log lines for this mapping: a name or a file.
+    /// Treat the input as alerts or log lines for this mapping (a name or a file).
     #[arg(long, conflicts_with_all = ["class", "webhook"])]
     pub mapping: Option<String>,
-    /// Hand in one file under this name, as evidence, instead of events.
+    /// Submit one file as evidence under this submission name, instead of events.
     #[arg(long, value_name = "NAME", requires = "handed_in", conflicts_with_all = FOR_EVENTS)]
     pub submission: Option<String>,
     /// The file, of at most 100 MiB.
     #[arg(long = "file", value_name = "FILE", requires = "submission", conflicts_with_all = FOR_EVENTS)]
     pub handed_in: Option<PathBuf>,
-    /// Its media type. Without it, a mail is recognised by its content, and an mbox is split into its mails.
+    /// The file's media type. By default, a mail is recognised by its content, and an mbox is split into mails.
     #[arg(long, value_name = "TYPE", requires = "submission", conflicts_with_all = FOR_EVENTS)]
     pub media: Option<String>,
     /// A JSON object with further fields of the event, such as `reporter`; `-` is standard input.
     #[arg(long, value_name = "FILE", requires = "submission", conflicts_with_all = FOR_EVENTS)]
     pub json: Option<PathBuf>,
-    /// End without waiting for the runs to start, or to be refused.
+    /// Do not wait for the runs to start or be refused.
     #[arg(long)]
     pub no_wait: bool,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum Trigger {
-    /// List those of the newest version of each published playbook.
+    /// List the triggers of the newest version of each published playbook.
     List {
-        /// Only those of this playbook.
+        /// Only the triggers of this playbook.
         playbook: Option<String>,
     },
-    /// Show one, with what came of it.
+    /// Show a trigger with its state and counters.
     Show {
-        /// As `trigger list` names it: PLAYBOOK/NUMBER.
+        /// The trigger's id from `trigger list`: PLAYBOOK/NUMBER.
         id: String,
     },
-    /// Hold one back: nothing that it waits for starts a run, nor what it had set off and is no run yet.
+    /// Disable a trigger. New events and pending firings start no runs.
     Disable {
-        /// As `trigger list` names it: PLAYBOOK/NUMBER.
+        /// The trigger's id from `trigger list`: PLAYBOOK/NUMBER.
         id: String,
-        /// Why, for the audit and for who finds it held back.
+        /// The reason. It appears in the audit record and in `trigger show`.
         #[arg(long)]
         reason: String,
     },
-    /// Let one that is held back fire again.
+    /// Enable a disabled trigger.
     Enable {
-        /// As `trigger list` names it: PLAYBOOK/NUMBER.
+        /// The trigger's id from `trigger list`: PLAYBOOK/NUMBER.
         id: String,
     },
 }

@@ -8,21 +8,21 @@ use values::Kind;
 
 #[derive(Debug, Subcommand)]
 pub enum Evidence {
-    /// List what was collected.
+    /// List collected evidence.
     List {
         #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
         run: String,
         #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
         agent: String,
     },
-    /// Fetch one, verified by its hash.
+    /// Download a piece of evidence and verify its hash.
     Get {
         #[arg(value_parser = sha256)]
         sha256: String,
         /// A new file to write to, or `-` for standard output.
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
-        /// Write a ZIP archive with the password `infected`. Evidence in quarantine comes only so.
+        /// Write a ZIP archive with the password `infected`. Required for evidence in quarantine.
         #[arg(long)]
         zip: bool,
     },

@@ -7,7 +7,7 @@ use values::parse_duration;
 
 #[derive(Debug, Subcommand)]
 pub enum Hook {
-    /// Make an address for one sender. Its secret is shown once.
+    /// Create an HTTPS endpoint for one sender. Its secret is shown only once.
     Create(Box<CreateHook>),
     /// List the hooks, each with its last event and its last problem.
     List,
@@ -20,7 +20,7 @@ pub enum Hook {
         #[command(flatten)]
         credential: HookCredential,
     },
-    /// Say how a hook would read a body and what would run. Nothing is stored or started.
+    /// Show how a hook would parse a body and what would run. Nothing is stored or started.
     Test {
         name: String,
         /// The body; `-` is standard input.
@@ -36,15 +36,15 @@ pub enum Hook {
 
 #[derive(Debug, Args)]
 pub struct CreateHook {
-    /// As in /hooks/NAME.
+    /// The hook's name, as in /hooks/NAME.
     pub name: String,
     /// The mapping that turns the sender's alerts into events. Without it, the body is OCSF.
     #[arg(long, value_name = "NAME", conflicts_with_all = ["class", "webhook"])]
     pub mapping: Option<String>,
-    /// The OCSF class, by name or number, of objects that name none.
+    /// The OCSF class, by name or number, for objects that have no class.
     #[arg(long, conflicts_with = "webhook")]
     pub class: Option<String>,
-    /// The objects are for the `webhook` triggers of this name, and need not be OCSF.
+    /// Send the objects to the `webhook` triggers with this name. They need not be OCSF.
     #[arg(long, value_name = "NAME")]
     pub webhook: Option<String>,
     #[command(flatten)]
@@ -58,13 +58,13 @@ pub struct CreateHook {
     /// The header with the time of signing.
     #[arg(long, value_name = "HEADER", requires = "hmac")]
     pub timestamp_header: Option<String>,
-    /// How far that time may be from the cluster's [default: 5m]
+    /// The maximum difference between the time of signing and the cluster's time [default: 5m]
     #[arg(long, value_name = "DURATION", requires = "timestamp_header", value_parser = parse_duration)]
     pub window: Option<u64>,
     /// The signed text [default: `{body}`, or `{timestamp}.{body}` with a timestamp header]
     #[arg(long, value_name = "TEMPLATE", requires = "hmac")]
     pub signed: Option<String>,
-    /// Events a second that each coordinator accepts [default: 1000]
+    /// The number of events per second that each coordinator accepts [default: 1000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub rate: Option<u32>,
     /// How long the same request counts as a retry [default: 1h]
@@ -77,13 +77,13 @@ pub struct HookCredential {
     /// Use this secret instead of a new one, for senders that choose their own.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["client_cert", "client_ca", "client_name"])]
     pub secret_file: Option<PathBuf>,
-    /// The sender shows a certificate with the same key as this one.
+    /// Require a client certificate with the same key as this certificate.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["client_ca", "client_name"])]
     pub client_cert: Option<PathBuf>,
-    /// The sender shows a certificate of this authority.
+    /// Require a client certificate issued by this CA.
     #[arg(long, value_name = "FILE", requires = "client_name")]
     pub client_ca: Option<PathBuf>,
-    /// The DNS name or address that this certificate must have.
+    /// The DNS name or address that the client certificate must have.
     #[arg(long, value_name = "NAME", requires = "client_ca")]
     pub client_name: Option<String>,
 }
@@ -94,7 +94,7 @@ pub enum Mapping {
     List,
     /// Print the text of a mapping.
     Show { name: String },
-    /// Run a mapping's examples, or print the events that it makes of a file, offline.
+    /// Run a mapping's examples, or convert a file and print the events. Works offline.
     Test {
         /// A file, or the name of a built-in mapping.
         mapping: String,

@@ -15,7 +15,7 @@ pub(crate) struct Hunt {
     /// Read this column, by name or number [default: found by header and content]
     #[arg(long = "column", value_name = "NAME")]
     pub columns: Vec<String>,
-    /// Only show the indicators that the files have, offline.
+    /// Only show the indicators found in the files. Works offline.
     #[arg(long)]
     pub dry_run: bool,
     /// Search this host [default: every host in your scope]

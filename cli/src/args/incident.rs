@@ -8,13 +8,13 @@ use super::time::moment_ms;
 pub enum Incident {
     /// List the open incidents, the newest first.
     List {
-        /// Also the closed ones.
+        /// Include closed incidents.
         #[arg(long)]
         all: bool,
         /// Only this category, such as phishing.
         #[arg(long, value_parser = NonEmptyStringValueParser::new())]
         category: Option<String>,
-        /// Only those of this owner.
+        /// Only incidents with this owner.
         #[arg(long, value_parser = NonEmptyStringValueParser::new())]
         owner: Option<String>,
         #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
@@ -25,7 +25,7 @@ pub enum Incident {
         /// INC-7, or 7.
         id: String,
     },
-    /// Give an incident to a person or a team.
+    /// Assign an incident to a person or a team.
     Assign { id: String, owner: String },
     /// Add a note to the timeline.
     Note { id: String, text: String },
@@ -80,7 +80,7 @@ pub enum Allowlist {
         /// Addresses, networks, domains, *.DOMAIN for subdomains, URLs, mail addresses or SHA-256 hashes.
         #[arg(required = true)]
         values: Vec<String>,
-        /// Why. A refused block shows it.
+        /// The reason. It is shown when a block is refused.
         #[arg(long)]
         reason: String,
     },

@@ -8,13 +8,13 @@ use clap::Subcommand;
 pub enum Integration {
     /// List the published integrations and those of the library.
     List {
-        /// Only those that come with Cordon, offline.
+        /// Only the integrations that come with Cordon. Works offline.
         #[arg(long)]
         library: bool,
     },
     /// Print an integration's file.
     Show {
-        /// Its name, or library:NAME (offline).
+        /// The integration's name, or library:NAME (offline).
         name: String,
     },
     /// Check integrations and run their example exchanges, offline.
@@ -24,7 +24,7 @@ pub enum Integration {
         #[arg(required = true, value_name = "FILE")]
         files: Vec<String>,
     },
-    /// Test an integration, and give it to the cluster.
+    /// Test an integration and publish it to the cluster.
     Publish { file: PathBuf },
     /// Remove a published integration.
     #[command(alias = "delete")]

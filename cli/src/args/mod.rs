@@ -48,7 +48,7 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Args)]
 pub(crate) struct Global {
-    /// The form of the answer.
+    /// The output format.
     #[arg(short, long, global = true, value_enum, default_value = "table")]
     pub output: Format,
     /// The context of the configuration file to use.
@@ -78,22 +78,22 @@ pub enum Command {
     /// See and change when two people must agree, and test what a person may do.
     #[command(subcommand)]
     Policy(Policy),
-    /// Halt all runs at once, or let them go on.
+    /// Halt all runs at once, or lift the stop.
     Stop(Stop),
-    /// Show how the cluster is.
+    /// Show the cluster's status.
     Status,
-    /// List agents and look after them.
+    /// List and manage agents.
     #[command(subcommand)]
     Agent(Agent),
-    /// Make the tokens that let agents join.
+    /// Manage the tokens that agents use to join.
     #[command(subcommand)]
     EnrollToken(EnrollToken),
-    /// Check playbooks, plan and draw them, and bring them in and out.
+    /// Validate, test, plan, draw, publish, import and export playbooks.
     #[command(subcommand)]
     Playbook(Playbook),
-    /// Say what a problem's code means, such as E0301, offline; without a code, list all.
+    /// Explain a problem code, such as E0301, or list all codes. Works offline.
     Explain { code: Option<String> },
-    /// See what Cordon can do, on hosts and from the coordinators, offline.
+    /// List and describe the actions that run on hosts and coordinators. Works offline.
     #[command(subcommand)]
     Action(Action),
     /// Search the fleet for a list of indicators: hashes, addresses, domains, URLs, file names.
@@ -104,7 +104,7 @@ pub enum Command {
     /// Send events of other systems, which start playbooks or resume waiting ones.
     #[command(subcommand)]
     Event(Event),
-    /// Let hosts send their logs as events.
+    /// Manage the logs that hosts send as events.
     #[command(subcommand)]
     Source(LogSource),
     /// Let other products send alerts by HTTPS.
@@ -113,7 +113,7 @@ pub enum Command {
     /// See, test and publish the files that turn alerts and log lines into events.
     #[command(subcommand)]
     Mapping(Mapping),
-    /// See what starts playbooks by itself, and disable it.
+    /// List, disable and enable the triggers that start playbooks automatically.
     #[command(subcommand)]
     Trigger(Trigger),
     /// Read the evidence that runs collected.
@@ -128,28 +128,28 @@ pub enum Command {
     /// Read the audit record.
     #[command(subcommand)]
     Audit(Audit),
-    /// See what waits for people, and answer it.
+    /// List and answer pending approvals and questions.
     #[command(subcommand)]
     Approval(Approval),
-    /// See and change who may approve and answer what.
+    /// Manage the roles that may approve requests and answer questions.
     #[command(subcommand)]
     Role(Role),
     /// See, assign and close incidents, and print their reports.
     #[command(subcommand)]
     Incident(Incident),
-    /// See and change what playbooks may never block.
+    /// Manage the values that playbooks may never block.
     #[command(subcommand)]
     Allowlist(Allowlist),
     /// See and change the cluster's constants, which playbooks read as `config.NAME`.
     #[command(subcommand)]
     Constant(Constant),
-    /// See and try the connections to other systems.
+    /// List and test the connections to other systems.
     #[command(subcommand)]
     Connection(Connection),
     /// Test and publish the files that describe the APIs of other systems.
     #[command(subcommand)]
     Integration(Integration),
-    /// Show a whole cluster on this computer, and a ransomware response through it.
+    /// Run a demo cluster on this computer and show a ransomware response.
     #[cfg(feature = "demo")]
     Demo(crate::demo::Args),
     /// Print a completion script for a shell.

@@ -14,18 +14,18 @@ pub enum Playbook {
         #[arg(required = true, value_name = "FILE|library:NAME")]
         playbooks: Vec<String>,
     },
-    /// Carry out the cases beside playbooks, in virtual time; the exit code is 1 unless all pass.
+    /// Run the test cases of playbooks in virtual time. The exit code is 1 unless all pass.
     Test {
-        /// NAME.yaml with its tests in NAME.test.yaml, either of the two, or library:NAME.
+        /// NAME.yaml, its test file NAME.test.yaml, or library:NAME.
         #[arg(required = true, value_name = "FILE|library:NAME")]
         files: Vec<String>,
-        /// Only the case of this name.
+        /// Run only the test case with this name.
         #[arg(long, value_name = "NAME")]
         case: Option<String>,
-        /// Show every branch of the playbook with the number of cases that took it, not only those that none did.
+        /// Show how many cases took each branch. By default, only untested branches are shown.
         #[arg(long)]
         coverage: bool,
-        /// Fail also when the cases take less than this share of a playbook's branches.
+        /// Also fail if the cases cover less than this percentage of a playbook's branches.
         #[arg(long, value_name = "PERCENT", conflicts_with = "case", value_parser = clap::value_parser!(u8).range(0..=100))]
         min_coverage: Option<u8>,
     },
@@ -36,21 +36,21 @@ pub enum Playbook {
         /// A file, library:NAME, published:NAME or published:NAME@VERSION.
         #[arg(value_name = "FILE|library:NAME|published:NAME")]
         playbook: String,
-        /// How it is drawn.
+        /// The diagram format.
         #[arg(long, value_enum, default_value_t)]
         format: GraphFormat,
-        /// Colour it by how the steps of this run of it ended.
+        /// Colour the steps by their results in this run.
         #[arg(long, value_name = "ID")]
         run: Option<String>,
     },
     /// Show what a run would do, where, who must agree and what can be undone. Nothing is started.
     Plan(PlanArgs),
-    /// Keep a version of a playbook in the cluster, under the name and number that it says.
+    /// Publish a playbook to the cluster, under the name and version in its file.
     Publish {
         /// A file, or library:NAME.
         #[arg(value_name = "FILE|library:NAME")]
         playbook: String,
-        /// What changed, for people.
+        /// A note that describes the change.
         #[arg(long, value_name = "TEXT", default_value = "")]
         note: String,
     },
@@ -58,23 +58,23 @@ pub enum Playbook {
     List,
     /// List all versions of a published playbook.
     History {
-        /// Its name.
+        /// The playbook's name.
         name: String,
     },
     /// Show the text of a published playbook.
     Show {
-        /// Its name; without a version the newest.
+        /// The playbook's name and version. The default is the newest version.
         #[arg(value_name = "NAME[@VERSION]")]
         name: String,
     },
-    /// Show what differs between two playbooks.
+    /// Show the differences between two playbooks.
     Diff {
         /// A file, library:NAME, published:NAME or published:NAME@VERSION.
         from: String,
-        /// Another one.
+        /// The playbook to compare with, in the same notation.
         to: String,
     },
-    /// Read a playbook of another format and show it in our language. Nothing of it is carried out.
+    /// Convert a playbook from another format to Cordon's. Nothing is run.
     Import(Import),
     /// Write a playbook in another format.
     Export(Export),
@@ -100,10 +100,10 @@ pub(crate) struct Import {
     /// The id of the STIX object to import, if the file is a bundle with several playbooks.
     #[arg(long, value_name = "ID")]
     pub object: Option<String>,
-    /// Repair what can be repaired without guessing, and say what was.
+    /// Repair problems that need no guessing, and report each repair.
     #[arg(long)]
     pub lenient: bool,
-    /// Refuse it unless this key has signed it: a public key or a certificate, in PEM.
+    /// Require a signature by this key: a public key or a certificate, in PEM.
     #[arg(long, value_name = "FILE")]
     pub signer: Option<PathBuf>,
     /// A new file for the playbook; the document is kept beside it, byte for byte [default: standard output]
@@ -137,7 +137,7 @@ pub struct Export {
 pub enum Action {
     /// List the catalogue.
     List,
-    /// Show an action's parameters and output, and what it means when it has succeeded.
+    /// Show an action's parameters, its output, and what success means.
     #[command(visible_alias = "show")]
     Describe { name: String },
 }

@@ -4,14 +4,14 @@ use clap::{Args, Subcommand};
 
 #[derive(Debug, Subcommand)]
 pub enum Policy {
-    /// Show when two people must agree, who they are, and how much of the caps is used.
+    /// Show when two approvers are needed, who can approve, and how much of each cap is used.
     Show,
-    /// Change it. Lower caps hold at once; every other change waits for two approvers, with exit code 6.
+    /// Change the policy. Lower caps apply at once. Other changes wait for two approvers, with exit code 6.
     Set(SetPolicy),
-    /// Say whether a person may use a command, and why. Nothing is done. The exit code is 5 for no.
+    /// Check whether a person may use a command, and show why. Nothing is run. The exit code is 5 if not.
     Test {
         person: String,
-        /// A command of `cordon`, whole or only its name, as words or in quotes.
+        /// A `cordon` command, with or without its arguments. Quotes are optional.
         #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
         command: Vec<String>,
     },
@@ -19,13 +19,13 @@ pub enum Policy {
 
 #[derive(Debug, Args)]
 pub struct SetPolicy {
-    /// The roles whose holders approve. They replace the present ones.
+    /// The roles that may approve. They replace the current ones.
     #[arg(long, value_name = "ROLE,...", value_delimiter = ',')]
     pub approver_roles: Vec<String>,
     /// The share of the fleet that one person may change with one run.
     #[arg(long, value_name = "PERCENT", value_parser = percent)]
     pub fleet_percent: Option<u32>,
-    /// How long approvers have.
+    /// How long approvers have to answer.
     #[arg(long, value_name = "DURATION", value_parser = catalogue::parse_duration)]
     pub expires: Option<u64>,
     /// Cap on the hosts that a run and its sub-playbooks change.
@@ -47,7 +47,7 @@ pub struct Stop {
     /// Halt all runs, interrupt their tasks, and start nothing more. Does not ask.
     #[arg(long, required_unless_present = "lift")]
     pub all: bool,
-    /// End the stop: the runs go on.
+    /// Lift the stop, so that the runs continue.
     #[arg(long, conflicts_with = "all")]
     pub lift: bool,
     /// Why. Everybody sees it in `cordon status`.

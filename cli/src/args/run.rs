@@ -12,41 +12,41 @@ pub enum Run {
     List {
         #[arg(long, default_value_t = 50)]
         limit: u32,
-        /// Only those that have not ended.
+        /// Only runs that have not ended.
         #[arg(long)]
         active: bool,
     },
-    /// Show one with its steps.
+    /// Show a run with its steps.
     Show {
         id: String,
-        /// Its tasks as well.
+        /// Also show the tasks.
         #[arg(long)]
         tasks: bool,
     },
-    /// Follow one until it ends; the exit code is 1 unless it succeeded.
+    /// Follow a run until it ends. The exit code is 1 unless it succeeded.
     Watch { id: String },
-    /// Show who did what to one, and when, in order.
+    /// Show a run's history: who did what, and when.
     Timeline {
         id: String,
-        /// Start behind this sequence number.
+        /// Start after this sequence number.
         #[arg(long, default_value_t = 0)]
         after: u64,
-        /// How many moments at most.
+        /// The maximum number of entries.
         #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u32).range(1..=100_000))]
         limit: u32,
     },
-    /// Say in one sentence why one, a step or a task of it waits, failed, or ended as it did.
+    /// Explain in one sentence why a run, step or task is waiting, or why it ended as it did.
     Explain {
         id: String,
-        /// A step, or a task of it as `run show --tasks` names it [default: the run as a whole]
+        /// A step, or a task as named by `run show --tasks` [default: the whole run]
         #[arg(value_name = "STEP[/ITEM]", default_value = "", hide_default_value = true)]
         step: String,
-        /// Its task on this host, for this item, or of this number [default: the step as a whole]
+        /// The host, item or number of one of the step's tasks [default: the whole step]
         #[arg(value_name = "HOST|ITEM", default_value = "", hide_default_value = true)]
         task: String,
     },
-    /// Decide one again from its log, and say whether every decision and the run come out the same. The exit code is 1
-    /// when something differs, 6 when the log does not go back so far.
+    /// Replay a run from the log, and check that every decision and the result are the same. The exit code is 1
+    /// if something differs, and 6 if the log no longer has the whole run.
     Replay { id: String },
     #[command(flatten)]
     Control(Control),
@@ -56,13 +56,13 @@ pub enum Run {
 pub struct Start {
     #[command(flatten)]
     pub asked: PlanArgs,
-    /// Start it only if this is its plan: the hash that `cordon playbook plan` ends in.
+    /// Start the run only if its plan has this hash, which `cordon playbook plan` prints last.
     #[arg(long, value_name = "HASH", value_parser = sha256)]
     pub plan: Option<String>,
-    /// Follow it until it ends; the exit code is 1 unless it succeeded.
+    /// Follow the run until it ends. The exit code is 1 unless it succeeded.
     #[arg(long)]
     pub watch: bool,
-    /// Do not ask before a run that does more than observe.
+    /// Do not ask for confirmation, even if the run does more than observe.
     #[arg(long)]
     pub confirm: bool,
 }
@@ -73,8 +73,8 @@ pub(crate) struct PlanArgs {
     /// A file, library:NAME, published:NAME or published:NAME@VERSION.
     #[arg(value_name = "FILE|library:NAME|published:NAME")]
     pub playbook: String,
-    /// An input. JSON where it is JSON, text otherwise. A list takes each item by itself (-i hosts=web-1 -i hosts=web-2),
-    /// JSON (-i 'hosts=["web-1","web-2"]'), or a file (-i hashes=@iocs.txt, -i hashes=@iocs.csv#COLUMN).
+    /// An input, read as JSON if valid and as text otherwise. For a list, repeat the flag (-i hosts=web-1 -i hosts=web-2),
+    /// use JSON (-i 'hosts=["web-1","web-2"]'), or name a file (-i hashes=@iocs.txt, -i hashes=@iocs.csv#COLUMN).
     #[arg(short, long = "input", value_name = "NAME=VALUE")]
     pub inputs: Vec<String>,
     /// A JSON file with an object of inputs; --input overrides it.
@@ -84,46 +84,46 @@ pub(crate) struct PlanArgs {
 
 #[derive(Debug, Subcommand)]
 pub enum Control {
-    /// Stop one: what waits is not started, what runs is cancelled where it can be.
+    /// Cancel a run. Waiting tasks do not start; running tasks are stopped if possible.
     Cancel {
         id: String,
         #[arg(long)]
         reason: String,
-        /// And undo what it did, the last step to end first. Shows that, and asks.
+        /// Also undo the run's steps, in reverse order of completion. Shows the plan and asks first.
         #[arg(long)]
         rollback: bool,
-        /// Do not ask.
+        /// Do not ask for confirmation.
         #[arg(long, requires = "rollback")]
         confirm: bool,
     },
-    /// Undo what one did that is over, the last step to end first. Shows that, and asks.
+    /// Undo the steps of a finished run, in reverse order of completion. Shows the plan and asks first.
     Rollback {
         id: String,
         #[arg(long)]
         reason: String,
-        /// Do not ask.
+        /// Do not ask for confirmation.
         #[arg(long)]
         confirm: bool,
     },
-    /// Hold one: nothing more is started, what runs on hosts goes on.
+    /// Pause a run. No new tasks start; tasks that are running on hosts continue.
     Pause {
         id: String,
         #[arg(long)]
         reason: String,
     },
-    /// Let a paused one go on.
+    /// Resume a paused run.
     Resume { id: String },
-    /// Try again what failed, expired or was not begun, in one that goes on or is over.
+    /// Retry the tasks that failed, expired or never started. The run may be active or finished.
     Retry {
         id: String,
         /// Only this step's tasks.
         #[arg(long, default_value = "", hide_default_value = true)]
         step: String,
-        /// Also what may have been done. An agent that had begun to change its host refuses: start a new run for that.
+        /// Also retry tasks whose outcome is unknown. An agent that had started to change its host refuses; start a new run in that case.
         #[arg(long)]
         unknown: bool,
     },
-    /// Say what became of a task that nobody knows to be done or not.
+    /// Record the outcome of a task whose outcome is unknown.
     Settle {
         id: String,
         /// The task, as `run show --tasks` names it.
@@ -131,18 +131,18 @@ pub enum Control {
         task: (String, u32),
         #[arg(long = "as", value_name = "OUTCOME")]
         outcome: Settled,
-        /// By what that was found out.
+        /// How you determined the outcome.
         #[arg(long)]
         reason: String,
     },
 }
 
-/// What became of a task.
+/// The outcome of a task.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 pub enum Settled {
-    /// It was done.
+    /// The task took effect.
     Succeeded,
-    /// It was not done.
+    /// The task did not take effect.
     Failed,
 }
 

@@ -4,9 +4,9 @@ use clap::Subcommand;
 
 #[derive(Debug, Subcommand)]
 pub enum User {
-    /// List the people whom the cluster knows, with their roles and scopes.
+    /// List the known people with their roles and scopes.
     List,
-    /// Give roles to a person. The first grant turns roles on where they are off.
+    /// Grant roles to a person. If roles are off, the first grant turns them on.
     Grant {
         person: String,
         /// viewer, responder, approver, admin, or a role that a gate names.
@@ -19,7 +19,7 @@ pub enum User {
         #[arg(long)]
         new: bool,
     },
-    /// Take roles away. `cordon operator revoke` refuses the person's certificates.
+    /// Revoke roles. To revoke the person's certificates, use `cordon operator revoke`.
     Revoke {
         person: String,
         /// Which roles [default: all]
@@ -29,14 +29,14 @@ pub enum User {
     /// Limit a person to the hosts that have all of these labels.
     Scope {
         person: String,
-        /// They replace the present scope.
+        /// The labels. They replace the current scope.
         #[arg(
             required_unless_present = "clear",
             value_name = "KEY=VALUE",
             value_delimiter = ','
         )]
         labels: Vec<String>,
-        /// Remove the limit: the person's roles hold for the whole fleet.
+        /// Remove the scope, so that the person's roles apply to the whole fleet.
         #[arg(long, conflicts_with = "labels")]
         clear: bool,
     },
@@ -44,10 +44,10 @@ pub enum User {
 
 #[derive(Debug, Subcommand)]
 pub enum Role {
-    /// Give an operator a role. Nobody gives one to himself.
+    /// Grant a role to an operator. You cannot grant a role to yourself.
     Grant { operator: String, role: String },
-    /// Take it away. What he approved by it, and others have not completed, does not count any more.
+    /// Revoke a role. Approvals given with this role no longer count for pending requests.
     Revoke { operator: String, role: String },
-    /// List who holds which.
+    /// List the roles and their holders.
     List,
 }

@@ -132,13 +132,14 @@ async fn unconfirmed(client: &mut Client, is_confirmed: bool) -> Result<Vec<Stri
     let refusal = |why: &str| {
         let what = format!("{} agents would be confirmed, and {why}", ids.len());
         CliError::new(exit_codes::REFUSED, what)
-            .with_hint("`cordon agent list` shows them; give --confirm if each is the host of its name")
+            .with_hint("check the ids with `cordon agent list`; add --confirm if each agent is the host that it claims to be")
     };
     if !can_ask() {
         return Err(refusal("there is no terminal to ask on"));
     }
     let question = format!(
-        "These agents chose their ids themselves: {}\nType their number ({}) if each is the host of that name: ",
+        "These agents chose their own ids: {}\nIf each is the host that it claims to be, type the number \
+         of agents ({}): ",
         ids.join(", "),
         ids.len()
     );
@@ -317,7 +318,7 @@ fn show(out: Output, agent: &v1::Agent, isolating: &[String]) -> Result<()> {
             .iter()
             .map(|(name, value)| (name.as_str(), value.to_string()))
             .collect();
-        text.push_str("\nThe agent says of itself:\n");
+        text.push_str("\nReported by the agent:\n");
         text.push_str(&out.fields(&facts));
     }
     out.one(&text, &shape::agent(agent))
@@ -340,8 +341,9 @@ async fn split(out: Output, client: &mut Client, request: SplitAgentRequest) -> 
         .await?;
     let machine = split.machine.unwrap_or_default();
     let text = format!(
-        "Machine {} ({} at {}) is {} from now on; it takes the new identity by itself within a minute, if it is there.\n\
-         It has no labels: `cordon agent label {} KEY=VALUE` gives it some. What is left is {}.\n",
+        "Machine {} ({} at {}) is now {}. If it is online, it takes the new identity within a minute.\n\
+         It has no labels; add some with `cordon agent label {} KEY=VALUE`. The original agent remains \
+         {}.\n",
         machine.number,
         clean(&machine.hostname),
         clean(&machine.address),

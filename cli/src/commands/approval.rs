@@ -45,8 +45,8 @@ pub(crate) fn report_waiting(out: Output, mut error: CliError) -> Result<u8> {
     if let Some(id) = error.approval_id {
         out.one("", &json!({ "done": false, "approval_id": id }))?;
         error.hint = Some(format!(
-            "not done yet: it happens by itself once two approvers have run `cordon approval approve {id} --reason ...`; \
-             `cordon user grant NAME approver` appoints one"
+            "not done yet: the change is applied once two approvers have run `cordon approval approve \
+             {id} --reason ...`; `cordon user grant NAME approver` appoints an approver"
         ));
     }
     Err(error)
@@ -67,7 +67,7 @@ async fn whole(client: &mut Client, id: u64) -> Result<v1::Approval> {
     {
         let more = get(client, id, last.saturating_add(1)).await?;
         if more.binding != approval.binding {
-            let message = format!("what approval {id} asks changed while it was read");
+            let message = format!("approval {id} changed while it was being read");
             return Err(CliError::new(exit_codes::REFUSED, message).with_hint("look again"));
         }
         // An older coordinator returns the first page again.
@@ -373,7 +373,7 @@ fn in_words(approval: &v1::Approval) -> String {
     };
     let until = match approval.paused_at_ms {
         0 => format!("(until {})", moment(approval.expires_at_ms)),
-        _ => "once the run, which is paused, goes on".to_owned(),
+        _ => "after the paused run resumes".to_owned(),
     };
     say(format!(
         "{} more must answer; {} left {until}, then {then}.",
@@ -487,7 +487,7 @@ fn asks(approval: &v1::Approval) -> String {
 fn effect(approval: &v1::Approval, say: &mut impl FnMut(String)) {
     let done = match approval.status.as_str() {
         "waiting" => "is done if it is approved",
-        "approved" => "was let go",
+        "approved" => "was approved",
         _ => "is not done",
     };
     say(format!(
@@ -532,7 +532,7 @@ fn effect(approval: &v1::Approval, say: &mut impl FnMut(String)) {
     }
     let more = approval.tasks_total as usize - approval.tasks.len().min(approval.tasks_total as usize);
     if more > 0 {
-        say(format!("  and {more} more, which this coordinator does not tell"));
+        say(format!("  and {more} more, which this coordinator does not list"));
     }
 }
 
@@ -545,7 +545,7 @@ fn question(approval: &v1::Approval, say: &mut impl FnMut(String)) {
         let value = match (given.get(&field.name), field.default_json.as_str()) {
             (Some(value), _) => format!("= {value}"),
             (None, "") => "must be given".to_owned(),
-            (None, default) => format!("= {default} unless you say otherwise"),
+            (None, default) => format!("= {default} by default"),
         };
         say(format!("  {} ({}) {value}", field.name, field.r#type));
     }
@@ -624,7 +624,7 @@ mod tests {
         };
         let text = in_words(&paused);
         assert!(
-            text.contains("; 9m 30s left once the run, which is paused, goes on, then it is not done."),
+            text.contains("; 9m 30s left after the paused run resumes, then it is not done."),
             "{text}"
         );
         assert!(line(&paused).ends_with("9m 30s left (paused)"));
@@ -645,7 +645,7 @@ host.isolate (contain) on 4 hosts is done if it is approved:
      with the same
   on db-3 (offline)  criticality=critical
      with mode: \"\\u{202e}x\"
-  and 1 more, which this coordinator does not tell
+  and 1 more, which this coordinator does not list
 
 2 different people with the role commander or ciso must answer, but not ada, who started the run.
 Note: a host is critical.
@@ -676,7 +676,7 @@ Bound to beef
             ..v1::Approval::default()
         };
         let text = in_words(&asked);
-        assert!(text.contains("Which backup?\n  hosts (list<host>) = [\"db-1\"] unless you say otherwise\n  point (timestamp) must be given\n"), "{text}");
+        assert!(text.contains("Which backup?\n  hosts (list<host>) = [\"db-1\"] by default\n  point (timestamp) must be given\n"), "{text}");
         let set = |all: &[&str]| filled_in(&asked, &all.iter().map(|s| (*s).to_owned()).collect::<Vec<_>>());
         assert_eq!(
             set(&["hosts=a", "hosts=b", "point=2026-01-01T00:00:00Z", "tries=2"]).unwrap(),

@@ -39,7 +39,9 @@ pub fn import(out: Output, args: &Import) -> Result<u8> {
         CliError::invalid(format!(
             "{name} is not a CACAO playbook that can be imported\n{violations}"
         ))
-        .with_hint("`cordon explain CODE` says what a rule is for; `--lenient` repairs what needs no guess")
+        .with_hint(
+            "`cordon explain CODE` explains a rule; `--lenient` repairs problems that need no guessing",
+        )
     })?;
     let imported = imported.at(jiff::Timestamp::now());
     let text = &imported.mapped.text;
@@ -96,7 +98,7 @@ fn choose(file: &str, embedded: &[cacao::Embedded], wanted: Option<&str>) -> Res
         );
     };
     chosen.document.clone().ok_or_else(|| {
-        CliError::invalid(format!("{file}: `playbook_bin` is not base 64 of a text"))
+        CliError::invalid(format!("{file}: `playbook_bin` is not base64-encoded text"))
             .with_hint("ask its author for an undamaged copy")
     })
 }
@@ -199,11 +201,11 @@ fn verify(document: &str, trusted: Option<&PublicKey>) -> Result<Vec<Verdict>> {
         .collect();
     if let Some(bad) = verdicts.iter().find(|verdict| verdict.status == "invalid") {
         let what = format!(
-            "the signature of `{}` does not hold: {}",
+            "the signature of `{}` is not valid: {}",
             bad.signature.signee, bad.why
         );
         return Err(CliError::invalid(what)
-            .with_hint("the document is not what was signed: ask its author for it again"));
+            .with_hint("the document differs from the signed one: ask its author for a new copy"));
     }
     if let Some(trusted) = trusted {
         let by = trusted.sha256();
@@ -275,7 +277,7 @@ fn judge(
         .iter()
         .find(|message| key.verifies(algorithm, &message.bytes, value));
     let Some(message) = holds else {
-        return ("invalid", "it is not of this document by this key".to_owned());
+        return ("invalid", "it does not match this document and key".to_owned());
     };
     if signature.revoked {
         return ("revoked", "the signer revoked the signature".to_owned());
@@ -289,7 +291,7 @@ fn judge(
     let itself = if message.covers_itself {
         ""
     } else {
-        ", and not what it says of itself"
+        ", but not over the signature's own fields"
     };
     ("valid", format!("over {}{itself}", message.form))
 }
@@ -329,7 +331,9 @@ fn report(imported: &Imported, verdicts: &[Verdict]) {
         eprintln!("review {}: {}", clean(&note.id), clean(&note.message));
     }
     if imported.carried {
-        eprintln!("The document is an export of Cordon: the text is what it carries, its hash verified.");
+        eprintln!(
+            "The document was exported by Cordon. The embedded playbook was used, and its hash was verified."
+        );
     }
 }
 

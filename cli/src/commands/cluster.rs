@@ -78,8 +78,8 @@ pub async fn run(out: Output, client: &mut Client, command: Cluster) -> Result<u
 /// Asks before a member is removed: its name must be typed, so that nobody removes another one by its number.
 async fn confirm_removal(client: &mut Client, raft_id: u64) -> Result<()> {
     let refusal = |why: &str| {
-        let what = format!("a member is removed for good, and {why}");
-        CliError::new(exit_codes::REFUSED, what).with_hint("give --confirm if it is meant")
+        let what = format!("removing a member is permanent, and {why}");
+        CliError::new(exit_codes::REFUSED, what).with_hint("add --confirm to proceed")
     };
     if !can_ask() {
         return Err(refusal("there is no terminal to confirm it on"));

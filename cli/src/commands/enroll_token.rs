@@ -25,7 +25,7 @@ pub async fn run(out: Output, client: &mut Client, command: EnrollToken) -> Resu
             let ttl_ms = catalogue::parse_duration(&ttl)
                 .map_err(|error| CliError::new(exit_codes::USAGE, format!("--ttl {ttl}: {error}")))?;
             if ttl_ms == 0 {
-                let what = format!("--ttl {ttl}: a token that holds for no time lets nobody join");
+                let what = format!("--ttl {ttl}: the token would expire immediately");
                 return Err(CliError::new(exit_codes::USAGE, what).with_hint("leave it out for 10 minutes"));
             }
             let names_host = agent_id.is_some();
@@ -69,7 +69,8 @@ async fn create(
     let then = match names_host {
         true => "",
         false => {
-            "The host names itself when it joins: `cordon agent confirm ID` says that it is right (--agent-id says it beforehand).\n"
+            "The host chooses its own id when it joins. Confirm the id with `cordon agent confirm ID`, \
+             or set it in advance with --agent-id.\n"
         }
     };
     let endpoint = token.enroll_endpoints.first().map_or("HOST:7403", String::as_str);

@@ -280,7 +280,7 @@ impl Sink {
             self.abandon();
             return Err(CliError::new(
                 exit_codes::FAILED,
-                format!("what the cluster sent has the hash {found}, not {sha256}; nothing was kept"),
+                format!("the downloaded data has the hash {found}, not {sha256}; nothing was saved"),
             )
             .with_hint("`cordon evidence verify` says which copy is damaged"));
         }

@@ -117,7 +117,10 @@ fn deliver(out: Output, to: Option<&Path>, pem: &str, text: &str, mut value: Val
 fn write(path: &Path, pem: &str) -> Result<()> {
     let is_earlier = |old: Vec<u8>| Request::parse(&old).is_ok() || Signed::parse(&old).is_ok();
     if path.exists() && !(path.is_file() && is_earlier(read(path)?)) {
-        let what = format!("{} exists, and is no earlier request or answer", path.display());
+        let what = format!(
+            "{} exists and is not an earlier request or answer",
+            path.display()
+        );
         return Err(CliError::new(exit_codes::REFUSED, what).with_hint("name another file"));
     }
     std::fs::write(path, pem).map_err(|error| CliError::file("write", path, &error))

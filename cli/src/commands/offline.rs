@@ -105,8 +105,9 @@ pub fn coordinator(
         (None, None, Some(add)) => {
             let added = init::add_coordinator(dir, &mut cluster, add);
             let (home, member) = added.map_err(|error| match error {
-                InitError::Twice { .. } | InitError::MemberCount(_) => CliError::from(error)
-                    .with_hint("a member that is lost gives its place up with `--replace NAME`"),
+                InitError::Twice { .. } | InitError::MemberCount(_) => {
+                    CliError::from(error).with_hint("to replace a lost member, use `--replace NAME`")
+                }
                 error => error.into(),
             })?;
             let text = format!(

@@ -261,7 +261,7 @@ fn gate_in_brief(step: &v1::PlannedStep) -> String {
         (Some(own), Some(policy)) => format!("{}, who may also be the {} (policy)", who(own), who(policy)),
         (Some(own), None) => who(own),
         (None, Some(policy)) => format!("{} (policy)", who(policy)),
-        (None, None) if step.gate.is_some() => "nobody, as things are".to_owned(),
+        (None, None) if step.gate.is_some() => "nobody at present".to_owned(),
         (None, None) => String::new(),
     }
 }
@@ -314,14 +314,14 @@ fn people(plan: &v1::Plan, say: &mut impl FnMut(String)) {
                 "" => String::new(),
                 when => format!(" (only where {when})"),
             };
-            say(format!("{}: nobody is asked as things are{which}.", step.name));
+            say(format!("{}: no approval is needed at present{which}.", step.name));
             continue;
         }
         let tasks = match (gate.waits, gate.of) {
             _ if gate.question => "asks people".to_owned(),
             // The exact number is known only during the run.
             (Some(waits), _) if !step.when.is_empty() => format!("up to {} may wait", plural(waits, "task")),
-            (Some(waits), Some(of)) => format!("{waits} of {of} tasks wait as things are"),
+            (Some(waits), Some(of)) => format!("{waits} of {of} tasks would wait"),
             _ => "some of its tasks may wait".to_owned(),
         };
         let which = match gate.when.as_str() {
@@ -334,7 +334,7 @@ fn people(plan: &v1::Plan, say: &mut impl FnMut(String)) {
             many => format!("{many} different people"),
         };
         let but = match gate.not_requester {
-            true => ", but not who starts the run",
+            true => ", excluding the requester",
             false => "",
         };
         let then = match gate.on_expiry.as_str() {
@@ -348,7 +348,7 @@ fn people(plan: &v1::Plan, say: &mut impl FnMut(String)) {
             catalogue::format_duration(gate.expires_ms)
         ));
         if !gate.why.is_empty() {
-            say(format!("  More than the playbook asks for: {}.", gate.why));
+            say(format!("  Stricter than the playbook requires: {}.", gate.why));
         }
         let can = who_can(gate);
         let later = match gate.people_later.is_empty() {
@@ -372,7 +372,7 @@ fn policy(plan: &v1::Plan, say: &mut impl FnMut(String)) {
             step.name, gate.why
         ));
         say(format!(
-            "  {} different people with the role {} must approve within {}, but not who starts the run.",
+            "  {} different people with the role {} must approve within {}, excluding the requester.",
             gate.quorum,
             gate.roles.join(" or "),
             catalogue::format_duration(gate.expires_ms)

@@ -110,7 +110,7 @@ pub fn graph(out: Output, name: &str, yaml: &str, format: GraphFormat, run: Opti
     let (manifest, loops) = (compiled.manifest, compiled.loops);
     if let Some(run) = run.filter(|run| run.manifest_sha256 != manifest.sha256()) {
         let message = format!(
-            "run {} is of {} v{} as it was then, and {name} compiles to something else",
+            "run {} used {} v{}, and {name} compiles to a different manifest",
             run.id, run.playbook, run.version
         );
         return Err(CliError::new(exit_codes::REFUSED, message).with_hint(

@@ -149,9 +149,9 @@ fn beside(name: &str) -> Result<(PathBuf, PathBuf)> {
     let stem = stem.ok_or_else(|| {
         CliError::new(
             exit_codes::USAGE,
-            format!("`{name}` is no playbook and no test of one"),
+            format!("`{name}` is not a playbook or a playbook test"),
         )
-        .with_hint("a playbook is NAME.yaml, and its tests stand beside it in NAME.test.yaml")
+        .with_hint("name a playbook NAME.yaml, and put its tests beside it in NAME.test.yaml")
     })?;
     Ok((of(stem, PLAYBOOK), of(stem, TEST)))
 }
@@ -181,7 +181,7 @@ fn text(played: &TestFileResults<'_>, asked: &TestOptions<'_>) -> String {
         }
     }
     if let Some(unused) = &played.unused {
-        text.push_str("  FAIL  what the test file says and no case used:\n");
+        text.push_str("  FAIL  entries of the test file that no case used:\n");
         for line in in_lines(&unused.to_string()).lines() {
             text.push_str(&format!("        {line}\n"));
         }
@@ -199,7 +199,7 @@ fn branches(played: &TestFileResults<'_>, asked: &TestOptions<'_>) -> String {
     let mut text = format!("  {} of {total} branches taken", total - missed);
     if let Some(least) = played.short_of {
         text.push_str(&format!(
-            ": FAIL, that is {:.1} % of them, and {least} % are asked for",
+            ": FAIL, coverage is {:.1} %, and {least} % is required",
             coverage.percent()
         ));
     }
@@ -223,7 +223,7 @@ fn branches(played: &TestFileResults<'_>, asked: &TestOptions<'_>) -> String {
 /// How the steps of a case that failed ended.
 fn ends(report: &CaseReport) -> String {
     let mut text = format!(
-        "        the steps ended so{}:\n",
+        "        step results{}:\n",
         match report.reason.as_str() {
             "" => String::new(),
             why => format!(" ({})", clean(why)),

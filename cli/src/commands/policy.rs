@@ -82,6 +82,7 @@ fn in_words(out: Output, policy: &Policy, reply: &GetPolicyReply) -> String {
         ),
     ]);
     format!(
-        "Two people besides the requester approve what destroys, changes a critical host, or exceeds a limit.\n\n{fields}"
+        "Two people besides the requester must approve anything that destroys, changes a critical host, \
+         or exceeds a limit.\n\n{fields}"
     )
 }

@@ -144,7 +144,7 @@ fn local(name: &str) -> Result<String> {
         let may_be_one = bare.chars().all(is_name) && version.parse::<u32>().is_ok();
         match may_be_one && !Path::new(name).exists() {
             true => error.with_hint(format!(
-                "give the path of a file, published:{name} for what the cluster keeps, or library:{bare}"
+                "give the path of a file, published:{name} for a published playbook, or library:{bare}"
             )),
             false => error,
         }
@@ -159,8 +159,11 @@ async fn get(client: &mut Client, name: &str) -> Result<v1::PublishedPlaybook> {
         Some((name, version)) => {
             let number = version.parse::<u32>().ok().filter(|version| *version > 0);
             let number = number.ok_or_else(|| {
-                CliError::new(exit_codes::USAGE, format!("`{version}` is no version of {name}"))
-                    .with_hint("NAME@3, or NAME for the newest")
+                CliError::new(
+                    exit_codes::USAGE,
+                    format!("`{version}` is not a version of {name}"),
+                )
+                .with_hint("NAME@3, or NAME for the newest")
             })?;
             (name, number)
         }

@@ -83,14 +83,14 @@ fn agree(out: Output, id: &str, plan: &PlanRollbackReply, confirm: bool) -> Resu
         return Ok(());
     }
     let refusal = |why: &str| {
-        let what = format!("this rollback does {}, and {why}", plural(tasks, "task"));
-        CliError::new(exit_codes::REFUSED, what).with_hint("give --confirm if it is meant")
+        let what = format!("this rollback runs {}, and {why}", plural(tasks, "task"));
+        CliError::new(exit_codes::REFUSED, what).with_hint("add --confirm to proceed")
     };
     if !can_ask() {
         return Err(refusal("there is no terminal to confirm it on"));
     }
     let question = format!(
-        "This rollback does {}.\nType the number of tasks to go on: ",
+        "This rollback runs {}.\nType the number of tasks to go on: ",
         plural(tasks, "task")
     );
     match ask(&question)? == tasks.to_string() {
@@ -124,14 +124,14 @@ fn shown(out: Output, plan: &PlanRollbackReply) -> String {
         }
         if undo.to_come > 0 {
             let more = format!(
-                "and what is begun of {} more until it is stopped",
+                "and up to {} more, if started before the run stops",
                 plural(undo.to_come, "task")
             );
             rows.push(vec![undo.step.clone(), by.to_owned(), String::new(), more]);
         }
     }
     match rows.is_empty() {
-        true => "Nothing of it is to be undone.\n".to_owned(),
+        true => "There is nothing to undo.\n".to_owned(),
         false => out.table(&["undoes", "by", "agent", "with"], &rows),
     }
 }
@@ -140,7 +140,7 @@ fn shown(out: Output, plan: &PlanRollbackReply) -> String {
 fn with(undo: &Undo, task: &UndoTask) -> String {
     let mut text = match (task.problem.as_str(), undo.action.as_str()) {
         ("", _) if task.parameters_json.is_empty() && !task.goes_on => {
-            "worked out later, from a long list".to_owned()
+            "computed later, from a long list".to_owned()
         }
         ("", _) => task.parameters_json.clone(),
         (problem, "") => problem.to_owned(),
@@ -150,14 +150,14 @@ fn with(undo: &Undo, task: &UndoTask) -> String {
         text.push_str(" (it may not have been done)");
     }
     if task.goes_on {
-        text.push_str(" (it goes on: undone if it was done, or may have been, when it is stopped)");
+        text.push_str(" (still running; it will be undone if it may have taken effect)");
     }
     if task.waits {
         text.push_str(&format!(" (waits for {})", undo.roles.join(" or ")));
     }
     if task.offline {
         let most = catalogue::format_duration(undo.waits_ms);
-        text.push_str(&format!(" (offline: waited for, {most} at most)"));
+        text.push_str(&format!(" (offline; the rollback waits up to {most})"));
     }
     text
 }

@@ -54,11 +54,11 @@ pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> 
     }
     if let Some(expected) = args.plan.filter(|expected| *expected != plan.sha256) {
         let what = format!(
-            "the plan has changed: what would run now is {}, and {expected} was asked for",
+            "the plan has changed: its hash is now {}, but --plan is {expected}",
             plan.sha256
         );
         return Err(CliError::new(exit_codes::REFUSED, what).with_hint(
-            "compare it with what was approved; if it is right, have this one approved and give its hash",
+            "compare the new plan with the approved one; if it is right, have it approved and pass its hash",
         ));
     }
     if asks {
@@ -120,7 +120,7 @@ fn confirm(plan: &v1::Plan) -> Result<()> {
             format!("this run does more than observe ({what}), and {why}"),
         )
         .with_hint(
-            "read the plan; give --confirm if it is meant, and --plan HASH so that nothing else is started",
+            "read the plan, then add --confirm to proceed; add --plan HASH to start only that exact plan",
         )
     };
     if !can_ask() {
@@ -385,7 +385,7 @@ fn in_doubt(run: &v1::Run) -> String {
 /// The trigger, and the hash of its event.
 fn trigger_text(trigger: &v1::SetOff) -> String {
     format!(
-        "trigger {}, by what has the SHA-256 {}",
+        "trigger {}, SHA-256 of the event or group {}",
         trigger.trigger_id, trigger.sha256
     )
 }

@@ -29,7 +29,7 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
     }
     if status.time_ahead_ms > 0 {
         problems.push(format!(
-            "the cluster's time is {} of the date, and is set right once all members are up and have this version",
+            "the cluster's clock is {} of real time; it is corrected once all members are up and run this version",
             catalogue::format_clock_offset(status.time_ahead_ms as i64)
         ));
     }

@@ -176,8 +176,8 @@ fn describe_event(verb: &str, detail: &Value, places: &Places) -> String {
         }
         "run.cancel" => format!("cancelled the run{}", because("reason")),
         "run.pause" => format!("paused the run{}", because("reason")),
-        "run.resume" => "let the run go on".to_owned(),
-        "run.retry" => "had tried again what did not succeed".to_owned(),
+        "run.resume" => "resumed the run".to_owned(),
+        "run.retry" => "retried the tasks that did not succeed".to_owned(),
         "run.rollback" => format!("rolled the run back{}", because("reason")),
         "run.undo" => undone(detail),
         "run.timeout" => "the run took longer than its limit".to_owned(),
@@ -192,15 +192,12 @@ fn describe_event(verb: &str, detail: &Value, places: &Places) -> String {
         }
         "step.end" => format!("the step ended: {}{}", text("status"), because("reason")),
         "task.gate" => format!("{on}: held back until people approve"),
-        "task.release" => format!("{on}: let go by people"),
+        "task.release" => format!("{on}: approved"),
         "task.assign" => format!("{on}: handed out{attempt}"),
         "task.start" => format!("{on}: begun{attempt}"),
         "task.stop" => format!("{on}: told to stop{attempt}{}", because("reason")),
         "task.retry" => format!("{on}: to be tried again{attempt}{}", because("code")),
-        "task.probe" => format!(
-            "{on}: may have been done, and is looked at{attempt}{}",
-            because("code")
-        ),
+        "task.probe" => format!("{on}: outcome unknown, probing{attempt}{}", because("code")),
         "task.end" => format!("{on}: {}{attempt}{}", text("status"), because("code")),
         "task.run" => format!(
             "{on}: began run {}, {} v{}{attempt}",
@@ -208,7 +205,10 @@ fn describe_event(verb: &str, detail: &Value, places: &Places) -> String {
             text("playbook"),
             text("version")
         ),
-        "task.late" => format!("{on}: said {} when it was over{attempt}", text("said")),
+        "task.late" => format!(
+            "{on}: reported {} after the task had ended{attempt}",
+            text("said")
+        ),
         "task.settle" => format!("{on}: settled as {}{}", text("as"), because("reason")),
         "approval.ask" => format!("approval {approval} asked of {}", names(&detail["roles"])),
         "approval.escalate" => format!("approval {approval} asked of {} too", names(&detail["roles"])),
@@ -222,7 +222,7 @@ fn describe_event(verb: &str, detail: &Value, places: &Places) -> String {
             };
             let what = match of.as_str() {
                 "" => " has changed".to_owned(),
-                people => format!(": what {people} said no longer counts"),
+                people => format!(": answers by {people} no longer count"),
             };
             format!("approval {approval}{what}{}", because("why"))
         }
@@ -242,7 +242,7 @@ fn undone(detail: &Value) -> String {
             let (about, tasks) = (step["about"].as_str().unwrap_or_default(), &step["tasks"]);
             match tasks.as_u64() {
                 // An entry without tasks only sends a notification.
-                Some(0) | None => format!("people are to be told of {about}"),
+                Some(0) | None => format!("a notification about {about} is due"),
                 Some(1) => format!("{about} is to be undone"),
                 Some(tasks) => format!("{about} is to be undone, {tasks} tasks"),
             }
@@ -300,7 +300,7 @@ mod tests {
                 "task.probe",
                 json!({"step": "cut", "items": [[0, 0]], "attempt": 1, "code": "answer_lost"})
             ),
-            "web-0: may have been done, and is looked at: answer_lost"
+            "web-0: outcome unknown, probing: answer_lost"
         );
         let steps = json!([
             {"step": "notify-cut", "about": "cut", "tasks": 0},
@@ -308,7 +308,7 @@ mod tests {
         ]);
         assert_eq!(
             say("run.undo", json!({"steps": steps, "not_undone": ["wipe"]})),
-            "people are to be told of cut; cut is to be undone, 3 tasks; block is to be undone; nothing undoes wipe"
+            "a notification about cut is due; cut is to be undone, 3 tasks; block is to be undone; nothing undoes wipe"
         );
         assert_eq!(
             say("run.undo", json!({"steps": [], "not_undone": []})),
@@ -319,7 +319,7 @@ mod tests {
                 "approval.void",
                 json!({"approval": 3, "operators": ["ann", "ben"], "binding": "ab", "why": "the labels of a1 have changed"})
             ),
-            "approval 3: what ann, ben said no longer counts: the labels of a1 have changed"
+            "approval 3: answers by ann, ben no longer count: the labels of a1 have changed"
         );
         assert_eq!(
             say(

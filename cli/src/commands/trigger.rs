@@ -66,8 +66,9 @@ async fn show(out: Output, client: &mut Client, id: &str) -> Result<()> {
     let Some(trigger) = triggers.iter().find(|trigger| trigger.id == id) else {
         let known: Vec<&str> = triggers.iter().map(|trigger| trigger.id.as_str()).collect();
         let hint = match known.as_slice() {
-            [] => "`cordon trigger list` shows what there is; publishing a playbook arms its triggers"
-                .to_owned(),
+            [] => {
+                "`cordon trigger list` shows all triggers; publishing a playbook arms its triggers".to_owned()
+            }
             known => format!("its triggers are {}", known.join(", ")),
         };
         return Err(CliError::new(
@@ -113,7 +114,7 @@ fn in_words(trigger: &Trigger) -> String {
         match trigger.disabled_by.as_str() {
             "" => "armed".to_owned(),
             by => format!(
-                "held back by {by} since {}: {}",
+                "disabled by {by} since {}: {}",
                 moment(trigger.disabled_at_ms),
                 trigger.disabled_reason
             ),
@@ -125,7 +126,7 @@ fn in_words(trigger: &Trigger) -> String {
     lines.push((
         "matched",
         format!(
-            "{}, of which {} started runs, {} had been seen, {} wait to become runs",
+            "{} ({} started runs, {} duplicates, {} pending)",
             trigger.matched, trigger.fired, trigger.deduplicated, trigger.waiting
         ),
     ));

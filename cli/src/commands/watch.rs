@@ -283,7 +283,7 @@ impl View {
     fn moving(&self, from: &str) {
         self.bar.suspend(|| {
             print_stderr(format_args!(
-                "{from} is gone or stopped; going on at the next coordinator"
+                "{from} is unreachable or stopped; switching to the next coordinator"
             ));
         });
     }

@@ -42,7 +42,7 @@ pub async fn replay(out: Output, client: &mut Client, id: String) -> Result<u8> 
     let same = reply.difference.is_empty();
     let text = match same {
         true => format!(
-            "run {}: {} decisions, drawn {} times between entries {} and {} of the log, came out the same, and so did the run\n",
+            "run {}: the replay came out the same ({} decisions in {} passes, log entries {} to {})\n",
             clean(&id),
             reply.decisions,
             reply.drawn,

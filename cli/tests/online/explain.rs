@@ -71,7 +71,7 @@ async fn a_replay_says_what_was_compared_or_what_differs() {
     assert_eq!(output.status.code(), Some(0), "{}", err(&output));
     assert_eq!(
         out(&output),
-        "run r1: 9 decisions, drawn 5 times between entries 7 and 30 of the log, came out the same, and so did the run\n"
+        "run r1: the replay came out the same (9 decisions in 5 passes, log entries 7 to 30)\n"
     );
     let cluster = Cluster::start(vec![Script {
         replay: ReplayRunReply {

@@ -65,10 +65,10 @@ async fn a_rollback_shows_what_it_does_and_does_that_or_nothing() {
             "web-1",
             "may not have been done",
             "waits for lead",
-            "it goes on",
-            "offline: waited for, 1m at most",
+            "still running",
+            "offline; the rollback waits up to 1m",
             "and 3 tasks more",
-            "and what is begun of 4 tasks more",
+            "and up to 4 tasks more, if started",
             "nothing undoes process.kill",
         ] {
             assert!(text.contains(shown), "{shown} in {text}");

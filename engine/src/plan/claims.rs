@@ -44,7 +44,7 @@ pub(super) fn claims_of(
                 return Err(PlanError::Limits {
                     what: "lock.each",
                     problem: format!(
-                        "it gives {}, and what is locked is a list",
+                        "expected a list of values to lock, but got {}",
                         canonical_json(&other)
                     ),
                 });

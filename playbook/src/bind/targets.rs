@@ -85,7 +85,8 @@ pub fn resolve_targets(
                     match &set.source {
                         TargetSource::Hosts(_) => "see `cordon agent list`",
                         TargetSource::Select(_) => {
-                            "change its `select`: it is asked about each agent, of which `cordon agent list -o json` shows what it reads"
+                            "correct `select`, which is evaluated for each agent; `cordon agent list -o \
+                             json` shows the fields that it can read"
                         }
                     }
                     .to_owned(),
@@ -94,8 +95,7 @@ pub fn resolve_targets(
             }
         };
         if hosts.is_empty() && !set.allow_empty {
-            let hint =
-                "choose other hosts, or write `allow_empty: true` if nothing to do is a success".to_owned();
+            let hint = "choose other hosts, or write `allow_empty: true` to accept an empty set".to_owned();
             let but = untold
                 .as_ref()
                 .map_or(String::new(), |untold| format!(", and {untold}"));
@@ -226,7 +226,7 @@ fn listed(
 ) -> Result<BTreeSet<String>, String> {
     let value = scope.render(template).map_err(|error| error.to_string())?;
     let Value::Array(items) = value else {
-        return Err("`hosts` is a list of hosts".to_owned());
+        return Err("`hosts` must be a list of hosts".to_owned());
     };
     let mut hosts = BTreeSet::new();
     let (mut unknown, mut refused) = (Vec::new(), Vec::new());
@@ -314,9 +314,6 @@ impl std::fmt::Display for UnevaluatedHosts {
             many => format!("{many} hosts"),
         };
         let (named, why) = (named(&self.hosts, ", "), &self.why);
-        write!(
-            f,
-            "of {hosts} it cannot be told whether they belong to it: {named} ({why})"
-        )
+        write!(f, "`select` could not be evaluated for {hosts}: {named} ({why})")
     }
 }

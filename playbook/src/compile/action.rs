@@ -157,7 +157,7 @@ fn search_finding(parameter: &str, text: &str) -> Option<String> {
         "where" => crate::eval::Condition::check(text).err()?,
         "class" if crate::ocsf::class_uid(text).is_none() => {
             let hint = nearest::hint(text, crate::ocsf::CLASSES.iter().map(|(_, name)| *name));
-            format!("`{text}` is no class of OCSF; {hint}")
+            format!("`{text}` is not an OCSF class; {hint}")
         }
         _ => return None,
     };

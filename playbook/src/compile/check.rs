@@ -114,7 +114,8 @@ impl Compiler {
                 "E0319",
                 place,
                 format!(
-                    "`{action}` ({}) would be done where hosts say so themselves: the set selects by what they report",
+                    "`{action}` ({}) must not target a set that selects by facts, because hosts report \
+                     their own facts",
                     declared.impact.as_str()
                 ),
                 "select by `agent.labels`, which operators set, or name the hosts: `hosts: [a, b]`, or a list that the run is given",
@@ -143,7 +144,7 @@ impl Compiler {
                     "`{action}` runs on the coordinator, and step `{}` names hosts",
                     placed.step.name
                 ),
-                "leave out `targets`, and go over the hosts with `foreach` where it is done for each of them",
+                "leave out `targets`; to run the action once for each host, use `foreach`",
             ),
             RunsOn::Either if on_hosts == with.contains_key(CONNECTION) => self.problem(
                 "E0303",
@@ -171,7 +172,7 @@ impl Compiler {
                 ),
                 match undone_by.runs_on {
                     RunsOn::Either => "add `connection: NAME` under `with:` of `compensate`",
-                    _ => "undo it by an action of the coordinator",
+                    _ => "undo the step with an action that runs on the coordinator",
                 },
             );
         }
@@ -187,10 +188,10 @@ impl Compiler {
                 "E0303",
                 placed.place,
                 format!(
-                    "`{}` runs on {there}, and step `{}`, after which it looks, on {here}",
+                    "the probe `{}` runs on {there}, but its step `{}` runs on {here}",
                     probe.name, placed.step.name
                 ),
-                "look where it was done",
+                "run the probe in the same place as the step",
             );
         }
         let impact = impact_of(declared, with);
@@ -203,7 +204,7 @@ impl Compiler {
                 "W0401",
                 placed.place,
                 format!("`{action}` ({}) cannot be undone", impact.as_str()),
-                "have it reviewed by a second person, or say with `compensate: {do, with}` what undoes it",
+                "have a second person review it, or add an undo action with `compensate: {do, with}`",
             );
         }
     }
@@ -227,7 +228,8 @@ impl Compiler {
                 // A loop succeeds whatever its steps did, unless their failure fails the run.
                 let hint = match self.written.get(name) {
                     Some(_) => format!(
-                        "need `{name}`, and ask `steps.{name}.output` how it ended, as in `when: steps.{name}.output.exhausted`"
+                        "need `{name}`, and check `steps.{name}.output` for the result, as in `when: \
+                         steps.{name}.output.exhausted`"
                     ),
                     None => format!("add `on_failure: continue` to `{name}`"),
                 };
@@ -235,7 +237,7 @@ impl Compiler {
                     "W0402",
                     placed.place,
                     format!(
-                        "`{}` never begins: it needs `{name}` to have failed, and then the run has failed and begins nothing more",
+                        "`{}` never begins: it needs `{name}` to fail, but that failure ends the run",
                         placed.step.name
                     ),
                     hint,
@@ -252,7 +254,7 @@ impl Compiler {
                 continue;
             }
             let hint = match meant().any(|step| matches!(step.kind, Kind::Do { .. })) {
-                true => "say at the step what does, with `compensate`, or leave it out here",
+                true => "add `compensate` to that step, or leave it out here",
                 false => "leave it out here",
             };
             let message = format!("nothing undoes `{}`", undone.name);
@@ -403,7 +405,7 @@ impl Compiler {
                     "E0309",
                     used.place,
                     format!(
-                        "`steps.{name}.here` is the item of the same host, and `{name}` goes over other hosts"
+                        "`steps.{name}.here` is the result on the same host, but `{name}` has different targets"
                     ),
                     "use it in a step over the same `targets`",
                 );
@@ -443,8 +445,8 @@ impl Compiler {
                 used.place,
                 format!("`{name}` has one output for each host or item, and none of its own"),
                 format!(
-                    "read those of its tasks: `steps.{name}.ok.map(i, i.output)`, or `steps.{name}.here.output` in a \
-                     step over the same `targets`"
+                    "read the outputs of its tasks: `steps.{name}.ok.map(i, i.output)`, or \
+                     `steps.{name}.here.output` in a step over the same `targets`"
                 ),
             );
         }

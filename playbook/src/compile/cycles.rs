@@ -17,7 +17,7 @@ impl Compiler {
                     all.join(", ")
                 ),
             };
-            let hint = "take one `needs` out of the circle";
+            let hint = "remove one `needs` to break the cycle";
             self.problem("E0301", steps[circle[0]].place, message, hint);
         }
         !circles.is_empty()

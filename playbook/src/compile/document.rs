@@ -155,7 +155,7 @@ impl Reader {
         if let Data::Map(entries) = &node.data {
             return entries;
         }
-        let message = format!("{what} is a map, this is {}", node.kind());
+        let message = format!("{what} must be a map, but is {}", node.kind());
         self.problem("E0101", node.place, message, "write `name: value` lines");
         &[]
     }
@@ -165,7 +165,7 @@ impl Reader {
         if let Data::List(items) = &node.data {
             return items;
         }
-        let message = format!("{what} is a list, this is {}", node.kind());
+        let message = format!("{what} must be a list, but is {}", node.kind());
         self.problem(
             "E0104",
             node.place,
@@ -242,7 +242,7 @@ impl Reader {
             Err(error) => {
                 let error = error.to_string();
                 let reason = error.lines().last().unwrap_or_default();
-                let message = format!("{what} is no regular expression: {reason}");
+                let message = format!("{what} is not a regular expression: {reason}");
                 self.problem("E0111", node.place, message, "the syntax is that of RE2");
                 None
             }

@@ -107,7 +107,7 @@ impl Compiler {
             self.problem(
                 "E0101",
                 node.place,
-                format!("{what} is a map, this is {}", node.kind()),
+                format!("{what} must be a map, but is {}", node.kind()),
                 "write `name: value` lines",
             );
             return None;
@@ -136,7 +136,7 @@ impl Compiler {
                 self.problem(
                     "E0104",
                     node.place,
-                    format!("{what} is text, this is {}", node.kind()),
+                    format!("{what} must be text, but is {}", node.kind()),
                     hint,
                 );
                 None
@@ -153,7 +153,7 @@ impl Compiler {
             self.problem(
                 "E0104",
                 node.place,
-                format!("{what} is an integer from {least} to {most}"),
+                format!("{what} must be an integer from {least} to {most}"),
                 "",
             );
         }
@@ -190,7 +190,7 @@ impl Compiler {
     }
 
     fn bad_number(&mut self, place: Place, what: &str) -> Option<f64> {
-        self.problem("E0104", place, format!("{what} is a number"), "");
+        self.problem("E0104", place, format!("{what} must be a number"), "");
         None
     }
 
@@ -198,7 +198,7 @@ impl Compiler {
         match node.data {
             Data::Bool(flag) => flag,
             _ => {
-                self.problem("E0104", node.place, format!("{what} is true or false"), "");
+                self.problem("E0104", node.place, format!("{what} must be true or false"), "");
                 false
             }
         }
@@ -208,7 +208,7 @@ impl Compiler {
     pub(super) fn deadline(&mut self, node: &Node, what: &str) -> Option<u64> {
         let ms = self.duration(node, what)?;
         if ms == 0 {
-            let message = format!("{what}: nothing ends within no time at all");
+            let message = format!("{what} must be longer than zero");
             self.problem("E0106", node.place, message, "leave it out for the default");
             return None;
         }
@@ -219,7 +219,7 @@ impl Compiler {
     pub(super) fn duration(&mut self, node: &Node, what: &str) -> Option<u64> {
         let parsed = match &node.data {
             Data::Text(text) => parse_duration(text).map_err(|error| error.to_string()),
-            _ => Err(format!("{what} is a duration, this is {}", node.kind())),
+            _ => Err(format!("{what} must be a duration, but is {}", node.kind())),
         };
         match parsed {
             Ok(ms) => Some(ms),

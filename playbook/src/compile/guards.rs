@@ -178,9 +178,7 @@ impl<'a> Reader<'a> {
         let name = &self.own?.step.name;
         Some(Absence {
             is_planned: false,
-            why: format!(
-                "`{name}` may have been done without an answer, and is undone then too: its `output` is null"
-            ),
+            why: format!("`{name}` is also undone if its outcome is unknown, and then its `output` is null"),
         })
     }
 
@@ -265,7 +263,7 @@ impl<'a> Reader<'a> {
             let absence = || Absence {
                 is_planned: false,
                 why: format!(
-                    "`{name}` has no output where the run went wrong before it, and `finally` runs then too"
+                    "`{name}` has no output if the run fails before that step, and `finally` still runs"
                 ),
             };
             return (!all(ends)).then(|| (absence(), &ends[..]));

@@ -43,7 +43,7 @@ impl Compiler {
                     "E0123",
                     place,
                     format!("step `{name}` does two things, `{first}` and `{second}`"),
-                    "one of them; make two steps",
+                    "keep one of them, or make two steps",
                 );
                 return None;
             }
@@ -137,7 +137,7 @@ impl Compiler {
                         self.problem(
                             "E0125",
                             set.place,
-                            "`else` is the last rule: those behind it never match",
+                            "`else` must be the last rule: later rules never match",
                             "move it to the end",
                         );
                     }
@@ -149,7 +149,7 @@ impl Compiler {
                     self.problem(
                         "E0124",
                         item.place,
-                        "a rule has `when` and `set`, the last one `else`",
+                        "a rule needs `when` and `set`; the last rule needs `else`",
                         "- {when: condition, set: {name: value}}",
                     );
                 }
@@ -160,7 +160,7 @@ impl Compiler {
             self.problem(
                 "E0126",
                 node.place,
-                "a `decide` without `else` can decide nothing",
+                "a `decide` needs an `else` for the case that no rule matches",
                 "add `- {else: {...}}` as the last rule",
             );
         }
@@ -178,7 +178,7 @@ impl Compiler {
             self.problem(
                 "E0003",
                 node.place,
-                format!("the table has {} rules, of at most {RULES_MAX}", rules.len()),
+                format!("the table has {} rules; the limit is {RULES_MAX}", rules.len()),
                 "look values up in a list, as in `x in config.known`, or split the table",
             );
         }
@@ -227,10 +227,7 @@ impl Compiler {
             };
             let when = fields.get("when").and_then(|n| self.condition(n, at));
             let note = fields.get("note").and_then(|n| {
-                self.refuse_references(
-                    n,
-                    "a note is fixed: say why the rule adds something, and not with which values",
-                );
+                self.refuse_references(n, "a note is fixed text: explain the rule without expressions");
                 self.text(n, "`note`")
             });
             match (add, when, fields.contains_key("when")) {
@@ -239,7 +236,7 @@ impl Compiler {
                 _ => self.problem(
                     "E0135",
                     item.place,
-                    "a rule has `add`, a whole number, and `when`",
+                    "a rule needs `add` (a whole number) and `when`",
                     "- {add: 10, when: condition, note: why}",
                 ),
             }
@@ -301,7 +298,7 @@ impl Compiler {
         let to = self.recipients(fields.get("to").copied(), node.place, at);
         let severity = fields.get("severity").and_then(|n| self.template(n, at));
         let Some(text) = fields.get("text") else {
-            self.problem("E0137", node.place, "a `notify` has `text`", "add `text:`");
+            self.problem("E0137", node.place, "a `notify` needs `text`", "add `text:`");
             return None;
         };
         if matches!(text.data, Data::Null) {
@@ -333,7 +330,7 @@ impl Compiler {
             self.problem(
                 "E0137",
                 node.map_or(place, |n| n.place),
-                "whom to tell is a list",
+                "the recipients must be a list",
                 "to: [\"email:soc@example.org\", \"log:soc\"]",
             );
             return None;
@@ -353,7 +350,7 @@ impl Compiler {
                 self.problem(
                     "E0137",
                     item.place,
-                    format!("`{text}` is no KIND:ADDRESS that a message can be sent to"),
+                    format!("`{text}` is not a valid recipient (KIND:ADDRESS)"),
                     hint,
                 );
                 continue;
@@ -383,7 +380,7 @@ impl Compiler {
             self.problem(
                 "E0145",
                 place,
-                "which class of events?",
+                "the event class is missing",
                 "event: detection_finding",
             );
             return None;
@@ -465,7 +462,7 @@ impl Compiler {
                 self.problem(
                     code,
                     item.place,
-                    format!("`{role}` is no role"),
+                    format!("`{role}` is not a valid role name"),
                     "1 to 63 of a-z, 0-9 and -",
                 );
             }

@@ -143,7 +143,7 @@ impl Compiler {
                 self.problem(
                     "E0143",
                     key.place,
-                    "`finally` has no loops: it always ends",
+                    "`finally` cannot contain a loop",
                     "put the loop among the steps",
                 );
                 continue;
@@ -154,7 +154,7 @@ impl Compiler {
             self.problem(
                 "E0143",
                 node.place,
-                format!("the loops have {loops} steps in all rounds, of at most {UNROLLED_MAX}"),
+                format!("the loops have {loops} steps in all rounds; the limit is {UNROLLED_MAX}"),
                 "lower `max`, or move the body into a playbook of its own",
             );
             all.clear();
@@ -182,7 +182,7 @@ impl Compiler {
             self.problem(
                 "E0143",
                 node.place,
-                "a `loop` has `while`, `max` and `body`: without `max` it could go on for ever",
+                "a `loop` needs `while`, `max` and `body`: without `max` it could go on for ever",
                 "loop: {while: condition, max: 10, body: {steps}}",
             );
             return;
@@ -205,7 +205,7 @@ impl Compiler {
                 self.problem(
                     "E0143",
                     key.place,
-                    "a loop within a loop is not unrolled",
+                    "loops cannot be nested",
                     "move the inner one into a playbook of its own",
                 );
                 return;
@@ -215,7 +215,7 @@ impl Compiler {
             self.problem(
                 "E0143",
                 node.place,
-                "a loop over nothing",
+                "the loop has no steps",
                 "add steps under `body:`",
             );
             return;

@@ -145,7 +145,7 @@ impl Compiler {
                 self.problem(
                     "E0134",
                     node.place,
-                    "`on_failure` is `fail`, `continue`, or what to undo and whom to tell",
+                    "`on_failure` must be `fail`, `continue`, or a map with `compensate` or `notify`",
                     "on_failure: {compensate: [steps], notify: [\"log:soc\"]}",
                 );
                 return OnFailure::Fail;
@@ -201,7 +201,7 @@ impl Compiler {
             self.problem(
                 "E0138",
                 node.place,
-                "a gate says who may approve",
+                "a gate needs `approve`",
                 "approve: {roles: [soc-lead], expires: 30m}",
             );
             return None;
@@ -214,7 +214,7 @@ impl Compiler {
             self.problem(
                 "E0138",
                 place,
-                "a gate waits an hour at most: who approves must know what has just been asked",
+                "a gate can wait one hour at most, so that approvers decide on current information",
                 "expires: 1h, with `on_expiry: escalate` where others can be asked next",
             );
         }
@@ -272,7 +272,7 @@ impl Compiler {
             self.problem(
                 "E0139",
                 node.place,
-                "what undoes it?",
+                "`compensate` needs an action in `do`",
                 "compensate: {do: an action, with: {...}}",
             );
             return None;
@@ -291,7 +291,7 @@ impl Compiler {
             self.problem(
                 "E0147",
                 node.place,
-                "a probe looks, and says by what it sees that the task was done",
+                "a probe needs an action in `do` and a condition in `expect`",
                 "probe: {do: an action, with: {...}, expect: a condition on `output`}",
             );
             return None;
@@ -307,7 +307,7 @@ impl Compiler {
             self.problem(
                 "E0148",
                 place,
-                format!("a probe only looks, and `{action}` may change something"),
+                format!("a probe must be read-only, but `{action}` may change something"),
                 "take an action that observes, or `http.call` with `method: GET` or `HEAD`",
             );
         }

@@ -70,7 +70,7 @@ impl Compiler {
             } else {
                 let other = both[at].map_or("", |other| steps[other].step.name.as_str());
                 (
-                    format!("by what it needs, `{other}` would have to succeed and to fail"),
+                    format!("its needs require `{other}` both to succeed and to fail"),
                     "add `.done` to its needs, to begin after whichever of them ran".to_owned(),
                 )
             };

@@ -93,13 +93,14 @@ fn definitions() -> Value {
             ],
         },
         "compensate": about(
-            "The action that undoes this one; where the catalogue declares an inverse it may be left out.",
+            "The action that undoes this one. Optional if the catalogue declares an inverse.",
             add_action_rules(closed(fields::COMPENSATE, &["do"], action)),
         ),
         "probe": about(
-            "What says whether a task was done of which nobody knows: an action that only looks, and a condition on its output.",
+            "Checks whether a task with an unknown outcome took effect: a read-only action and a \
+             condition on its output.",
             add_action_rules(closed(fields::PROBE, &["do", "expect"], |field| match field {
-                "expect" => about("On the probe's `output`: the task was done.", refer("condition")),
+                "expect" => about("A condition on the probe's `output`. True means that the task took effect.", refer("condition")),
                 field => action(field),
             })),
         ),
@@ -110,35 +111,44 @@ fn definitions() -> Value {
 
 fn top(field: &str) -> Value {
     match field {
-        "playbook" => about("The name.", json!({"type": "string", "pattern": PLAYBOOK_NAME})),
-        "version" => about("Counted up with each change.", count(u32::MAX)),
-        "info" => about("For people; decides nothing.", closed(fields::INFO, &[], info)),
+        "playbook" => about(
+            "The playbook's name.",
+            json!({"type": "string", "pattern": PLAYBOOK_NAME}),
+        ),
+        "version" => about(
+            "The version number. Increase it with each change.",
+            count(u32::MAX),
+        ),
+        "info" => about(
+            "Information for readers. It does not affect runs.",
+            closed(fields::INFO, &[], info),
+        ),
         "triggers" => about(
-            "What starts a run.",
+            "The triggers that start a run automatically.",
             json!({"type": "array", "items": trigger(), "maxItems": triggers::TRIGGERS_MAX}),
         ),
         "inputs" => about(
-            "What a run is given.",
+            "The inputs of a run.",
             named(closed(fields::INPUT, &["type"], input)),
         ),
-        "limits" => about("Bounds of the whole run.", closed(fields::LIMITS, &[], limit)),
+        "limits" => about("Limits for the whole run.", closed(fields::LIMITS, &[], limit)),
         "targets" => about(
             "Named sets of hosts, frozen when the run is planned.",
             named(targets()),
         ),
         "steps" => {
             let mut steps = about(
-                "What happens. Steps without `needs` start at once.",
+                "The steps. Steps without `needs` start at once.",
                 named(refer("step")),
             );
             steps["minProperties"] = 1.into();
             steps
         }
         "finally" => about(
-            "Steps that always run, one after another, when no other is left; they cannot fail the run.",
+            "Steps that always run, one at a time, after all other steps. They cannot fail the run.",
             named(json!({"allOf": [refer("step"), {"properties": {"needs": false}}]})),
         ),
-        "outputs" => about("Values that the run ends with.", named(refer("value"))),
+        "outputs" => about("The values that the run returns.", named(refer("value"))),
         _ => missing("playbook", field),
     }
 }
@@ -146,14 +156,14 @@ fn top(field: &str) -> Value {
 fn info(field: &str) -> Value {
     match field {
         "attack" => about("Techniques of MITRE ATT&CK.", list(text(), 0)),
-        "category" => about("What it is for.", text()),
+        "category" => about("The kind of incident that the playbook handles.", text()),
         "impact" => about(
             "From 0 to 100, as in CACAO.",
             json!({"type": "integer", "minimum": 0, "maximum": 100}),
         ),
         "tlp" => about("Traffic Light Protocol: who may see it.", text()),
-        "owner" => about("Whom to ask.", text()),
-        "description" => about("In a few sentences.", text()),
+        "owner" => about("The person or team that maintains the playbook.", text()),
+        "description" => about("A short description of the playbook.", text()),
         _ => missing("info", field),
     }
 }
@@ -161,28 +171,28 @@ fn info(field: &str) -> Value {
 fn input(field: &str) -> Value {
     match field {
         "from" => about(
-            "The value of a triggered run: an expression over `event` or `group`.",
+            "The input's value in a triggered run: an expression over `event` or `group`.",
             refer("value"),
         ),
         "media" => about("The media type of an artifact.", text()),
-        "max_bytes" => about("The greatest size of an artifact.", refer("size")),
+        "max_bytes" => about("The maximum size of an artifact.", refer("size")),
         other => form_field(other),
     }
 }
 
 fn form_field(field: &str) -> Value {
     match field {
-        "type" => about("What values it takes.", refer("type")),
-        "default" => about("Taken when nothing is given.", refer("value")),
+        "type" => about("The type of the value.", refer("type")),
+        "default" => about("The value to use if none is given.", refer("value")),
         "min" => about(
-            "Least length of a text or list, least value of a number.",
+            "The minimum length of a text or list, or the minimum value of a number.",
             refer("number"),
         ),
         "max" => about(
-            "Greatest length of a text or list, greatest value of a number.",
+            "The maximum length of a text or list, or the maximum value of a number.",
             refer("number"),
         ),
-        "distinct" => about("Duplicates are removed, the first kept.", flag()),
+        "distinct" => about("Remove duplicates and keep the first of each.", flag()),
         "pattern" => about("A regular expression that the whole text must match.", text()),
         _ => missing("input", field),
     }
@@ -193,20 +203,26 @@ fn limit(field: &str) -> Value {
         "timeout" => about("The run is cancelled when it takes longer.", refer("duration")),
         "max_targets" => about("A plan with more hosts is refused.", count(u32::MAX)),
         "concurrency" => about(
-            "How many runs at once, with the same key.",
+            "Limits the number of active runs of this playbook.",
             closed(fields::CONCURRENCY, &["max"], |field| match field {
                 "key" => about("Runs with the same key count together.", refer("value")),
-                "max" => about("So many.", count(triggers::CONCURRENCY_MAX)),
-                "on_conflict" => about("What happens to one more.", json!({"enum": ["refuse", "drop"]})),
+                "max" => about(
+                    "The maximum number of active runs with the same key.",
+                    count(triggers::CONCURRENCY_MAX),
+                ),
+                "on_conflict" => about(
+                    "What to do with a run that exceeds the limit.",
+                    json!({"enum": ["refuse", "drop"]}),
+                ),
                 _ => missing("concurrency", field),
             }),
         ),
         "lock" => about(
-            "What no other run may touch meanwhile.",
+            "Values that only one active run may hold at a time.",
             closed(fields::LOCK, &["each"], |field| match field {
                 "each" => about("A list; each of its items is locked.", refer("value")),
                 "on_conflict" => about(
-                    "What happens when an item is locked.",
+                    "What to do if another run has locked an item.",
                     json!({"enum": ["refuse", "drop_item"]}),
                 ),
                 _ => missing("lock", field),
@@ -218,18 +234,24 @@ fn limit(field: &str) -> Value {
 
 fn trigger() -> Value {
     let mut schema = closed(fields::TRIGGER, &[], |field| match field {
-        "event" => about("A class of OCSF: each event of it.", refer("class")),
-        "when" => about("Which events, over `event`.", refer("condition")),
+        "event" => about("The OCSF class of the events that start a run.", refer("class")),
+        "when" => about(
+            "A condition on `event`. Only matching events start a run.",
+            refer("condition"),
+        ),
         "threshold" => about(
-            "Many events with the same key within a time.",
+            "Starts a run when enough events with the same key arrive within a time window.",
             closed(
                 fields::THRESHOLD,
                 &["event", "by", "at_least", "within"],
                 |field| match field {
-                    "event" => about("A class of OCSF.", refer("class")),
-                    "when" => about("Which of them count, over `event`.", refer("condition")),
+                    "event" => about("The OCSF class of the events.", refer("class")),
+                    "when" => about(
+                        "A condition on `event`. Only matching events count.",
+                        refer("condition"),
+                    ),
                     "by" => about("The key: an expression over `event`.", refer("condition")),
-                    "at_least" => about("So many.", count(triggers::AT_LEAST_MAX)),
+                    "at_least" => about("The number of events needed.", count(triggers::AT_LEAST_MAX)),
                     "within" => about("The window, at most 31 days.", refer("duration")),
                     _ => missing("threshold", field),
                 },
@@ -240,23 +262,26 @@ fn trigger() -> Value {
             json!({"type": "string", "examples": ["0 6 * * 1-5"]}),
         ),
         "time_zone" => about(
-            "An IANA name; UTC unless given.",
+            "An IANA time zone name. Default: UTC.",
             json!({"type": "string", "examples": ["Europe/Zurich"]}),
         ),
-        "catch_up" => about("A run that was missed is made up for, once.", flag()),
+        "catch_up" => about("Start one run to make up for missed scheduled runs.", flag()),
         "submission" => about(
-            "A file that is handed in under this name.",
+            "Starts a run when a file is submitted under this name.",
             json!({"type": "string", "pattern": PLAYBOOK_NAME}),
         ),
         "webhook" => about(
-            "A call that comes in under this name.",
+            "Starts a run when a request arrives for this webhook.",
             json!({"type": "string", "pattern": PLAYBOOK_NAME}),
         ),
         "dedupe" => about(
             "One run for each key within the window.",
             closed(fields::DEDUPE, &["key", "window"], |field| match field {
-                "key" => about("What makes two the same.", refer("value")),
-                "window" => about("For how long, at most 31 days.", refer("duration")),
+                "key" => about("Firings with the same key are duplicates.", refer("value")),
+                "window" => about(
+                    "How long duplicates are ignored. At most 31 days.",
+                    refer("duration"),
+                ),
                 _ => missing("dedupe", field),
             }),
         ),
@@ -268,13 +293,16 @@ fn trigger() -> Value {
 
 fn targets() -> Value {
     let mut schema = closed(fields::TARGETS, &[], |field| match field {
-        "hosts" => about("Agents' ids.", refer("value")),
+        "hosts" => about("The ids of the agents.", refer("value")),
         "select" => about(
-            "Every agent for which it holds, over `agent`.",
+            "A condition on `agent`. Selects every matching agent.",
             refer("condition"),
         ),
-        "max" => about("More hosts refuse the plan.", count(u32::MAX)),
-        "allow_empty" => about("No host is no error.", flag()),
+        "max" => about(
+            "The maximum number of hosts. A plan with more is refused.",
+            count(u32::MAX),
+        ),
+        "allow_empty" => about("Allow the set to be empty.", flag()),
         _ => missing("targets", field),
     });
     schema["oneOf"] = one_of(&["hosts", "select"]);
@@ -300,31 +328,34 @@ fn step_field(field: &str) -> Value {
     match field {
         "do" | "with" => action(field),
         "decide" => about(
-            "Rules; the first that holds decides. The last is `else`.",
+            "A list of rules. The first match sets the output. The last rule must be `else`.",
             decide(),
         ),
         "score" => about(
-            "Rules that add up; each that fired is kept with its note.",
+            "Rules whose points are added up. Each matching rule is recorded with its note.",
             list(
                 closed(fields::SCORE_RULE, &["add", "when"], |field| match field {
                     "add" => about(
-                        "How much.",
+                        "The points to add.",
                         json!({"type": "integer", "minimum": i32::MIN, "maximum": i32::MAX}),
                     ),
-                    "when" => about("Added when it holds.", refer("condition")),
-                    "note" => about("Why, for people.", text()),
+                    "when" => about(
+                        "The points are added if this condition is true.",
+                        refer("condition"),
+                    ),
+                    "note" => about("An explanation for readers.", text()),
                     _ => missing("score", field),
                 }),
                 1,
             ),
         ),
         "ask" => about(
-            "A form for people.",
+            "Asks people to fill in a form.",
             closed(fields::ASK, &["roles", "expires", "form"], |field| match field {
-                "roles" => about("Who may answer.", refer("roles")),
-                "expires" => about("How long it waits.", refer("duration")),
+                "roles" => about("The roles that may answer.", refer("roles")),
+                "expires" => about("How long to wait for an answer.", refer("duration")),
                 "form" => about(
-                    "What is asked, field by field.",
+                    "The fields of the form.",
                     named(closed(fields::FIELD, &["type"], form_field)),
                 ),
                 "text" => about("The question.", refer("value")),
@@ -332,34 +363,40 @@ fn step_field(field: &str) -> Value {
             }),
         ),
         "notify" => about(
-            "Tells people.",
+            "Sends a notification.",
             closed(fields::NOTIFY, &["to", "text"], |field| match field {
-                "to" => about("KIND:ADDRESS, each.", refer("recipients")),
-                "severity" => about("How urgent it is.", refer("value")),
-                "text" => about("What is said.", refer("value")),
+                "to" => about("The recipients, each as KIND:ADDRESS.", refer("recipients")),
+                "severity" => about("The severity of the notification.", refer("value")),
+                "text" => about("The message.", refer("value")),
                 _ => missing("notify", field),
             }),
         ),
         "wait_event" => about(
             "Waits for an event.",
             closed(fields::WAIT_EVENT, &["event", "expires"], |field| match field {
-                "event" => about("A class of OCSF.", refer("class")),
-                "when" => about("Which of them, over `event`.", refer("condition")),
-                "expires" => about("How long it waits.", refer("duration")),
+                "event" => about("The OCSF class of the events.", refer("class")),
+                "when" => about(
+                    "A condition on `event`. Only a matching event ends the wait.",
+                    refer("condition"),
+                ),
+                "expires" => about("How long to wait for the event.", refer("duration")),
                 _ => missing("wait_event", field),
             }),
         ),
         "playbook" => about(
             "Runs another playbook; `with` gives its inputs.",
             closed(fields::SUB_PLAYBOOK, &["name"], |field| match field {
-                "name" => about("Which.", json!({"type": "string", "pattern": PLAYBOOK_NAME})),
-                "version" => about("Which version; the newest unless given.", count(u32::MAX)),
+                "name" => about(
+                    "The name of the playbook to run.",
+                    json!({"type": "string", "pattern": PLAYBOOK_NAME}),
+                ),
+                "version" => about("The version to run. Default: the newest.", count(u32::MAX)),
                 "wait" => about(
-                    "Whether this step ends when that run does. It does unless given.",
+                    "Whether this step waits for the child run to end. Default: true.",
                     flag(),
                 ),
                 "max_depth" => about(
-                    "How deep playbooks may start each other.",
+                    "The maximum nesting depth of playbooks.",
                     count(crate::manifest::DEPTH_MAX),
                 ),
                 _ => missing("playbook", field),
@@ -368,8 +405,11 @@ fn step_field(field: &str) -> Value {
         "loop" => about(
             "Steps that are repeated.",
             closed(fields::LOOP, &["while", "max", "body"], |field| match field {
-                "while" => about("Another round while it holds.", refer("condition")),
-                "max" => about("At most so many rounds.", count(super::looping::ROUNDS_MAX)),
+                "while" => about(
+                    "The loop repeats while this condition is true.",
+                    refer("condition"),
+                ),
+                "max" => about("The maximum number of rounds.", count(super::looping::ROUNDS_MAX)),
                 "body" => about("The steps of a round.", named(refer("step"))),
                 _ => missing("loop", field),
             }),
@@ -382,15 +422,18 @@ fn step_field(field: &str) -> Value {
 fn common_field(field: &str) -> Value {
     match field {
         "needs" => about(
-            "`a`: a succeeded; `b.done`: b ended, in whatever way; `c.failed`: c failed. Without: starts at once.",
+            "`a`: a succeeded; `b.done`: b ended in any way; `c.failed`: c failed. Default: start at once.",
             list(
                 json!({"type": "string", "pattern": "^[a-z][a-z0-9_]{0,62}([.](done|failed))?$"}),
                 0,
             ),
         ),
-        "when" => about("False: the step, or the task, is skipped.", refer("condition")),
+        "when" => about(
+            "The step or task is skipped if this condition is false.",
+            refer("condition"),
+        ),
         "targets" => about(
-            "A set: one task for each of its hosts.",
+            "The name of a target set. The step has one task for each host.",
             json!({"type": "string", "pattern": IDENTIFIER}),
         ),
         "foreach" => about(
@@ -401,50 +444,53 @@ fn common_field(field: &str) -> Value {
                     json!({"anyOf": [refer("condition"), {"type": "array"}]}),
                 ),
                 "as" => about(
-                    "The name that an item has.",
+                    "The variable name for the current item.",
                     json!({"type": "string", "pattern": IDENTIFIER}),
                 ),
-                "max_parallel" => about("At most so many at once.", count(u32::MAX)),
-                "distinct" => about("Duplicates are removed, the first kept.", flag()),
-                "host" => about("On whose agent an item runs: an expression.", refer("condition")),
+                "max_parallel" => about("The maximum number of tasks that run at once.", count(u32::MAX)),
+                "distinct" => about("Remove duplicates and keep the first of each.", flag()),
+                "host" => about(
+                    "An expression that gives the host on which an item runs.",
+                    refer("condition"),
+                ),
                 _ => missing("foreach", field),
             }),
         ),
         "strategy" => about(
-            "How the tasks are let go.",
+            "Controls the rollout of the step's tasks.",
             closed(fields::STRATEGY, &[], strategy),
         ),
         "gate" => about(
-            "Tasks that wait for people.",
+            "Requires approval before tasks start.",
             closed(fields::GATE, &["approve"], gate),
         ),
         "retry" => about(
-            "When a failed task is tried again.",
+            "The retry policy for failed tasks.",
             closed(fields::RETRY, &["max"], retry),
         ),
         "timeout" => about(
-            "Every one of them ends the task in a named state.",
+            "Time limits for each task.",
             closed(fields::TIMEOUT, &[], |field| match field {
                 "queue" => about("How long to wait for an offline host.", refer("duration")),
                 "attempt" => about("How long one attempt may run.", refer("duration")),
                 "total" => about("How long the task may take, retries included.", refer("duration")),
                 "heartbeat" => about(
-                    "How long an attempt may go without a sign of life.",
+                    "How long a host may be silent during an attempt.",
                     refer("duration"),
                 ),
                 _ => missing("timeout", field),
             }),
         ),
-        "delay" => about("Waited before the first task.", refer("duration")),
+        "delay" => about("How long to wait before the first task.", refer("duration")),
         "expect" => about(
             "A condition on `output`; false fails the task.",
             refer("condition"),
         ),
         "on_failure" => about(
-            "What the step's failure means for the run. `fail` unless given.",
+            "How the run reacts if this step fails. Default: `fail`.",
             json!({"anyOf": [{"enum": ["fail", "continue"]}, closed(fields::ON_FAILURE, &[], |field| match field {
                 "compensate" => about("Steps to undo.", list(json!({"type": "string", "pattern": IDENTIFIER}), 0)),
-                "notify" => about("Whom to tell.", refer("recipients")),
+                "notify" => about("The recipients to notify.", refer("recipients")),
                 _ => missing("on_failure", field),
             })]}),
         ),
@@ -457,9 +503,9 @@ fn common_field(field: &str) -> Value {
 fn decide() -> Value {
     let mut rule = closed(fields::RULE, &[], |field| match field {
         "when" => about("The condition.", refer("condition")),
-        "set" => about("The output, name by name.", json!({"type": "object"})),
+        "set" => about("The output values, by name.", json!({"type": "object"})),
         "else" => about(
-            "The output when no rule holds. The last.",
+            "The output if no rule matches. Must be the last rule.",
             json!({"type": "object"}),
         ),
         _ => missing("decide", field),
@@ -473,10 +519,13 @@ fn decide() -> Value {
 
 fn strategy(field: &str) -> Value {
     match field {
-        "max_parallel" => about("At most so many tasks at once.", count(u32::MAX)),
-        "canary" => about("So many first; the others only if they succeed.", count(u32::MAX)),
+        "max_parallel" => about("The maximum number of tasks that run at once.", count(u32::MAX)),
+        "canary" => about(
+            "The number of tasks to run first. The others run only if these succeed.",
+            count(u32::MAX),
+        ),
         "waves" => about(
-            "One wave after another: so many tasks, or a share of them.",
+            "The sizes of successive waves, each a number or a percentage of the tasks.",
             json!({
                 "type": "array",
                 "minItems": 1,
@@ -484,31 +533,43 @@ fn strategy(field: &str) -> Value {
                 "items": {"type": ["integer", "string"], "minimum": 1, "pattern": "^[0-9.eE+-]+\\s*%$"},
             }),
         ),
-        "soak" => about("Waited between two waves.", refer("duration")),
+        "soak" => about("How long to wait between waves.", refer("duration")),
         "fail_when" => about(
-            "Over `failed`, `ok`, `unknown` and `total`: fails the step. `failed > 0` unless given.",
+            "A condition on `failed`, `ok`, `unknown` and `total` that fails the step. Default: `failed > 0`.",
             refer("condition"),
         ),
-        "barrier" => about("Wait for all hosts of the step before.", flag()),
+        "barrier" => about("Wait until the previous step has ended on all hosts.", flag()),
         _ => missing("strategy", field),
     }
 }
 
 fn gate(field: &str) -> Value {
     match field {
-        "when" => about("Which tasks wait. All unless given.", refer("condition")),
+        "when" => about(
+            "A condition that selects the tasks that need approval. Default: all tasks.",
+            refer("condition"),
+        ),
         "approve" => about(
-            "Who may let them go.",
+            "Who must approve the tasks.",
             closed(fields::APPROVE, &["roles", "expires"], |field| match field {
-                "roles" => about("Any of these.", refer("roles")),
-                "quorum" => about("So many of them. One unless given.", count(policy::QUORUM_MAX)),
-                "expires" => about("How long it waits.", refer("duration")),
+                "roles" => about(
+                    "The roles that may approve. Any one of them is enough.",
+                    refer("roles"),
+                ),
+                "quorum" => about(
+                    "The number of approvers needed. Default: 1.",
+                    count(policy::QUORUM_MAX),
+                ),
+                "expires" => about("How long to wait for approval.", refer("duration")),
                 "on_expiry" => about(
-                    "What then. `reject` unless given.",
+                    "What to do when the request expires. Default: `reject`.",
                     json!({"enum": ["reject", "escalate"]}),
                 ),
-                "escalate_to" => about("Who is asked then.", refer("roles")),
-                "not" => about("Who may not.", json!({"enum": ["requester"]})),
+                "escalate_to" => about("The roles to ask on escalation.", refer("roles")),
+                "not" => about(
+                    "Set to `requester` to forbid approval by the person who started the run.",
+                    json!({"enum": ["requester"]}),
+                ),
                 _ => missing("approve", field),
             }),
         ),
@@ -518,16 +579,25 @@ fn gate(field: &str) -> Value {
 
 fn retry(field: &str) -> Value {
     match field {
-        "max" => about("At most so many retries.", count(policy::RETRIES_MAX)),
-        "initial" => about("The first pause. `1s` unless given.", refer("duration")),
+        "max" => about("The maximum number of retries.", count(policy::RETRIES_MAX)),
+        "initial" => about(
+            "The delay before the first retry. Default: `1s`.",
+            refer("duration"),
+        ),
         "factor" => about(
-            "Each pause is this times the one before. 2 unless given.",
+            "Each delay is the previous delay times this factor. Default: 2.",
             json!({"type": ["number", "string"], "minimum": 1, "maximum": 10, "pattern": SIZE_PATTERN}),
         ),
-        "max_delay" => about("No pause is longer. `5m` unless given.", refer("duration")),
-        "jitter" => about("Spread the pauses. It is so unless given.", flag()),
+        "max_delay" => about(
+            "The maximum delay between attempts. Default: `5m`.",
+            refer("duration"),
+        ),
+        "jitter" => about(
+            "Vary the delays, so that tasks do not all retry at once. Default: true.",
+            flag(),
+        ),
         "when" => about(
-            "Only errors for which it holds, over `error`.",
+            "A condition on `error`. Only matching errors are retried.",
             refer("condition"),
         ),
         _ => missing("retry", field),

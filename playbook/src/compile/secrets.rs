@@ -56,8 +56,8 @@ impl Compiler {
                             self.problem(
                                 "W0403",
                                 input.place,
-                                format!("input `{}` asks for a secret, and what a run is given is in the log and shown", input.name),
-                                "give it to a connection, in a file: a playbook names the connection",
+                                format!("input `{}` asks for a secret, but the inputs of a run are logged and shown", input.name),
+                                "store the secret in a file for a connection, and name the connection in the playbook",
                             );
                         }
                         self.secret_texts(declared);
@@ -93,8 +93,8 @@ impl Compiler {
         self.problem(
             "W0403",
             place,
-            "this looks like a secret, and whoever may read the playbook or a run of it reads it",
-            "give it to a connection, in a file, and make it a new one: this one is known now",
+            "this looks like a secret, and anyone who can read the playbook or its runs can see it",
+            "replace the secret, because it is now exposed; store the new one in a file for a connection",
         );
     }
 }

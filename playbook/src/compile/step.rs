@@ -57,7 +57,7 @@ impl Compiler {
                 "E0003",
                 fields.get("steps").map_or(root.place, |node| node.place),
                 format!(
-                    "the playbook has {total} steps with the rounds of its loops, of at most {STEPS_MAX}"
+                    "the playbook has {total} steps with the rounds of its loops; the limit is {STEPS_MAX}"
                 ),
                 "go over hosts and items with `targets` and `foreach`, or split it into playbooks",
             );
@@ -80,9 +80,9 @@ impl Compiler {
                 "E0003",
                 fields.get("steps").map_or(root.place, |node| node.place),
                 format!(
-                    "the playbook has {rules} rules with the rounds of its loops, of at most {RULES_MAX}"
+                    "the playbook has {rules} rules with the rounds of its loops; the limit is {RULES_MAX}"
                 ),
-                "look values up in a list, as in `x in config.known`, or decide behind the loop",
+                "look values up in a list, as in `x in config.known`, or decide after the loop",
             );
             return None;
         }
@@ -106,7 +106,8 @@ impl Compiler {
         let mut seen = BTreeSet::new();
         for raw in steps.iter().chain(&finally) {
             if !seen.insert(raw.name.as_str()) {
-                let hint = "a step's name is unique, `finally` and the rounds of loops included";
+                let hint =
+                    "step names must be unique, including those in `finally` and in the rounds of loops";
                 let message = format!("there are two steps `{}`", raw.name);
                 self.report("E0114", raw.place, message, hint.to_owned());
             }
@@ -245,13 +246,13 @@ impl Compiler {
                 "E0120",
                 place,
                 "a `notify` runs on no host",
-                "leave out `targets` and `host`, and go with `foreach` over those that have something told of each",
+                "leave out `targets` and `host`; to send one message for each host, use `foreach`",
             ),
             (Kind::Playbook { .. }, _) => self.problem(
                 "E0120",
                 place,
-                "a `playbook` runs on no host: what it starts has targets of its own",
-                "leave out `targets` and `host`, and go over the hosts with `foreach` where one is started for each",
+                "a `playbook` runs on no host: the child playbook has its own targets",
+                "leave out `targets` and `host`; to start one run for each host, use `foreach`",
             ),
             _ => self.problem(
                 "E0120",
@@ -330,7 +331,7 @@ impl Compiler {
             self.problem(
                 "E0127",
                 node.place,
-                "`foreach` has `in` and `as`",
+                "`foreach` needs `in` and `as`",
                 "foreach: {in: a list, as: name}",
             );
             return (FanOut::Once, None, None, None);
@@ -353,7 +354,7 @@ impl Compiler {
                     "E0129",
                     node.place,
                     "`foreach.host` goes together with `targets`",
-                    "name the frozen set that holds the hosts",
+                    "set `targets` to the target set that contains the hosts",
                 );
                 None
             }
@@ -362,7 +363,7 @@ impl Compiler {
                     "E0129",
                     place,
                     "a step has `targets` or `foreach`, not both",
-                    "or say with `foreach.host` on which of them an item runs",
+                    "remove one, or set `foreach.host` to the host on which each item runs",
                 );
                 None
             }
@@ -418,7 +419,7 @@ impl Compiler {
                 self.problem(
                     "E0116",
                     item.place,
-                    format!("`{text}` is no need"),
+                    format!("`{text}` is not a valid entry of `needs`"),
                     "a step's name, `name.done` or `name.failed`",
                 );
                 continue;

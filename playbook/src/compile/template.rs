@@ -125,7 +125,7 @@ impl Compiler {
                 self.problem(
                     "E0201",
                     node.place,
-                    format!("an expression is text, this is {}", node.kind()),
+                    format!("an expression must be text, but this is {}", node.kind()),
                     "put it in quotes",
                 );
                 return None;
@@ -136,7 +136,7 @@ impl Compiler {
                 self.problem(
                     "E0202",
                     node.place,
-                    "this field is an expression by nature",
+                    "this field is already an expression",
                     format!("write it without `{open}` and `{close}`"),
                 );
                 return None;

@@ -18,7 +18,7 @@ impl Compiler {
             self.problem(
                 "E0108",
                 root.place,
-                "a playbook has a name",
+                "the playbook has no name",
                 "add `playbook: some-name`",
             );
             return String::new();
@@ -42,8 +42,8 @@ impl Compiler {
                 self.problem(
                     "E0109",
                     root.place,
-                    "a playbook has a version",
-                    "add `version: 1`, and count it up with each change",
+                    "the playbook has no version",
+                    "add `version: 1`, and increase it with each change",
                 );
                 1
             }
@@ -167,7 +167,7 @@ impl Compiler {
             self.problem(
                 "E0110",
                 node.place,
-                format!("`{name}` can have no value: it is {least} at least and {most} at most"),
+                format!("`{name}` can have no value: its minimum {least} is above its maximum {most}"),
                 "exchange `min` and `max`",
             );
         }
@@ -240,7 +240,7 @@ impl Compiler {
                 self.problem(
                     "E0113",
                     node.place,
-                    format!("target set `{name}` has either `hosts` or `select`"),
+                    format!("target set `{name}` needs exactly one of `hosts` and `select`"),
                     "`hosts: \"${inputs.hosts}\"`, or `select:` with a condition on `agent`",
                 );
                 None
@@ -278,7 +278,7 @@ impl Compiler {
                 self.problem(
                     "E0101",
                     node.place,
-                    format!("{what} is a map of names, this is {}", node.kind()),
+                    format!("{what} must be a map of names, but is {}", node.kind()),
                     "write `name: value` lines beneath it",
                 );
                 &[]

@@ -69,7 +69,7 @@ impl Compiler {
                     _ if is_asked => return,
                     "group" if !has_group => "only a `threshold` has a group, and this playbook has none",
                     "event" if !has_event && path[1] != "scheduled_at" => {
-                        "a `schedule` says only `event.scheduled_at`, and nothing else starts this playbook"
+                        "a `schedule` provides only `event.scheduled_at`, and this playbook has no other trigger"
                     }
                     _ => return,
                 };
@@ -80,7 +80,7 @@ impl Compiler {
             });
         }
         for (place, why) in found {
-            let hint = "read what the trigger has, or leave `from` out and give a `default`";
+            let hint = "read a field that the trigger provides, or leave `from` out and give a `default`";
             self.problem("E0140", place, why, hint);
         }
     }
@@ -96,7 +96,7 @@ impl Compiler {
             self.problem(
                 "E0140",
                 node.place,
-                format!("a trigger has one of: {}", KINDS.join(", ")),
+                format!("a trigger needs exactly one of: {}", KINDS.join(", ")),
                 "- {event: detection_finding, when: condition}",
             );
             return None;
@@ -112,7 +112,7 @@ impl Compiler {
                     node.place,
                     format!("`{field}` belongs to a trigger with `{of}`, this one has `{kind}`"),
                     match field {
-                        "when" => "ask it in the `when` of the steps: each one that comes starts a run",
+                        "when" => "move the condition to the `when` of the steps; every firing of this trigger starts a run",
                         _ => "leave it out",
                     },
                 );
@@ -181,7 +181,7 @@ impl Compiler {
             self.problem(
                 "E0141",
                 node.place,
-                format!("`{cron}` in `{time_zone}` is no schedule: {why}"),
+                format!("`{cron}` in `{time_zone}` is not a valid schedule: {why}"),
                 "minute, hour, day of month, month, day of week, and an IANA name: schedule: \"0 6 * * 1-5\", time_zone: Europe/Zurich",
             );
         }
@@ -199,7 +199,7 @@ impl Compiler {
             self.problem(
                 "E0140",
                 node.place,
-                format!("`{name}` is no name"),
+                format!("`{name}` is not a valid name"),
                 "1 to 63 of a-z, 0-9 and -",
             );
             return None;
@@ -213,7 +213,7 @@ impl Compiler {
             self.problem(
                 "E0140",
                 node.place,
-                "`dedupe` has `key` and `window`",
+                "`dedupe` needs `key` and `window`",
                 "dedupe: {key: \"${event.device.hostname}\", window: 4h}",
             );
             return None;
@@ -236,7 +236,12 @@ impl Compiler {
     pub(super) fn concurrency(&mut self, node: &Node) -> Option<Concurrency> {
         let fields = self.fields(node, "`concurrency`", fields::CONCURRENCY)?;
         let Some(max) = fields.get("max") else {
-            self.problem("E0146", node.place, "how many at once?", "concurrency: {max: 1}");
+            self.problem(
+                "E0146",
+                node.place,
+                "`concurrency` needs `max`",
+                "concurrency: {max: 1}",
+            );
             return None;
         };
         let on_conflict = match fields.get("on_conflict").map(|n| (n.place, &n.data)) {
@@ -261,7 +266,7 @@ impl Compiler {
             self.problem(
                 "E0146",
                 node.place,
-                "what is locked?",
+                "`lock` needs `each`",
                 "lock: {each: \"${inputs.hosts}\"}",
             );
             return None;

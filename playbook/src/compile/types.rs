@@ -29,7 +29,7 @@ impl Compiler {
             && steps == "steps"
         {
             // The planner binds only the steps that an expression names.
-            let message = "`steps` is read by the name of a step, written out";
+            let message = "`steps` must be followed by a literal step name";
             return self.problem("E0307", view.used.place, message, "write `steps.NAME`");
         }
         let Read::Missing(at, fields) = view.read(path) else {
@@ -45,7 +45,7 @@ impl Compiler {
                     field => field.to_owned(),
                 };
                 let hint = format!(
-                    "read it of one, as in `{list}[0].{field}`, or go over all: `{list}.map(i, i.{field})`"
+                    "read it from one item, as in `{list}[0].{field}`, or from all: `{list}.map(i, i.{field})`"
                 );
                 (format!("`{list}` is a list, and has no `{}`", path[at]), hint)
             }
@@ -63,7 +63,10 @@ impl Compiler {
         for range in &view.used.parsed.ranges {
             let types = view.types(range).unwrap_or_default();
             if types.contains("object") && types.iter().all(|of| of == "object" || of == "null") {
-                let message = format!("`{}` is a map: going over it has no order", range.join("."));
+                let message = format!(
+                    "`{}` is a map, so iterating over it has no defined order",
+                    range.join(".")
+                );
                 let hint = "go over a list, or read the names that you need";
                 self.focus_on(view.used, range);
                 self.problem("E0305", view.used.place, message, hint);
@@ -118,7 +121,7 @@ impl Compiler {
             Some(ExpectedType::Text) => (
                 "string",
                 "`host` is the id of an agent",
-                "read the text in it that is the id",
+                "use the field that holds the agent's id",
             ),
         };
         if !fits(&found, &[name.to_owned()].into()) {

@@ -61,7 +61,7 @@ fn a_run_that_would_differ_from_its_plan_does_not_start() {
         let output = run(&["run", "start", &file, "--plan", &first])?;
         assert_eq!(output.status.code(), Some(6));
         let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert!(stderr.contains("give --confirm"), "{stderr}");
+        assert!(stderr.contains("add --confirm"), "{stderr}");
 
         let set = ["constant", "set", "partners", r#"["10.9.9[.]9"]"#];
         let untyped = String::from_utf8(run(&set)?.stderr)?;

@@ -315,7 +315,7 @@ fn a_member_whose_data_folder_was_emptied_is_replaced_as_it_is_told() {
         let cordon = |arguments: &[&str]| crate::support::cordon(&config, arguments);
         let unasked = cordon(&["cluster", "remove", &old_id.to_string()]);
         let unasked = unasked.expect_err("there is nobody to ask").to_string();
-        assert!(unasked.contains("give --confirm if it is meant"), "{unasked}");
+        assert!(unasked.contains("add --confirm to proceed"), "{unasked}");
         cordon(&["cluster", "remove", &old_id.to_string(), "--confirm"])?;
         let birth = cluster.init_folder().to_str().expect("a plain path").to_owned();
         let reported = cordon(&["coordinator", "issue", &birth, "--replace", &name])?;

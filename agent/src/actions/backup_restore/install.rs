@@ -94,7 +94,7 @@ impl Installer {
             .collect::<io::Result<Vec<_>>>()?;
         for name in names.iter().filter(|name| *name != STAGING) {
             if self.cancel.is_cancelled() {
-                return Err(io::Error::other("the task was cancelled, or its time was over"));
+                return Err(io::Error::other("the task was cancelled or timed out"));
             }
             let shown = shown.join(name);
             self.install(&source.join(name), destination, name, &shown)

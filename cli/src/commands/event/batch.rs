@@ -93,9 +93,9 @@ pub(super) fn with_resume_line(error: CliError, open: &[(u64, String)], answered
     };
     let before = match answered {
         true => format!(
-            "events before line {first} were taken; whether those of lines {first} to {last} were is not known"
+            "events before line {first} were accepted; the outcome of lines {first} to {last} is unknown"
         ),
-        false => "no event is known to be taken".to_owned(),
+        false => "no event is known to have been accepted".to_owned(),
     };
     let what = format!("{}\n{before}: send again from line {first} on", error.what);
     CliError { what, ..error }

@@ -102,7 +102,7 @@ hosts 2 1 1 db-1, web-1
 
 STEP DOES ON IMPACT WAITS FOR UNDONE BY
 cut host.isolate hosts: 2 hosts contain 2 of commander host.release
-block http.call coordinator contain nobody, as things are cannot be undone
+block http.call coordinator contain nobody at present cannot be undone
 kill (finally) process.kill hosts: 2 hosts destroy cannot be undone
 
 cut:
@@ -115,12 +115,12 @@ for each fw of [\"edge-1\",\"edge-2\"]
 kill:
 only when target.id in steps.find.output.hosts
 
-cut: 1 of 2 tasks wait as things are (those for which target.labels.criticality == \"critical\").
-2 different people with the role commander must answer within 10m, but not who starts the run; then ciso are asked as well.
-More than the playbook asks for: a host is labelled criticality=critical, so two people must agree.
+cut: 1 of 2 tasks would wait (those for which target.labels.criticality == \"critical\").
+2 different people with the role commander must answer within 10m, excluding the requester; then ciso are asked as well.
+Stricter than the playbook requires: a host is labelled criticality=critical, so two people must agree.
 Who can: bob; later also dan.
 
-block: nobody is asked as things are (only where fw in config.outer).
+block: no approval is needed at present (only where fw in config.outer).
 
 Cannot be undone: block (http.call), kill (process.kill)
 

@@ -72,11 +72,11 @@ impl Compiler {
             let list = list.map_or("items", |path| path[2].as_str());
             let hint = match end.task {
                 Some("succeeded") if !["failed", "unknown"].contains(&list) => {
-                    "ask each first, as in `i.error != null`".to_owned()
+                    "check each item first, as in `i.error != null`".to_owned()
                 }
                 // A filtered list may be empty.
                 None | Some("succeeded") if reads_filtered_list(&used.source) => {
-                    "ask first whether anything is left of the list, as in `size(x.filter(...)) > 0`"
+                    "check first that the filtered list is not empty, as in `size(x.filter(...)) > 0`"
                         .to_owned()
                 }
                 None | Some("succeeded") => format!("ask `size(steps.{name}.{list}) > 0` first"),
@@ -85,10 +85,14 @@ impl Compiler {
                 }
                 Some(_) if end.all_alike => format!("ask `size(steps.{name}.ok) > 0` first"),
                 Some(_) if end.never_began => {
-                    format!("go over `steps.{name}.failed`, or ask each first, as in `i.error != null`")
+                    format!(
+                        "go over `steps.{name}.failed`, or check each item first, as in `i.error != null`"
+                    )
                 }
                 Some(_) => {
-                    format!("go over `steps.{name}.ok`, or ask each first, as in `i.status == \"succeeded\"`")
+                    format!(
+                        "go over `steps.{name}.ok`, or check each item first, as in `i.status == \"succeeded\"`"
+                    )
                 }
             };
             self.focus_on(used, path.map_or(&[], Vec::as_slice));
@@ -128,7 +132,7 @@ impl Reader<'_> {
             ways.push((true, None, &["skipped"], why));
         }
         if may_be_empty(manifest, uses, &self.steps.steps[number]) {
-            let why = "may have nothing to go over, and then has no items".to_owned();
+            let why = "may have an empty list to go over, and then has no items".to_owned();
             ways.push((true, None, &["succeeded"], why));
         }
         if step.when_per_task {
@@ -144,7 +148,7 @@ impl Reader<'_> {
         };
         if !has_failed {
             let why =
-                "may end without a task that went wrong: then `failed` and `unknown` are empty, and no item has an `error`".to_owned();
+                "may end without a failed task: then `failed` and `unknown` are empty, and no item has an `error`".to_owned();
             ways.push((true, Some("succeeded"), &["succeeded"], why));
         }
         // A failed run does not need its outputs.
@@ -157,8 +161,7 @@ impl Reader<'_> {
             ways.push((goes_on || in_part, Some(task), statuses, why));
         }
         if is_finally {
-            let why =
-                "has no items where the run went wrong before it, and `finally` runs then too".to_owned();
+            let why = "has no items if the run fails before that step, and `finally` still runs".to_owned();
             ways.push((false, None, &["skipped", "cancelled"], why));
         }
         let over = path_over(manifest, uses, &self.steps.steps[number]);

@@ -81,7 +81,7 @@ impl Compiler {
         });
         let Some(path) = found else { return };
         let why = format!(
-            "`{}` asks for what `{}` gave, which has not run before the first round of `{}`",
+            "`{}` reads the result of `{}`, which has not run before the first round of `{}`",
             short(&used.source),
             path[1],
             made.of
@@ -91,7 +91,7 @@ impl Compiler {
             "E0311",
             used.place,
             why,
-            "begin with `round.index == 0 ||`: then the first round is made in any case",
+            "begin with `round.index == 0 ||`, so that the first round always runs",
         );
         self.focus = None;
     }
@@ -147,14 +147,14 @@ impl Compiler {
                     format!("set it in every rule, or ask `has({read})` first"),
                 ),
                 Why::NoRound(_) => (
-                    format!("`{name}` may make no round, and then has nothing of `{field}`"),
+                    format!("`{name}` may run no rounds, and then has no result for `{field}`"),
                     format!(
                         "ask `steps.{name}.output.rounds > 0` first, or begin `while` with `round.index == 0 ||`"
                     ),
                 ),
                 Why::LastRound => (
                     format!(
-                        "`{field}` can fail, or be skipped, in the last round of `{name}`, and then gave nothing"
+                        "`{field}` can fail or be skipped in the last round of `{name}`, and then has no output"
                     ),
                     format!("ask `has({read})` first"),
                 ),
