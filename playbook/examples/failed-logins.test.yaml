@@ -40,7 +40,7 @@ cases:
 
   nine failures start nothing:
     group: {key: 198.51.100.7, count: 9, events: [*failed]}
-    expect: {refused: it takes 10 events}
+    expect: {refused: the trigger needs 10 events}
 
   a known bad address is blocked on the gateway:
     fakes: {intel: &bad {output: {type: ip, value: 203.0.113.9, sha256: *hash, verdict: malicious, score: 75}}}

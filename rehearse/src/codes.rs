@@ -44,8 +44,7 @@ pub const ALL: &[Explanation] = &[
     of(
         "T0201",
         "It ended differently",
-        "The case ran, but not as the test file expects. Either the playbook does something else \
-         than intended, or the expectation is outdated.",
+        "The case ran, but not as the test file expects. Either the playbook does not do what was intended, or the expectation is outdated.",
     ),
     of(
         "T0202",
@@ -71,7 +70,7 @@ pub const ALL: &[Explanation] = &[
     ),
     of(
         "T0206",
-        "What a person said or did was refused",
+        "A person's answer or command was refused",
         "The engine judges people as in a cluster. An answer needs the right role, must come in time, and counts \
          once for each person; the requester may be excluded. What else people may do depends on the run's status. Write \
          `refused: WHY` beside it to expect this.",

@@ -176,7 +176,7 @@ impl Findings {
     fn step(&mut self, wanted: &Expected<ExpectStep>, run: &Run) {
         let (place, expected) = (wanted.place, &wanted.value);
         let Some(number) = run.step_number(&expected.name) else {
-            let message = format!("step `{}` never came", expected.name);
+            let message = format!("step `{}` is not in the run", expected.name);
             let hint = "an undo or a message about a failure is a step only if it was needed";
             self.add("T0201", place, message, hint);
             return;
@@ -310,7 +310,7 @@ impl Findings {
                 let why = format!("it asked for {} of {}", newest.quorum, newest.roles.join(", "));
                 let why = match said.is_empty() {
                     true => why,
-                    false => format!("{why}, and was told {}", said.join("; ")),
+                    false => format!("{why}, and the answers were {}", said.join("; ")),
                 };
                 self.differs(place, &format!("{of}{what}"), wanted, found, &why);
             }
@@ -354,7 +354,7 @@ impl Findings {
             let (whole, place) = (Value::Object(wanted.value.clone()), wanted.place);
             if !(holds(&whole, outputs) && holds(outputs, &whole)) {
                 let (wanted, found) = (shown(&whole), shown(outputs));
-                self.differs(place, "all that the run gives", &wanted, &found, "");
+                self.differs(place, "the run's complete output", &wanted, &found, "");
             }
         }
     }
@@ -458,8 +458,8 @@ impl Findings {
             .map(|asked| format!("{}: {:?}", text(asked, "to"), text(asked, "text")))
             .collect();
         let hint = match all.len() {
-            0 => "nobody was told anything".to_owned(),
-            _ => format!("told were {}", all.join("; ")),
+            0 => "no message was sent".to_owned(),
+            _ => format!("messages sent: {}", all.join("; ")),
         };
         let message = format!(
             "such a message should be sent {}, but was sent {found} times",

@@ -94,11 +94,11 @@ impl World<'_> {
             TriggerOn::Event { .. } => read(&text, None),
             TriggerOn::Submission { name } => read_any(&text, Source::Submission(name.clone())),
             TriggerOn::Webhook { name } => read_any(&text, Source::Webhook(name.clone())),
-            TriggerOn::Threshold { .. } => return Err("it takes a `group`".to_owned()),
+            TriggerOn::Threshold { .. } => return Err("the trigger needs a `group`".to_owned()),
             TriggerOn::Schedule { .. } => {
                 return match event["scheduled_at"].is_string() {
                     true => Ok(()),
-                    false => Err("it takes `event: {scheduled_at: TIME}`".to_owned()),
+                    false => Err("the trigger needs `event: {scheduled_at: TIME}`".to_owned()),
                 };
             }
         };
@@ -115,7 +115,7 @@ impl World<'_> {
         group: &Value,
     ) -> Result<(), String> {
         let TriggerOn::Threshold { at_least, .. } = on else {
-            return Err("it takes an `event`".to_owned());
+            return Err("the trigger needs an `event`".to_owned());
         };
         let key = canonical_json(&group["key"]);
         let events = group["events"].as_array().map_or(&[][..], Vec::as_slice);
@@ -130,7 +130,7 @@ impl World<'_> {
         match group["count"].as_u64() {
             Some(count) if count >= u64::from(*at_least).max(events.len() as u64) => Ok(()),
             _ => Err(format!(
-                "it takes {at_least} events, and of these there are {}",
+                "the trigger needs {at_least} events, but the group's count is {}",
                 group["count"]
             )),
         }

@@ -344,7 +344,7 @@ impl Suite {
                 all.extend(fakes.iter().map(|fake| (fake.place, message.clone(), hint)));
             }
             for (step, says) in &case.given.people {
-                let message = format!("`{step}` never asked what this answers");
+                let message = format!("`{step}` never asked for this answer");
                 let hint = "the run ended before, or the step was never reached: remove this answer, or let it come sooner";
                 all.extend(says.iter().map(|says| (says.place, message.clone(), hint)));
             }

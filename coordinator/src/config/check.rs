@@ -90,7 +90,7 @@ impl Check<'_> {
                     &member.raft_id,
                     "cluster.member.raft_id",
                     "two members have this raft id",
-                    "give every member its own; an id is never used again",
+                    "give every member its own id, and never reuse one",
                 );
             }
             if !names.insert(member.name.get_ref().as_str()) {
@@ -98,7 +98,7 @@ impl Check<'_> {
                     &member.name,
                     "cluster.member.name",
                     "two members have this name",
-                    "give every member its own",
+                    "give every member its own name",
                 );
             }
         }
@@ -242,7 +242,7 @@ impl Check<'_> {
             "agents.renewal_grace_days",
             agents.renewal_grace_days,
             0..=3_650,
-            "90 is the default; with 0 an agent whose certificate has ended is enrolled anew",
+            "90 is the default; with 0 an agent whose certificate has expired must enroll again",
         );
         agents
     }
@@ -298,8 +298,8 @@ impl Check<'_> {
             self.add_in(
                 &raw,
                 "evidence.free_percent_min",
-                "there is no such key any more",
-                "it is evidence_free_percent_min in the section [disk] now",
+                "this key has moved",
+                "use evidence_free_percent_min in the section [disk]",
             );
         }
         let evidence = Evidence::default();
@@ -401,8 +401,8 @@ impl Check<'_> {
                 self.add(
                     raw,
                     "cluster.id",
-                    format!("{:?} is no UUID: {error}", raw.get_ref()),
-                    "copy it from another node's file, or let `cordon init` draw one",
+                    format!("{:?} is not a UUID: {error}", raw.get_ref()),
+                    "copy it from another node's file, or let `cordon init` generate one",
                 );
                 None
             }
@@ -434,7 +434,7 @@ impl Check<'_> {
                 self.add(
                     raw,
                     key,
-                    format!("{:?} is no address to listen on", raw.get_ref()),
+                    format!("{:?} is not a valid listen address", raw.get_ref()),
                     "give an IP address and a port, such as \"0.0.0.0:7400\" or \"[::]:7400\"",
                 );
                 None
@@ -455,8 +455,8 @@ impl Check<'_> {
         self.add(
             raw,
             key,
-            format!("{text:?} is no host:port"),
-            "give what others can reach, such as \"10.0.0.1:7402\"",
+            format!("{text:?} is not host:port"),
+            "give an address that others can reach, such as \"10.0.0.1:7402\"",
         );
         None
     }

@@ -59,7 +59,7 @@ pub struct Config {
     pub disk: DiskLimits,
     /// How the leader begins its term.
     pub leader: Leader,
-    /// Who is told about approval requests.
+    /// The recipients of notifications about approval requests.
     pub approvals: Approvals,
     /// Other systems, by the names that playbooks use.
     pub connections: BTreeMap<String, ConnectionConfig>,
@@ -116,7 +116,7 @@ pub struct Evidence {
     pub size_bytes_max: u64,
 }
 
-/// Who is told about approval requests.
+/// The recipients of notifications about approval requests.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Approvals {

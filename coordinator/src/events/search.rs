@@ -165,7 +165,7 @@ impl Criteria {
         let class = playbook::ocsf::class_uid(&search.class).ok_or_else(|| {
             let name: String = search.class.chars().take(100).collect();
             let hint = playbook::nearest::hint(&name, playbook::ocsf::CLASSES.iter().map(|(_, name)| *name));
-            invalid(format!("`{name}` is no class of OCSF; {hint}"))
+            invalid(format!("`{name}` is not an OCSF class; {hint}"))
         })?;
         if !(1..=FOUND_EVENTS_MAX).contains(&search.limit) || search.connections.len() > CONNECTIONS_MAX {
             return Err(invalid(format!(

@@ -42,7 +42,7 @@ pub enum NoTask {
     Unknown(String),
     /// The name matches several tasks.
     #[error(
-        "`{name}` may be several tasks of the step: say which, such as {step}/{first} or {step}/{second}"
+        "`{name}` matches several tasks of the step: choose one, such as {step}/{first} or {step}/{second}"
     )]
     Several {
         /// A host, or an item's value or number.
@@ -202,7 +202,7 @@ impl<'a> Explainer<'a> {
             }
             RunStatus::Running => match self.failed_first().filter(|_| self.run.failed) {
                 Some(step) => format!(
-                    "has failed, for step {}; before it ends, {}",
+                    "has failed because step {}; before it ends, {}",
                     self.named_step(step),
                     self.root()
                 ),
@@ -215,7 +215,7 @@ impl<'a> Explainer<'a> {
             RunStatus::Cancelling => format!(
                 "is being cancelled: {}; {}",
                 self.cancelled(),
-                self.left("all that it began has ended")
+                self.left("all of its steps have ended")
             ),
             RunStatus::RollingBack if self.run.paused_at.is_some() => {
                 format!("is being rolled back, and waits: {}", self.paused())
@@ -223,7 +223,7 @@ impl<'a> Explainer<'a> {
             RunStatus::RollingBack => format!(
                 "is being rolled back{}, and {}",
                 self.who_did("run.rollback"),
-                self.left("what undoes it is worked out next")
+                self.left("the undo steps are planned next")
             ),
             RunStatus::Succeeded => format!("succeeded{}{}", self.took(), self.describe_step_counts()),
             RunStatus::Failed => match self.failed_first() {
@@ -236,7 +236,7 @@ impl<'a> Explainer<'a> {
             "" | "running" => String::new(),
             "nothing" => "; there was nothing to undo".to_owned(),
             "incomplete" => format!(
-                "; its rollback left what nothing undoes: {}",
+                "; its rollback left steps that cannot be undone: {}",
                 self.run.not_undone().join(", ")
             ),
             "failed" => format!(
@@ -290,7 +290,7 @@ impl<'a> Explainer<'a> {
             _ if self.run.trimmed => String::new(),
             // The undo step never began, so a new rollback replaces it.
             _ if !self.run.to_undo(undone).is_empty() => {
-                format!("; `cordon run rollback {}` tries anew", self.run.id)
+                format!("; `cordon run rollback {}` tries again", self.run.id)
             }
             // The step's own explanation includes the advice.
             StepStatus::Unknown => String::new(),
@@ -380,7 +380,7 @@ impl<'a> Explainer<'a> {
         }
         match self.record("run.timeout") {
             Some(_) => self.out_of_time(),
-            _ if self.run.reason.is_empty() => "it was not wanted any more".to_owned(),
+            _ if self.run.reason.is_empty() => "the run was no longer needed".to_owned(),
             _ => shown(&self.run.reason),
         }
     }

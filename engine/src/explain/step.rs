@@ -100,7 +100,7 @@ impl Explainer<'_> {
             let left_out = chain.len() - CHAIN_SHOWN;
             chain.truncate(CHAIN_SHOWN);
             chain.push(format!(
-                "which waits over {left_out} steps more for {}",
+                "which waits through {left_out} more steps for {}",
                 self.name(at)
             ));
         }
@@ -133,9 +133,9 @@ impl Explainer<'_> {
                 .take_while(|&other| other != step);
             let next = before.find(open)?;
             let how = if self.run.undoes(step).is_some() {
-                "undoes what was done once nothing else is left, after"
+                "is an undo step and runs last, after"
             } else {
-                "comes when nothing else is left, after"
+                "is a `finally` step and runs last, after"
             };
             return Some((next, format!("{how} {}", self.name(next))));
         }
@@ -191,7 +191,7 @@ impl Explainer<'_> {
             return match state.due_at {
                 _ if self.run.paused_at.is_some() => self.paused(),
                 Some(at) => format!(
-                    "no event that is for it has come; if none does, it fails {}",
+                    "no matching event has arrived; if none does, it fails {}",
                     within(self.now, at)
                 ),
                 None => "the leader begins to wait next".to_owned(),
@@ -239,8 +239,8 @@ impl Explainer<'_> {
         };
         let stopped = match (state.stopped, state.reason.as_str()) {
             (false, _) => String::new(),
-            (true, "" | OUT_OF_TIME) => "nothing more of it begins; ".to_owned(),
-            (true, reason) => format!("nothing more of it begins, for {}; ", shown(reason)),
+            (true, "" | OUT_OF_TIME) => "it starts no more tasks; ".to_owned(),
+            (true, reason) => format!("it starts no more tasks because {}; ", shown(reason)),
         };
         format!("{stopped}{clause}{rest}")
     }
@@ -262,10 +262,10 @@ impl Explainer<'_> {
         if let Some(other) = followed.find(|&other| !self.status(other).is_end()) {
             if state.stopped {
                 let (why, other) = (shown(&state.reason), self.name(other));
-                return format!("it has failed ({why}), and ends when {other} has ended, which it follows");
+                return format!("it has failed ({why}), and ends when the earlier step {other} has ended");
             }
             return format!(
-                "{done} of {} have ended, and the other hosts come when they are through with {}: {}",
+                "{done} of {} have ended, and the other hosts follow when they finish {}: {}",
                 plural(total, "task"),
                 self.name(other),
                 self.step_runs(other)
@@ -302,7 +302,7 @@ impl Explainer<'_> {
             let left_out = said.len() + 1 - CHAIN_SHOWN;
             said.truncate(CHAIN_SHOWN - 1);
             said.push(format!(
-                "and so on over {left_out} steps to {}, which {last}",
+                "and so on through {left_out} steps to {}, which {last}",
                 self.name(at)
             ));
         }
@@ -321,7 +321,7 @@ impl Explainer<'_> {
                 let but = match (not, &self.run.declared(step).strategy.fail_when) {
                     (0, _) | (_, None) => String::new(),
                     (n, Some(rule)) => format!(
-                        ", though {n} of {} did not, for its rule `{}` did not hold",
+                        ", though {n} of {} did not, because its rule `{}` did not hold",
                         plural(counts.total(), "task"),
                         shown(&rule.0)
                     ),
@@ -335,21 +335,18 @@ impl Explainer<'_> {
             }
             StepStatus::Unknown if counts.unknown == 0 => {
                 let so_far = format!(
-                    "ended{when}, when nobody knew whether it did its work; it is known since that {} of {} succeeded",
+                    "ended{when} with an unknown outcome; it is now known that {} of {} succeeded",
                     counts.succeeded,
                     plural(counts.total(), "task")
                 );
                 let next = match self.is_tried_again(step) {
-                    true => format!(", and `cordon run retry {}` goes on from there", self.run.id),
+                    true => format!(", and `cordon run retry {}` continues from there", self.run.id),
                     false => String::new(),
                 };
                 (so_far + &next, None)
             }
             StepStatus::Unknown => (
-                format!(
-                    "ended{when}, and nobody knows whether it did its work: {}",
-                    self.failure(step)
-                ),
+                format!("ended{when} with an unknown outcome: {}", self.failure(step)),
                 None,
             ),
             StepStatus::Failed => (format!("failed{when}: {}", self.failure(step)), None),
@@ -452,7 +449,7 @@ impl Explainer<'_> {
         }
         match self.failed_first() {
             Some(failed) if self.run.failed => (
-                format!("was skipped: the run has failed by {}", self.name(failed)),
+                format!("was skipped: the run failed at step {}", self.name(failed)),
                 Some(failed),
             ),
             _ => (format!("was skipped: {}", shown(reason)), None),

@@ -30,7 +30,9 @@ impl Explainer<'_> {
         let task = self.run.task(step, item);
         let place = self.place(step, item);
         let what = match task.status {
-            TaskStatus::Waiting if self.run.paused_at.is_some() => format!("is held, for {}", self.paused()),
+            TaskStatus::Waiting if self.run.paused_at.is_some() => {
+                format!("is held because {}", self.paused())
+            }
             TaskStatus::Waiting => format!("{}{}", self.probed(step, item), self.waiting(step, item, task)),
             TaskStatus::Gated => match self.approval_of(step, item) {
                 Some(approval) => self.needs_approval(approval),
@@ -39,7 +41,7 @@ impl Explainer<'_> {
             TaskStatus::Assigned | TaskStatus::Started => {
                 format!("{}{}", self.probed(step, item), self.under_way(step, item, task))
             }
-            TaskStatus::Judging => "has answered, and the leader decides next what that counts as".to_owned(),
+            TaskStatus::Judging => "has answered, and the leader evaluates the result next".to_owned(),
             TaskStatus::Backoff => self.backs_off(step, task),
             _ => self.ended(step, item, task),
         };
@@ -99,7 +101,7 @@ impl Explainer<'_> {
         if !state.ready.contains(&item)
             && let Some(copied) = agent.and_then(crate::state::Agent::copied)
         {
-            return format!("waits, for {copied}");
+            return format!("waits because {copied}");
         }
         let (under_way, most) = (state.counts.in_flight(), self.run.parallel_max(step));
         if under_way >= most {
@@ -112,7 +114,7 @@ impl Explainer<'_> {
             let why = if self.run.undoes(step).is_some() {
                 "comes first on its host"
             } else {
-                "goes on again"
+                "is running again"
             };
             return format!("waits for {}, which {why}", self.name(before));
         }
@@ -128,7 +130,7 @@ impl Explainer<'_> {
         }
         if let Some(stop) = task.stop {
             return format!(
-                "was told to stop, for {}; it has not answered{ends}",
+                "was asked to stop because {}; it has not answered{ends}",
                 stop.reason()
             );
         }
@@ -146,7 +148,7 @@ impl Explainer<'_> {
             .unwrap_or_default();
         if task.status == TaskStatus::Assigned {
             return format!(
-                "was given its task and has not begun it{lost}{}",
+                "was assigned its task and has not started it{lost}{}",
                 ends.replacen(", and is", "; it is", 1)
             );
         }
@@ -170,13 +172,13 @@ impl Explainer<'_> {
         }
         if self.run.begins_run(step) {
             return format!(
-                "is to begin a run of {}, which the leader does next{ends}",
+                "waits for the leader to start a run of {}{ends}",
                 self.playbook(step)
             );
         }
         if agent.is_none() {
             let action = shown(self.run.kind(step).1.unwrap_or("a call"));
-            return format!("waits for another system to answer ({action}, begun {begun}){ends}");
+            return format!("waits for another system to answer ({action}, started {begun}){ends}");
         }
         format!(
             "began {begun} (attempt {}){lost}{}",
@@ -197,7 +199,7 @@ impl Explainer<'_> {
         let begun = ago(self.now, child.created_at);
         let how = match task.stop {
             Some(stop) => format!(
-                "was told to stop, for {}, and waits for the end of",
+                "was asked to stop because {}, and waits for the end of",
                 stop.reason()
             ),
             None => "waits for".to_owned(),
@@ -224,7 +226,7 @@ impl Explainer<'_> {
             .as_ref()
             .map_or(0, |retry| retry.max);
         let again = match (task.wake, self.run.paused_at) {
-            (_, Some(_)) => format!("is held before it is tried again, for {}", self.paused()),
+            (_, Some(_)) => format!("is held before its retry because {}", self.paused()),
             (Some(at), None) => format!(
                 "is tried again {} (attempt {} of {})",
                 within(self.now, at),
@@ -261,7 +263,7 @@ impl Explainer<'_> {
                     .map_or(String::new(), |when| format!(" `{}`", shown(&when.0)))
             ),
             (TaskStatus::Failed, "settled") => format!(
-                "failed, for a person settled that it was not done: {}",
+                "failed because a person settled it as not done: {}",
                 shown(task.error.as_deref().map_or("", |error| &error.message))
             ),
             (TaskStatus::Failed, "timeout") => {
@@ -277,11 +279,11 @@ impl Explainer<'_> {
                 span(declared.timeout.heartbeat_ms.unwrap_or(0))
             ),
             (TaskStatus::Expired, "no_turn") => format!(
-                "expired{when}: its turn did not come within {} (timeout.total), for so many tasks of the step were before it",
+                "expired{when}: its turn did not come within {} (timeout.total), because too many tasks of the step were ahead of it",
                 span(declared.timeout.total_ms.unwrap_or(0))
             ),
             (TaskStatus::Expired, _) if task.token == 0 => format!(
-                "expired{when}: its host was not there within {} ({})",
+                "expired{when}: its host was not available within {} ({})",
                 span(declared.timeout.queue_ms.unwrap_or(QUEUE_MS_DEFAULT)),
                 match declared.timeout.total_ms {
                     Some(_) => "timeout.queue, or timeout.total before it",
@@ -292,13 +294,13 @@ impl Explainer<'_> {
                 format!("was cancelled{when}: {}", self.cancelled())
             }
             (TaskStatus::Cancelled, "step_failed") => {
-                format!("was not begun, for its step was stopped{when}")
+                format!("was not started because its step was stopped{when}")
             }
             (TaskStatus::Cancelled, "revoked") => {
-                format!("was cancelled{when}, for its agent was revoked")
+                format!("was cancelled{when} because its agent was revoked")
             }
             (TaskStatus::Unknown, _) => format!(
-                "ended{when} and may have done its work ({}): say what became of it with `cordon run settle {} {}/{item} --as succeeded|failed --reason R`",
+                "ended{when} and may have done its work ({}): record the outcome with `cordon run settle {} {}/{item} --as succeeded|failed --reason R`",
                 self.error(task),
                 self.run.id,
                 declared.name
@@ -315,7 +317,7 @@ impl Explainer<'_> {
         match child.status {
             _ if child.trimmed || self.run.trimmed => String::new(),
             RunStatus::Failed if !child.undoes_something() => format!(
-                "; `cordon run retry {}` goes on there, and `cordon run retry {}` then takes its outputs",
+                "; `cordon run retry {}` continues that run, and `cordon run retry {}` then takes its outputs",
                 child.id, self.run.id
             ),
             RunStatus::Succeeded => format!(

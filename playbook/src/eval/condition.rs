@@ -228,7 +228,7 @@ impl FieldTest<'_> {
         self.condition.test(self.node, &event) != Ok(false)
     }
 
-    /// The texts, integers and booleans of which the field must equal one, if the part is such a comparison.
+    /// The texts, integers and booleans that the field may equal, if the part is such a comparison.
     pub fn values(&self) -> Option<Vec<Value>> {
         let Some(Shortcut::OneOf(values)) = &self.shortcut else {
             return None;

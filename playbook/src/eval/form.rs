@@ -387,7 +387,7 @@ impl<'s> Form<'_, 's> {
         }
         let (one_is, other_is) = (described(left.0, &one), described(right.0, &other));
         let message = match has_order {
-            true => format!("{one_is} and {other_is} have no order: to compare them fails"),
+            true => format!("{one_is} and {other_is} have no order, so comparing them fails"),
             false => format!("{one_is} and {other_is} are never equal"),
         };
         let hint = convert((left.0, &one), (right.0, &other))
@@ -461,7 +461,9 @@ impl<'s> Form<'_, 's> {
         if is_whole && is_count(part) {
             let part = name_of(part).unwrap_or_else(|| "(failed + unknown)".to_owned());
             self.mistakes.push(Mistake::Share {
-                message: format!("`{part} / total` is a whole number: 0 until it is all of them"),
+                message: format!(
+                    "`{part} / total` is a whole number: it is 0 until the count reaches the total"
+                ),
                 hint: format!("for more than a tenth, write `{part} * 10 > total`"),
             });
         }
@@ -527,7 +529,7 @@ fn lexical_order_mistake((node, of): TypedOperand<'_>, other: TypedOperand<'_>) 
     let name = |node| name_of(node).unwrap_or_else(|| "...".to_owned());
     let (one, other) = (name(node), name(other.0));
     Some(Mistake::Comparison {
-        message: format!("`{one}` is a {by} as text, and has the order of its letters"),
+        message: format!("`{one}` is a {by} as text, so it is compared alphabetically"),
         hint: format!("compare `{by}({one})` with `{by}({other})`"),
     })
 }

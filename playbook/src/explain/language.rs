@@ -6,9 +6,9 @@ use super::{Explanation, plain, shown};
 pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0001",
-        "The text is not YAML that a playbook can be",
+        "The text is not valid playbook YAML",
         "A playbook is one YAML document: a map with unique text keys, indented by spaces, of bounded size and depth. \
-         Doubled keys are refused because one of the two would be lost in silence.",
+         Duplicate keys are refused because one of the two would be silently lost.",
         Whole,
         "playbook: p\nplaybook: q\n",
         "playbook: p\nversion: 1\nsteps:\n  look: {do: host.info, targets: all}\ntargets: {all: {select: \"true\"}}\n",
@@ -16,14 +16,14 @@ pub(super) const ALL: &[Explanation] = &[
     plain(
         "E0002",
         "The text is too long",
-        "A playbook is read by people before it runs, so its text is bounded. Lists of hashes, hosts or addresses belong \
-         into inputs, and several jobs into several playbooks.",
+        "A playbook is read by people before it runs, so its text is bounded. Lists of hashes, hosts or addresses \
+         belong in inputs, and separate jobs in separate playbooks.",
     ),
     plain(
         "E0003",
         "There are too many steps, or rules",
-        "A run has at most 1,000 steps, each round of a loop counted, and a table at most 1,000 rules. Many hosts and items are one \
-         step each with `targets` and `foreach`, and many known values one list in a constant of the cluster.",
+        "A run has at most 1,000 steps, each round of a loop counted, and a table at most 1,000 rules. Use `targets` \
+         or `foreach` to cover many hosts or items in one step, and a cluster constant for a long list of values.",
     ),
     shown(
         "E0101",
@@ -37,7 +37,7 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0102",
         "There is no such field",
-        "Fields that nobody knows are refused and never ignored: a misspelt `timeout` would otherwise be no timeout. The \
+        "Unknown fields are refused: otherwise a misspelt `timeout` would have no effect. The \
          nearest name is proposed where there is one.",
         Steps,
         "look: {do: host.info, targets: all, timeuot: {attempt: 30s}}",
@@ -47,7 +47,7 @@ pub(super) const ALL: &[Explanation] = &[
         "E0104",
         "The value has the wrong kind",
         "A text, a number or a flag was expected, or a number within bounds. YAML reads `yes` as true and `1.10` as a \
-         number: put quotes around what is meant as text.",
+         number: quote such values if you mean text.",
         Top,
         "limits: {max_targets: many}",
         "limits: {max_targets: 100}",
@@ -63,8 +63,8 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0106",
         "The duration cannot be used",
-        "Durations are numbers with units, the greatest first: ms, s, m, h, d. A bare number has no unit, and a deadline of \
-         nothing would end every task before it starts, so both are refused.",
+        "Durations are numbers with units, the greatest first: ms, s, m, h, d. A bare number has no unit, and a \
+         deadline of zero would end every task before it starts, so both are refused.",
         Steps,
         "look: {do: host.info, targets: all, delay: 30}",
         "look: {do: host.info, targets: all, delay: 30s}",
@@ -105,7 +105,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     shown(
         "E0111",
-        "The pattern is no regular expression",
+        "The pattern is not a valid regular expression",
         "`pattern` is a regular expression that the whole text of the input must match. Look-around and back-references are \
          not offered: every pattern is decided in linear time.",
         Top,
@@ -122,7 +122,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     shown(
         "E0113",
-        "The target set has not exactly one source",
+        "The target set needs exactly one source",
         "A set is either a list of agents by id (`hosts`) or all agents for which a condition holds (`select`).",
         Top,
         "targets: {web: {max: 10}}",
@@ -157,7 +157,7 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0117",
         "A step is needed twice",
-        "Two needs of the same step either say the same or contradict each other.",
+        "Two needs of the same step are either redundant or contradictory.",
         Steps,
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a, a.done]}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a.done]}",
@@ -181,7 +181,7 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0120",
         "A `decide` happens once",
-        "Rules decide for the whole run. What differs from host to host is a `when` of the step that acts. Only a `do` runs on \
+        "Rules decide for the whole run. To decide per host, use a `when` on the step that acts. Only a `do` runs on \
          hosts; a `notify` and a `playbook` may go over items with `foreach`.",
         Steps,
         "d: {decide: [{else: {go: true}}], targets: all}",
@@ -223,7 +223,7 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0125",
         "`else` is not the last rule",
-        "The first rule that holds wins, and `else` always holds, so rules behind it would never be asked.",
+        "The first rule that holds wins, and `else` always holds, so rules after it would never be evaluated.",
         Steps,
         "d: {decide: [{else: {go: false}}, {when: \"true\", set: {go: true}}, {else: {go: false}}]}",
         "d: {decide: [{when: \"true\", set: {go: true}}, {else: {go: false}}]}",
@@ -247,7 +247,7 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0128",
         "The item's name means something else already",
-        "An item called `inputs` or `target` would hide what has that name in every playbook.",
+        "An item called `inputs` or `target` would hide the built-in variable of that name.",
         Steps,
         "look: {do: host.info, targets: all, foreach: {in: inputs.hosts, as: target, host: target}}",
         "look: {do: host.info, targets: all, foreach: {in: inputs.hosts, as: h, host: h}}",
@@ -320,7 +320,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     shown(
         "E0137",
-        "Nobody can be told",
+        "The `notify` has no valid recipient or text",
         "A message has a `text`, and goes to a list of `KIND:ADDRESS`: log, webhook, email, slack, pagerduty or teams.",
         Steps,
         "t: {notify: {to: [\"fax:soc\"], text: hello}}",
@@ -338,7 +338,8 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0139",
         "The `compensate` is not complete",
-        "It is the action that undoes a task of this step that did something, or may have, with its parameters.",
+        "`compensate` names the action that undoes this step, and its parameters. It runs for each task that took \
+         effect, or may have.",
         Steps,
         "look: {do: host.info, targets: all, compensate: {with: {}}}",
         "look: {do: host.info, targets: all, compensate: {do: host.info}}",
@@ -388,8 +389,8 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0145",
         "Which events?",
-        "An event is named by its OCSF class, such as `authentication` or `detection_finding`, and who waits for one says how \
-         long.",
+        "An event is named by its OCSF class, such as `authentication` or `detection_finding`, and a step that waits \
+         for one needs `expires`.",
         Steps,
         "w: {wait_event: {event: detection_finding}}",
         "w: {wait_event: {event: detection_finding, expires: 1h}}",
@@ -397,8 +398,8 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0146",
         "The limit is not complete",
-        "`concurrency` says how many runs of this playbook there may be at once (`max`), `lock` what no two active runs may hold \
-         (`each`).",
+        "`concurrency` says how many runs of this playbook there may be at once (`max`), and `lock` names the keys \
+         that only one active run may hold (`each`).",
         Top,
         "limits: {concurrency: {key: x}}",
         "limits: {concurrency: {key: x, max: 1}}",
@@ -406,17 +407,17 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0147",
         "The `probe` is not complete",
-        "A probe is an action that looks whether a task was done of which nobody knows, and a condition on its `output` that holds \
-         where it was.",
+        "A probe checks whether a task with an unknown outcome took effect. It needs an action (`do`), and a \
+         condition on its `output` (`expect`) that is true if the task took effect.",
         Steps,
         "look: {do: host.info, targets: all, probe: {do: host.info}}",
         "look: {do: host.info, targets: all, probe: {do: host.info, expect: \"output.hostname != ''\"}}",
     ),
     shown(
         "E0148",
-        "A probe only looks",
-        "It is made because nobody knows what was done. What may change something itself makes that worse: a probe is an action \
-         that observes, or `http.call` with `method: GET` or `HEAD`, written out.",
+        "A probe must be read-only",
+        "A probe runs when a task's outcome is unknown, and another change would add to the doubt. Use an action \
+         that observes, or `http.call` with a literal `method: GET` or `HEAD`.",
         Steps,
         "look: {do: host.info, targets: all, probe: {do: host.isolate, with: {mode: network, ttl: 1h}, expect: \"true\"}}",
         "look: {do: host.info, targets: all, probe: {do: process.list, expect: \"size(output.processes) == 0\"}}",
@@ -474,7 +475,7 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0205",
         "The name is reserved",
-        "Names that begin with `here_` are used within; a result of the same host is `steps.NAME.here`.",
+        "Names that begin with `here_` are used internally; a result of the same host is `steps.NAME.here`.",
         Steps,
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a], when: here_a.status == \"succeeded\"}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a], when: steps.a.here.status == \"succeeded\"}",
@@ -482,8 +483,8 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0206",
         "The text is spelt like a reference, and reads nothing",
-        "In a value only what stands in `${...}` is an expression; everything else is text as it stands. A text that is meant to \
-         be just that is written as `${\"inputs.name\"}`.",
+        "In a value, only the part inside `${...}` is an expression; the rest is literal text. If you mean the \
+         literal text, write `${\"inputs.name\"}`.",
         Steps,
         "tell: {notify: {to: [\"log:x\"], text: inputs.name}}",
         "tell: {notify: {to: [\"log:x\"], text: \"${inputs.name}\"}}",
@@ -506,10 +507,11 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     shown(
         "E0303",
-        "The step does not say where, or says where it cannot be",
-        "An action of an agent runs on a host: name a set with `targets`, or give each item of a `foreach` its `host`. \
-         An action of the coordinator runs on none: leave `targets` out. An action that runs in either place takes `targets` or \
-         a `connection`, not both. What undoes a step runs where the step did, or on the coordinator.",
+        "The step has no place to run, or the wrong one",
+        "An action of an agent runs on a host: name a set with `targets`, or give each item of a `foreach` its \
+         `host`. An action of the coordinator runs on none: leave `targets` out. An action that runs in either place \
+         takes `targets` or a `connection`, not both. An undo action runs where its step ran, or on the \
+         coordinator.",
         Steps,
         "look: {do: host.info}",
         "look: {do: host.info, targets: all}",
@@ -517,7 +519,7 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0304",
         "There is no such input",
-        "What a run is given is declared under `inputs`.",
+        "Declare each input of the run under `inputs`.",
         Steps,
         "look: {do: host.info, targets: all, when: size(inputs.host) > 0}",
         "look: {do: host.info, targets: all, when: size(inputs.hosts) > 0}",
@@ -543,8 +545,8 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0307",
         "There is no such step",
-        "Results are read as `steps.NAME`, of a step of the same playbook. The name is written out: before a step begins, all that it \
-         reads is known.",
+        "Results are read as `steps.NAME`, of a step of the same playbook. The name must be a literal, so that a \
+         step's dependencies are known before it starts.",
         Steps,
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a], when: size(steps.aa.ok) > 0}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a], when: size(steps.a.ok) > 0}",
@@ -577,10 +579,12 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0311",
         "The step reads an output that may be missing",
-        "A step that was skipped has no output, nor has one that failed and let the run go on (`on_failure: continue`). Need the \
-         step itself (then this one is skipped too), or ask first: `steps.a.status == \"succeeded\"` or `has(steps.a.output.x)`, in \
-         the step's `when`, in the `when` of a rule, or before it in the same expression. The same holds for each of `steps.a.items`, for what not every rule of a `decide` sets, and \
-         for the steps of a loop: before its first round (`round.index == 0 || ...`), and behind it where it made none.",
+        "A step that was skipped has no output, nor has one that failed and let the run go on (`on_failure: \
+         continue`). Need the step itself (then this one is skipped too), or check first: `steps.a.status == \
+         \"succeeded\"` or `has(steps.a.output.x)`, in the step's `when`, in the `when` of a rule, or before it in \
+         the same expression. The same holds for each of `steps.a.items`, for fields that only some rules of a \
+         `decide` set, and for the steps of a loop: before its first round (`round.index == 0 || ...`), and after a \
+         loop that ran no rounds.",
         Steps,
         "a: {decide: [{else: {go: true}}], when: size(inputs.hosts) > 0}\n\
          b: {do: host.info, targets: all, needs: [a.done], when: steps.a.output.go}",
@@ -599,9 +603,9 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0313",
         "There is no such field",
-        "What a step gives is known before it runs: of an action by the catalogue (`cordon action describe NAME`), of a \
-         `decide` by what its rules set, of an `ask` by its form. A field that is not there would only be missed when it is \
-         read, in the middle of a run.",
+        "A step's output fields are known in advance: from the catalogue for an action (`cordon action describe \
+         NAME`), from the rules for a `decide`, and from the form for an `ask`. Reading any other field would fail in \
+         the middle of a run.",
         Steps,
         "a: {decide: [{else: {level: 1}}]}\nb: {decide: [{else: {x: \"${steps.a.output.leval}\"}}], needs: [a]}",
         "a: {decide: [{else: {level: 1}}]}\nb: {decide: [{else: {x: \"${steps.a.output.level}\"}}], needs: [a]}",
@@ -609,17 +613,18 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0314",
         "The value has another type than the parameter",
-        "A value that is wholly one expression keeps its type, and longer text is text. What can be told before the playbook \
-         runs is told: a list does not become a text, nor a text a list.",
+        "A value that is wholly one expression keeps its type, and longer text is text. Types are checked before the \
+         run where possible. A list is never converted to text, nor text to a list.",
         Steps,
         "look: {do: file.find, targets: all, with: {roots: \"/srv/${run.id}\"}}",
         "look: {do: file.find, targets: all, with: {roots: [\"/srv/${run.id}\"]}}",
     ),
     shown(
         "E0315",
-        "The expression gives something else than its field is for",
-        "A condition (`when`, `expect`, `fail_when`, `while`, `retry.when`, the `when` of a rule) is true or false, `foreach.in` is a \
-         list, and `foreach.host` the id of an agent. A number or a text is no condition: compare it with something.",
+        "The expression has the wrong type for its field",
+        "A condition (`when`, `expect`, `fail_when`, `while`, `retry.when`, the `when` of a rule) is true or false, \
+         `foreach.in` is a list, and `foreach.host` the id of an agent. A number or a text is not a condition: \
+         compare it with something.",
         Steps,
         "look: {do: host.info, targets: all, strategy: {fail_when: failed}}",
         "look: {do: host.info, targets: all, strategy: {fail_when: failed > 0}}",
@@ -627,16 +632,16 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0316",
         "The comparison can never hold, or always fails",
-        "Values of different types are never equal and have no order, and a text that a status or an `enum` cannot be is never met. \
-         Inputs of the types `duration` and `timestamp` are text, in which \"5m\" comes after \"30m\": write \
-         `duration(inputs.age) > duration(\"30m\")`.",
+        "Values of different types are never equal and have no order, and a status or an `enum` never equals a text \
+         that is not one of its values. Inputs of the types `duration` and `timestamp` are text, in which \"5m\" \
+         comes after \"30m\": write `duration(inputs.age) > duration(\"30m\")`.",
         Steps,
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a.done], when: steps.a.status == \"success\"}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a.done], when: steps.a.status == \"succeeded\"}",
     ),
     shown(
         "E0317",
-        "A share of the whole is lost in whole numbers",
+        "Integer division loses the fraction",
         "Whole numbers divide to a whole number, so `failed / total` is 0 until all have failed. Multiply the part instead.",
         Steps,
         "look: {do: host.info, targets: all, strategy: {fail_when: failed / total > 0.1}}",
@@ -645,8 +650,8 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0318",
         "An operator or a function cannot take the value",
-        "Each takes values of certain types, as docs/playbook-reference.md lists them: conditions are joined by `&&` and `||`, a text \
-         is added only to a text, and `contains` asks a text; whether a list has an item is asked by `in`.",
+        "Each takes values of certain types, as docs/playbook-reference.md lists them: conditions are joined by `&&` \
+         and `||`, a text is added only to a text, and `contains` searches a text. Use `in` to search a list.",
         Steps,
         "a: {ask: {roles: [lead], expires: 1h, form: {n: {type: int}}}}\nb: {needs: [a], decide: [{else: {x: \"${'n is ' + steps.a.output.n}\"}}]}",
         "a: {ask: {roles: [lead], expires: 1h, form: {n: {type: int}}}}\nb: {needs: [a], decide: [{else: {x: \"${'n is ' + string(steps.a.output.n)}\"}}]}",
@@ -654,8 +659,8 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "E0319",
         "Hosts would choose what is done to them",
-        "Facts, peers and the version are what a host says of itself, and one that was taken over says what it likes. Where something \
-         above `collect` is done is decided by labels, which operators set, by names, or by what a step has found.",
+        "A host reports its own facts, peers and version, and a compromised host can lie. For actions above \
+         `collect`, select hosts by labels (which operators set), by names, or by a step's results.",
         Top,
         "targets: {all: {select: \"agent.facts.os == 'linux'\"}}\nfinally:\n  cut: {do: host.isolate, with: {mode: network, ttl: 1h}, targets: all}",
         "targets: {all: {select: \"agent.labels.os == 'linux'\"}}\nfinally:\n  cut: {do: host.isolate, with: {mode: network, ttl: 1h}, targets: all}",
@@ -682,8 +687,8 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "W0402",
         "The step needs a failure that ends the run",
-        "A warning: unless a step says `on_failure: continue` its failure is the run's, and a run that has failed begins no further step but \
-         those of `finally`. So a step that needs this failure would never begin.",
+        "A warning: a failed step fails the run unless it has `on_failure: continue`, and a failed run starts only \
+         the steps of `finally`. So a step that needs this failure would never begin.",
         Steps,
         "look: {do: host.info, targets: all}\ntell: {needs: [look.failed], notify: {to: [\"log:x\"], text: it failed}}",
         "look: {do: host.info, targets: all, on_failure: continue}\ntell: {needs: [look.failed], notify: {to: [\"log:x\"], text: it failed}}",
@@ -691,8 +696,9 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "W0403",
         "A secret could reach a log",
-        "A warning: what a playbook holds is published, and what a run is given is in the log, in the audit and on the screen \
-         of every operator. A secret belongs into a file that a named connection reads; the playbook names the connection.",
+        "A warning: a playbook's text is published, and a run's inputs appear in the log, in the audit and on every \
+         operator's screen. A secret belongs in a file that a named connection reads; the playbook names the \
+         connection.",
         Steps,
         "tell: {notify: {to: [\"log:x\"], text: AKIA0123456789ABCDEF}}",
         "tell: {notify: {to: [\"log:x\"], text: the key was changed}}",
@@ -700,8 +706,8 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "W0404",
         "The step never begins",
-        "A warning: whatever a run meets, this step is skipped. Its condition reads nothing and is false, it needs a step that never \
-         begins, or it needs what cannot both be: what follows a success and what follows the failure of the same step.",
+        "A warning: every run skips this step. Its condition reads nothing and is false, it needs a step that never \
+         begins, or it depends on both the success and the failure of the same step.",
         Steps,
         "a: {do: host.info, targets: all, on_failure: continue}\ngood: {needs: [a], notify: {to: [\"log:x\"], text: well}}\n\
          bad: {needs: [a.failed], notify: {to: [\"log:x\"], text: badly}}\n\
@@ -713,8 +719,8 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "W0405",
         "An output may not be there when things have gone wrong",
-        "A warning: `finally` runs after a failure too, when some steps never ran, and `compensate` also where no answer came back. \
-         Reading what is not there makes the step fail just then. Ask first.",
+        "A warning: `finally` runs after a failure too, when some steps never ran, and `compensate` also where no \
+         answer came back. Reading a missing output then fails the step. Check the status or use `has(...)` first.",
         Whole,
         "playbook: p\nversion: 1\nsteps:\n  a: {decide: [{else: {x: 1}}]}\nfinally:\n  \
          tell: {notify: {to: [\"log:x\"], text: \"x is ${steps.a.output.x}\"}}",
@@ -724,8 +730,8 @@ pub(super) const ALL: &[Explanation] = &[
     shown(
         "W0406",
         "Nothing undoes the step",
-        "A warning: `on_failure` has a step undone that changes nothing, or for which neither `compensate` nor the catalogue says \
-         what undoes it. It stays as it is.",
+        "A warning: `on_failure` asks to undo a step that changes nothing, or that has no `compensate` and no \
+         inverse in the catalogue. The step is not undone.",
         Steps,
         "a: {decide: [{else: {go: true}}]}\n\
          look: {do: host.info, targets: all, needs: [a], on_failure: {compensate: [a]}}",
@@ -763,13 +769,14 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     plain(
         "E0501",
-        "The inputs are no map",
+        "The inputs are not a map",
         "Inputs are given by name: `--input NAME=VALUE`, or a JSON object with `--inputs-file FILE`.",
     ),
     plain(
         "E0502",
         "The playbook has no such input",
-        "An input that nobody reads is a misspelling, so it is refused. The nearest name is proposed where there is one.",
+        "An undeclared input is probably a misspelling, so it is refused. The nearest name is proposed where there \
+         is one.",
     ),
     plain(
         "E0503",
@@ -784,13 +791,14 @@ pub(super) const ALL: &[Explanation] = &[
     plain(
         "E0505",
         "The event gives no value for an input",
-        "An input's `from` reads the event that starts the run, and this event does not have what it reads.",
+        "An input's `from` reads the event that starts the run, and this event lacks that field.",
     ),
     plain(
         "E0511",
         "A target set cannot be resolved",
-        "Its condition can be evaluated for no host, or it names an agent that is not enrolled. `cordon agent list` shows those \
-         that are. (Where the condition fails for some hosts only, the plan leaves them out, and warns of it.)",
+        "The set's condition fails to evaluate for every host, or it names an agent that is not enrolled. `cordon \
+         agent list` shows those that are. (Where the condition fails for some hosts only, the plan leaves them out, \
+         and warns of it.)",
     ),
     plain(
         "E0512",

@@ -295,7 +295,7 @@ fn asked(reader: &mut Reader, manifest: &Manifest, fleet: &[&str], node: &Node) 
 }
 
 fn notified(reader: &mut Reader, node: &Node) -> Option<ExpectNotified> {
-    let node = reader.fields(node, "who was told what", NOTIFIED)?;
+    let node = reader.fields(node, "an expected notification", NOTIFIED)?;
     let mut text = |name: &str| match node.get(name) {
         None => Some(None),
         Some(node) => reader.text(node, name).map(Some),

@@ -118,7 +118,7 @@ fn unknown(manifest: &Manifest, name: &str) -> (String, String) {
         let of = name.strip_prefix(prefix).map(without_number);
         if let Some(of) = of.filter(|of| manifest.step_number(of).is_some()) {
             return (
-                format!("there is never a step `{name}`"),
+                format!("the step `{name}` can never exist"),
                 format!("`{of}`: {why}"),
             );
         }

@@ -100,7 +100,7 @@ fn fleet(reader: &mut Reader, root: &Node, case: &Node) -> Vec<Host> {
     for node in [root, case].into_iter().filter_map(|node| node.get("fleet")) {
         for (key, node) in reader.map(node, "`fleet`").unwrap_or_default() {
             let Ok(id) = key.name.parse::<AgentId>() else {
-                let what = format!("`{}` is no agent's id", key.name);
+                let what = format!("`{}` is not a valid agent id", key.name);
                 reader.problem("T0101", key.place, what, "1 to 63 of a-z, 0-9 and -");
                 continue;
             };
@@ -199,7 +199,7 @@ fn fake(reader: &mut Reader, asked: StepKind<'_>, fleet: Option<&[&str]>, node: 
         Some(list) => {
             if let Some(beside) = ANSWER.iter().find(|name| node.get(name).is_some()) {
                 let what = format!("`{beside}` has no effect beside `attempts`");
-                reader.problem("T0103", node.place, what, "write it in the single attempts");
+                reader.problem("T0103", node.place, what, "write it in each attempt");
             }
             let mut all = Vec::new();
             for node in reader.list(list, "`attempts`") {
@@ -255,7 +255,7 @@ fn answer(reader: &mut Reader, asked: StepKind<'_>, node: &Node) -> Option<Answe
             }
             StepKind::Message if value != json!({}) => {
                 let hint = "write `output: {}` for a message that was delivered";
-                reader.problem("T0105", output.place, "a notify gives nothing", hint);
+                reader.problem("T0105", output.place, "a `notify` has no output", hint);
             }
             StepKind::Run if !value.is_object() => {
                 let hint = "write them by name: `output: {NAME: VALUE}`";

@@ -32,7 +32,7 @@ cases:
     expect: {run: succeeded, outputs: {host: c}}
   one is not:
     group: {key: c, events: [{class_uid: 3002, status_id: 2, device: {uid: c}}]}
-    expect: {refused: it takes 2 events}
+    expect: {refused: the trigger needs 2 events}
   nor are two of different hosts:
     group: {key: c, events: [{class_uid: 3002, status_id: 2, device: {uid: c}}, {class_uid: 3002, status_id: 2, device: {uid: d}}]}
     expect: {refused: has the key "d"}

@@ -149,7 +149,7 @@ impl Operators {
             let names = fleet.names();
             let find = |host: &Value| match names.find_value(host) {
                 Ok(found) if found.is_reported => Err(format!(
-                    "only {} itself says that it is {host}: name it by its id",
+                    "only the agent {} itself reports the name {host}: use the agent's id",
                     found.id
                 )),
                 Ok(found) => Ok(Some(found.id.to_string())),

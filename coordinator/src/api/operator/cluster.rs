@@ -188,6 +188,6 @@ fn endpoint(field: &'static str, text: String) -> Result<String, ApiError> {
     }
     Err(ApiError::Invalid {
         field,
-        problem: format!("{text:?} is no host:port"),
+        problem: format!("{text:?} is not host:port"),
     })
 }

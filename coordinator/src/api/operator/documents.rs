@@ -27,7 +27,7 @@ impl Operators {
         if text.len() > DOCUMENT_BYTES_MAX {
             let size = text.len();
             return Err(invalid(format!(
-                "it has {size} bytes, of at most {DOCUMENT_BYTES_MAX}"
+                "it has {size} bytes; the limit is {DOCUMENT_BYTES_MAX}"
             )));
         }
         let before = self.find_document(kind, &name).await?;

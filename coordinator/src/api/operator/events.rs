@@ -19,7 +19,7 @@ impl Operators {
             return Err(ApiError::Invalid {
                 field: "events",
                 problem: format!(
-                    "{} events, of at most {EVENTS_MAX} in one request",
+                    "{} events; the limit is {EVENTS_MAX} per request",
                     asked.events.len()
                 ),
             });

@@ -50,7 +50,7 @@ impl Operators {
         asked: v1::RotateHookRequest,
     ) -> Result<v1::ChangeHookReply, ApiError> {
         if asked.overlap_ms > HOOK_PERIOD_MS_MAX {
-            return Err(invalid("overlap", "it is at most 30 days"));
+            return Err(invalid("overlap", "it must be at most 30 days"));
         }
         let settings = self
             .control
@@ -178,7 +178,7 @@ pub(super) fn format(mapping: &str, class: &str, webhook: &str) -> Result<HookFo
             Some(name) => Ok(HookFormat::Ocsf(Some(name.into_owned()))),
             None => Err(invalid(
                 "class",
-                "it is no class of OCSF 1: see https://schema.ocsf.io/classes",
+                "it is not an OCSF 1 class: see https://schema.ocsf.io/classes",
             )),
         },
         ("", "", _) if webhook.len() > engine::limits::MESSAGE_BYTES_MAX => {
@@ -215,7 +215,7 @@ fn scheme(given: v1::HookSignature) -> Result<HookSignature, ApiError> {
 
 fn check_windows(settings: &HookSettings) -> Result<(), ApiError> {
     if !(RETRY_WINDOW_MS_MIN..=HOOK_PERIOD_MS_MAX).contains(&settings.retry_window_ms) {
-        return Err(invalid("retry window", "it is between a minute and 30 days"));
+        return Err(invalid("retry window", "it must be from 1 minute to 30 days"));
     }
     match &settings.signature {
         Some(scheme)

@@ -81,12 +81,12 @@ pub(super) fn trimmed(
             return Ok((key, value));
         }
         match (key.trim(), value.trim()) {
-            ("", _) => Err(invalid(format!("a label has a name, and ={value:?} has none"))),
+            ("", _) => Err(invalid(format!("the label ={value:?} has no name"))),
             (key, "") => Err(invalid(format!(
                 "the label {key} has no value: `cordon agent label HOST {key}-` takes it away"
             ))),
             (key, value) if hides_criticality(key, value) => Err(invalid(format!(
-                "{key}={value} would be one label, and the host not critical: give each label by itself, without commas"
+                "{key}={value} would be one label, so the host would not be critical: give each label separately, without commas"
             ))),
             // Gates match this label name exactly.
             (key, value) if key.eq_ignore_ascii_case(CRITICAL_LABEL.0) => {

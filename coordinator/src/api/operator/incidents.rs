@@ -158,9 +158,12 @@ fn warnings(state: &State, incident: &Incident, change: &IncidentChange) -> Vec<
             .with_descendants(&incident.runs)
             .into_iter()
             .filter(|run| !run.status.is_end());
-        warnings.extend(
-            active.map(|run| format!("a run of {id} goes on: `cordon run cancel {}` ends it", run.id)),
-        );
+        warnings.extend(active.map(|run| {
+            format!(
+                "a run of {id} is still active: `cordon run cancel {}` ends it",
+                run.id
+            )
+        }));
         let open = incident.tasks.iter().filter(|task| task.done_by.is_none());
         warnings.extend(open.map(|task| format!("a task of {id} is still open: {}", task.text)));
     }

@@ -106,7 +106,7 @@ impl CpuPermit {
         let permit = permits.clone().acquire_owned().await;
         permit
             .map(|permit| CpuPermit(Arc::new(permit)))
-            .map_err(|closed| ApiError::Internal(format!("no CPU-heavy work is begun: {closed}")))
+            .map_err(|closed| ApiError::Internal(format!("cannot start CPU-heavy work: {closed}")))
     }
 
     pub(super) async fn run<R: Send + 'static>(

@@ -23,7 +23,7 @@ impl Operators {
             .replaying
             .acquire()
             .await
-            .map_err(|closed| ApiError::Internal(format!("no run is replayed: {closed}")))?;
+            .map_err(|closed| ApiError::Internal(format!("cannot start the replay: {closed}")))?;
         let (run, upto) = self
             .control
             .query(|state| (state.run(&id).cloned(), state.applied_index()))

@@ -92,7 +92,7 @@ fn warnings(state: &State, revocation: &Revocation) -> Vec<String> {
             "{id} (raft id {}) counts for the majority until you remove it with `cordon cluster remove`", member.node.0
         )),
         (Certificates::Key(_) | Certificates::Serial(_), _) if revocation.party == Party::Coordinator => warnings.push(format!(
-            "the cluster cannot tell whether {id} has this certificate: `--issued-before now` revokes all that it has"
+            "the cluster cannot tell whether {id} has this certificate: `--issued-before now` revokes all its certificates"
         )),
         _ => {}
     }
@@ -131,7 +131,7 @@ fn from_wire(wire: v1::Revocation, now_ms: u64) -> Result<Revocation, ApiError> 
         None => Certificates::All,
         Some(Only::KeySha256(key)) => Certificates::Key(parse("key_sha256", &hex_digits(&key))?),
         Some(Only::Serial(typed)) => Certificates::Serial(
-            serial(&typed).ok_or_else(|| invalid("serial", "it has 1 to 40 hexadecimal digits"))?,
+            serial(&typed).ok_or_else(|| invalid("serial", "it must have 1 to 40 hex digits"))?,
         ),
         Some(Only::IssuedBeforeMs(ms)) if ms > now_ms + AHEAD_MS_MAX => {
             return Err(invalid(
@@ -142,7 +142,7 @@ fn from_wire(wire: v1::Revocation, now_ms: u64) -> Result<Revocation, ApiError> 
         Some(Only::IssuedBeforeMs(ms)) => Certificates::IssuedBefore(ms),
     };
     Ok(Revocation {
-        party: party.ok_or_else(|| invalid("party", "it is operator or coordinator"))?,
+        party: party.ok_or_else(|| invalid("party", "it must be operator or coordinator"))?,
         id: name(&wire.id),
         certificates,
         reason: wire.reason,

@@ -151,7 +151,7 @@ impl Operators {
         Ok(text.map_err(|error| CompileError::Invalid {
             line: error.line as u32,
             column: 1,
-            message: format!("the evidence {digest} is no text: {error}"),
+            message: format!("the evidence {digest} is not text: {error}"),
         }))
     }
 }

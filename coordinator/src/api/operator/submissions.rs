@@ -38,7 +38,7 @@ impl Operators {
         let first = first.ok_or_else(|| invalid("header", "nothing was sent"))?;
         let mut header = first
             .header
-            .ok_or_else(|| invalid("header", "the first message has none"))?;
+            .ok_or_else(|| invalid("header", "the first message has no header"))?;
         let needed = if header.keep_only {
             Permission::Respond
         } else {
@@ -68,7 +68,7 @@ impl Operators {
             .map_err(ApiError::from)?;
         if let Err(error) = receive(&mut handing, first.data, &mut chunks).await {
             if let Err(left) = handing.give_up().await {
-                tracing::warn!(error = %left, "a file that was not handed in whole is left over");
+                tracing::warn!(error = %left, "cannot remove an incomplete submitted file");
             }
             return Err(error);
         }
@@ -79,7 +79,7 @@ impl Operators {
             Ok(event) => event,
             Err(error) => {
                 if let Err(left) = handed.give_up().await {
-                    tracing::warn!(error = %left, "a file that was refused is left over");
+                    tracing::warn!(error = %left, "cannot remove a refused file");
                 }
                 return Err(error.into());
             }
@@ -147,7 +147,7 @@ fn fields(text: &str) -> Result<Map<String, Value>, ApiError> {
         return Ok(Map::new());
     }
     let Value::Object(fields) = parse_json("json", text)? else {
-        return Err(invalid("json", "it is no JSON object"));
+        return Err(invalid("json", "it is not a JSON object"));
     };
     match ["raw", "email"].iter().find(|name| fields.contains_key(**name)) {
         Some(name) => Err(invalid(
@@ -169,7 +169,7 @@ async fn event_of(
         return Err(invalid(
             "file",
             format!(
-                "{} bytes came, of {} that were announced: send it again",
+                "{} bytes arrived, but {} were announced: send the file again",
                 handed.size_bytes, header.size_bytes
             ),
         ));
@@ -177,7 +177,7 @@ async fn event_of(
     if header.submission.is_empty() {
         return Err(invalid(
             "submission",
-            "it has no name: say the one that triggers have",
+            "the name is missing: use the name in the trigger's `submission`",
         ));
     }
     let mut notes = Vec::new();
@@ -232,7 +232,7 @@ mod tests {
     fn the_sender_cannot_say_what_the_file_is() {
         assert!(fields("{\"reporter\": \"a@example.org\"}").is_ok());
         for (text, why) in [
-            ("[]", "no JSON object"),
+            ("[]", "not a JSON object"),
             ("{\"raw\": 1}", "`raw`"),
             ("{\"email\": 1}", "`email`"),
         ] {

@@ -57,7 +57,7 @@ impl Operators {
             (true, _) => {
                 return Err(ApiError::Invalid {
                     field: "replace",
-                    problem: "it takes the id of the agent that is replaced, one use, and no labels: the agent keeps its own"
+                    problem: "a replacement token needs the agent's id, exactly one use, and no labels (the agent keeps its labels)"
                         .to_owned(),
                 });
             }

@@ -124,7 +124,7 @@ fn in_words(on: &TriggerOn) -> (&'static str, String) {
             catch_up,
         } => {
             let missed = if *catch_up {
-                ", what was missed is caught up"
+                ", catches up after missed times"
             } else {
                 ""
             };

@@ -187,7 +187,7 @@ fn scope(labels: HashMap<String, String>) -> Result<Scope, ApiError> {
     };
     if let Some((name, value)) = labels.iter().find(is_selector) {
         let problem =
-            format!("{name:.80}={value:.80} is no label: a scope has exact labels, such as site=berlin");
+            format!("{name:.80}={value:.80} is not a label: a scope takes exact labels, such as site=berlin");
         return Err(ApiError::Invalid {
             field: "scope",
             problem,
