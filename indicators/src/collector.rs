@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use crate::read::classify::{Candidate, Hint, UNRECOGNISED, classify, is_deliberate};
 use crate::read::suspects::{self, Scrutiny};
-use crate::read::{names, words};
+use crate::read::{names, spaced, words};
 use crate::{Kind, LeftOut, List, Report};
 
 /// A report names this many entries of each sort, and counts the others.
@@ -41,7 +41,7 @@ impl<'a> Collector<'a> {
 
     /// Whether the file has given no indicator so far.
     pub(crate) fn is_empty(&self) -> bool {
-        self.report.counts.is_empty() && self.report.duplicates == 0
+        self.taken() == 0
     }
 
     /// Completes the report. A value that was taken in another place is not unread.
@@ -69,6 +69,11 @@ impl<'a> Collector<'a> {
             Ok(candidate) => return self.add(place, candidate),
             Err(reason) => reason,
         };
+        if hint != Hint::File
+            && (spaced::take_url(place, text, self) || spaced::mark_unquoted(place, text, self))
+        {
+            return;
+        }
         let joined = words::joined(text);
         let parts: Vec<_> = words::words(&joined)
             .map(|word| (word, classify(word, hint)))
@@ -173,6 +178,16 @@ impl<'a> Collector<'a> {
     /// Records that an entry should be searched for, and is not.
     pub(crate) fn mark_unread(&mut self, place: &dyn Display, text: &str, reason: impl Display) {
         self.insert_unread(text, self.entry(place, text, reason));
+    }
+
+    /// Records an unread value, and shows the text in which it stands.
+    pub(crate) fn mark_unread_within(&mut self, place: &dyn Display, value: &str, text: &str, reason: &str) {
+        self.insert_unread(value, self.entry(place, text, reason));
+    }
+
+    /// The number of values that were taken, with duplicates.
+    pub(crate) fn taken(&self) -> usize {
+        self.report.counts.values().sum::<usize>() + self.report.duplicates
     }
 
     pub(crate) fn ignore_column(&mut self, name: &str) {

@@ -389,3 +389,52 @@ fn rows_with_a_harmless_verdict_are_left_out() {
         "192.0.2.2",
     )]);
 }
+
+#[test]
+fn only_infected_files_of_a_virus_scan_are_taken() {
+    check(&[(
+        "/srv/a.txt: OK\n/srv/Copy of report (1).doc: Doc.Dropper.Agent-1 FOUND\n/srv/b: Empty file\n\
+         Mon Jan  5 10:00:00 2026 -> /tmp/x: Unix.Miner-2 FOUND\n\n----------- SCAN SUMMARY -----------\n\
+         Engine version: 1.0.7\nInfected files: 2",
+        "/srv/Copy of report (1).doc /tmp/x",
+    )]);
+}
+
+#[test]
+fn a_url_goes_on_behind_a_space_in_its_path() {
+    let both = "http://a.example/my http://a.example/my%20file.exe";
+    check(&[
+        ("http://a.example/my file.exe", both),
+        ("url,note\nhxxp://a[.]example/my file.exe,x", both),
+        ("http://a.example/my is online", "http://a.example/my"),
+        (
+            "http://a.example/x.php drops y.exe",
+            "http://a.example/x.php !line 1",
+        ),
+    ]);
+}
+
+#[test]
+fn a_capitalised_word_among_values_is_unread() {
+    check(&[
+        ("192.0.2.1\nKinsing\n192.0.2.2", "192.0.2.1 192.0.2.2 !line 2"),
+        ("Kinsing\n192.0.2.1\nLoaders\n$A\n\nEmotet\n$B", "$A $B 192.0.2.1"),
+    ]);
+}
+
+#[test]
+fn an_unread_name_with_spaces_is_shown_whole() {
+    for (text, name) in [
+        (
+            "192.0.2.1\nInvoice March 2026.pdf.exe",
+            "Invoice March 2026.pdf.exe",
+        ),
+        ("IOC,note\n192.0.2.1,a\nRechnung 2026.zip,b", "Rechnung 2026.zip"),
+        ("192.0.2.1 sent \"/opt/My App/run\" to it", "/opt/My App/run"),
+    ] {
+        let report = List::default().read(text.as_bytes(), &[]).unwrap();
+        let unread: Vec<_> = report.unread.iter().map(|entry| &entry.text).collect();
+        assert_eq!(unread, [name]);
+    }
+    check(&[("Files: \"a b.exe\", \"c d.exe\"", "a b.exe c d.exe")]);
+}

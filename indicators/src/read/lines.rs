@@ -5,7 +5,7 @@ use super::names::{self, Role};
 use super::record::{UNSUPPORTED, take_typed};
 use super::suspects::{self, MAYBE_NAME, MAYBE_REFERENCE, Scrutiny};
 use super::words::{joined, words};
-use super::{Line, NAME_BESIDE_HASH, comment, spaced};
+use super::{Line, NAME_BESIDE_HASH, comment, spaced, tools};
 use crate::Kind;
 use crate::collector::Collector;
 
@@ -28,10 +28,19 @@ pub(super) struct Reader {
     is_signature: bool,
     /// The type of the present item of a list in YAML.
     item_type: Option<String>,
+    /// The indentation of the last line, if it gave an indicator. A heading usually follows an empty line.
+    value_indent: Option<usize>,
 }
 
 impl Reader {
     pub(super) fn read(&mut self, place: Line, line: &str, out: &mut Collector<'_>) {
+        let (taken, indent) = (out.taken(), line.len() - line.trim_start().len());
+        self.value_indent.take_if(|last| *last != indent);
+        self.read_line(place, line, out);
+        self.value_indent = (out.taken() > taken).then_some(indent);
+    }
+
+    fn read_line(&mut self, place: Line, line: &str, out: &mut Collector<'_>) {
         // The longest lists are bare hashes, which need none of the checks below.
         if self.excluded.is_none() && line.len() >= 32 && line.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             self.after_hash = false;
@@ -52,7 +61,7 @@ impl Reader {
         if let Some(item) = line.strip_prefix("- ") {
             self.item_type = item.strip_prefix("type: ").map(str::to_owned);
         }
-        if read_blocklist_rule(place, line, out) {
+        if tools::read_blocklist_rule(place, line, out) || tools::read_clamav_verdict(place, line, out) {
             return;
         }
         let line = joined(without_comment(line));
@@ -120,10 +129,12 @@ impl Reader {
             }
             _ => {}
         }
-        if self.excluded.is_none() && spaced::read(place, text, role == Role::Value(Hint::File), out) {
+        let is_file = role == Role::Value(Hint::File);
+        if self.excluded.is_none() && spaced::read(place, text, is_file, out) {
             return;
         }
-        let words: Vec<&str> = words(text)
+        let text = spaced::read_quoted(place, text, is_file, out);
+        let words: Vec<&str> = words(&text)
             .filter(|word| !matches!(*word, "and" | "is" | "are"))
             .collect();
         match words.as_slice() {
@@ -131,9 +142,7 @@ impl Reader {
                 out.take(&place, name, Hint::File);
             }
             // With a capital, it may be the next heading instead.
-            [name]
-                if self.lists_filenames && *name == line && is_unknown_word(name) && *name != "Network" =>
-            {
+            [name] if *name == line && self.may_list(name) => {
                 out.mark_unread(&place, name, MAYBE_NAME);
             }
             [address, name, ..] if is_own_name(name) && is_own_address(address) => {
@@ -148,6 +157,13 @@ impl Reader {
             }
             _ => self.read_words(place, line, &words, out),
         }
+    }
+
+    /// Whether a lone word stands where a name is more likely than a heading.
+    fn may_list(&self, word: &str) -> bool {
+        let is_among_values =
+            self.value_indent.is_some() && !word.ends_with('s') && word.contains(char::is_lowercase);
+        (self.lists_filenames || is_among_values) && is_unknown_word(word) && word != "Network"
     }
 
     fn read_words(&mut self, place: Line, line: &str, words: &[&str], out: &mut Collector<'_>) {
@@ -167,6 +183,13 @@ impl Reader {
                 }
                 _ => out.leave_out(&place, line, UNRECOGNISED),
             };
+        }
+        let is_plain = self.excluded.is_none() && !self.is_signature;
+        if is_plain
+            && classified.first().is_some_and(Result::is_err)
+            && spaced::mark_unquoted(&place, line, out)
+        {
+            return;
         }
         let has_hash = classified.iter().flatten().any(|word| word.kind.is_hash());
         let only_values = classified.iter().all(Result::is_ok);
@@ -280,32 +303,6 @@ fn read_within(place: Line, word: &str, reason: &str, is_alone: bool, out: &mut 
             _ => out.skip(&place, piece, Scrutiny::Prose, MAYBE_REFERENCE),
         }
     }
-}
-
-/// Reads the rules of dnsmasq, Adblock and DNS zones that do not begin with a blocked name. False: it is another line.
-fn read_blocklist_rule(place: Line, line: &str, out: &mut Collector<'_>) -> bool {
-    let dnsmasq = ["address=/", "server=/", "local=/"]
-        .iter()
-        .find_map(|start| line.strip_prefix(start)?.rsplit_once('/'));
-    let is_zone_header = line.starts_with("$ORIGIN")
-        || line.split_whitespace().any(|word| word == "SOA")
-        || (line.ends_with('.') && line.split_whitespace().nth_back(1) == Some("NS"));
-    if let Some((names, _)) = dnsmasq {
-        names
-            .split('/')
-            .for_each(|name| out.take(&place, name, Hint::Network));
-    } else if line.starts_with("@@|") || line.contains("rpz-passthru") {
-        out.leave_out(&place, line, "an exception of the blocklist");
-    } else if let Some((reversed, _)) = line.split_once(".rpz-ip") {
-        let (length, address) = reversed.split_once('.').unwrap_or_default();
-        let octets: Vec<_> = address.rsplit('.').collect();
-        out.take(&place, &format!("{}/{length}", octets.join(".")), Hint::Network);
-    } else if is_zone_header {
-        out.skip(&place, line, Scrutiny::Unmistakable, "the header of a DNS zone");
-    } else {
-        return false;
-    }
-    true
 }
 
 /// Whether a comment may be a hashtag, a heading or an exclamation instead.
