@@ -46,12 +46,16 @@ fn main() -> ExitCode {
 
 const TESTS: &[(&str, fn())] = &[
     (
-        "matches_are_told_with_their_place",
+        "matches_are_reported_with_their_place",
         matches_are_reported_with_their_place,
     ),
     (
-        "wrong_rules_are_told_with_their_place",
+        "wrong_rules_are_reported_with_their_place",
         wrong_rules_are_reported_with_their_place,
+    ),
+    (
+        "only_an_empty_folder_needs_no_scanned_file",
+        only_an_empty_folder_needs_no_scanned_file,
     ),
     (
         "files_that_do_not_fit_are_listed",
@@ -135,6 +139,22 @@ fn wrong_rules_are_reported_with_their_place() {
     )
     .expect_err("refused");
     assert_eq!(error.code, "invalid_rules");
+}
+
+fn only_an_empty_folder_needs_no_scanned_file() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let scan = |root: &Path| {
+        scan_with(
+            &[],
+            json!({"rules": MARKER_RULE, "roots": [root], "globs": ["*.php"]}),
+        )
+    };
+    assert_eq!(scan(folder.path()).expect("it is empty")["scanned"], 0);
+    let error = scan(&folder.path().join("absent")).expect_err("it is not there");
+    assert_eq!(error.code, "incomplete", "{error}");
+    std::fs::write(folder.path().join("a.log"), "x").expect("written");
+    let error = scan(folder.path()).expect_err("no file fits the glob");
+    assert_eq!(error.code, "incomplete", "{error}");
 }
 
 fn files_that_do_not_fit_are_listed() {

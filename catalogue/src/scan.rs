@@ -14,7 +14,7 @@ pub(crate) const fn yara() -> Action {
     Action {
         name: "scan.yara",
         summary: "Scans files and the memory of processes with YARA rules, in a child process with limits.",
-        success: "Every root was searched, and at least one file and, if `processes` is given, one process was scanned. `skipped` and `truncated` say what was left out. The task fails with `incomplete` if a root could not be read or there was nothing to scan, unless `missing: allow`.",
+        success: "Every root was searched. At least one file was scanned, unless the roots are empty folders, and at least one process if `processes` is given. `skipped` and `truncated` say what was left out. Otherwise the task fails with `incomplete`, unless `missing: allow`.",
         impact: Impact::Observe,
         inverse: None,
         idempotent: true,

@@ -148,7 +148,7 @@ struct ProcessProblem {
 ///
 /// # Errors
 /// `invalid_rules` with the position of the first error; `limit_memory` or `limit_cpu` if the rules alone exceed a
-/// limit; `incomplete`, with the partial output, if a root was unreadable or there was nothing to scan; `cancelled`,
+/// limit; `incomplete`, with the partial output, if a root was unreadable, or none of its files was scanned; `cancelled`,
 /// also at the deadline.
 pub async fn run(mut context: Context) -> Result<Value, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.take())?;
@@ -237,6 +237,7 @@ fn scan(
     };
     let mut stopped = false;
     let mut unseen = MissingTargets::default();
+    let mut expects_files = !parameters.roots.is_empty();
     let processes = Processes::new(fence, &owners);
     for (pid, wanted) in processes.choose(parameters.processes)? {
         if cancel.is_cancelled() {
@@ -288,6 +289,8 @@ fn scan(
         });
         let walked = walked?;
         stopped = walked.stopped;
+        // Nothing can be overlooked in a folder that was read and has no entry.
+        expects_files = walked.visited > 0 || !results.skipped.items().is_empty();
         unseen = walked.unseen;
     }
     if let Some(failure) = failure {
@@ -296,7 +299,7 @@ fn scan(
     stopped |= queue
         .finish(&mut |subject, verdict| results.take(subject, verdict))?
         .is_break();
-    if !parameters.roots.is_empty() && results.files_scanned == 0 {
+    if expects_files && results.files_scanned == 0 {
         unseen.add("no file was scanned");
     }
     if results.with_processes && results.processes_scanned == 0 {
