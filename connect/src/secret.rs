@@ -30,9 +30,9 @@ impl SecretFile {
         Ok(text.trim_end_matches(['\r', '\n']).to_owned())
     }
 
-    /// The secret as one line without surrounding spaces, for a header or a URL.
+    /// The secret as one line without surrounding spaces and invisible marks, for a header or a URL.
     pub(crate) fn read_token(&self) -> Result<String, CallError> {
-        let token = self.read()?.trim().to_owned();
+        let token = self.read()?.trim_matches(values::text::is_blank).to_owned();
         if token.contains(char::is_control) {
             return Err(self.error("has several lines or a control character: keep only the secret in it"));
         }

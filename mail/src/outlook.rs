@@ -109,6 +109,11 @@ impl<'a> Message<'a> {
             .unwrap_or_default();
         if headers.from_all.is_empty() {
             headers.from_all.extend(self.address(storage, SENDER_ADDRESSES)?);
+            if headers.from_all.is_empty() {
+                headers
+                    .notes
+                    .push("the mail has no internet address of its sender".to_owned());
+            }
             let sent = self.number(storage, SUBMIT_TIME)?;
             let sent = sent
                 .map(|steps| DateTime::from_timestamp((steps / 10_000_000) as i64 - SECONDS_1601_TO_1970));

@@ -222,11 +222,8 @@ pub fn canonical_label(value: &str) -> String {
 /// Removes what copying adds around a value: spaces, line ends, invisible marks and quotes.
 fn trim(mut text: &str) -> &str {
     const QUOTES: [(char, char); 5] = [('"', '"'), ('\'', '\''), ('`', '`'), ('<', '>'), ('“', '”')];
-    let is_blank = |c: char| {
-        c.is_whitespace() || matches!(c, '\u{feff}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202c}')
-    };
     loop {
-        text = text.trim_matches(is_blank);
+        text = text.trim_matches(text::is_blank);
         match QUOTES
             .iter()
             .find_map(|(open, close)| between(text, *open, *close))

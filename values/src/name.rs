@@ -1,6 +1,6 @@
 //! Domains, host names and email addresses.
 
-use crate::{Cause, address, strip_prefix_ignore_case, trim};
+use crate::{Cause, address, between, strip_prefix_ignore_case, trim};
 
 /// The limits of DNS (RFC 1035, 2.3.4).
 const NAME_BYTES_MAX: usize = 253;
@@ -37,17 +37,22 @@ pub(crate) fn email(text: &str) -> Result<String, Cause> {
         Some(_) => return Err("it has several addresses; give one".into()),
         None => text,
     };
-    while let Some(rest) = strip_prefix_ignore_case(text, "mailto:") {
-        text = trim(rest);
+    while let Some(inner) = unwrapped(text) {
+        text = trim(inner);
     }
     let (local, domain) = text.rsplit_once('@').ok_or("it has no `@`")?;
     let unquoted = if local.starts_with('"') { domain } else { text };
-    let is_list = unquoted.contains([',', ';']);
+    let is_list = unquoted.contains([',', ';']) || unquoted.matches('@').count() > 1;
     if is_list || text.contains(|c: char| c.is_whitespace() || c.is_control() || c == '<' || c == '>') {
         return Err("it has several parts; give one address".into());
     }
     if local.is_empty() || !domain.contains('.') {
         return Err("it needs a name before the `@` and a domain with a dot after it".into());
+    }
+    let is_literal = domain.starts_with('[') && domain.ends_with(']');
+    let is_stray = |c: &char| c.is_ascii_punctuation() && !"-._".contains(*c);
+    if let Some(stray) = domain.chars().find(is_stray).filter(|_| !is_literal) {
+        return Err(format!("its domain has a `{stray}`; give only the address").into());
     }
     let mut domain = fold(domain);
     if domain.trim_end_matches('.').contains('.') {
@@ -55,6 +60,15 @@ pub(crate) fn email(text: &str) -> Result<String, Cause> {
     }
     // RFC 5321 lets a server distinguish capitals before the `@`, but mail systems do not.
     Ok(format!("{}@{domain}", local.to_ascii_lowercase()))
+}
+
+/// The address within brackets, a `mailto:` link, or Exchange's `SMTP:` form.
+fn unwrapped(text: &str) -> Option<&str> {
+    let link = strip_prefix_ignore_case(text, "mailto:");
+    link.map(|link| link.split_once('?').map_or(link, |(address, _)| address))
+        .or_else(|| strip_prefix_ignore_case(text, "smtp:"))
+        .or_else(|| between(text, '(', ')'))
+        .or_else(|| between(text, '[', ']'))
 }
 
 /// The name in lower case, and in Punycode if it is a valid international name.

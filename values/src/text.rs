@@ -65,6 +65,11 @@ pub fn skip_bom(text: &str) -> &str {
     text.trim_start_matches('\u{feff}')
 }
 
+/// Whether a character is white space, or an invisible mark that comes along when text is copied.
+pub fn is_blank(c: char) -> bool {
+    c.is_whitespace() || matches!(c, '\u{feff}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202c}')
+}
+
 /// The characters after the byte-order mark, if the bytes are UTF-16. A damaged character is None.
 fn utf16(bytes: &[u8]) -> Option<impl Iterator<Item = Option<char>>> {
     let (pairs, odd_byte) = bytes.as_chunks::<2>();

@@ -1,4 +1,4 @@
-//! Points in time: ISO 8601 or RFC 2822, always with an offset.
+//! Points in time: ISO 8601, RFC 2822 or the output of `date -u`, always with an offset.
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;
@@ -9,7 +9,11 @@ use crate::{Cause, is_digits};
 const UTC_NAMES: [&str; 3] = ["UTC", "GMT", "Z"];
 
 pub(crate) fn parse(text: &str) -> Result<Timestamp, Cause> {
-    let time = text.parse().ok().or_else(|| with_separate_zone(text));
+    let time = text
+        .parse()
+        .ok()
+        .or_else(|| with_separate_zone(text))
+        .or_else(|| of_date_command(text));
     time.ok_or_else(|| {
         format!(
             "{}; write it like `2026-01-31T03:00:00Z` or `2026-01-31 04:00 +01:00`",
@@ -23,6 +27,11 @@ pub(crate) fn parse(text: &str) -> Result<Timestamp, Cause> {
 fn with_separate_zone(text: &str) -> Option<Timestamp> {
     let (time, zone) = text.rsplit_once(' ')?;
     let is_utc = UTC_NAMES.iter().any(|name| name.eq_ignore_ascii_case(zone));
+    // `UTC+01:00` is plain, but `UTC+1` lies west of Greenwich in POSIX.
+    let zone = zone
+        .strip_prefix("UTC")
+        .filter(|rest| rest.contains(':'))
+        .unwrap_or(zone);
     let offset = if is_utc { "+0000" } else { zone };
     if !offset.starts_with(['+', '-']) {
         return None;
@@ -33,6 +42,16 @@ fn with_separate_zone(text: &str) -> Option<Timestamp> {
             .parse_timestamp(format!("{time} {offset}"))
             .ok()
     })
+}
+
+/// Reads `Sat Jan 31 03:00:00 UTC 2026`.
+fn of_date_command(text: &str) -> Option<Timestamp> {
+    match text.split_whitespace().collect::<Vec<_>>()[..] {
+        [weekday, month, day, time, zone, year] => {
+            with_separate_zone(&format!("{weekday}, {day} {month} {year} {time} {zone}"))
+        }
+        _ => None,
+    }
 }
 
 fn cause(text: &str) -> &'static str {

@@ -71,7 +71,22 @@ fn addresses_and_names() {
     same(
         Email,
         "a+b@example.org",
-        &["Lee, Ann <A+b@Example.ORG>", "<mailto:a+b@example.org>"],
+        &[
+            "Lee, Ann <A+b@Example.ORG>",
+            "<mailto:a+b@example.org>",
+            "mailto:a+b@example.org?subject=x",
+            "SMTP:a+b@example.org",
+            "(a+b@example.org)",
+            "[a+b@example.org]",
+        ],
+    );
+    for damaged in ["a@example.org)", "a@example.org:", "a@b.example@c.example"] {
+        assert!(parse(Email, damaged).is_err(), "{damaged}");
+    }
+    same(
+        Timestamp,
+        "2026-01-31T03:00:00Z",
+        &["Sat Jan 31 03:00:00 UTC 2026", "2026-01-31 04:00:00 UTC+01:00"],
     );
 }
 

@@ -80,8 +80,9 @@ pub fn compile(text: &str) -> Result<Scanner, CompileError> {
     if text.len() > TEXT_BYTES_MAX {
         return Err(CompileError::TooLong(text.len()));
     }
-    // Editors on Windows begin a file with it.
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    // Editors on Windows begin each file with a byte-order mark, and collections join such files.
+    let text = text.replace("\n\u{feff}", "\n").replace("}\u{feff}", "}");
+    let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
     if text.split("\r\n").all(|part| !part.contains('\r')) {
         return compile_lines(text);
     }
@@ -178,6 +179,7 @@ mod tests {
         for text in [
             "import \"pe\"\nrule big_pe { condition: pe.is_pe and filesize > 1MB }",
             "\u{feff}rule x { strings: $a = \"x\" condition: $a }",
+            "rule x { condition: true }\n\u{feff}rule y { condition: true }\u{feff}rule z { condition: true }",
             "rule x { condition: extension == \".exe\" and filetype == \"EXE\" and owner != \"root\" and filepath contains \"/srv\" and filename matches /a/ }",
             "rule x {\r\n  condition:\r\n    true\r\n}\r\n",
         ] {

@@ -75,7 +75,7 @@ async fn a_secret_is_read_for_each_call_and_an_empty_one_is_not_sent() {
     );
     tool.write("secret", "\n");
     assert_eq!(end(tool.send("GET").await), "no_secret");
-    tool.write("secret", "\u{feff}rotated\r\n");
+    tool.write("secret", "\u{feff}rotated\u{200b}\r\n");
     tool.send("GET").await.unwrap();
     assert!(mock.requests()[0].contains("authorization: SSWS rotated\r\n"));
 }
