@@ -3,6 +3,7 @@
 //! There is one file for each party that calls: `operator`, `agent`, `enroll`, `peer`. Deliberately absent:
 //! conversions and logic. Each program converts by hand at its edge, so that the core never depends on these types.
 
+mod codec;
 pub mod limits;
 
 /// Messages, clients and servers of the package `cordon.v1`.

@@ -6,6 +6,7 @@ use certs::tls::{ClientTls, ConnectOptions};
 use proto::v1;
 use proto::v1::agent_service_client::AgentServiceClient;
 use tokio::sync::{mpsc, oneshot};
+use tokio_stream::StreamExt as _;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 
@@ -23,12 +24,12 @@ const MESSAGE_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// The HTTP/2 flow-control windows. They are small to keep an idle agent's memory low.
 const WINDOW_BYTES: u32 = 128 * 1024;
 
-/// An event for the driver.
+/// An event for the driver. Messages are boxed, because a channel allocates 32 slots at a time.
 pub enum Event {
     /// The stream is about to open. Messages put into `outgoing` are sent on it.
     Connected {
         connection: u64,
-        outgoing: mpsc::Sender<v1::AgentMessage>,
+        outgoing: mpsc::Sender<Box<v1::AgentMessage>>,
         channel: Channel,
     },
     /// The identity was renewed without a session. The connection waits on `kept` until the driver has saved it.
@@ -41,7 +42,7 @@ pub enum Event {
     /// A message arrived from the coordinator.
     Received {
         connection: u64,
-        message: v1::CoordinatorMessage,
+        message: Box<v1::CoordinatorMessage>,
     },
     /// An attempt has ended.
     Ended { key: AttemptKey, outcome: Outcome },
@@ -75,7 +76,7 @@ pub(crate) async fn run_session(
     events: &mpsc::Sender<Event>,
 ) -> Ended {
     if let Some(lapsed) = lapsed
-        && let Err(problem) = renew(&lapsed, addresses, tls, events).await
+        && let Err(problem) = Box::pin(renew(&lapsed, addresses, tls, events)).await
     {
         // The certificate may still be valid: the local clock may be ahead, or the coordinator may have lagged.
         tracing::warn!(problem, "the agent's identity is not renewed");
@@ -95,7 +96,7 @@ pub(crate) async fn run_session(
             };
         }
     };
-    let (outgoing, messages) = mpsc::channel(OUTGOING_MAX);
+    let (outgoing, messages) = mpsc::channel::<Box<v1::AgentMessage>>(OUTGOING_MAX);
     // Queue Hello before the call, because a coordinator may not respond until it has read it.
     let connected = Event::Connected {
         connection,
@@ -110,13 +111,15 @@ pub(crate) async fn run_session(
         is_identity_refused: is_not_enrolled(status) || tls.is_certificate_out_of_date(),
     };
     let mut client = AgentServiceClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX);
-    let mut incoming = match client.session(ReceiverStream::new(messages)).await {
+    let messages = ReceiverStream::new(messages).map(|message| *message);
+    let mut incoming = match client.session(messages).await {
         Ok(reply) => reply.into_inner(),
         Err(status) => return failed(&status),
     };
     loop {
         match incoming.message().await {
             Ok(Some(message)) => {
+                let message = Box::new(message);
                 if events
                     .send(Event::Received { connection, message })
                     .await

@@ -164,7 +164,7 @@ struct Driver {
 
 struct Connection {
     number: u64,
-    outgoing: Option<mpsc::Sender<v1::AgentMessage>>,
+    outgoing: Option<mpsc::Sender<Box<v1::AgentMessage>>>,
     task: AbortHandle,
 }
 
@@ -355,7 +355,7 @@ impl Driver {
             }
             Event::Received { connection, message } => {
                 self.learn(&message);
-                match wire::incoming(message, &self.policy) {
+                match wire::incoming(*message, &self.policy) {
                     Incoming::Machine(message) => self.input(Input::Received { connection, message }),
                     Incoming::Renewed(reply) => self.renewed(reply),
                 }

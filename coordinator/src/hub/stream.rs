@@ -83,13 +83,14 @@ impl Attached {
             match self.session.poll_output() {
                 Some(Output::Send(message)) => return Some(Ok(message)),
                 Some(Output::End(error)) => {
-                    self.over();
+                    self.end();
                     return error.map(|error| Err(error.into()));
                 }
-                Some(output) => self.carry_out(output).await,
+                // Boxed, because an idle session would otherwise hold the memory of the largest of these steps.
+                Some(output) => Box::pin(self.carry_out(output)).await,
                 None => {
                     if let Err(status) = self.wait().await {
-                        self.over();
+                        self.end();
                         return Some(Err(status));
                     }
                 }
@@ -170,7 +171,7 @@ impl Attached {
         self.hub.inner.presence.changed(change).await;
     }
 
-    fn over(&mut self) {
+    fn end(&mut self) {
         self.is_over = true;
         self.detach();
     }

@@ -255,6 +255,8 @@ impl Machines {
             self.0.pop();
         }
         let number = self.next_number();
+        // Nearly every agent has one machine.
+        self.0.reserve_exact(1);
         self.0
             .push(machine.unwrap_or_else(|| Machine::new(number, shown)));
         self.0.len() - 1

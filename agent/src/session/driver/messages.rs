@@ -127,7 +127,10 @@ impl Driver {
         let Some(outgoing) = &connection.outgoing else {
             return;
         };
-        if outgoing.try_send(v1::AgentMessage { body: Some(body) }).is_err() {
+        if outgoing
+            .try_send(Box::new(v1::AgentMessage { body: Some(body) }))
+            .is_err()
+        {
             let reason = "the coordinator does not take what the agent says".to_owned();
             self.lost(connection.number, reason);
         }

@@ -17,7 +17,7 @@ const RUNNING_MAX: usize = 1_024;
 pub(super) fn check(hello: &v1::Hello, agent: &AgentId, trust_domain: &str) -> Result<(), ApiError> {
     if hello.agent_id != agent.as_str() || hello.trust_domain != trust_domain {
         // Log only the certified identity. The claimed one is untrusted text.
-        tracing::warn!(%agent, "ALARM: an agent says that it is another than its certificate says; refused");
+        tracing::warn!(%agent, "ALARM: an agent's claimed identity differs from its certificate; refused");
         return Err(invalid(
             "identity",
             format!("the certificate is of agent {agent} in {trust_domain}, and Hello names another"),
