@@ -180,12 +180,13 @@ fn message_type(number: u32) -> Result<eraftpb::MessageType, BadMessage> {
         .ok_or(BadMessage::Type(number))
 }
 
-fn time_to_wire(told: &ClockReport) -> wire::MemberTime {
-    let clocks = told.cluster.iter().flat_map(|cluster| &cluster.clocks);
+fn time_to_wire(report: &ClockReport) -> wire::MemberTime {
+    let clocks = report.cluster.iter().flat_map(|cluster| &cluster.clocks);
     wire::MemberTime {
-        wall_ms: told.wall.0,
-        began_ms: told.began.0,
-        cluster_ms: told.cluster.as_ref().map_or(0, |cluster| cluster.now.0),
+        wall_ms: report.wall.0,
+        began_ms: report.began.0,
+        cluster_ms: report.cluster.as_ref().map_or(0, |cluster| cluster.now.0),
+        applied_index: report.cluster.as_ref().map_or(0, |cluster| cluster.applied_index),
         clocks: clocks
             .map(|(raft_id, ahead_ms)| wire::MemberClock {
                 raft_id: *raft_id,
@@ -202,6 +203,7 @@ fn time_from_wire(w: wire::MemberTime) -> ClockReport {
         began: Timestamp(w.began_ms),
         cluster: (w.cluster_ms != 0).then(|| LeaderReport {
             now: Timestamp(w.cluster_ms),
+            applied_index: w.applied_index,
             clocks: clocks.collect(),
         }),
     }
@@ -388,6 +390,7 @@ mod tests {
             wall: Timestamp(21),
             began: Timestamp(20),
             cluster: Some(LeaderReport {
+                applied_index: 9,
                 now: Timestamp(22),
                 clocks: [(1, 0), (2, -23)].into(),
             }),

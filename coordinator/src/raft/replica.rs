@@ -155,8 +155,10 @@ impl Replica {
             term: node.raft.term,
             ..Role::default()
         };
+        let mut time = ClusterTime::new(config.id, state.now(), config.clocks_count_for);
+        time.reset(state.now(), state.applied_index());
         Ok(Replica {
-            time: ClusterTime::new(config.id, state.now(), config.clocks_count_for),
+            time,
             reads: Reads::new(
                 config.id,
                 config.incarnation,
@@ -493,6 +495,8 @@ impl Replica {
     }
 
     fn install(&mut self, fetched: Fetched, hard_state: HardState) -> Write {
+        self.time
+            .reset(fetched.state.now(), fetched.state.applied_index());
         *self.state.write() = fetched.state;
         self.hashes.clear();
         self.bytes_since_checkpoint = 0;
@@ -524,7 +528,7 @@ impl Replica {
                     let last_block = state.last_event_block();
                     let applied = state.apply(index, command.at, &command.envelope);
                     if state.now() < before {
-                        self.time.set_back(state.now());
+                        self.time.reset(state.now(), index);
                     }
                     let proposal = self.waiters.pop_front_if(|w| w.index == index).map(|w| w.id);
                     output.applied.push(AppliedEntry {

@@ -48,6 +48,8 @@ pub(super) struct ClockReport {
 pub(super) struct LeaderReport {
     /// The cluster's time.
     pub now: Timestamp,
+    /// The index of the leader's state. It shows which corrections `now` includes.
+    pub applied_index: u64,
     /// See [`ClusterTime::clocks`].
     pub clocks: BTreeMap<u64, i64>,
 }
@@ -63,6 +65,8 @@ pub(super) struct ClusterTime {
     now: Duration,
     /// Whether `now` is authoritative: this node leads, or received it from its leader.
     is_known: bool,
+    /// A time that was read before this index may predate a correction.
+    valid_from_index: u64,
     heard: BTreeMap<u64, PeerClock>,
     clocks: BTreeMap<u64, i64>,
     /// See [`ClusterTime::disagreement_ms`].
@@ -88,6 +92,7 @@ impl ClusterTime {
             reading: Reading::default(),
             now: Duration::from_millis(found.0),
             is_known: false,
+            valid_from_index: 0,
             heard: BTreeMap::new(),
             clocks: BTreeMap::new(),
             disagreement_ms: None,
@@ -128,17 +133,17 @@ impl ClusterTime {
 
     /// Records the clock report of a message that has just arrived. `leads` means that the sender is this node's
     /// leader.
-    pub(crate) fn record_report(&mut self, from: u64, told: Option<&ClockReport>, leads: bool) {
-        if let Some(told) = told {
+    pub(crate) fn record_report(&mut self, from: u64, report: Option<&ClockReport>, leads: bool) {
+        if let Some(report) = report {
             let heard = self.heard.entry(from).or_default();
             heard.last = self.reading.monotonic;
-            if heard.began.0.abs_diff(told.began.0) > SET_MS {
+            if heard.began.0.abs_diff(report.began.0) > SET_MS {
                 heard.offsets_ms.clear();
             }
-            heard.began = told.began;
+            heard.began = report.began;
             heard
                 .offsets_ms
-                .push_back(offset_ms(told.wall, self.reading.monotonic));
+                .push_back(offset_ms(report.wall, self.reading.monotonic));
             if heard.offsets_ms.len() > SAMPLES {
                 heard.offsets_ms.pop_front();
             }
@@ -147,26 +152,29 @@ impl ClusterTime {
             return;
         }
         // An older leader sends no report, which invalidates the previous leader's data.
-        let cluster = told.and_then(|told| told.cluster.as_ref());
+        let cluster = report.and_then(|report| report.cluster.as_ref());
         self.is_known = cluster.is_some();
         self.clocks = cluster.map(|cluster| cluster.clocks.clone()).unwrap_or_default();
-        if let Some(cluster) = cluster {
+        // A delayed report would undo the correction, and this node could be elected with that time.
+        if let Some(cluster) = cluster.filter(|cluster| cluster.applied_index >= self.valid_from_index) {
             self.now = Duration::from_millis(cluster.now.0);
         }
     }
 
-    /// The state's time went back: an entry corrected it.
-    pub fn set_back(&mut self, to: Timestamp) {
+    /// Continues from the time of a state that was corrected at `index`, or may have been before it.
+    pub fn reset(&mut self, to: Timestamp, index: u64) {
         self.now = Duration::from_millis(to.0);
+        self.valid_from_index = index;
     }
 
     /// Builds this node's clock report.
-    pub(crate) fn clock_report(&self, leads: bool) -> ClockReport {
+    pub(crate) fn clock_report(&self, leads: bool, applied_index: u64) -> ClockReport {
         ClockReport {
             wall: self.reading.wall,
             began: Timestamp(offset_ms(self.reading.wall, self.reading.monotonic).max(0) as u64),
             cluster: leads.then(|| LeaderReport {
                 now: self.now(),
+                applied_index,
                 clocks: self.clocks.clone(),
             }),
         }
@@ -293,12 +301,12 @@ mod tests {
                 };
                 self.time.read(reading, Timestamp(1), Some(&self.voters));
                 for (member, ahead_ms) in (2..).zip(&ahead_ms[1..]) {
-                    let told = ClockReport {
+                    let report = ClockReport {
                         wall: wall(*ahead_ms),
                         began: Timestamp(TRUE_MS.saturating_add_signed(*ahead_ms)),
                         cluster: None,
                     };
-                    self.time.record_report(member, Some(&told), false);
+                    self.time.record_report(member, Some(&report), false);
                 }
             }
             self.time.now().0 as i64 - (TRUE_MS + self.at_ms) as i64
@@ -389,6 +397,24 @@ mod tests {
     }
 
     #[test]
+    fn a_report_from_before_a_correction_does_not_undo_it() {
+        let report = |now_ms, applied_index| ClockReport {
+            cluster: Some(LeaderReport {
+                now: Timestamp(now_ms),
+                applied_index,
+                ..LeaderReport::default()
+            }),
+            ..ClockReport::default()
+        };
+        let mut time = ClusterTime::new(2, Timestamp(TRUE_MS + DAY_MS as u64), COUNTS_FOR);
+        time.reset(Timestamp(TRUE_MS), 8);
+        time.record_report(1, Some(&report(TRUE_MS + DAY_MS as u64, 7)), true);
+        assert_eq!(time.now(), Timestamp(TRUE_MS));
+        time.record_report(1, Some(&report(TRUE_MS + 5, 8)), true);
+        assert_eq!(time.now(), Timestamp(TRUE_MS + 5));
+    }
+
+    #[test]
     fn a_follower_takes_its_leaders_word_and_has_its_own_clock_where_there_is_none() {
         let reading = Reading {
             monotonic: Duration::from_secs(5),
@@ -397,15 +423,16 @@ mod tests {
         let mut time = ClusterTime::new(2, Timestamp(7), COUNTS_FOR);
         time.read(reading, Timestamp(7), None);
         assert_eq!((time.now(), time.wall()), (reading.wall, reading.wall));
-        let told = ClockReport {
+        let report = ClockReport {
             wall: Timestamp(TRUE_MS),
             began: Timestamp(TRUE_MS),
             cluster: Some(LeaderReport {
                 now: Timestamp(TRUE_MS),
+                applied_index: 7,
                 clocks: BTreeMap::from([(1, 0), (2, DAY_MS)]),
             }),
         };
-        time.record_report(1, Some(&told), true);
+        time.record_report(1, Some(&report), true);
         assert_eq!(
             (time.now(), time.wall()),
             (Timestamp(TRUE_MS), Timestamp(TRUE_MS))

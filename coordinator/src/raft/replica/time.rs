@@ -60,7 +60,10 @@ impl Replica {
     /// Adds clock reports just before sending, because the messages may have waited for the disk.
     pub(super) fn attach_clock_reports(&self, messages: &mut [PeerMessage]) {
         for message in messages.iter_mut().filter(|message| message.tells_time()) {
-            message.time = Some(self.time.clock_report(self.is_leader()));
+            message.time = Some(
+                self.time
+                    .clock_report(self.is_leader(), self.state.read().applied_index()),
+            );
         }
     }
 }
