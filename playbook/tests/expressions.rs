@@ -58,8 +58,8 @@ fn eval(source: &str) -> Result<Value, String> {
             "device": {"hostname": "dc-1"}, "user": {"name": "ann"}, "to": ["ann@example.org"],
             "from": "CEO <eve@evil.example>", "hashes": [{"value": lower}],
         },
-        "config": {"senders": ["Eve@Evil.example"], "owners": {"DC-1": "ann"}, "users": ["Ann"]},
-        "target": {"labels": {"ip": "2001:DB8::1", "tier": "Gold"}},
+        "config": {"senders": ["Eve@Evil.example"], "owners": {"DC-1": "ann"}, "users": ["Ann"], "hosts": ["WEB-1"]},
+        "target": {"id": "web-1", "labels": {"ip": "2001:DB8::1", "tier": "Gold"}},
         "numbers": (0..10_000).collect::<Value>(),
     });
     let mut scope = Scope::new();
@@ -82,6 +82,8 @@ fn literals_match_typed_values_in_any_spelling() {
         "inputs.ips.exists(a, a == '::ffff:192.0.2.1')",
         "inputs.mail.endsWith('@Evil.example') && inputs.mail.matches('^EVE@')",
         "inputs.url == 'hxxps://EVIL[.]example/A' && inputs.url != 'https://evil.example/a'",
+        "coalesce(inputs.ip, '') == '2001:DB8::1' && inputs.ip.trim() == '2001:DB8::1'",
+        "size((inputs.ips + ['192.0.2[.]1']).distinct()) == 1 && inputs.url.contains('evil[.]example')",
         "inputs.age == '90 min' && inputs.host == 'WEB-1'",
         "inputs.note == 'HASH' && inputs.note != 'sha256:HASH'",
         "PROCESSES.exists(p, has(p.exe_sha256) && p.exe_sha256 == 'HASH')",
@@ -123,6 +125,7 @@ fn stored_expressions_match_events_constants_and_labels() {
         ("event.hashes.exists(h, h.value == 'HASH')", true),
         ("inputs.mail in config.senders", true),
         ("config.senders.exists(s, s == inputs.mail)", true),
+        ("target.id in config.hosts", true),
         ("target.labels.ip == inputs.ip", true),
         ("target.labels['ip'] == inputs.ip", true),
         ("event.device.owner == null", true),
@@ -199,6 +202,7 @@ fn optional_fields_need_a_guard() {
         ),
         ("has(steps.ps.here.output.whole_list.sha256)", true),
         ("coalesce(steps.ps.here.output.whole_list.sha256, '') == ''", true),
+        ("coalesce(PROCESSES[0].exe_sha256, '') == ''", true),
     ] {
         let expected: &[&str] = if is_guarded { &[] } else { &["W0407"] };
         assert_eq!(codes(&when(condition)), expected, "{condition}");

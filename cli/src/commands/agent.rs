@@ -246,7 +246,7 @@ pub fn now_ms() -> u64 {
         .map_or(0, |since| since.as_millis() as u64)
 }
 
-async fn get(client: &mut Client, id: &str) -> Result<v1::Agent> {
+pub(super) async fn get(client: &mut Client, id: &str) -> Result<v1::Agent> {
     let request = GetAgentRequest { id: id.to_owned() };
     client
         .call(async |mut api| api.get_agent(request.clone()).await)

@@ -168,6 +168,10 @@ fn filled_in(asked: &v1::Approval, set: &[String]) -> Result<Value> {
             .ok_or_else(|| CliError::new(exit_codes::USAGE, format!("`{text}` is not NAME=VALUE")))?;
         let kind = asked.form.iter().find(|field| field.name == name);
         let kind = kind.map_or("", |field| field.r#type.as_str());
+        let item_kind = kind.trim_start_matches("list<").trim_end_matches('>');
+        if ["ip", "cidr", "url", "email", "host"].contains(&item_kind) && values::refang(value) != value {
+            super::warn(&[format!("field {name} is refanged to {}", values::refang(value))]);
+        }
         let inner = kind.strip_prefix("list<").and_then(|rest| rest.strip_suffix('>'));
         let value = match inner {
             // An IPv6 address in brackets is not a list.

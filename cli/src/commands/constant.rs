@@ -5,7 +5,7 @@ use proto::v1::{ListConstantsRequest, SetConstantRequest};
 use serde_json::{Value, json};
 use values::Kind;
 
-use super::warn;
+use super::{agent, warn};
 use crate::{
     args::Constant,
     client::{Client, request_id},
@@ -18,10 +18,11 @@ pub async fn run(out: Output, client: &mut Client, command: Constant) -> Result<
     match command {
         Constant::List => list(out, client).await?,
         Constant::Set { name, value, kind } => {
-            let value = read_value(&value, kind.as_ref())
+            let mut value = read_value(&value, kind.as_ref())
                 .map_err(|why| CliError::invalid(format!("config.{name}: {why}")))?;
-            if kind.is_none() {
-                warn(spelling_warning(&value).as_slice());
+            match &kind {
+                None => warn(spelling_warning(&value).as_slice()),
+                Some(kind) => resolve_hosts(client, kind, &mut value).await?,
             }
             set(client, &name, value.to_string()).await?;
             let text = format!("config.{} is {} now.\n", clean(&name), clean(&value.to_string()));
@@ -50,9 +51,55 @@ fn read_value(text: &str, kind: Option<&Type>) -> std::result::Result<Value, Str
     }
 }
 
+/// Replaces the names of hosts by their agents' ids, which are what expressions compare with.
+async fn resolve_hosts(client: &mut Client, kind: &Type, value: &mut Value) -> Result<()> {
+    for name in host_names(kind, value) {
+        match agent::get(client, name).await {
+            Ok(agent) if agent.id == *name => {}
+            Ok(agent) => {
+                warn(&[format!("{name} is stored as {}, its agent's id", agent.id)]);
+                *name = agent.id;
+            }
+            // The host may enrol later.
+            Err(error) if error.exit_code == exit_codes::NOT_FOUND => {
+                warn(&[format!(
+                    "{}; the name is stored, and matches only an agent with exactly this id",
+                    error.what
+                )]);
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
+fn host_names<'a>(kind: &Type, value: &'a mut Value) -> Vec<&'a mut String> {
+    match (kind, value) {
+        (Type::Host, Value::String(name)) => vec![name],
+        (Type::List(inner), Value::Array(items)) => items
+            .iter_mut()
+            .flat_map(|item| host_names(inner, item))
+            .collect(),
+        (Type::Map(inner), Value::Object(entries)) => entries
+            .values_mut()
+            .flat_map(|item| host_names(inner, item))
+            .collect(),
+        _ => Vec::new(),
+    }
+}
+
 /// Warns of the first text that looks like a typed value in another spelling, or like broken JSON.
 fn spelling_warning(value: &Value) -> Option<String> {
-    const RECOGNISABLE: [Kind; 5] = [Kind::Sha256, Kind::Ip, Kind::Cidr, Kind::Url, Kind::Email];
+    const RECOGNISABLE: [Kind; 8] = [
+        Kind::Sha256,
+        Kind::Ip,
+        Kind::Cidr,
+        Kind::Url,
+        Kind::Email,
+        Kind::Timestamp,
+        Kind::Duration,
+        Kind::Size,
+    ];
     let text = match value {
         Value::Array(items) => return items.iter().find_map(spelling_warning),
         Value::Object(entries) => return entries.values().find_map(spelling_warning),

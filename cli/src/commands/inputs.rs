@@ -300,6 +300,10 @@ fn typed(name: &str, kind: Option<&Type>, text: &str) -> Result<Value> {
     ) {
         return Ok(text.into());
     }
+    // PowerShell and Python write `True`.
+    if let (Some(Type::Bool), Ok(flag)) = (kind, text.trim().to_ascii_lowercase().parse::<bool>()) {
+        return Ok(flag.into());
+    }
     match values::json::parse(text) {
         Ok(value) => Ok(value),
         Err(error) if error.is_data() => Err(CliError::invalid(format!("input `{name}`: {error}"))),

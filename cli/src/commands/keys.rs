@@ -128,8 +128,13 @@ fn write(path: &Path, pem: &str) -> Result<()> {
 
 fn read(path: &Path) -> Result<Vec<u8>> {
     if path.as_os_str() == "-" {
-        return bounded(io::stdin(), path, files::FILE_LENGTH_MAX);
+        return bounded(
+            io::stdin(),
+            path,
+            files::FILE_LENGTH_MAX,
+            "key, certificate or secret",
+        );
     }
     let file = File::open(path).map_err(|error| CliError::file("read", path, &error))?;
-    bounded(file, path, files::FILE_LENGTH_MAX)
+    bounded(file, path, files::FILE_LENGTH_MAX, "key, certificate or secret")
 }

@@ -19,10 +19,10 @@ const UNREAD_SHOWN_MAX: usize = 20;
 /// The content of a file, or for `-` of standard input.
 pub(super) fn content(path: &Path) -> Result<Vec<u8>> {
     if path == Path::new("-") {
-        return bounded(io::stdin(), path, FILE_BYTES_MAX);
+        return bounded(io::stdin(), path, FILE_BYTES_MAX, "list file");
     }
     let file = File::open(path).map_err(|error| CliError::file("read", path, &error))?;
-    bounded(file, path, FILE_BYTES_MAX)
+    bounded(file, path, FILE_BYTES_MAX, "list file")
 }
 
 /// Adds the content of a file to the list, and its summary to `notes`. Returns the summary as JSON.

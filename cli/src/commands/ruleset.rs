@@ -26,7 +26,7 @@ pub async fn run(out: Output, client: &mut Client, command: Ruleset) -> Result<u
 }
 
 async fn publish(out: Output, client: &mut Client, name: &str, file: &Path) -> Result<u8> {
-    let bytes = submission::read(file, yara::TEXT_BYTES_MAX as u64)?;
+    let bytes = submission::read(file, yara::TEXT_BYTES_MAX as u64, "YARA rules")?;
     // The coordinator checks too, but only after a wrong file has become evidence.
     yara::child::check(&CliError::decode("read", file, &bytes)?)
         .map_err(|error| CliError::new(exit_codes::INTERNAL, error.to_string()))?

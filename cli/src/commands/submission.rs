@@ -41,7 +41,7 @@ pub async fn hand_in(
     submission: &str,
     file: &Path,
 ) -> Result<u8> {
-    let bytes = read(file, SUBMISSION_BYTES_MAX)?;
+    let bytes = read(file, SUBMISSION_BYTES_MAX, "submitted file")?;
     let name = file.file_name().unwrap_or(file.as_os_str());
     let header = SubmitHeader {
         submission: submission.to_owned(),
@@ -169,15 +169,15 @@ fn media_of(file: &Path, bytes: &[u8]) -> &'static str {
 /// The text of `--json`.
 fn fields(path: &Path) -> Result<String> {
     let bytes = match path.as_os_str() == "-" {
-        true => bounded(io::stdin(), path, JSON_BYTES_MAX)?,
-        false => read(path, JSON_BYTES_MAX)?,
+        true => bounded(io::stdin(), path, JSON_BYTES_MAX, "event")?,
+        false => read(path, JSON_BYTES_MAX, "event")?,
     };
     CliError::decode("read", path, &bytes)
 }
 
-pub(super) fn read(path: &Path, bytes_max: u64) -> Result<Vec<u8>> {
+pub(super) fn read(path: &Path, bytes_max: u64, limit: &str) -> Result<Vec<u8>> {
     let file = File::open(path).map_err(|error| CliError::file("read", path, &error))?;
-    bounded(file, path, bytes_max)
+    bounded(file, path, bytes_max, limit)
 }
 
 /// Uploads one file.
@@ -204,14 +204,14 @@ fn chunks(header: &SubmitHeader, bytes: &Bytes) -> Vec<SubmitChunk> {
     std::iter::once(header).chain(pieces).collect()
 }
 
-/// Reads to the end, and refuses more than `most` bytes.
-pub fn bounded(source: impl io::Read, path: &Path, most: u64) -> Result<Vec<u8>> {
+/// Reads to the end, and refuses more than `bytes_max`. `limit` is that limit's name in docs/limits.md.
+pub fn bounded(source: impl io::Read, path: &Path, bytes_max: u64, limit: &str) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    let read = source.take(most + 1).read_to_end(&mut bytes);
+    let read = source.take(bytes_max + 1).read_to_end(&mut bytes);
     read.map_err(|error| CliError::file("read", path, &error))?;
-    match bytes.len() as u64 > most {
+    match bytes.len() as u64 > bytes_max {
         true => Err(CliError::invalid(format!(
-            "{} has more than {most} bytes, which is the limit for such a file (docs/limits.md)",
+            "{} has more than {bytes_max} bytes, which is the limit \"{limit}\" (docs/limits.md)",
             path.display()
         ))),
         false => Ok(bytes),

@@ -88,7 +88,8 @@ pub(super) fn operands(call: &CallExpr, variables: &Variables) -> Option<Operand
             let (left, right) = (names.next()?, names.next()?);
             [(&left, &right), (&right, &left)].map(|(own, other)| {
                 let may_differ = is_constant(own) || is_label(own) || is_label(other);
-                type_of(other).or(may_differ.then_some(ReadAs::Evident))
+                let host = (is_constant(own) && is_host_id(other)).then_some(ReadAs::Kind(Kind::Host));
+                type_of(other).or(host).or(may_differ.then_some(ReadAs::Evident))
             })
         }
         "contains" | "startsWith" | "endsWith" | "matches" => {
@@ -123,6 +124,10 @@ fn type_of(names: &[String]) -> Option<ReadAs> {
 
 fn is_constant(names: &[String]) -> bool {
     matches!(names, [root, _, ..] if root == "config")
+}
+
+fn is_host_id(names: &[String]) -> bool {
+    matches!(names, [root, field] if (root == "target" || root == "agent") && field == "id")
 }
 
 fn is_label(names: &[String]) -> bool {

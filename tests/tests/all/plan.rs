@@ -70,6 +70,10 @@ fn a_run_that_would_differ_from_its_plan_does_not_start() {
         refused(&start(&first, &[])?);
         let listed = crate::support::cordon(&config, &["constant", "list", "-o", "jsonl"])?;
         assert_eq!(listed.trim(), r#"{"name":"partners","value":["10.9.9.9"]}"#);
+        let hosts = r#"["HOST-1", "ghost"]"#;
+        let typed = run(&["constant", "set", "partners", hosts, "--type", "list<host>"])?;
+        assert!(String::from_utf8(typed.stdout)?.contains(r#"["host-1","ghost"]"#));
+        assert!(String::from_utf8(typed.stderr)?.contains(r#"there is no agent "ghost""#));
         crate::support::cordon(&config, &["constant", "unset", "partners"])?;
         assert_eq!(first, plan()?, "the constants are as they were");
 

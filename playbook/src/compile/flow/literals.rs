@@ -83,6 +83,10 @@ impl<'a> Walk<'_, 'a> {
                 };
                 self.compare_both(id, nodes, &item.origins, &items);
             }
+            (operators::ADD, [left, right]) => {
+                self.respell_items(&left.origins, nodes[1]);
+                self.respell_items(&right.origins, nodes[0]);
+            }
             (operators::INDEX, [_, key]) => self.compare(id, &key.origins, nodes[0], &Origins::default()),
             ("contains" | "startsWith" | "endsWith" | "matches", [text, _])
                 if !self.used.parsed.typed.contains_key(&id) =>
@@ -106,6 +110,11 @@ impl<'a> Walk<'_, 'a> {
                         _ => part.to_ascii_lowercase(),
                     };
                     self.literals.replace(nodes[1], respelled);
+                } else if let Some(part) = text_of(nodes[1])
+                    && function != "matches"
+                    && kind_of(&text.origins) == Some(Kind::Url)
+                {
+                    self.literals.replace(nodes[1], values::refang(part).into());
                 }
             }
             _ => {
@@ -119,6 +128,19 @@ impl<'a> Walk<'_, 'a> {
                         });
                     }
                 }
+            }
+        }
+    }
+
+    /// Respells the literal items of a list that is joined to a typed list, so that `distinct` finds repeats.
+    fn respell_items(&mut self, typed: &Origins<'a>, list: &IdedExpr) {
+        let items = typed.items();
+        let (Some(kind), Expr::List(list)) = (kind_of(&items), &list.expr) else {
+            return;
+        };
+        for item in &list.elements {
+            if let Some(Ok(text)) = text_of(item).map(|text| canonical(kind, &items, text)) {
+                self.literals.replace(item, text);
             }
         }
     }
@@ -246,6 +268,10 @@ fn is_of_event(value: &Origins<'_>) -> bool {
 /// A word that stands for no value, such as `none` or `-`.
 fn is_placeholder(text: &str) -> bool {
     !text.contains(|c: char| c.is_ascii_digit() || ".:@".contains(c))
+}
+
+pub(super) fn is_typed(value: &Origins<'_>) -> bool {
+    kind_of(value).is_some()
 }
 
 /// The type of a value, if all its origins but literals have the same.

@@ -21,7 +21,7 @@ use super::Compiler;
 use super::bits::Bits;
 use super::index::Steps;
 use super::step::Placed;
-use super::template::{ExpectedType, Place as Where, Use};
+use super::template::{Context, ExpectedType, Use};
 use crate::manifest::{Expression, Kind, Manifest, NeedState, Template};
 
 /// The code of a literal that is not a value of its type. Only `validate` refuses it.
@@ -72,7 +72,7 @@ impl Compiler {
             for number in placed
                 .uses
                 .clone()
-                .filter(|&number| matches!(uses[number].at, Where::Expect(_)))
+                .filter(|&number| matches!(uses[number].at, Context::Expect(_)))
             {
                 expected.add(&flow.implied(number, true));
             }

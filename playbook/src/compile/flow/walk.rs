@@ -5,11 +5,11 @@ use cel::common::ast::{
 };
 
 use super::Flow;
-use super::literals::{Literals, text_of};
+use super::literals::{Literals, is_typed, text_of};
 use super::origin::{Leaf, Origins, Part};
 use super::select::{action_output, output_of};
 use crate::compile::bits::Bits;
-use crate::compile::template::{Place as Where, Use};
+use crate::compile::template::{Context, Use};
 use crate::eval::{Shape, name_of};
 use crate::manifest::Step;
 
@@ -122,7 +122,7 @@ impl<'a> Walk<'_, 'a> {
             ("event", _) => Leaf::Event(""),
             ("group", _) => Leaf::Group,
             ("output", Some(step)) => match (&self.used.at, &step.probe) {
-                (Where::Probe(_), Some(probe)) => action_output(step, &probe.action),
+                (Context::Probe(_), Some(probe)) => action_output(step, &probe.action),
                 _ => output_of(step),
             },
             _ => Leaf::Unknown,
@@ -196,8 +196,16 @@ impl<'a> Walk<'_, 'a> {
             }
             (operators::INDEX | "min" | "max", [list, ..]) => traced.origins = list.origins.items(),
             ("distinct" | "sort" | "string", [value, ..]) => traced.origins = value.origins.clone(),
+            ("trim", [text]) if is_typed(&text.origins) => traced.origins = text.origins.clone(),
             ("take", [list, ..]) => traced.origins = list.origins.items().within(Part::Item),
             ("coalesce", arguments) => {
+                let all: Origins<'a> = arguments
+                    .iter()
+                    .map(|argument| argument.origins.clone())
+                    .collect();
+                if is_typed(&all) || is_typed(&all.items()) {
+                    traced.origins = all;
+                }
                 let paths = arguments
                     .iter_mut()
                     .zip(&nodes)
@@ -249,10 +257,11 @@ impl<'a> Walk<'_, 'a> {
     }
 }
 
-/// Whether a node is a name with fields, such as `a.b.c`. `coalesce` takes a missing field of it for null.
+/// Whether a node is a name with fields and indexes, such as `a.b[0].c`. `coalesce` takes a missing field of it for null.
 fn is_plain_path(node: &IdedExpr) -> bool {
     match &node.expr {
         Expr::Select(select) => is_plain_path(&select.operand),
-        other => matches!(other, Expr::Ident(_)),
+        Expr::Call(call) if call.func_name == operators::INDEX => call.args.iter().all(is_plain_path),
+        other => matches!(other, Expr::Ident(_) | Expr::Literal(_)),
     }
 }
