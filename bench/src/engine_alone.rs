@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use engine::command::{Outcome, OutcomeStatus, Publish, Report, ReportBody};
 use engine::events::{match_triggers, read};
 use engine::id::{AgentId, AttemptKey, RunId};
-use engine::leader::{Answer, Input, Leader, Now, Output, Settings};
+use engine::leader::{Input, Leader, Now, Output, ProposalResult, Settings};
 use engine::limits::EVENTS_MAX;
 use engine::plan::{ClusterView, make_plan};
 use engine::{Actor, Command, Effect, State, Timestamp};
@@ -283,7 +283,7 @@ impl Bench {
                 let applied = self.fleet.apply(Actor::Leader, command)?;
                 self.leader.handle(NOW, Input::Applied(&applied.effects));
                 self.leader
-                    .handle(NOW, Input::Answered(id, Answer::Reply(applied.reply)));
+                    .handle(NOW, Input::Answered(id, ProposalResult::Reply(applied.reply)));
                 told.collect_assignments(&self.fleet.state, &applied.effects);
             }
             if told.waiting.is_empty() {

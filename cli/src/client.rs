@@ -94,7 +94,7 @@ impl Client {
             let refusal = match self.connect_with_leader().await {
                 Err(unusable) => {
                     failures = self.endpoints.len();
-                    hope |= unusable.passes;
+                    hope |= unusable.is_transient;
                     unusable.error
                 }
                 Ok(api) => match timeout(longest, call(api)).await {

@@ -49,7 +49,7 @@ impl Member {
 pub struct Unusable {
     pub error: CliError,
     /// Whether the failure may be transient.
-    pub passes: bool,
+    pub is_transient: bool,
 }
 
 /// Finds the first member that can serve, starting at endpoint `first`. Falls back to any member that replies.
@@ -79,12 +79,13 @@ pub async fn find(endpoints: &[String], first: usize, tls: &ClientTls) -> Result
             // Revocations are replicated and final, so no other member is worth waiting for.
             Ok(Some(Err(found))) if found.error.is_revoked() => return Err(found),
             Ok(Some(Err(found))) => {
-                let passes = found.passes || unusable.as_ref().is_some_and(|before| before.passes);
+                let is_transient =
+                    found.is_transient || unusable.as_ref().is_some_and(|before| before.is_transient);
                 let error = match unusable.take() {
                     Some(before) if found.error.server_code.is_none() => before.error,
                     _ => found.error,
                 };
-                unusable = Some(Unusable { error, passes });
+                unusable = Some(Unusable { error, is_transient });
             }
             // The head start is over.
             Err(_) if next.is_some() => {}
@@ -96,7 +97,7 @@ pub async fn find(endpoints: &[String], first: usize, tls: &ClientTls) -> Result
         (None, Some(unusable)) => Err(unusable),
         (None, None) => Err(Unusable {
             error: CliError::new(exit_codes::CONNECTION, "no coordinator answered"),
-            passes: true,
+            is_transient: true,
         }),
     }
 }
@@ -121,7 +122,7 @@ async fn ask(endpoints: &[String], at: usize, tls: &ClientTls) -> Result<Member,
         let channel = connect(endpoint, tls, Role::Coordinator, options)
             .await
             .map_err(|error| Unusable {
-                passes: error.is_transient(),
+                is_transient: error.is_transient(),
                 error: error.into(),
             })?;
         let mut api =
@@ -134,8 +135,8 @@ async fn ask(endpoints: &[String], at: usize, tls: &ClientTls) -> Result<Member,
                 Err(status) if is_transient(&status) => {
                     let mut error = judge(tls, status);
                     error.what = format!("{endpoint}: {}", error.what);
-                    let passes = error.exit_code != exit_codes::DENIED;
-                    return Err(Unusable { error, passes });
+                    let is_transient = error.exit_code != exit_codes::DENIED;
+                    return Err(Unusable { error, is_transient });
                 }
                 Err(_) => None,
             },
@@ -146,7 +147,7 @@ async fn ask(endpoints: &[String], at: usize, tls: &ClientTls) -> Result<Member,
         let text = format!("{endpoint} did not answer within {} s", ANSWER_WITHIN.as_secs());
         Err(Unusable {
             error: CliError::new(exit_codes::CONNECTION, text),
-            passes: true,
+            is_transient: true,
         })
     })
 }

@@ -120,7 +120,7 @@ impl CallError {
 }
 
 /// Formats an error with its causes, which hold the useful detail.
-pub fn error_chain(error: &dyn Error) -> String {
+pub(crate) fn error_chain(error: &dyn Error) -> String {
     let mut text = error.to_string();
     for cause in std::iter::successors(error.source(), |&cause| cause.source()) {
         let cause = cause.to_string();

@@ -17,7 +17,7 @@ use tokio_rustls::client::TlsStream;
 use crate::{CallError, ConfigError};
 
 /// The time to connect, and the time for a TLS handshake. The task's timeout limits the whole call.
-pub const CONNECT_MAX: Duration = Duration::from_secs(10);
+pub(crate) const CONNECT_MAX: Duration = Duration::from_secs(10);
 
 /// The keys that every kind of connection has.
 #[derive(Clone, Debug, Default, Deserialize)]

@@ -40,7 +40,7 @@ use crate::hub::reports::Reports;
 use crate::hub::{Hub, presence, reports};
 use crate::identity::{Credentials, CredentialsError};
 use crate::intake::Intake;
-use crate::leader::{Leader, LoadList};
+use crate::leader::{LeaderShell, LoadList};
 use crate::peers::PeerClients;
 use crate::protocol;
 use crate::raft::{self, Halted, PeerDirectory, RaftConfig, RaftHandle};
@@ -331,7 +331,7 @@ impl App {
         spawn(
             &mut tasks,
             "the leader's work",
-            Leader::new(
+            LeaderShell::new(
                 control.clone(),
                 config.clone(),
                 actions,

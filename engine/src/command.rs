@@ -298,7 +298,8 @@ pub enum Command {
     #[serde(rename = "plan")]
     Decide {
         /// The index of the last entry that the planner had seen.
-        drawn_at: u64,
+        #[serde(rename = "drawn_at")]
+        seen_index: u64,
         /// In order.
         decisions: Vec<Decision>,
     },
@@ -338,8 +339,9 @@ pub enum Command {
     Calls(Vec<CallEnded>),
     /// Evidence that is on enough disks.
     Custody(Box<Custody>),
-    /// A file that a person handed in, and that is on enough disks.
-    HandedIn(Box<SubmittedEvidence>),
+    /// A file that a person submitted, and that is on enough disks.
+    #[serde(rename = "handed_in")]
+    SubmitEvidence(Box<SubmittedEvidence>),
     /// A run marks evidence as dangerous, or takes the mark away.
     Quarantine {
         /// The evidence.

@@ -409,7 +409,7 @@ fn hit(
                 // Fall back to the event's hash, so a sender cannot suppress a run by omitting the key.
                 Err(why) => {
                     notes.push(format!(
-                        "trigger {id}: {why}: the event is told from others by all it says"
+                        "trigger {id}: {why}: the event's hash is used as its key"
                     ));
                     own
                 }

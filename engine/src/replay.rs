@@ -55,13 +55,13 @@ pub enum ReplayError {
     },
     /// The logged decisions differ from the recomputed ones.
     #[error(
-        "entry {index} has {recorded} of the run, and from the state as of entry {drawn_at} that does not follow: drawn again it is {again}"
+        "entry {index} has {recorded} of the run, and from the state as of entry {seen_index} that does not follow: drawn again it is {again}"
     )]
     Decided {
         /// The index of the entry with the decision.
         index: u64,
         /// The index of the state on which the decision was based.
-        drawn_at: u64,
+        seen_index: u64,
         /// The logged decision, in `Debug` format.
         recorded: String,
         /// The recomputed decision.
@@ -162,14 +162,18 @@ fn drafted_of<B: AsRef<[u8]>>(
     let mut drafted: BTreeMap<u64, Vec<Recorded>> = BTreeMap::new();
     for (index, bytes) in entries.iter().filter(|(_, bytes)| !bytes.as_ref().is_empty()) {
         let entry = Entry::decode(bytes.as_ref()).map_err(|error| (*index, error))?;
-        let Command::Decide { drawn_at, decisions } = entry.envelope.command else {
+        let Command::Decide {
+            seen_index,
+            decisions,
+        } = entry.envelope.command
+        else {
             continue;
         };
         let decisions: Vec<_> = decisions.into_iter().filter(|d| d.run() == run).collect();
         if !decisions.is_empty() {
             let index = *index;
             drafted
-                .entry(drawn_at)
+                .entry(seen_index)
                 .or_default()
                 .push(Recorded { index, decisions });
         }
@@ -183,7 +187,7 @@ fn drafted_of<B: AsRef<[u8]>>(
 fn compare(
     state: &State,
     run: RunId,
-    drawn_at: u64,
+    seen_index: u64,
     recorded: &[Recorded],
     lists: &Lists<'_>,
 ) -> Result<usize, ReplayError> {
@@ -217,7 +221,7 @@ fn compare(
         };
         return Err(ReplayError::Decided {
             index: *index,
-            drawn_at,
+            seen_index,
             recorded: show(decisions.get(at)),
             again: show(again.get(from + at)),
         });

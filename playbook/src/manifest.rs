@@ -100,7 +100,7 @@ impl Manifest {
 
     /// Whether tasks are counted by their result: a skipped task takes no place in a canary or a wave, and a failed task stays
     /// failed when its retry is cancelled. Older formats keep their rules, so that their logs replay to the same state.
-    pub fn counts_what_ran(&self) -> bool {
+    pub fn counts_tasks_by_result(&self) -> bool {
         self.format > FORMAT_PROBED
     }
 

@@ -6,7 +6,7 @@ use engine::command::{
     CallEnded, Decision, NodeInfo, Outcome, Report, ReportBody, SessionClosed, SessionOpened,
 };
 use engine::id::{AgentId, ApprovalId, AttemptKey, Digest, NodeId, RunId};
-use engine::leader::{Answer as Answered, Input, Leader, Now, Output, ProposalId, Settings};
+use engine::leader::{Input, Leader, Now, Output, ProposalId, ProposalResult, Settings};
 use engine::state::{Run, StepStatus};
 use engine::{Actor, Assignment, Command, Effect, Envelope, Reply, State, Timestamp};
 use playbook::Place;
@@ -290,7 +290,7 @@ impl<'a> World<'a> {
 
     fn propose(&mut self, proposal: ProposalId, command: Command) {
         let reply = self.apply(Actor::Leader, command);
-        let answered = Input::Answered(proposal, Answered::Reply(reply));
+        let answered = Input::Answered(proposal, ProposalResult::Reply(reply));
         self.leader.handle(clock(self.now), answered);
     }
 

@@ -39,7 +39,7 @@ use std::time::{Duration, Instant};
 pub use agent::{AgentProcess, JournalLine, all_online};
 pub use cluster::{COORDINATOR_ARGUMENT, Cluster, Node, Roles};
 pub use hook::HookClient;
-pub use machine::{Machine, Output, PROBE_TIMEOUT, Probe};
+pub use machine::{Machine, Output, Probe};
 pub use operator::{Api, OperatorClient, has_ended, request_id, run_summary_line};
 pub use protocol::{Exit, Launch};
 pub use receiver::{Received, Receiver};

@@ -19,7 +19,7 @@ use crate::keeper::KEEPER_ARGUMENT;
 use crate::protocol::{Answer, Exit, Greeting, Launch, Operation, Reply, Request};
 
 /// How long a probe waits for an answer: everything is on one machine, so a second is ample.
-pub const PROBE_TIMEOUT: Duration = Duration::from_millis(1_500);
+const PROBE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// How long a keeper may take to end after it was told to.
 const KEEPER_END_MAX: Duration = Duration::from_secs(10);
 

@@ -49,7 +49,7 @@ pub enum Run {
     /// if something differs, and 6 if the log no longer has the whole run.
     Replay { id: String },
     #[command(flatten)]
-    Control(Control),
+    RunCommand(RunCommand),
 }
 
 #[derive(Debug, Args)]
@@ -83,7 +83,7 @@ pub(crate) struct PlanArgs {
 }
 
 #[derive(Debug, Subcommand)]
-pub enum Control {
+pub enum RunCommand {
     /// Cancel a run. Waiting tasks do not start; running tasks are stopped if possible.
     Cancel {
         id: String,

@@ -9,7 +9,7 @@ use super::{
     agent,
     confirm::{ask, can_ask},
     plan,
-    run_commands::control,
+    run_commands::send_command,
     timeline,
     watch::{counts_text, watch},
     why,
@@ -35,7 +35,7 @@ pub async fn run(out: Output, client: &mut Client, command: Run) -> Result<u8> {
         Run::Timeline { id, after, limit } => timeline::timeline(out, client, id, after, limit).await,
         Run::Explain { id, step, task } => why::explain(out, client, id, step, task).await,
         Run::Replay { id } => why::replay(out, client, id).await,
-        Run::Control(command) => control(out, client, command).await,
+        Run::RunCommand(command) => send_command(out, client, command).await,
     }
 }
 

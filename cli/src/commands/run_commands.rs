@@ -7,26 +7,26 @@ use serde_json::json;
 
 use super::{rollback, run};
 use crate::{
-    args::{Control, Settled},
+    args::{RunCommand, Settled},
     client::{Api, Client, request_id},
     error::Result,
     exit_codes,
     output::{Output, clean},
 };
 
-pub async fn control(out: Output, client: &mut Client, command: Control) -> Result<u8> {
+pub async fn send_command(out: Output, client: &mut Client, command: RunCommand) -> Result<u8> {
     let request_id = request_id();
     let (id, status) = match command {
-        Control::Rollback { id, reason, confirm } => {
+        RunCommand::Rollback { id, reason, confirm } => {
             return rollback::rollback(out, client, id, reason, confirm).await;
         }
-        Control::Cancel {
+        RunCommand::Cancel {
             id,
             reason,
             rollback: true,
             confirm,
         } => return rollback::cancel(out, client, id, reason, confirm).await,
-        Control::Cancel { id, reason, .. } => {
+        RunCommand::Cancel { id, reason, .. } => {
             let request = CancelRunRequest {
                 run_id: id.clone(),
                 reason,
@@ -37,7 +37,7 @@ pub async fn control(out: Output, client: &mut Client, command: Control) -> Resu
             let call = async |mut api: Api| api.cancel_run(request.clone()).await;
             (id, client.call(call).await?.status)
         }
-        Control::Pause { id, reason } => {
+        RunCommand::Pause { id, reason } => {
             let request = PauseRunRequest {
                 run_id: id.clone(),
                 reason,
@@ -46,7 +46,7 @@ pub async fn control(out: Output, client: &mut Client, command: Control) -> Resu
             let call = async |mut api: Api| api.pause_run(request.clone()).await;
             (id, status(client.call(call).await?))
         }
-        Control::Resume { id } => {
+        RunCommand::Resume { id } => {
             let request = ResumeRunRequest {
                 run_id: id.clone(),
                 request_id,
@@ -54,7 +54,7 @@ pub async fn control(out: Output, client: &mut Client, command: Control) -> Resu
             let call = async |mut api: Api| api.resume_run(request.clone()).await;
             (id, status(client.call(call).await?))
         }
-        Control::Retry { id, step, unknown } => {
+        RunCommand::Retry { id, step, unknown } => {
             let request = RetryRunRequest {
                 run_id: id.clone(),
                 step,
@@ -64,7 +64,7 @@ pub async fn control(out: Output, client: &mut Client, command: Control) -> Resu
             let call = async |mut api: Api| api.retry_run(request.clone()).await;
             (id, status(client.call(call).await?))
         }
-        Control::Settle {
+        RunCommand::Settle {
             id,
             task,
             outcome,

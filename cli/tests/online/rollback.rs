@@ -78,7 +78,7 @@ async fn a_rollback_shows_what_it_does_and_does_that_or_nothing() {
             1,
             "only what waits says so: {text}"
         );
-        assert!(err(&output).contains("does 5 tasks"), "{}", err(&output));
+        assert!(err(&output).contains("runs 5 tasks"), "{}", err(&output));
         assert!(err(&output).contains("--confirm"), "{}", err(&output));
     }
     assert!(cluster.asked[0].lock().unwrap().rollbacks.is_empty());

@@ -3,6 +3,7 @@
 //! A leader can die at any point of an action, and the next leader repeats it. So each action must be safe to repeat.
 //! An action that only goes to another system needs no code here: its connection's kind provides it.
 
+pub(crate) mod announcements;
 mod artifact;
 mod context;
 mod email;

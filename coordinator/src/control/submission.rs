@@ -98,7 +98,7 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::ApprovalAnnounced { .. }
         | Command::Publish(_)
         | Command::Custody(_)
-        | Command::HandedIn(_)
+        | Command::SubmitEvidence(_)
         | Command::Quarantine { .. }
         | Command::SetTrigger { .. }
         | Command::Schedule(_)

@@ -215,7 +215,7 @@ impl Evidence {
         for record in handed_in {
             let nodes = nodes.clone();
             let handed_in = SubmittedEvidence { nodes, ..record };
-            self.record_custody(Command::HandedIn(Box::new(handed_in)))
+            self.record_custody(Command::SubmitEvidence(Box::new(handed_in)))
                 .await?;
         }
         tracing::info!(%digest, ?nodes, "copied evidence whose other holder is no member any more");

@@ -111,7 +111,7 @@ impl ReceivedFile {
         let copies = nodes.len() as u32;
         let record = SubmittedEvidence { nodes, ..record };
         self.evidence
-            .record_custody(Command::HandedIn(Box::new(record)))
+            .record_custody(Command::SubmitEvidence(Box::new(record)))
             .await?;
         store.partials().remove(self.partial.name()).await?;
         Ok(copies)

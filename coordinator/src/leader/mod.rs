@@ -3,16 +3,14 @@
 //!
 //! Everything outside the replicated state is deliberately discarded when leadership ends.
 
-mod announcements;
 mod jobs;
 mod members;
-mod time;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use engine::effect::Effect;
-use engine::leader::{Answer, Input, Leader as Machine, Notice, Now, Output, ProposalId, Settings};
+use engine::leader::{Input, Leader, Notice, Now, Output, ProposalId, ProposalResult, Settings};
 use engine::lists::{List, ListError, ListRequest};
 use engine::{Actor, Command, Envelope};
 use futures::FutureExt as _;
@@ -39,7 +37,7 @@ pub(crate) type LoadList =
 
 /// Serves each term in which this node leads.
 #[derive(Clone)]
-pub struct Leader {
+pub struct LeaderShell {
     control: Control,
     config: Arc<Config>,
     actions: actions::Context,
@@ -49,15 +47,15 @@ pub struct Leader {
 /// The node has lost leadership or halted.
 struct LeadershipLost;
 
-impl Leader {
+impl LeaderShell {
     /// A leader that acts through this node.
     pub fn new(
         control: Control,
         config: Arc<Config>,
         actions: actions::Context,
         load_list: LoadList,
-    ) -> Leader {
-        Leader {
+    ) -> LeaderShell {
+        LeaderShell {
             control,
             config,
             actions,
@@ -80,10 +78,9 @@ impl Leader {
             tokio::select! {
                 _over = self.serve() => {}
                 () = members::promote_learners(&self.control) => {}
-                () = announcements::announce_approvals(&self.actions) => {}
+                () = actions::announcements::announce_approvals(&self.actions) => {}
                 () = actions::mailbox::poll_all(&self.actions) => {}
-                () = time::correct_cluster_time(&self.control) => {}
-                () = Box::pin(crate::actions::incident::maintain(&self.actions)) => {}
+                () = Box::pin(actions::incident::maintain(&self.actions)) => {}
                 _gone = role.wait_for(|role| !role.is_leader || role.term != term) => {}
             }
             tracing::info!(term, "this node leads no more");
@@ -107,8 +104,8 @@ impl Leader {
             cluster_time: self.control.raft().now(),
         };
         let settings = self.settings();
-        let mut machine = self.control.local(|state| Machine::new(settings, state, now()));
-        let mut errands = BackgroundTasks::new(self.actions.clone());
+        let mut machine = self.control.local(|state| Leader::new(settings, state, now()));
+        let mut tasks = BackgroundTasks::new(self.actions.clone());
         let mut proposals = FuturesUnordered::new();
         let mut members = tokio::time::interval(MEMBERS_POLL);
         members.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -123,10 +120,10 @@ impl Leader {
                     Output::Propose(id, command) => {
                         proposals.push(propose(self.control.clone(), id, command));
                     }
-                    Output::Call(call) => errands.call(call),
-                    Output::Abort(attempt) => errands.abort(attempt),
-                    Output::Draft(request) => errands.make_plan(*request),
-                    Output::Load(request) => errands.load(&self.load_list, *request),
+                    Output::Call(call) => tasks.call(call),
+                    Output::Abort(attempt) => tasks.abort(attempt),
+                    Output::Draft(request) => tasks.make_plan(*request),
+                    Output::Load(request) => tasks.load(&self.load_list, *request),
                     Output::Notice(notice) => log_notice(&notice),
                 }
             }
@@ -141,10 +138,11 @@ impl Leader {
                     Ok(answer) => machine.handle(now(), Input::Answered(id, answer)),
                     Err(LeadershipLost) => return LeadershipLost,
                 },
-                Some(done) = errands.next() => machine.handle(now(), done),
+                Some(done) = tasks.next() => machine.handle(now(), done),
                 _ = members.tick() => {
                     let silent = members::silent(&self.control);
                     machine.handle(now(), Input::Silent(silent));
+                    machine.handle(now(), Input::Clocks(members::clocks(&self.control)));
                 }
                 () = tokio::time::sleep(sleep) => {}
             }
@@ -155,10 +153,10 @@ impl Leader {
                     Err(LeadershipLost) => return LeadershipLost,
                 }
             }
-            while let Some(done) = errands.try_next() {
+            while let Some(done) = tasks.try_next() {
                 machine.handle(now(), done);
             }
-            if take_in(&mut effects, |input| machine.handle(now(), input)).is_err() {
+            if drain_effects(&mut effects, |input| machine.handle(now(), input)).is_err() {
                 return LeadershipLost;
             }
         }
@@ -182,7 +180,7 @@ impl Leader {
 }
 
 /// Reports the effects of whatever has been applied by now.
-fn take_in(
+fn drain_effects(
     effects: &mut Receiver<Arc<Vec<Effect>>>,
     mut report: impl FnMut(Input<'_>),
 ) -> Result<(), LeadershipLost> {
@@ -201,18 +199,18 @@ async fn propose(
     control: Control,
     id: ProposalId,
     command: Command,
-) -> (ProposalId, Result<Answer, LeadershipLost>) {
+) -> (ProposalId, Result<ProposalResult, LeadershipLost>) {
     let envelope = Envelope {
         request: None,
         actor: Actor::Leader,
         command,
     };
     let answer = match control.raft().propose(envelope).await {
-        Ok((_, reply)) => Ok(Answer::Reply(reply)),
+        Ok((_, reply)) => Ok(ProposalResult::Reply(reply)),
         Err(ProposeError::Busy | ProposeError::DiskFull { .. } | ProposeError::OutcomeUnknown) => {
-            Ok(Answer::Again)
+            Ok(ProposalResult::Again)
         }
-        Err(error @ ProposeError::TooLarge { .. }) => Ok(Answer::TooLarge(error.to_string())),
+        Err(error @ ProposeError::TooLarge { .. }) => Ok(ProposalResult::TooLarge(error.to_string())),
         Err(ProposeError::NotLeader { .. } | ProposeError::Halted) => Err(LeadershipLost),
     };
     (id, answer)
@@ -225,6 +223,7 @@ fn log_notice(notice: &Notice) {
         Notice::Refused(_)
         | Notice::NotFired { .. }
         | Notice::NodeLost { .. }
+        | Notice::TimeSetBack { .. }
         | Notice::ListNotLoaded { .. } => tracing::warn!("{notice}"),
     }
 }

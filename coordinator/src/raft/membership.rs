@@ -7,7 +7,7 @@ use raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfChangeV2};
 use crate::storage::ConfState;
 
 /// A learner may be promoted when it lacks at most this many entries.
-pub const CAUGHT_UP_ENTRIES: u64 = 1_000;
+pub(crate) const CAUGHT_UP_ENTRIES: u64 = 1_000;
 /// More members than this make every commit slower and nothing safer.
 pub const MEMBERS_MAX: usize = 9;
 

@@ -41,7 +41,7 @@ pub use io::{
     AppliedEntry, CheckpointJob, DiskProblem, Fetched, Halt, Halted, Input, Output, Problem, ProposalId,
     Refused, ReplicaConfig, Role, SnapshotWanted, Write,
 };
-pub use membership::{CAUGHT_UP_ENTRIES, Change, ChangeRefused, MEMBERS_MAX};
+pub use membership::{Change, ChangeRefused, MEMBERS_MAX};
 pub use message::{BadMessage, PeerMessage};
 pub use peers::PeerDirectory;
 pub use reads::ReadId;

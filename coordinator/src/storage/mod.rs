@@ -25,10 +25,12 @@ mod wal;
 mod conformance;
 
 pub use checkpoint::{CHUNK_BYTES, CheckpointStore};
-pub use error::{REPLACE, StorageError};
+pub(crate) use error::REPLACE;
+pub use error::StorageError;
 pub use first_start::{FirstStart, FirstStartError};
 pub use log::{LogStore, Recovered};
 pub use memory::MemoryLog;
-pub use space::{DiskLimits, free_percent};
+pub use space::DiskLimits;
+pub(crate) use space::free_percent;
 pub use types::{Checkpoint, CheckpointMeta, ConfState, EntryKind, HardState, LogEntry};
 pub use wal::{Owner, Wal, WalConfig};

@@ -38,7 +38,7 @@ impl DiskLimits {
 }
 
 /// The share of the file system of `folder` that is free for an ordinary user, in whole percent, rounded down.
-pub fn free_percent(folder: &Path) -> Result<u64, StorageError> {
+pub(crate) fn free_percent(folder: &Path) -> Result<u64, StorageError> {
     let stat =
         rustix::fs::statvfs(folder).map_err(|e| io_error("measure the free space of", folder)(e.into()))?;
     Ok(percent(stat.f_bavail, stat.f_blocks))

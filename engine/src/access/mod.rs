@@ -8,7 +8,8 @@ mod policy;
 mod revocation;
 mod scope;
 
-pub use permission::{ADMIN, APPROVER, BUILT_IN_ROLES, Denial, Permission, RESPONDER, VIEWER};
+pub use permission::{ADMIN, Denial, Permission};
+pub(crate) use permission::{APPROVER, BUILT_IN_ROLES, RESPONDER, VIEWER};
 pub(crate) use policy::{Footprint, ISOLATE, POLICY_QUORUM, RELEASE};
 pub use policy::{Policy, PolicyChange};
 pub use revocation::{Certificate, Certificates, Party, Revocation};

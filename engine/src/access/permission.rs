@@ -3,15 +3,15 @@
 use serde::{Deserialize, Serialize};
 
 /// Has read-only access.
-pub const VIEWER: &str = "viewer";
+pub(crate) const VIEWER: &str = "viewer";
 /// Starts and controls runs, and reads evidence.
-pub const RESPONDER: &str = "responder";
+pub(crate) const RESPONDER: &str = "responder";
 /// Approves what the policy holds back.
-pub const APPROVER: &str = "approver";
+pub(crate) const APPROVER: &str = "approver";
 /// Manages people, hosts, members and the policy. It includes neither responder nor approver.
 pub const ADMIN: &str = "admin";
 /// The roles of every cluster. Gates may name others, which allow what [`APPROVER`] allows.
-pub const BUILT_IN_ROLES: [&str; 4] = [VIEWER, RESPONDER, APPROVER, ADMIN];
+pub(crate) const BUILT_IN_ROLES: [&str; 4] = [VIEWER, RESPONDER, APPROVER, ADMIN];
 
 /// What a call or a command requires of a person.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -124,12 +124,14 @@ impl Command {
             Command::Incident(command) => command.permission(),
             Command::StartRun(_)
             | Command::CancelRun { .. }
+            | Command::CancelAndRollBack { .. }
+            | Command::CancelAsShown { .. }
             | Command::RollbackRun { .. }
             | Command::PauseRun { .. }
             | Command::ResumeRun { .. }
             | Command::RetryRun { .. }
             | Command::SettleTask { .. }
-            | Command::HandedIn(_) => Permission::Respond,
+            | Command::SubmitEvidence(_) => Permission::Respond,
             Command::Publish(_) | Command::Events(_) | Command::SetTrigger { .. } => Permission::Automate,
             _ => Permission::Administer,
         }

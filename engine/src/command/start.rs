@@ -25,8 +25,8 @@ pub struct StartRun {
     /// The cluster's named constants, as they were.
     pub config: serde_json::Value,
     /// The plan's catalogue data and expected hash. None: the proposer predates plan hashes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub foretold: Option<PlanMetadata>,
+    #[serde(default, rename = "foretold", skip_serializing_if = "Option::is_none")]
+    pub plan_metadata: Option<PlanMetadata>,
     /// The event that triggered it; null: a person started it.
     #[serde(default, skip_serializing_if = "serde_json::Value::is_null")]
     pub event: serde_json::Value,
@@ -38,8 +38,8 @@ pub struct StartRun {
     pub claims: Claims,
     /// SHA-256 of the canonical inputs as requested, if the playbook drops values that other runs have locked. It
     /// identifies a repeated request whatever was dropped. None: `inputs` is exactly as requested.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub asked: Option<Digest>,
+    #[serde(default, rename = "asked", skip_serializing_if = "Option::is_none")]
+    pub inputs_hash: Option<Digest>,
     /// The firing that started the run. None: a person or another run started it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fired: Option<Fired>,

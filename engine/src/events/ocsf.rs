@@ -38,9 +38,7 @@ const OBJECTS: &[&str] = &[
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EventProblem {
     /// It is too long.
-    #[error(
-        "it has {0} bytes, of at most {EVENT_BYTES_MAX}: send what a playbook decides by, and name the rest"
-    )]
+    #[error("it has {0} bytes, and the limit is {EVENT_BYTES_MAX}: send only the fields that playbooks read")]
     TooLong(usize),
     /// It is not JSON.
     #[error("it is not JSON: {0}")]
@@ -58,7 +56,7 @@ pub enum EventProblem {
     NoClass,
     /// Its class is unknown.
     #[error(
-        "{0} is no class of OCSF 1: see https://schema.ocsf.io/classes, or give what comes nearest with `--class`"
+        "{0} is no class of OCSF 1: see https://schema.ocsf.io/classes, or give the nearest class with `--class`"
     )]
     UnknownClass(String),
     /// An attribute has a wrong type or value.
@@ -335,7 +333,7 @@ mod tests {
                 "is type 200401",
             ),
             (deep.as_str(), "nested more than"),
-            (long.as_str(), "bytes, of at most"),
+            (long.as_str(), "bytes, and the limit is"),
         ] {
             let said = read(text, None).expect_err(text).to_string();
             assert!(said.contains(why), "{said}");

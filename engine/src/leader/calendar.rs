@@ -5,7 +5,7 @@ use playbook::manifest::TriggerOn;
 use playbook::schedule::Schedule as Times;
 
 use super::proposals::{Purpose, StepContext};
-use super::{Answer, BUSY_PAUSE_MS, Notice, Now, Output};
+use super::{BUSY_PAUSE_MS, Notice, Now, Output, ProposalResult};
 use crate::command::{Command, Schedule};
 use crate::limits::SCHEDULE_LATE_MS;
 use crate::state::triggers::Trigger;
@@ -76,10 +76,10 @@ impl Calendar {
         }
     }
 
-    pub fn answered(&mut self, now: Now, answer: &Answer) {
+    pub fn answered(&mut self, now: Now, answer: &ProposalResult) {
         self.open -= 1;
         self.changed = true;
-        if !matches!(answer, Answer::Reply(_)) {
+        if !matches!(answer, ProposalResult::Reply(_)) {
             self.look_after_ms = now.monotonic_ms + BUSY_PAUSE_MS;
         }
     }

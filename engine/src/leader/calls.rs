@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::proposals::{Purpose, StepContext};
-use super::{Answer, BUSY_PAUSE_MS, Now, Output};
+use super::{BUSY_PAUSE_MS, Now, Output, ProposalResult};
 use crate::command::{CallEnded, Command, FOUND_DONE, Outcome, OutcomeStatus, TaskError};
 use crate::id::{AttemptKey, RunId, TaskKey};
 use crate::state::Assignment;
@@ -179,20 +179,20 @@ impl Calls {
     }
 
     /// Handles the answer to a batch of outcomes. Returns the attempts that are settled.
-    pub fn reported(&mut self, now: Now, batch: Vec<CallEnded>, answer: &Answer) -> Vec<AttemptKey> {
+    pub fn reported(&mut self, now: Now, batch: Vec<CallEnded>, answer: &ProposalResult) -> Vec<AttemptKey> {
         self.is_reporting = false;
         match answer {
-            Answer::Reply(_) => self.batch_max = BATCH_MAX,
-            Answer::Again => self.report_after_ms = now.monotonic_ms + BUSY_PAUSE_MS,
+            ProposalResult::Reply(_) => self.batch_max = BATCH_MAX,
+            ProposalResult::Again => self.report_after_ms = now.monotonic_ms + BUSY_PAUSE_MS,
             // One output is bounded; many together were too much.
-            Answer::TooLarge(_) if batch.len() > 1 => self.batch_max = batch.len() / 2,
+            ProposalResult::TooLarge(_) if batch.len() > 1 => self.batch_max = batch.len() / 2,
             // Its own deadline ends the task.
-            Answer::TooLarge(_) => {}
+            ProposalResult::TooLarge(_) => {}
         }
         let is_settled = match answer {
-            Answer::Reply(_) => true,
-            Answer::Again => false,
-            Answer::TooLarge(_) => batch.len() == 1,
+            ProposalResult::Reply(_) => true,
+            ProposalResult::Again => false,
+            ProposalResult::TooLarge(_) => batch.len() == 1,
         };
         if is_settled {
             return batch.into_iter().map(|ended| ended.key).collect();

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::calls::Calls;
 use super::proposals::{Purpose, StepContext};
-use super::{Answer, DRAFT_PAUSE_MS, Now, Output, RunRequest};
+use super::{DRAFT_PAUSE_MS, Now, Output, ProposalResult, RunRequest};
 use crate::command::{Command, Outcome, StartChild};
 use crate::effect::Reply;
 use crate::id::{AttemptKey, RunId};
@@ -95,21 +95,21 @@ impl Children {
     }
 
     /// Handles the answer to a proposed child run. Returns true if the attempt is no longer tracked.
-    pub fn answered(&mut self, now: Now, attempt: AttemptKey, answer: Answer) -> bool {
+    pub fn answered(&mut self, now: Now, attempt: AttemptKey, answer: ProposalResult) -> bool {
         match answer {
-            Answer::Reply(Reply::Refused(why)) => {
+            ProposalResult::Reply(Reply::Refused(why)) => {
                 self.refused.insert(attempt, why.to_string());
                 false
             }
-            Answer::TooLarge(why) => {
+            ProposalResult::TooLarge(why) => {
                 self.refused.insert(attempt, why);
                 false
             }
-            Answer::Again => {
+            ProposalResult::Again => {
                 self.later.insert((now.monotonic_ms + DRAFT_PAUSE_MS, attempt));
                 false
             }
-            Answer::Reply(_) => self.forget(attempt),
+            ProposalResult::Reply(_) => self.forget(attempt),
         }
     }
 

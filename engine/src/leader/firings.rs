@@ -4,7 +4,7 @@
 //! keep their order, because an earlier run may conflict with a later one.
 
 use super::proposals::{Purpose, StepContext};
-use super::{Answer, BUSY_PAUSE_MS, DRAFT_PAUSE_MS, Notice, Now, Output, ROOM_PAUSE_MS, RunRequest};
+use super::{BUSY_PAUSE_MS, DRAFT_PAUSE_MS, Notice, Now, Output, ProposalResult, ROOM_PAUSE_MS, RunRequest};
 use crate::command::{Command, StartRun};
 use crate::effect::Reply;
 use crate::error::Refusal;
@@ -122,25 +122,28 @@ impl Firings {
     }
 
     /// Handles the answer to the current firing's proposal.
-    pub fn answered(&mut self, now: Now, answer: Answer) {
+    pub fn answered(&mut self, now: Now, answer: ProposalResult) {
         let Some(current) = &mut self.current else { return };
         let Stage::Proposed(no_run) = &mut current.stage else {
             return;
         };
         let refused = match (answer, no_run.take()) {
             // `NotFired` is refused only if the firing is already resolved.
-            (Answer::Reply(_), Some(_)) => return self.next(),
-            (Answer::Again | Answer::TooLarge(_), Some(why)) => {
+            (ProposalResult::Reply(_), Some(_)) => return self.next(),
+            (ProposalResult::Again | ProposalResult::TooLarge(_), Some(why)) => {
                 current.stage = Stage::NoRun(why, now.monotonic_ms + BUSY_PAUSE_MS);
                 return;
             }
-            (Answer::Again | Answer::Reply(Reply::Refused(Refusal::Stopped { .. })), None) => {
+            (
+                ProposalResult::Again | ProposalResult::Reply(Reply::Refused(Refusal::Stopped { .. })),
+                None,
+            ) => {
                 current.stage = Stage::Draft(now.monotonic_ms + DRAFT_PAUSE_MS);
                 return;
             }
-            (Answer::Reply(Reply::Refused(why)), None) => why.to_string(),
-            (Answer::TooLarge(why), None) => why,
-            (Answer::Reply(_), None) => return self.next(),
+            (ProposalResult::Reply(Reply::Refused(why)), None) => why.to_string(),
+            (ProposalResult::TooLarge(why), None) => why,
+            (ProposalResult::Reply(_), None) => return self.next(),
         };
         current.tries += 1;
         current.stage = match current.tries < TRIES_MAX {

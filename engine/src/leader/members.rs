@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::proposals::{Purpose, StepContext};
-use super::{Answer, Notice, Now, Output};
+use super::{Notice, Now, Output, ProposalResult};
 use crate::command::{Command, SessionClosed};
 use crate::effect::Reply;
 use crate::id::NodeId;
@@ -74,9 +74,10 @@ impl Members {
         }
     }
 
-    pub fn closed(&mut self, node: NodeId, answer: &Answer) {
+    pub fn closed(&mut self, node: NodeId, answer: &ProposalResult) {
         self.closing.remove(&node);
         // More sessions may remain. A failed proposal is retried on the next report of silent members.
-        self.may_be_lost |= matches!(answer, Answer::Reply(reply) if !matches!(reply, Reply::Refused(_)));
+        self.may_be_lost |=
+            matches!(answer, ProposalResult::Reply(reply) if !matches!(reply, Reply::Refused(_)));
     }
 }

@@ -10,7 +10,7 @@
 //! - `children`, `firings`: the runs that steps and triggers request, drafted through [`RunRequest`].
 //! - `calendar`: when schedules are due.
 //! - `members`: sessions of unreachable nodes.
-//! - `time_watch`: when cluster time is set back. A shell drives [`TimeWatch`] separately, with the members' clocks.
+//! - `time_watch`: when cluster time is set back.
 //!
 //! Nothing here is persisted. Outstanding work is in the state, where the next leader finds it. The state accepts each
 //! result once, however many leaders propose it. [`Fault::ForgetAnswers`] and [`Fault::IgnoreInheritedWork`] are
@@ -45,9 +45,10 @@ use firings::Firings;
 use members::Members;
 use planning::Work;
 use proposals::{Proposals, Purpose, StepContext};
+use time_watch::TimeWatch;
 
-pub use request::{BoundRequest, DraftResult, RequestId, RunRequest};
-pub use time_watch::TimeWatch;
+pub use request::{BoundRequest, DraftId, DraftResult, RunRequest};
+pub use time_watch::Clocks;
 
 /// The backoff before retrying a proposal that met backpressure, or whose outcome is unknown.
 const BUSY_PAUSE_MS: u64 = 10;
@@ -91,7 +92,7 @@ pub enum Input<'a> {
     /// Effects were lost: the leader looks at everything.
     EffectsLost,
     /// A proposal was answered.
-    Answered(ProposalId, Answer),
+    Answered(ProposalId, ProposalResult),
     /// A call ended by itself.
     Called(CallEnded),
     /// Drafting a run finished or failed.
@@ -102,11 +103,13 @@ pub enum Input<'a> {
     Silent(BTreeSet<NodeId>),
     /// Whether this node's disk has room for new runs.
     Room(bool),
+    /// A comparison of cluster time with the date. Reported periodically, even if unchanged.
+    Clocks(Clocks),
 }
 
 /// The result of a proposal.
 #[derive(Debug)]
-pub enum Answer {
+pub enum ProposalResult {
     /// It was committed, and the state replied.
     Reply(Reply),
     /// It was not proposed, or nobody knows whether it was committed. Everything that a leader proposes may be repeated.
@@ -168,6 +171,12 @@ pub enum Notice {
         /// The number of sessions closed in this batch.
         sessions: usize,
     },
+    /// Cluster time was corrected.
+    #[error("set the cluster's time back by {by_ms} ms: it was ahead of the date")]
+    TimeSetBack {
+        /// How far it was ahead.
+        by_ms: u64,
+    },
     /// This build cannot parse a schedule that compiled when it was published.
     #[error("the schedule of trigger {trigger} cannot be read: {why}")]
     Schedule {
@@ -191,6 +200,7 @@ pub struct Leader {
     firings: Firings,
     calendar: Calendar,
     members: Members,
+    time_watch: TimeWatch,
     /// Runs whose calls and children are to be looked at.
     changed: BTreeSet<RunId>,
     /// The next step must rescan the whole state.
@@ -218,6 +228,7 @@ impl Leader {
             firings: Firings::default(),
             calendar: Calendar::default(),
             members: Members::new(settings.node_lost_ms),
+            time_watch: TimeWatch::default(),
             changed: BTreeSet::new(),
             look_at_all: !Fault::IgnoreInheritedWork.is_planted(),
             has_room: true,
@@ -249,6 +260,7 @@ impl Leader {
             }
             Input::Silent(nodes) => self.members.silent(now, nodes),
             Input::Room(has_room) => self.has_room = has_room,
+            Input::Clocks(clocks) => self.time_watch.compare(now, clocks),
         }
     }
 
@@ -290,6 +302,7 @@ impl Leader {
         self.calendar.step(&mut ctx);
         self.members.step(&mut ctx);
         self.work.step(&mut ctx);
+        self.time_watch.step(&mut ctx);
         outputs
     }
 
@@ -338,20 +351,20 @@ impl Leader {
         }
     }
 
-    fn answered(&mut self, now: Now, purpose: Purpose, answer: Answer) {
-        if Fault::ForgetAnswers.is_planted() && matches!(answer, Answer::Again) {
+    fn answered(&mut self, now: Now, purpose: Purpose, answer: ProposalResult) {
+        if Fault::ForgetAnswers.is_planted() && matches!(answer, ProposalResult::Again) {
             return;
         }
         match &answer {
-            Answer::TooLarge(why) => self.notices.push(Notice::TooLarge(why.clone())),
-            Answer::Reply(Reply::Refused(why)) if purpose.is_never_refused() => {
+            ProposalResult::TooLarge(why) => self.notices.push(Notice::TooLarge(why.clone())),
+            ProposalResult::Reply(Reply::Refused(why)) if purpose.is_never_refused() => {
                 self.notices.push(Notice::Refused(why.to_string()));
             }
-            Answer::Reply(_) | Answer::Again => {}
+            ProposalResult::Reply(_) | ProposalResult::Again => {}
         }
         match purpose {
             Purpose::Found(founding) => {
-                if let Answer::Again = answer {
+                if let ProposalResult::Again = answer {
                     self.founding = Some(*founding);
                     self.found_after_ms = now.monotonic_ms + BUSY_PAUSE_MS;
                 }
@@ -374,6 +387,7 @@ impl Leader {
             Purpose::Firing => self.firings.answered(now, answer),
             Purpose::Schedule => self.calendar.answered(now, &answer),
             Purpose::Sessions(node) => self.members.closed(node, &answer),
+            Purpose::SetTimeBack(by_ms) => self.notices.extend(self.time_watch.answered(by_ms, &answer)),
         }
     }
 }

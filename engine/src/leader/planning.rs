@@ -2,7 +2,7 @@
 
 use super::lists::ListCache;
 use super::proposals::{Purpose, StepContext};
-use super::{Answer, BUSY_PAUSE_MS, Now};
+use super::{BUSY_PAUSE_MS, Now, ProposalResult};
 use crate::command::{Command, Decision};
 use crate::effect::Effect;
 use crate::id::RunId;
@@ -84,23 +84,23 @@ impl Work {
     }
 
     /// A plan's command was answered.
-    pub fn planned(&mut self, now: Now, runs: Vec<RunId>, answer: &Answer) {
+    pub fn planned(&mut self, now: Now, runs: Vec<RunId>, answer: &ProposalResult) {
         self.plans_open -= 1;
         let pause_ms = match answer {
-            Answer::Reply(_) => return,
-            Answer::Again => BUSY_PAUSE_MS,
-            Answer::TooLarge(_) => TOO_LARGE_PAUSE_MS,
+            ProposalResult::Reply(_) => return,
+            ProposalResult::Again => BUSY_PAUSE_MS,
+            ProposalResult::TooLarge(_) => TOO_LARGE_PAUSE_MS,
         };
         self.plan_after_ms = now.monotonic_ms + pause_ms;
         self.planner.look_again(runs);
     }
 
     /// The tick was answered.
-    pub fn ticked(&mut self, now: Now, answer: &Answer) {
+    pub fn ticked(&mut self, now: Now, answer: &ProposalResult) {
         self.is_ticking = false;
         let pause_ms = match answer {
-            Answer::Reply(_) => TICK_PAUSE_MS,
-            Answer::Again | Answer::TooLarge(_) => BUSY_PAUSE_MS,
+            ProposalResult::Reply(_) => TICK_PAUSE_MS,
+            ProposalResult::Again | ProposalResult::TooLarge(_) => BUSY_PAUSE_MS,
         };
         self.tick_after_ms = now.monotonic_ms + pause_ms;
     }

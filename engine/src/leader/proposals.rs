@@ -26,6 +26,8 @@ pub(super) enum Purpose {
     Schedule,
     /// Sessions of a node that is gone.
     Sessions(NodeId),
+    /// A correction of cluster time by this many milliseconds.
+    SetTimeBack(u64),
 }
 
 impl Purpose {
@@ -36,7 +38,8 @@ impl Purpose {
             | Purpose::Plan(_)
             | Purpose::Tick
             | Purpose::Calls(_)
-            | Purpose::Sessions(_) => true,
+            | Purpose::Sessions(_)
+            | Purpose::SetTimeBack(_) => true,
             Purpose::Child(_) | Purpose::Firing | Purpose::Schedule => false,
         }
     }

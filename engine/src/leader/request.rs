@@ -37,29 +37,29 @@ pub enum DraftResult {
 
 /// Names a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum RequestId {
+pub enum DraftId {
     /// By the attempt that asks.
     Child(AttemptKey),
     /// By its firing.
     Firing(u64),
 }
 
-impl RequestId {
+impl DraftId {
     /// The result for a request that could not be processed at all.
     pub fn not_drafted(self, why: &str) -> DraftResult {
         match self {
-            RequestId::Child(attempt) => DraftResult::Child(attempt, Err(child::refused(&why))),
-            RequestId::Firing(firing) => DraftResult::Firing(firing, Err(why.to_owned())),
+            DraftId::Child(attempt) => DraftResult::Child(attempt, Err(child::refused(&why))),
+            DraftId::Firing(firing) => DraftResult::Firing(firing, Err(why.to_owned())),
         }
     }
 }
 
 impl RunRequest {
     /// The request's id.
-    pub fn id(&self) -> RequestId {
+    pub fn id(&self) -> DraftId {
         match self {
-            RunRequest::Child(asked) => RequestId::Child(asked.attempt()),
-            RunRequest::Firing(asked) => RequestId::Firing(asked.firing()),
+            RunRequest::Child(asked) => DraftId::Child(asked.attempt()),
+            RunRequest::Firing(asked) => DraftId::Firing(asked.firing()),
         }
     }
 

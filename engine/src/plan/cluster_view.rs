@@ -60,7 +60,7 @@ pub(super) struct AgentView {
 
 impl ClusterView {
     /// Copies the state. If `named` (see [`playbook::named_hosts`]) has only ids, only those agents are copied;
-    /// resolving other names needs all agents. Claims of the runs in `but_for` are ignored, so that a run conflicts
+    /// resolving other names needs all agents. Claims of the runs in `excluded_runs` are ignored, so that a run conflicts
     /// neither with its ancestors nor with a repeat of its own request.
     pub fn of(
         state: &State,

@@ -73,7 +73,7 @@ impl Draft {
         Draft { event, group, ..self }
     }
 
-    /// Copies the part of the state that planning reads. For `but_for`, see [`ClusterView::of`].
+    /// Copies the part of the state that planning reads. For `excluded_runs`, see [`ClusterView::of`].
     pub fn cluster_view(&self, state: &State, excluded_runs: &BTreeSet<RunId>) -> ClusterView {
         ClusterView::of(state, self.named.as_ref(), excluded_runs)
             .with_playbooks(state, &self.manifest)

@@ -68,8 +68,8 @@ pub struct Plan {
     left_out: Vec<String>,
     /// What the run would claim while it is active.
     pub claims: Claims,
-    /// The hash of the requested inputs: see [`StartRun::asked`].
-    asked: Option<Digest>,
+    /// The hash of the requested inputs: see [`StartRun::inputs_hash`].
+    inputs_hash: Option<Digest>,
     /// The hashed properties of each step, by number.
     foreseen: Vec<StepMetadata>,
     event: Value,
@@ -175,7 +175,7 @@ pub fn make_plan(
     untrusted_targeting::refuse_fact_selectors(&manifest)?;
     let named = untrusted_targeting::NamedHosts::of(cluster_view);
     named.put_ids(&manifest, &mut inputs)?;
-    let asked = claims::asked(&manifest, &inputs);
+    let inputs_hash = claims::asked(&manifest, &inputs);
     let mut claims = claims_of(&manifest, &inputs, &config, cluster_view)?;
     let held = claims::drop_held(&manifest, &mut inputs, &mut claims, cluster_view)?;
     let (mut targets, mut left_out) = resolve(&manifest, &inputs, &config, cluster_view, &named)?;
@@ -267,7 +267,7 @@ pub fn make_plan(
         config,
         targets,
         claims,
-        asked,
+        inputs_hash,
         foreseen,
         event: cluster_view.event.clone(),
         group: cluster_view.group.clone(),
@@ -293,7 +293,7 @@ impl Plan {
         StartRun {
             run,
             manifest_hash: self.manifest_hash,
-            foretold: Some(PlanMetadata {
+            plan_metadata: Some(PlanMetadata {
                 steps: self.foreseen,
                 expected,
             }),
@@ -305,7 +305,7 @@ impl Plan {
             targets: self.targets,
             config: self.config,
             claims: self.claims,
-            asked: self.asked,
+            inputs_hash: self.inputs_hash,
             left_out: self.left_out,
             label_rule: LabelRule::AnyCase,
         }

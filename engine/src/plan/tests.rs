@@ -266,7 +266,7 @@ fn what_was_written_before_there_were_plans_is_read() {
     let plan = planned(CONTAIN, &json!({}), &cluster_view()).expect("a plan");
     let run = RunId(uuid::Uuid::from_u128(1));
     let mut start = plan.start(run, None);
-    start.foretold = None;
+    start.plan_metadata = None;
     let envelope = crate::Envelope {
         request: None,
         actor: crate::Actor::Operator("ada".into()),
@@ -275,7 +275,7 @@ fn what_was_written_before_there_were_plans_is_read() {
     let bytes = envelope.encode();
     assert!(
         !bytes.windows(8).any(|window| window == b"foretold"),
-        "what is not foretold is not written"
+        "absent metadata is not written"
     );
     let again = crate::Envelope::decode(&bytes).expect("an envelope");
     assert_eq!(again, envelope);

@@ -141,8 +141,11 @@ impl Planner {
                 entry.0 += 1;
             }
         }
-        let drawn_at = state.applied_index();
-        let command = |decisions| Command::Decide { drawn_at, decisions };
+        let seen_index = state.applied_index();
+        let command = |decisions| Command::Decide {
+            seen_index,
+            decisions,
+        };
         commands.into_iter().map(command).collect()
     }
 

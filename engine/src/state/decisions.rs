@@ -20,7 +20,7 @@ use crate::state::{ApplyContext, State};
 impl State {
     pub(super) fn decide(
         &mut self,
-        drawn_at: u64,
+        seen_index: u64,
         decisions: &[Decision],
         ctx: &mut ApplyContext<'_>,
     ) -> Reply {
@@ -30,7 +30,7 @@ impl State {
             ctx.out.planned.insert(id);
             let took = self
                 .with_run(id, ctx, |run, ctx| {
-                    let fresh = !run.status.is_end() && run.reopened_at <= drawn_at;
+                    let fresh = !run.status.is_end() && run.reopened_at <= seen_index;
                     let took = fresh && run.decide(decision, ctx);
                     if took {
                         run.touch(ctx);

@@ -44,8 +44,11 @@ pub(crate) fn fingerprint(envelope: &Envelope) -> Digest {
     let bytes = match &envelope.command {
         Command::StartRun(start) => {
             let (actor, verb, manifest) = (&envelope.actor, "start_run", start.manifest_hash);
-            let expected = start.foretold.as_ref().and_then(|foretold| foretold.expected);
-            match (start.asked, expected) {
+            let expected = start
+                .plan_metadata
+                .as_ref()
+                .and_then(|plan_metadata| plan_metadata.expected);
+            match (start.inputs_hash, expected) {
                 (None, None) => to_bytes(&(actor, verb, manifest, &start.inputs)),
                 (None, Some(expected)) => to_bytes(&((actor, verb, manifest, &start.inputs), expected)),
                 (Some(asked), expected) => to_bytes(&(actor, verb, manifest, asked, expected)),

@@ -198,10 +198,10 @@ impl State {
     /// # Errors
     /// The hash differs from the expected one.
     fn plan_hash(&self, start: &StartRun) -> Result<Option<Digest>, Refusal> {
-        let Some(foretold) = &start.foretold else {
+        let Some(plan_metadata) = &start.plan_metadata else {
             return Ok(None);
         };
-        if foretold.steps.len() != usize::from(start.manifest.step_count()) {
+        if plan_metadata.steps.len() != usize::from(start.manifest.step_count()) {
             return Err(Refusal::Invalid(
                 "what is foretold is not of the manifest's steps".into(),
             ));
@@ -212,14 +212,14 @@ impl State {
             inputs: &start.inputs,
             config: &start.config,
             targets: &start.targets,
-            steps: &foretold.steps,
+            steps: &plan_metadata.steps,
             event: &start.event,
             group: &start.group,
             label_rule: start.label_rule,
         };
         let labels = |id: &AgentId| self.agents.get(id).map(|agent| &agent.labels);
         let found = frozen.hash(labels, self.agents.len());
-        match foretold.expected {
+        match plan_metadata.expected {
             Some(expected) if expected != found => Err(Refusal::OtherPlan {
                 expected: expected.to_string(),
                 found: found.to_string(),
@@ -333,7 +333,10 @@ impl State {
 /// The planned playbook versions of the `playbook` steps that name no version, by step.
 fn begins(start: &StartRun) -> BTreeMap<u16, u32> {
     let steps = start.manifest.steps.iter().chain(&start.manifest.finally);
-    let foreseen = start.foretold.iter().flat_map(|foretold| &foretold.steps);
+    let foreseen = start
+        .plan_metadata
+        .iter()
+        .flat_map(|plan_metadata| &plan_metadata.steps);
     let names_none = |step: &Step| matches!(step.kind, Kind::Playbook { version: None, .. });
     (0u16..)
         .zip(steps.zip(foreseen))

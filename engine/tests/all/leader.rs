@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::world::World;
 use engine::command::{CallEnded, OutcomeStatus};
 use engine::id::NodeId;
-use engine::leader::{Answer, Input, Leader, Now, Output, ProposalId, Settings};
+use engine::leader::{Input, Leader, Now, Output, ProposalId, ProposalResult, Settings};
 use engine::{Command, Timestamp};
 
 /// So long after the world's time.
@@ -50,7 +50,7 @@ fn a_plan_that_found_no_room_is_proposed_again_after_a_pause() {
         leader.step(&world.state, at(&world, 1)).is_empty(),
         "it waits for the answer"
     );
-    leader.handle(at(&world, 2), Input::Answered(*id, Answer::Again));
+    leader.handle(at(&world, 2), Input::Answered(*id, ProposalResult::Again));
     assert!(leader.step(&world.state, at(&world, 2)).is_empty());
     let pause_ms = leader.next_wake_ms(&world.state, at(&world, 2)).expect("a pause");
     let again = proposals(leader.step(&world.state, at(&world, 2 + pause_ms)));

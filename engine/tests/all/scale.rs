@@ -14,7 +14,7 @@ use crate::world::step::step;
 use crate::world::{World, digest, uuid};
 use engine::command::{Envelope, Outcome, OutcomeStatus, Report, ReportBody, SessionOpened};
 use engine::id::{NodeId, RunId};
-use engine::leader::{Answer, Input, Leader, Now, Output, Settings};
+use engine::leader::{Input, Leader, Now, Output, ProposalResult, Settings};
 use engine::{Actor, Command, State, Timestamp};
 
 #[test]
@@ -87,9 +87,9 @@ fn a_fan_out_takes_few_entries_and_ends() {
         inputs: serde_json::json!({}),
         targets: BTreeMap::from([("all".to_owned(), hosts)]),
         config: serde_json::json!({}),
-        foretold: None,
+        plan_metadata: None,
         claims: engine::state::claims::Claims::default(),
-        asked: None,
+        inputs_hash: None,
         fired: None,
         left_out: Vec::new(),
         label_rule: Default::default(),
@@ -119,7 +119,7 @@ fn a_fan_out_takes_few_entries_and_ends() {
             planned += 1;
             let applied = apply(state, Actor::Leader, command);
             leader.handle(clock, Input::Applied(&applied.effects));
-            leader.handle(clock, Input::Answered(id, Answer::Reply(applied.reply)));
+            leader.handle(clock, Input::Answered(id, ProposalResult::Reply(applied.reply)));
         }
     };
     plan(&mut state, &mut leader, &mut apply);

@@ -9,7 +9,7 @@ use super::index::Steps;
 use super::order::Order;
 use super::reach::needs_fatal_failure;
 use super::step::{Placed, SCOPE, same_set, set_of};
-use super::template::{Place as Where, Use, short};
+use super::template::{Context, Use, short};
 use super::view::View;
 use crate::manifest::{FanOut, Kind, Manifest, NeedState, Step, TargetSource, impact_of};
 use crate::nearest;
@@ -85,9 +85,7 @@ impl Compiler {
 
     /// Whether a section was reported as malformed, so that its declarations are unknown.
     fn is_unreadable(&self, section: &str) -> bool {
-        let reported = format!("`{section}` is a map of names");
-        let mut found = self.found.iter();
-        found.any(|problem| problem.code == "E0101" && problem.message.starts_with(&reported))
+        self.not_maps.iter().any(|name| name.trim_matches('`') == section)
     }
 
     fn check_over(&mut self, manifest: &Manifest, placed: &Placed) {
@@ -265,20 +263,20 @@ impl Compiler {
     fn check_use(&mut self, manifest: &Manifest, steps: &Steps<'_>, uses: &[Use], number: usize) {
         let used = &uses[number];
         let name = match &used.at {
-            Where::From
-            | Where::Trigger
-            | Where::Limits
-            | Where::Targets
-            | Where::Select
-            | Where::Outputs => None,
-            Where::Step(n)
-            | Where::Task(n)
-            | Where::Expect(n)
-            | Where::Compensate(n)
-            | Where::Probe(n)
-            | Where::Event(n)
-            | Where::Retry(n)
-            | Where::FailWhen(n) => Some(n.as_str()),
+            Context::From
+            | Context::Trigger
+            | Context::Limits
+            | Context::Targets
+            | Context::Select
+            | Context::Outputs => None,
+            Context::Step(n)
+            | Context::Task(n)
+            | Context::Expect(n)
+            | Context::Compensate(n)
+            | Context::Probe(n)
+            | Context::Event(n)
+            | Context::Retry(n)
+            | Context::FailWhen(n) => Some(n.as_str()),
         };
         let at = name.and_then(|name| steps.position(name));
         let own = name.and_then(|name| steps.find(name));
@@ -329,7 +327,7 @@ impl Compiler {
     /// Checks the names that an expression reads. Returns the names in scope.
     fn check_names<'a>(&mut self, used: &Use, own: Option<&'a Placed>) -> Vec<&'a str> {
         let mut known: Vec<&str> = vec!["config", "event", "group"];
-        if !matches!(used.at, Where::From | Where::Trigger) {
+        if !matches!(used.at, Context::From | Context::Trigger) {
             known.push("inputs");
         }
         if !used.at.is_before_the_run() {
@@ -342,10 +340,10 @@ impl Compiler {
             known.extend(own.item.as_deref());
         }
         match &used.at {
-            Where::Select => known.push("agent"),
-            Where::Expect(_) | Where::Compensate(_) | Where::Probe(_) => known.push("output"),
-            Where::Retry(_) => known.push("error"),
-            Where::FailWhen(_) => known.extend(["failed", "ok", "unknown", "total"]),
+            Context::Select => known.push("agent"),
+            Context::Expect(_) | Context::Compensate(_) | Context::Probe(_) => known.push("output"),
+            Context::Retry(_) => known.push("error"),
+            Context::FailWhen(_) => known.extend(["failed", "ok", "unknown", "total"]),
             _ => {}
         }
         for name in used

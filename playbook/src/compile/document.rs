@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use regex::{Regex, RegexBuilder};
 use serde_json::Value;
 
-use super::template::{ExpectedType, Place as Where, Use, short};
+use super::template::{Context, ExpectedType, Use, short};
 use super::{Compiler, TEXT_BYTES_MAX};
 use crate::eval::{self, Read};
 use crate::manifest::{Expression, Template};
@@ -251,7 +251,7 @@ impl Reader {
 
     /// Compiles a value that may contain `${expressions}`.
     pub fn template(&mut self, node: &Node, variables: &Variables) -> Option<Template> {
-        let template = self.compiler.template(node, &Where::Outputs);
+        let template = self.compiler.template(node, &Context::Outputs);
         self.check(variables);
         self.refuse_braces(node, variables);
         template
@@ -303,7 +303,7 @@ impl Reader {
         variables: &Variables,
         wanted: Option<ExpectedType>,
     ) -> Option<Expression> {
-        let expression = self.compiler.expression(node, &Where::Outputs, wanted);
+        let expression = self.compiler.expression(node, &Context::Outputs, wanted);
         self.check(variables);
         expression
     }

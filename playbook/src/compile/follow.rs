@@ -5,7 +5,7 @@
 
 use super::Compiler;
 use super::step::{Placed, set_of};
-use super::template::{Place as Where, Use};
+use super::template::{Context, Use};
 use crate::manifest::{FanOut, Kind, Step};
 
 impl Compiler {
@@ -52,11 +52,11 @@ fn needs_all_hosts(step: &Step) -> bool {
 /// `among`.
 fn reads_all(used: &Use, step: &str, among: impl Fn(&str) -> bool) -> bool {
     let own = match &used.at {
-        Where::Step(name)
-        | Where::Task(name)
-        | Where::Expect(name)
-        | Where::Retry(name)
-        | Where::FailWhen(name) => name == step,
+        Context::Step(name)
+        | Context::Task(name)
+        | Context::Expect(name)
+        | Context::Retry(name)
+        | Context::FailWhen(name) => name == step,
         _ => false,
     };
     own && used.parsed.paths.iter().any(|path| {

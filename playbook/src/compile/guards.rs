@@ -16,7 +16,7 @@ use self::abstract_eval::End;
 use super::Compiler;
 use super::index::Steps;
 use super::step::Placed;
-use super::template::{Place as Where, Use};
+use super::template::{Context, Use};
 use crate::eval::{self, Fact, Facts, STATUSES};
 use crate::manifest::{FanOut, Kind, NeedState, OnFailure, Step};
 
@@ -96,7 +96,7 @@ fn own_conditions(uses: &[Use], at: usize, own: Option<&Placed>) -> Vec<(usize, 
     let mut held = used.assumed.clone();
     let Some(own) = own else { return held };
     // Expressions of the whole step are evaluated before a per-task condition.
-    let is_whole = matches!(used.at, Where::Step(_) | Where::FailWhen(_));
+    let is_whole = matches!(used.at, Context::Step(_) | Context::FailWhen(_));
     let is_before_it = is_whole && own.step.when_per_task;
     if !own.asked.contains(&at) && !is_before_it {
         held.extend(own.asked.iter().map(|&condition| (condition, true)));
@@ -170,9 +170,9 @@ impl<'a> Reader<'a> {
     }
 
     /// `compensate` also runs for a task that returned no output.
-    fn undone(&self, at: &Where, known: &Facts) -> Option<Absence> {
+    fn undone(&self, at: &Context, known: &Facts) -> Option<Absence> {
         let is_there = Fact::There(vec!["output".to_owned()]);
-        if !matches!(at, Where::Compensate(_)) || known.contains(&is_there) {
+        if !matches!(at, Context::Compensate(_)) || known.contains(&is_there) {
             return None;
         }
         let name = &self.own?.step.name;
@@ -214,7 +214,7 @@ impl<'a> Reader<'a> {
 
     /// Whether the reading step has no tasks after this end, so that the read never happens.
     fn has_no_tasks_after(&self, end: &End<'_>, used: &Use) -> bool {
-        let own = self.own.filter(|_| matches!(used.at, Where::Task(_)));
+        let own = self.own.filter(|_| matches!(used.at, Context::Task(_)));
         let list = own.and_then(|own| own.list(self.uses));
         list.is_some_and(|list| end.empties(&list.parsed))
     }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::Compiler;
 use super::action::with_defaults;
 use super::fields::{self, Fields};
-use super::template::Place as Where;
+use super::template::Context;
 use super::top::undeclared;
 use crate::manifest::{DEPTH_MAX, Field, Kind, Rule, ScoreRule, Template};
 use crate::nearest;
@@ -22,7 +22,13 @@ const DEPTH_DEFAULT: u32 = 4;
 pub(super) const CHANNELS: &[&str] = &["log", "webhook", "email", "slack", "pagerduty", "teams"];
 
 impl Compiler {
-    pub(super) fn kind(&mut self, name: &str, place: Place, fields: &Fields<'_>, at: &Where) -> Option<Kind> {
+    pub(super) fn kind(
+        &mut self,
+        name: &str,
+        place: Place,
+        fields: &Fields<'_>,
+        at: &Context,
+    ) -> Option<Kind> {
         let given: Vec<(&str, &Node)> = fields::KINDS
             .iter()
             .filter_map(|kind| Some((*kind, *fields.get(kind)?)))
@@ -56,7 +62,7 @@ impl Compiler {
                 "leave out `with`",
             );
         }
-        let step = Where::Step(name.to_owned());
+        let step = Context::Step(name.to_owned());
         Some(match kind {
             "do" => {
                 let action = self.text(node, "`do`")?;
@@ -87,7 +93,7 @@ impl Compiler {
     pub(super) fn with(
         &mut self,
         node: Option<&Node>,
-        at: &Where,
+        at: &Context,
     ) -> (BTreeMap<String, Template>, BTreeMap<String, Place>) {
         let (mut with, mut places) = (BTreeMap::new(), BTreeMap::new());
         let Some(node) = node else { return (with, places) };
@@ -100,7 +106,7 @@ impl Compiler {
         (with, places)
     }
 
-    fn rules(&mut self, node: &Node, at: &Where) -> Vec<Rule> {
+    fn rules(&mut self, node: &Node, at: &Context) -> Vec<Rule> {
         let Data::List(items) = &node.data else {
             self.problem(
                 "E0124",
@@ -185,7 +191,7 @@ impl Compiler {
         are_too_many
     }
 
-    fn set(&mut self, node: &Node, at: &Where) -> BTreeMap<String, Template> {
+    fn set(&mut self, node: &Node, at: &Context) -> BTreeMap<String, Template> {
         let entries = self.entries(node, "`set`").iter();
         let set = entries.map(|(key, value)| {
             // A name is set also where its value did not compile.
@@ -195,7 +201,7 @@ impl Compiler {
         set.collect()
     }
 
-    fn score(&mut self, node: &Node, at: &Where) -> Vec<ScoreRule> {
+    fn score(&mut self, node: &Node, at: &Context) -> Vec<ScoreRule> {
         let Data::List(items) = &node.data else {
             self.problem(
                 "E0135",
@@ -244,7 +250,7 @@ impl Compiler {
         rules
     }
 
-    fn ask(&mut self, node: &Node, at: &Where) -> Option<Kind> {
+    fn ask(&mut self, node: &Node, at: &Context) -> Option<Kind> {
         let fields = self.fields(node, "`ask`", fields::ASK)?;
         let roles = self.roles(fields.get("roles").copied(), node.place, "`ask`", "E0136");
         let expires_ms = self.expires(&fields, node.place, "`ask`", "E0136");
@@ -276,7 +282,7 @@ impl Compiler {
         })
     }
 
-    fn field(&mut self, name: &str, node: &Node, at: &Where) -> Option<Field> {
+    fn field(&mut self, name: &str, node: &Node, at: &Context) -> Option<Field> {
         let fields = self.fields(node, "a field", fields::FIELD)?;
         let mut input = self.input_of(name, node.place, &fields)?;
         let default = match fields.get("default") {
@@ -293,7 +299,7 @@ impl Compiler {
         Some(Field { input, default })
     }
 
-    fn notify(&mut self, node: &Node, at: &Where) -> Option<Kind> {
+    fn notify(&mut self, node: &Node, at: &Context) -> Option<Kind> {
         let fields = self.fields(node, "`notify`", fields::NOTIFY)?;
         let to = self.recipients(fields.get("to").copied(), node.place, at);
         let severity = fields.get("severity").and_then(|n| self.template(n, at));
@@ -321,7 +327,7 @@ impl Compiler {
         &mut self,
         node: Option<&Node>,
         place: Place,
-        at: &Where,
+        at: &Context,
     ) -> Option<Vec<Template>> {
         let Some(Data::List(items)) = node
             .map(|n| &n.data)
@@ -365,7 +371,7 @@ impl Compiler {
         let class = self.class(fields.get("event").copied(), node.place);
         let when = fields
             .get("when")
-            .and_then(|n| self.condition(n, &Where::Event(name.to_owned())));
+            .and_then(|n| self.condition(n, &Context::Event(name.to_owned())));
         let expires_ms = self.expires(&fields, node.place, "`wait_event`", "E0145");
         Some(Kind::WaitEvent {
             class: class?,

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use super::Compiler;
 use super::fields;
 use super::step::Placed;
-use super::template::{Place as Where, replace};
+use super::template::{Context, replace};
 use crate::eval::Parsed;
 use crate::loops::Loop;
 use crate::manifest::{Expression, Kind, Need, NeedState, Rule, Step, Template};
@@ -332,7 +332,7 @@ impl Compiler {
         node: &Option<&Node>,
         names: &[String],
     ) -> Option<Placed> {
-        let at = Where::Step(raw.name.clone());
+        let at = Context::Step(raw.name.clone());
         let (mut needs, mut own) = (Vec::new(), None);
         if let Some(node) = node {
             // The loop's own needs and condition are those of its first round.
@@ -374,7 +374,7 @@ impl Compiler {
         made: &[UnrolledRound],
         names: &[String],
     ) -> Option<Placed> {
-        let at = Where::Step(raw.name.clone());
+        let at = Context::Step(raw.name.clone());
         let was_made = |round: &UnrolledRound| format!("steps.{}.status == \"succeeded\"", round.asked);
         // The condition is evaluated only if the last round ran.
         let last = made

@@ -124,6 +124,8 @@ pub fn compile(text: &str) -> Result<Compiled, Problems> {
 #[derive(Default)]
 struct Compiler {
     found: Vec<Problem>,
+    /// The sections that are not maps, as messages name them.
+    not_maps: Vec<String>,
     uses: Vec<template::Use>,
     /// The conditions that precede the next expression, each as its use and its result.
     assumed: Vec<(usize, bool)>,

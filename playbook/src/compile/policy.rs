@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::Compiler;
 use super::action::with_defaults;
 use super::fields;
-use super::template::Place as Where;
+use super::template::Context;
 use crate::manifest::{
     Compensate, GATE_MS_MAX, Gate, OnExpiry, OnFailure, Probe, Retry, Strategy, Timeout, Wave, impact_of,
 };
@@ -39,7 +39,7 @@ impl Compiler {
                 .and_then(|n| self.count(n, "`max_parallel`", 1, u32::MAX)),
             fail_when: fields
                 .get("fail_when")
-                .and_then(|n| self.condition(n, &Where::FailWhen(name.to_owned()))),
+                .and_then(|n| self.condition(n, &Context::FailWhen(name.to_owned()))),
             canary: fields
                 .get("canary")
                 .and_then(|n| self.count(n, "`canary`", 1, u32::MAX)),
@@ -118,7 +118,7 @@ impl Compiler {
             jitter: fields.get("jitter").is_none_or(|n| self.flag(n, "`jitter`")),
             when: fields
                 .get("when")
-                .and_then(|n| self.condition(n, &Where::Retry(name.to_owned()))),
+                .and_then(|n| self.condition(n, &Context::Retry(name.to_owned()))),
         })
     }
 
@@ -187,14 +187,14 @@ impl Compiler {
         }
         let notify = match fields.get("notify") {
             Some(list) => self
-                .recipients(Some(list), list.place, &Where::Step(name.to_owned()))
+                .recipients(Some(list), list.place, &Context::Step(name.to_owned()))
                 .unwrap_or_default(),
             None => Vec::new(),
         };
         OnFailure::Then { compensate, notify }
     }
 
-    pub(super) fn gate(&mut self, node: &Node, task: &Where) -> Option<Gate> {
+    pub(super) fn gate(&mut self, node: &Node, task: &Context) -> Option<Gate> {
         let fields = self.fields(node, "`gate`", fields::GATE)?;
         let when = fields.get("when").and_then(|n| self.condition(n, task));
         let Some(approve) = fields.get("approve") else {
@@ -279,7 +279,8 @@ impl Compiler {
         };
         let place = action.place;
         let action = self.text(action, "`do`")?;
-        let (mut with, places) = self.with(fields.get("with").copied(), &Where::Compensate(name.to_owned()));
+        let (mut with, places) =
+            self.with(fields.get("with").copied(), &Context::Compensate(name.to_owned()));
         self.action(&action, place, &mut with, &places);
         let with = with_defaults(&action, with);
         Some(Compensate { action, with })
@@ -298,7 +299,7 @@ impl Compiler {
         };
         let place = action.place;
         let action = self.text(action, "`do`")?;
-        let (mut with, places) = self.with(fields.get("with").copied(), &Where::Task(name.to_owned()));
+        let (mut with, places) = self.with(fields.get("with").copied(), &Context::Task(name.to_owned()));
         self.action(&action, place, &mut with, &places);
         let with = with_defaults(&action, with);
         let looks = catalogue::find(&action)
@@ -311,7 +312,7 @@ impl Compiler {
                 "take an action that observes, or `http.call` with `method: GET` or `HEAD`",
             );
         }
-        let expect = self.condition(expect, &Where::Probe(name.to_owned()))?;
+        let expect = self.condition(expect, &Context::Probe(name.to_owned()))?;
         Some(Probe { action, with, expect })
     }
 }

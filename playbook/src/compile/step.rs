@@ -6,7 +6,7 @@ use std::ops::Range;
 use super::Compiler;
 use super::fields::{self, Fields};
 use super::looping::{self, Raw, Round, StepSource};
-use super::template::{ExpectedType, Place as Where, Use};
+use super::template::{Context, ExpectedType, Use};
 use crate::manifest::{FanOut, ItemHost, Kind, Need, NeedState, STEPS_MAX, Step};
 use crate::problem::Place;
 use crate::yaml::{Data, Node};
@@ -164,8 +164,8 @@ impl Compiler {
         names: &[String],
     ) -> Option<Placed> {
         let fields = self.fields(node, "a step", fields::STEP)?;
-        let step_place = Where::Step(name.to_owned());
-        let task_place = Where::Task(name.to_owned());
+        let step_place = Context::Step(name.to_owned());
+        let task_place = Context::Task(name.to_owned());
         let (over, targets, item, parallel) = self.over(&fields, &step_place, &task_place);
         self.item.clone_from(&item);
         let kind = self.kind(name, place, &fields, &task_place);
@@ -216,7 +216,7 @@ impl Compiler {
                 .unwrap_or(0),
             expect: fields
                 .get("expect")
-                .and_then(|n| self.condition(n, &Where::Expect(name.to_owned()))),
+                .and_then(|n| self.condition(n, &Context::Expect(name.to_owned()))),
             on_failure: fields
                 .get("on_failure")
                 .map(|n| self.on_failure(n, name, names))
@@ -299,8 +299,8 @@ impl Compiler {
     fn over(
         &mut self,
         fields: &Fields<'_>,
-        step: &Where,
-        task: &Where,
+        step: &Context,
+        task: &Context,
     ) -> (FanOut, Option<Place>, Option<String>, Option<u32>) {
         let set = fields
             .get("targets")

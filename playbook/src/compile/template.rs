@@ -11,7 +11,7 @@ use crate::yaml::{Data, Node};
 
 /// The context of an expression, which decides the names in scope.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum Context {
     /// `inputs.*.from`: the event or group that started the run.
     From,
     /// A trigger: the event or the group.
@@ -42,12 +42,12 @@ pub(super) enum Place {
     Outputs,
 }
 
-impl Place {
+impl Context {
     /// Whether the expression is evaluated before any step exists.
     pub(crate) fn is_before_the_run(&self) -> bool {
         matches!(
             self,
-            Place::From | Place::Trigger | Place::Limits | Place::Targets | Place::Select
+            Context::From | Context::Trigger | Context::Limits | Context::Targets | Context::Select
         )
     }
 
@@ -55,14 +55,18 @@ impl Place {
     pub(crate) fn is_of_a_task(&self) -> bool {
         matches!(
             self,
-            Place::Task(_) | Place::Expect(_) | Place::Compensate(_) | Place::Probe(_) | Place::Retry(_)
+            Context::Task(_)
+                | Context::Expect(_)
+                | Context::Compensate(_)
+                | Context::Probe(_)
+                | Context::Retry(_)
         )
     }
 }
 
 /// One occurrence of an expression. It is checked when all steps are known.
 pub(super) struct Use {
-    pub at: Place,
+    pub at: Context,
     pub place: problem::Place,
     /// The source as written. Within a loop, `parsed` has the unrolled names.
     pub source: String,
@@ -81,7 +85,7 @@ pub(super) struct Use {
 
 /// Plain text that looks like a reference.
 pub(super) struct Plain {
-    pub at: Place,
+    pub at: Context,
     pub place: problem::Place,
     pub text: String,
 }
@@ -104,7 +108,7 @@ impl Compiler {
     }
 
     /// A bare expression that is true or false.
-    pub(super) fn condition(&mut self, node: &Node, at: &Place) -> Option<Expression> {
+    pub(super) fn condition(&mut self, node: &Node, at: &Context) -> Option<Expression> {
         self.expression(node, at, Some(ExpectedType::Condition))
     }
 
@@ -112,7 +116,7 @@ impl Compiler {
     pub(super) fn expression(
         &mut self,
         node: &Node,
-        at: &Place,
+        at: &Context,
         wanted: Option<ExpectedType>,
     ) -> Option<Expression> {
         let source = match &node.data {
@@ -147,7 +151,7 @@ impl Compiler {
     }
 
     /// Compiles a value that may contain expressions.
-    pub(super) fn template(&mut self, node: &Node, at: &Place) -> Option<Template> {
+    pub(super) fn template(&mut self, node: &Node, at: &Context) -> Option<Template> {
         Some(match &node.data {
             Data::Text(text) => self.text_template(text, node.place, at)?,
             Data::List(items) => {
@@ -180,7 +184,7 @@ impl Compiler {
     pub(super) fn list(
         &mut self,
         node: &Node,
-        at: &Place,
+        at: &Context,
         what: &str,
         code: &'static str,
     ) -> Option<Template> {
@@ -202,7 +206,7 @@ impl Compiler {
         Some(list)
     }
 
-    fn text_template(&mut self, text: &str, place: problem::Place, at: &Place) -> Option<Template> {
+    fn text_template(&mut self, text: &str, place: problem::Place, at: &Context) -> Option<Template> {
         let mut parts = Vec::new();
         let mut literal = String::new();
         let mut rest = text;
@@ -307,7 +311,7 @@ impl Compiler {
         &mut self,
         source: &str,
         place: problem::Place,
-        at: &Place,
+        at: &Context,
         wanted: Option<ExpectedType>,
     ) -> Option<Expression> {
         let parsed = match eval::parse(source) {

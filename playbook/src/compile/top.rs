@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::Compiler;
 use super::fields::{self, Fields};
-use super::template::Place as Where;
+use super::template::Context;
 use crate::bind;
 use crate::manifest::{Input, Limits, TargetSet, TargetSource, Template, Type};
 use crate::problem::Place;
@@ -89,7 +89,7 @@ impl Compiler {
     fn input(&mut self, name: &str, node: &Node) -> Option<Input> {
         let fields = self.fields(node, "an input", fields::INPUT)?;
         let mut input = self.input_of(name, node.place, &fields)?;
-        input.from = fields.get("from").and_then(|n| self.template(n, &Where::From));
+        input.from = fields.get("from").and_then(|n| self.template(n, &Context::From));
         if let Some(default) = fields.get("default") {
             self.refuse_references(
                 default,
@@ -232,10 +232,10 @@ impl Compiler {
         let fields = self.fields(node, "a target set", fields::TARGETS)?;
         let source = match (fields.get("hosts"), fields.get("select")) {
             (Some(hosts), None) => {
-                let list = self.list(hosts, &Where::Targets, "`hosts`", "E0113");
+                let list = self.list(hosts, &Context::Targets, "`hosts`", "E0113");
                 list.map(TargetSource::Hosts)
             }
-            (None, Some(select)) => self.condition(select, &Where::Select).map(TargetSource::Select),
+            (None, Some(select)) => self.condition(select, &Context::Select).map(TargetSource::Select),
             _ => {
                 self.problem(
                     "E0113",
@@ -263,7 +263,7 @@ impl Compiler {
         let mut outputs = BTreeMap::new();
         for (key, value) in self.entries(node, "`outputs`") {
             self.identifier(&key.name, key.place, "an output");
-            if let Some(template) = self.template(value, &Where::Outputs) {
+            if let Some(template) = self.template(value, &Context::Outputs) {
                 outputs.insert(key.name.clone(), template);
             }
         }
@@ -275,6 +275,7 @@ impl Compiler {
         match &node.data {
             Data::Map(entries) => entries,
             _ => {
+                self.not_maps.push(what.to_owned());
                 self.problem(
                     "E0101",
                     node.place,

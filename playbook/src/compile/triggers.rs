@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Compiler;
 use super::fields::{self, Fields};
-use super::template::Place as Where;
+use super::template::Context;
 use crate::eval::{self, Fact};
 use crate::manifest::{Concurrency, Dedupe, Input, Lock, OnConflict, OnLocked, Trigger, TriggerOn};
 use crate::schedule::Schedule;
@@ -61,7 +61,7 @@ impl Compiler {
         let has_group = triggers.iter().any(counts);
         let has_event = !triggers.iter().all(ticks);
         let mut found = Vec::new();
-        for used in self.uses.iter().filter(|used| matches!(used.at, Where::From)) {
+        for used in self.uses.iter().filter(|used| matches!(used.at, Context::From)) {
             eval::reads(&used.parsed, &mut |path, known| {
                 let is_there = |length: usize| known.contains(&Fact::There(path[..length].to_vec()));
                 let is_asked = path.len() < 2 || is_there(2) || (path[0] == "group" && is_there(1));
@@ -123,7 +123,7 @@ impl Compiler {
                 class: self.class(fields.get("event").copied(), node.place)?,
                 when: fields
                     .get("when")
-                    .and_then(|n| self.condition(n, &Where::Trigger)),
+                    .and_then(|n| self.condition(n, &Context::Trigger)),
             },
             "threshold" => self.threshold(fields["threshold"])?,
             "schedule" => self.schedule(&fields)?,
@@ -143,10 +143,10 @@ impl Compiler {
         let class = self.class(fields.get("event").copied(), node.place);
         let when = fields
             .get("when")
-            .and_then(|n| self.condition(n, &Where::Trigger));
+            .and_then(|n| self.condition(n, &Context::Trigger));
         let by = fields
             .get("by")
-            .and_then(|n| self.expression(n, &Where::Trigger, None));
+            .and_then(|n| self.expression(n, &Context::Trigger, None));
         let at_least = fields
             .get("at_least")
             .and_then(|n| self.count(n, "`at_least`", 1, AT_LEAST_MAX));
@@ -219,7 +219,7 @@ impl Compiler {
             return None;
         };
         Some(Dedupe {
-            key: self.template(key, &Where::Trigger)?,
+            key: self.template(key, &Context::Trigger)?,
             window_ms: self.window(window, "`window`")?,
         })
     }
@@ -254,7 +254,7 @@ impl Compiler {
             }
         };
         Some(Concurrency {
-            key: fields.get("key").and_then(|n| self.template(n, &Where::Limits)),
+            key: fields.get("key").and_then(|n| self.template(n, &Context::Limits)),
             max: self.count(max, "`max`", 1, CONCURRENCY_MAX)?,
             on_conflict,
         })
@@ -281,7 +281,7 @@ impl Compiler {
             }
         };
         Some(Lock {
-            each: self.list(each, &Where::Limits, "`each`", "E0146")?,
+            each: self.list(each, &Context::Limits, "`each`", "E0146")?,
             on_conflict,
         })
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::Compiler;
-use super::template::{ExpectedType, Place as Where, Use, short};
+use super::template::{Context, ExpectedType, Use, short};
 use super::view::View;
 use crate::eval::{self, Mistake, Read, in_words, missing, types};
 use crate::manifest::{Expression, Kind, Template};
@@ -133,7 +133,7 @@ impl Compiler {
     /// Checks the type of an expression that is a whole parameter.
     fn check_given(&mut self, view: &View<'_>, found: &Value) {
         let used = view.used;
-        let (Some(own), Where::Task(_)) = (view.own, &used.at) else {
+        let (Some(own), Context::Task(_)) = (view.own, &used.at) else {
             return;
         };
         let Kind::Do { action, with } = &own.step.kind else {

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::check::is_unknown;
 use super::index::Steps;
 use super::step::Placed;
-use super::template::{Place as Where, Use};
+use super::template::{Context, Use};
 use crate::eval::{self, Read, Schema, follow, list_of, types};
 use crate::manifest::{Expression, FanOut, Kind, Manifest, Rule, Step, Template, Type};
 
@@ -107,7 +107,7 @@ impl<'a> View<'a> {
             name if matches!(own.map(|own| &own.over), Some(FanOut::ForEach { name: item, .. }) if item == name) => {
                 follow(self.item.clone().map(Cow::Owned), path, 1)
             }
-            name if matches!(self.used.at, Where::FailWhen(_)) && COUNTS.contains(&name) => {
+            name if matches!(self.used.at, Context::FailWhen(_)) && COUNTS.contains(&name) => {
                 from_here(json!({"type": "integer"}), 1)
             }
             "run" => from_here(
@@ -147,7 +147,7 @@ impl<'a> View<'a> {
                 Some(input) => follow(of_type(&input.kind).map(Cow::Owned), path, 2),
                 None => Read::Known(None),
             },
-            "output" if matches!(self.used.at, Where::Probe(_)) => {
+            "output" if matches!(self.used.at, Context::Probe(_)) => {
                 let probe = own.and_then(|own| catalogue::find(&own.probe.as_ref()?.action));
                 follow(probe.map(|probe| Cow::Borrowed(probe.output_schema())), path, 1)
             }

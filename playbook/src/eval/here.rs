@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::manifest::{Expression, Template, TextPart};
+use crate::manifest::Expression;
 
 /// The prefix that the compiler adds to the step's name.
 pub(crate) const PREFIX: &str = "here_";
@@ -12,13 +12,6 @@ pub(crate) const PREFIX: &str = "here_";
 pub fn here_variables(expression: &Expression) -> Vec<String> {
     let mut names = BTreeSet::new();
     collect(expression, &mut names);
-    names.into_iter().collect()
-}
-
-/// The steps whose `here` a template reads.
-pub fn here_variables_of(template: &Template) -> Vec<String> {
-    let mut names = BTreeSet::new();
-    walk(template, &mut names);
     names.into_iter().collect()
 }
 
@@ -35,20 +28,6 @@ pub fn as_written(expression: &Expression) -> String {
                 Err(_) => source,
             }
         })
-}
-
-fn walk(template: &Template, names: &mut BTreeSet<String>) {
-    match template {
-        Template::Literal(_) => {}
-        Template::Expression(expression) => collect(expression, names),
-        Template::Text(parts) => parts.iter().for_each(|part| {
-            if let TextPart::Expression(expression) = part {
-                collect(expression, names);
-            }
-        }),
-        Template::List(items) => items.iter().for_each(|item| walk(item, names)),
-        Template::Map(entries) => entries.values().for_each(|item| walk(item, names)),
-    }
 }
 
 fn collect(expression: &Expression, names: &mut BTreeSet<String>) {

@@ -53,7 +53,7 @@ pub use fields::FieldsRead;
 pub(crate) use form::{Mistake, Read, Schema, follow, form_of, in_words, list_of, missing, name_of, types};
 pub(crate) use functions::argument_error;
 pub(crate) use here::PREFIX as HERE_PREFIX;
-pub use here::{as_written, here_variables, here_variables_of};
+pub use here::{as_written, here_variables};
 pub(crate) use pattern::from_re2;
 pub(crate) use program::{Parsed, parse};
 pub(crate) use shape::Shape;

@@ -13,7 +13,7 @@ use super::node::Sender;
 use super::rng::Rng;
 use super::tally::Happened;
 use super::workload;
-use super::world::{EPOCH_MS, Options, World, digest};
+use super::world::{DAY_MS, EPOCH_MS, Options, World, digest};
 
 /// The longest wait for a reply before a client retries.
 const RETRY_US_MAX: u64 = 2_000_000;
@@ -121,8 +121,8 @@ impl World {
             return Ok(());
         }
         let node = alive[self.rng.below(alive.len())];
-        let (request, wish) = self.clients[client].script[step].clone();
-        let command = match wish {
+        let (request, operation) = self.clients[client].script[step].clone();
+        let command = match operation {
             ClientOp::Ask(command) => command,
             ClientOp::Start(mut start) => {
                 start.run = RunId(self.rng.uuid(EPOCH_MS));
@@ -249,16 +249,18 @@ impl World {
         index: u64,
         reply: &Reply,
     ) -> Check {
-        let (request, wish) = &self.clients[client].script[step];
+        let (request, operation) = &self.clients[client].script[step];
         // A late reply to a request that the client has replaced must still equal the first reply.
         if answered != *request {
             return self.invariants.same_answer.answered(answered, reply).map(drop);
         }
-        if let (ClientOp::Event(_), Reply::Refused(Refusal::Stale | Refusal::RequestReused)) = (wish, reply) {
+        if let (ClientOp::Event(_), Reply::Refused(Refusal::Stale | Refusal::RequestReused)) =
+            (operation, reply)
+        {
             // The retry matches the event against the triggers again.
             return Ok(());
         }
-        if let (ClientOp::Cancel, Reply::Refused(Refusal::State(why))) = (wish, reply)
+        if let (ClientOp::Cancel, Reply::Refused(Refusal::State(why))) = (operation, reply)
             && why.contains("look again")
         {
             self.invariants.same_answer.answered(answered, reply)?;
@@ -271,7 +273,7 @@ impl World {
             return Ok(());
         }
         if let Reply::Refused(refusal) = reply
-            && !wish.may_be_refused()
+            && !operation.may_be_refused()
         {
             return Err(("same_answer", format!("a valid command was refused: {refusal}")));
         }
@@ -285,10 +287,10 @@ impl World {
             return Ok(());
         }
         self.invariants.acknowledged.acknowledge(index);
-        if let (ClientOp::Event(text), Reply::Events { fired: 1.., .. }) = (wish, reply) {
+        if let (ClientOp::Event(text), Reply::Events { fired: 1.., .. }) = (operation, reply) {
             self.invariants.one_firing.taken(digest(text));
         }
-        let happened = match wish {
+        let happened = match operation {
             ClientOp::Answer => Some(Happened::PersonAnswered),
             ClientOp::RollBack => Some(Happened::RolledBackAfterEnd),
             ClientOp::Pause => Some(Happened::Paused),
@@ -344,7 +346,7 @@ impl World {
                     RequestId(self.rng.uuid(EPOCH_MS)),
                     ClientOp::Start(Box::new(start)),
                 ));
-                let wishes = match self.rng.below(100) {
+                let operations = match self.rng.below(100) {
                     0..15 => vec![ClientOp::Cancel],
                     15..30 => vec![ClientOp::Pause, ClientOp::Resume],
                     30..40 => vec![ClientOp::Pause, ClientOp::Cancel],
@@ -352,8 +354,8 @@ impl World {
                     55..65 => vec![ClientOp::RollBack],
                     _ => Vec::new(),
                 };
-                for wish in wishes {
-                    script.push((RequestId(self.rng.uuid(EPOCH_MS)), wish));
+                for operation in operations {
+                    script.push((RequestId(self.rng.uuid(EPOCH_MS)), operation));
                 }
             }
             self.clients.push(Client::new(script, 4_000_000));
@@ -370,12 +372,15 @@ impl World {
         }
         let client = self.clients.len();
         let events = (0..self.rng.between(1, EVENTS)).map(|_| {
-            let wish = ClientOp::Event(workload::event(&mut self.rng, &ids));
-            (RequestId(self.rng.uuid(EPOCH_MS)), wish)
+            let operation = ClientOp::Event(workload::event(&mut self.rng, &ids));
+            (RequestId(self.rng.uuid(EPOCH_MS)), operation)
         });
         let events = events.collect();
         self.clients.push(Client::new(events, 4_000_000));
         self.after(400_000, Event::ClientTry { client, step: 0 });
+        if self.starts_ahead() {
+            self.set_all_clocks(0);
+        }
         self.healed = false;
         self.faults_end_us = self.now_us + self.options.faults_us;
         self.after(self.options.faults_us, Event::FaultsEnd);
@@ -409,7 +414,7 @@ pub(super) fn setup_client(rng: &mut Rng, options: &Options) -> Client {
             id: format!("token-{agent}"),
             hash: secret,
             uses: 1,
-            expires_at: Timestamp(EPOCH_MS + 86_400_000),
+            expires_at: Timestamp(EPOCH_MS + 2 * DAY_MS as u64),
             labels: BTreeMap::new(),
             agent: Some(id.clone()),
         });

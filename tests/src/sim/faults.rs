@@ -10,9 +10,7 @@ use super::network::AGENT_BASE;
 use super::node::Sender;
 use super::rng::Rng;
 use super::tally::Happened;
-use super::world::World;
-
-const DAY_MS: i64 = 86_400_000;
+use super::world::{DAY_MS, World};
 
 /// One fault.
 #[derive(Clone, Debug)]

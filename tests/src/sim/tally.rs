@@ -35,6 +35,8 @@ pub enum Happened {
     SkewedProposal,
     /// A leader's clock disagreed with the other members, and it had to hand over.
     ClockOff,
+    /// Cluster time was ahead of the date, and a leader corrected it.
+    TimeSetBack,
     /// An agent acted with a wrong clock.
     SkewedAgent,
     /// An agent died.
@@ -87,7 +89,7 @@ pub enum Happened {
 
 impl Happened {
     /// All variants.
-    pub const ALL: [Happened; 39] = [
+    pub const ALL: [Happened; 40] = [
         Happened::NodeCrash,
         Happened::LostWrites,
         Happened::TornWrite,
@@ -103,6 +105,7 @@ impl Happened {
         Happened::LeaderFull,
         Happened::SkewedProposal,
         Happened::ClockOff,
+        Happened::TimeSetBack,
         Happened::SkewedAgent,
         Happened::AgentCrash,
         Happened::AgentCrashBetween,

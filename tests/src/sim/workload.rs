@@ -202,7 +202,7 @@ pub fn start_run(rng: &mut Rng, manifests: &[Manifest], agents: &[AgentId], now_
     StartRun {
         run: RunId(rng.uuid(now_ms)),
         manifest_hash: manifest.sha256().parse().expect("a SHA-256 in hex"),
-        foretold: Some(PlanMetadata::of(&manifest, None)),
+        plan_metadata: Some(PlanMetadata::of(&manifest, None)),
         manifest,
         inputs,
         targets: BTreeMap::from([("all".to_owned(), hosts)]),
@@ -210,7 +210,7 @@ pub fn start_run(rng: &mut Rng, manifests: &[Manifest], agents: &[AgentId], now_
         event: serde_json::Value::Null,
         group: serde_json::Value::Null,
         claims: Claims::default(),
-        asked: None,
+        inputs_hash: None,
         fired: None,
         left_out: Vec::new(),
         label_rule: Default::default(),

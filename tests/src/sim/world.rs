@@ -101,6 +101,9 @@ pub struct World {
 pub(super) const EPOCH_MS: u64 = 1_767_225_650_000;
 /// The engine's own invariants walk everything: they are checked where the index is a multiple of this.
 const CHECK_EVERY: u64 = 8;
+pub(super) const DAY_MS: i64 = 86_400_000;
+/// One world in this many begins with a cluster time that is a day ahead.
+const STARTS_AHEAD_EVERY: u64 = 10;
 pub(super) const TICK_US: u64 = 50_000;
 /// From the end of the faults until every node is back and has caught up.
 const QUIET_US: u64 = 6_000_000;
@@ -111,7 +114,7 @@ pub fn run(seed: u64, options: &Options) -> Result<Summary, Violation> {
     let mut world = World::new(seed, options.clone());
     let ended = catch_unwind(AssertUnwindSafe(|| world.live()));
     ended
-        .unwrap_or_else(|panic| Err(("panic", words_of(panic.as_ref()))))
+        .unwrap_or_else(|panic| Err(("panic", panic_message(panic.as_ref()))))
         .map_err(|(invariant, detail)| Violation {
             seed,
             invariant,
@@ -120,7 +123,7 @@ pub fn run(seed: u64, options: &Options) -> Result<Summary, Violation> {
         })
 }
 
-fn words_of(panic: &(dyn Any + Send)) -> String {
+fn panic_message(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
     text.unwrap_or("a panic without a message").to_owned()
@@ -160,6 +163,9 @@ impl World {
     }
 
     fn live(&mut self) -> Result<Summary, (&'static str, String)> {
+        if self.starts_ahead() {
+            self.set_all_clocks(DAY_MS);
+        }
         for node in 1..=self.options.nodes {
             self.boot_node(node)?;
         }
@@ -327,13 +333,24 @@ impl World {
         Timestamp(EPOCH_MS + self.now_us / 1_000)
     }
 
+    /// Whether the cluster is founded with clocks that are a day ahead. They are right from its first fault on.
+    pub(super) fn starts_ahead(&self) -> bool {
+        self.seed % STARTS_AHEAD_EVERY == STARTS_AHEAD_EVERY - 1
+    }
+
+    pub(super) fn set_all_clocks(&mut self, ahead_ms: i64) {
+        for node in self.nodes.values_mut() {
+            node.clock.set(self.now_us, ahead_ms, 100);
+        }
+    }
+
     /// Ends the faults. The network recovers, and crashed processes restart at their scheduled events.
     fn heal(&mut self) -> Check {
         self.healed = true;
         self.network.heal();
+        self.set_all_clocks(0);
         for node in self.nodes.values_mut() {
             node.sync_us = super::node::SYNC_US;
-            node.clock.set(self.now_us, 0, 100);
             node.planned_crash = None;
             node.hangs_until_us = 0;
             node.disk_is_full = false;
@@ -381,6 +398,9 @@ impl World {
                     "applied up to {}, acknowledged up to {acknowledged}",
                     node.applied()
                 ));
+            }
+            if node.is_time_ahead(self.date()) {
+                open.push("the cluster's time is still ahead".to_owned());
             }
             open.extend(node.open());
         }

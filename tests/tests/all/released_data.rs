@@ -179,16 +179,16 @@ impl Release {
 /// What differs because no agent is there and hours or years have passed.
 const CHANGES_WITH_TIME: &[&str] = &["online", "node_id", "tasks_open", "now_ms"];
 
-/// What also differs of a run, a step or an approval that had not ended: its time ran out since.
+/// What also differs of a run, a step, a task or an approval that had not ended: its time ran out since.
 const CHANGES_WHILE_OPEN: &[&str] = &[
     "ended_at_ms",
+    "error",
     "missing",
     "outputs",
     "reason",
     "revision",
     "started_at_ms",
     "status",
-    "steps",
     "tasks",
     "waits",
 ];
@@ -202,13 +202,15 @@ fn compare(path: &str, expected: &Value, shown: &Value, differences: &mut Vec<St
         (Value::Object(expected), Value::Object(shown)) => {
             let is_open = matches!(
                 expected.get("status").and_then(Value::as_str),
-                Some("running" | "waiting")
+                Some("running" | "waiting" | "gated")
             );
             let is_schedule = expected.get("on").is_some_and(|on| on == "schedule");
             for (name, value) in expected {
                 let name = name.as_str();
+                // A run lists all its tasks. Steps count theirs, and approvals list only those that wait.
+                let is_task_list = name == "tasks" && expected.contains_key("steps");
                 if CHANGES_WITH_TIME.contains(&name)
-                    || (is_open && CHANGES_WHILE_OPEN.contains(&name))
+                    || (is_open && CHANGES_WHILE_OPEN.contains(&name) && !is_task_list)
                     || (is_schedule && CHANGES_IN_A_SCHEDULE.contains(&name))
                 {
                     continue;

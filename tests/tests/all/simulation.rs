@@ -31,6 +31,8 @@ fn fixed_seeds_are_clean_and_every_fault_happens_in_them() {
             Happened::NodeLost => 1.0,
             Happened::Paused | Happened::TriedAgain => 5.0,
             Happened::ClockOff => 10.0,
+            // One world in ten begins a day ahead.
+            Happened::TimeSetBack => 5.0,
             Happened::AgentLostWrites | Happened::SnapshotInstalled => 10.0,
             _ => 20.0,
         };

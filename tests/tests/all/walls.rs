@@ -231,12 +231,11 @@ fn only_the_edges_name_the_wires_types() {
 
 #[test]
 fn the_state_names_nothing_that_reads_it() {
-    let above = ["events::", "explain", "leader", "plan::", "planner", "replay"];
-    let above = above.map(|name| format!("crate::{name}"));
+    let above = ["events", "explain", "leader", "plan", "planner", "replay"];
     let engine = root().join("engine/src");
-    for below in ["state", "command"] {
+    for below in ["state", "command", "command.rs", "plan_hash.rs", "two_people.rs"] {
         for (file, line, text) in code_lines(&engine.join(below)) {
-            let named = above.iter().find(|name| text.contains(*name));
+            let named = above.iter().find(|name| names_module(&text, name));
             assert!(named.is_none(), "{}:{line} names {named:?}", file.display());
         }
     }
@@ -254,7 +253,7 @@ fn layers_of_the_coordinator_name_only_those_below() {
             .filter(|name| *name != layer.trim_end_matches(".rs") && !allowed.contains(name))
             .collect();
         for (file, line, text) in code_lines(&source.join(layer)) {
-            let named = above.iter().find(|name| text.contains(&format!("crate::{name}")));
+            let named = above.iter().find(|name| names_module(&text, name));
             assert!(
                 named.is_none(),
                 "{}:{line} names {named:?}, which is above {layer}",
@@ -323,6 +322,19 @@ fn the_commands_reach_coordinator_and_agent_for_the_demo_only() {
     }
 }
 
+/// Whether a line names a module at the top of its crate, also within `use crate::{..}`.
+fn names_module(line: &str, module: &str) -> bool {
+    let starts = line
+        .split("crate::")
+        .skip(1)
+        .flat_map(|path| match path.strip_prefix('{') {
+            Some(group) => group.split(", ").collect(),
+            None => vec![path],
+        });
+    let mut names = starts.filter_map(|path| path.split(|c: char| !c.is_alphanumeric() && c != '_').next());
+    names.any(|name| name == module)
+}
+
 /// Nothing in coordinator/src outside `allowed` has one of these texts in its code.
 fn inside_coordinator_only(allowed: &[&str], texts: &[&str]) {
     let source = root().join("coordinator/src");
@@ -356,11 +368,9 @@ fn code_lines(folder: &Path) -> Vec<(PathBuf, usize, String)> {
             continue;
         }
         let text = std::fs::read_to_string(&file).expect("a source file can be read");
+        // The module of tests comes last in a file.
+        let text = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
         for (number, line) in text.lines().enumerate() {
-            // Tests come last in a file.
-            if line.trim() == "#[cfg(test)]" {
-                break;
-            }
             let code = line.split("//").next().unwrap_or_default();
             if !code.trim().is_empty() {
                 lines.push((file.clone(), number + 1, code.to_owned()));

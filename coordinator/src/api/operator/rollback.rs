@@ -96,7 +96,8 @@ impl Operators {
             reason: asked.reason,
             revision: asked.revision,
         };
-        self.control_run(operator, &asked.request_id, run, command).await
+        self.submit_run_command(operator, &asked.request_id, run, command)
+            .await
     }
 }
 

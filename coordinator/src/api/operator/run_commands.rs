@@ -50,7 +50,8 @@ impl Operators {
             run,
             reason: asked.reason,
         };
-        self.control_run(operator, &asked.request_id, run, command).await
+        self.submit_run_command(operator, &asked.request_id, run, command)
+            .await
     }
 
     pub(super) async fn resume_run(
@@ -60,7 +61,8 @@ impl Operators {
     ) -> Result<v1::ControlRunReply, ApiError> {
         let run: RunId = parse("run_id", &asked.run_id)?;
         let command = Command::ResumeRun { run };
-        self.control_run(operator, &asked.request_id, run, command).await
+        self.submit_run_command(operator, &asked.request_id, run, command)
+            .await
     }
 
     pub(super) async fn retry_run(
@@ -78,7 +80,8 @@ impl Operators {
             step,
             unknown: asked.unknown,
         };
-        self.control_run(operator, &asked.request_id, run, command).await
+        self.submit_run_command(operator, &asked.request_id, run, command)
+            .await
     }
 
     pub(super) async fn settle_task(
@@ -108,10 +111,11 @@ impl Operators {
             succeeded,
             reason: asked.reason,
         };
-        self.control_run(operator, &asked.request_id, run, command).await
+        self.submit_run_command(operator, &asked.request_id, run, command)
+            .await
     }
 
-    pub(super) async fn control_run(
+    pub(super) async fn submit_run_command(
         &self,
         operator: String,
         request_id: &str,

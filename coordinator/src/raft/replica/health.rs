@@ -63,7 +63,7 @@ impl Replica {
     }
 
     /// Whether new runs are accepted: a majority of the voters has room for them. A follower leaves it to the leader.
-    pub(crate) fn has_room_for_runs(&self) -> bool {
+    pub fn has_room_for_runs(&self) -> bool {
         !self.is_leader() || self.voters_with_full_disks().len() < self.conf().voters.len().div_ceil(2)
     }
 

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use engine::command::CallEnded;
 use engine::id::{AttemptKey, RunId};
 use engine::leader::{
-    Answer, Input, Leader, Notice, Now, Output, ProposalId, RequestId, RunRequest, Settings,
+    DraftId, Input, Leader, Notice, Now, Output, ProposalId, ProposalResult, RunRequest, Settings,
 };
 use engine::{Actor, Command, Reply, Timestamp};
 
@@ -71,7 +71,7 @@ impl World {
                 let _ = writeln!(self.out, "  broken off: {}", self.place(call));
             }
             Output::Draft(request) => match request.id() {
-                RequestId::Child(_) if !self.begins => self.undrawn.push(*request),
+                DraftId::Child(_) if !self.begins => self.undrawn.push(*request),
                 _ => self.make_plan(*request),
             },
             Output::Load(request) => self.loads.push(*request),
@@ -99,7 +99,7 @@ impl World {
         }
         let reply = self.apply(Actor::Leader, command.clone());
         self.show_answer(&command, &reply);
-        self.tell_leader(Input::Answered(id, Answer::Reply(reply)));
+        self.tell_leader(Input::Answered(id, ProposalResult::Reply(reply)));
     }
 
     fn show_answer(&mut self, command: &Command, reply: &Reply) {
@@ -146,11 +146,11 @@ impl World {
 
     fn make_plan(&mut self, request: RunRequest) {
         let name = match request.id() {
-            RequestId::Child(_) => {
+            DraftId::Child(_) => {
                 self.children += 1;
                 format!("c{}", self.children)
             }
-            RequestId::Firing(firing) => format!("f{firing}"),
+            DraftId::Firing(firing) => format!("f{firing}"),
         };
         let drafted = request.make_plan(&self.state, RunId(uuid(&name)));
         self.tell_leader(Input::Drafted(Box::new(drafted)));

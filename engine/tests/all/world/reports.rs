@@ -104,7 +104,7 @@ impl World {
             "handed_in" => {
                 self.ask(
                     Actor::Node(NodeId(1)),
-                    Command::HandedIn(Box::new(SubmittedEvidence {
+                    Command::SubmitEvidence(Box::new(SubmittedEvidence {
                         sha256: digest(plain[1]),
                         size_bytes: 3,
                         operator: "anna".to_owned(),

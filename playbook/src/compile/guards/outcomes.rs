@@ -7,7 +7,7 @@ use super::{Reader, goes_on};
 use crate::compile::Compiler;
 use crate::compile::index::Steps;
 use crate::compile::step::Placed;
-use crate::compile::template::{Place as Where, Use, short};
+use crate::compile::template::{Context, Use, short};
 use crate::eval::{self, Fact};
 use crate::manifest::{Expression, Kind, Manifest, Rule, Template};
 
@@ -44,7 +44,9 @@ impl Outcome<'_> {
         };
         let is_asked = |used: &&Use| match self.why {
             Why::Rules if begins(used) => false,
-            Why::Rules => matches!(&used.at, Where::Step(name) | Where::Task(name) if name == self.end.step),
+            Why::Rules => {
+                matches!(&used.at, Context::Step(name) | Context::Task(name) if name == self.end.step)
+            }
             Why::NoRound(first) => std::ptr::eq(*used, first),
             Why::LastRound => false,
         };
@@ -59,7 +61,7 @@ impl Outcome<'_> {
 impl Compiler {
     /// Checks a loop's condition for the first round, when no step of its body has run.
     pub(in crate::compile) fn check_first_round(&mut self, used: &Use) {
-        let Where::Step(step) = &used.at else { return };
+        let Context::Step(step) = &used.at else { return };
         let made = self.written.find(step);
         let Some(made) = made.filter(|made| made.round == 1 && made.body.is_none()) else {
             return;

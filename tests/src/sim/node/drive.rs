@@ -65,7 +65,7 @@ impl World {
             self.step(id, Input::Read { id: read })?;
         }
         self.node_work(id)?;
-        self.report_silent_members(id);
+        self.report_members(id);
         self.retry_submissions(id)?;
         self.maintain_sessions(id)?;
         self.node_work(id)

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use coordinator::raft::is_off;
 use engine::command::{CallEnded, Command, Envelope, Outcome, OutcomeStatus, TaskError};
 use engine::id::{AttemptKey, NodeId, RunId};
 use engine::leader::{
-    Answer, DraftResult, Input, Leader, Notice, Now, Output, ProposalId, RunRequest, Settings,
+    Clocks, DraftResult, Input, Leader, Notice, Now, Output, ProposalId, ProposalResult, RunRequest, Settings,
 };
 use engine::{Actor, Assignment, Effect, Reply};
 use serde_json::json;
@@ -53,7 +54,7 @@ pub(in crate::sim) enum Done {
     Slept,
     Called(CallEnded),
     /// A requested run is due to be planned.
-    Draws(Box<RunRequest>),
+    DraftDue(Box<RunRequest>),
     Drafted(Box<DraftResult>),
 }
 
@@ -101,8 +102,8 @@ impl World {
         self.tell_leader(id, Input::Applied(effects));
     }
 
-    /// Reports the silent members to the leader.
-    pub(super) fn report_silent_members(&mut self, id: u64) {
+    /// Reports the members' liveness and clocks to the leader.
+    pub(super) fn report_members(&mut self, id: u64) {
         let now_us = self.now_us;
         let node = self.nodes.get_mut(&id).expect("a node");
         let (Some(leading), Some(replica)) = (&mut node.leading, &node.replica) else {
@@ -114,7 +115,13 @@ impl World {
         leading.members_us = now_us + MEMBERS_US;
         let silent = replica.peers().into_iter().filter(|(_, _, is_heard)| !is_heard);
         let silent = silent.map(|(peer, _, _)| NodeId(peer)).collect();
+        let ahead_ms = replica.now().0.saturating_sub(replica.wall().0);
+        let clocks = Clocks {
+            ahead_ms: is_off(Some(ahead_ms as i64)).then_some(ahead_ms),
+            are_all_known: replica.clocks().len() == node.voters.len(),
+        };
         self.tell_leader(id, Input::Silent(silent));
+        self.tell_leader(id, Input::Clocks(clocks));
     }
 
     /// Runs the leader on the current state, and starts the work that it requests. Returns whether it proposed
@@ -130,6 +137,9 @@ impl World {
             return Ok(false);
         }
         let term = leading.term;
+        leading
+            .machine
+            .handle(now, Input::Room(replica.has_room_for_runs()));
         let state = replica.state().read();
         let outputs = leading.machine.step(&state, now);
         let wake_ms = leading.machine.next_wake_ms(&state, now);
@@ -167,7 +177,7 @@ impl World {
                 }
                 Output::Draft(request) => {
                     let delay = self.rng.between(100, 150_000);
-                    self.after(delay, later(Done::Draws(request)));
+                    self.after(delay, later(Done::DraftDue(request)));
                 }
                 Output::Load(request) => {
                     return Err((
@@ -175,7 +185,7 @@ impl World {
                         format!("{:?} is loaded, and no agent stored it", request.id),
                     ));
                 }
-                Output::Notice(notice) => self.check_refusal(&notice)?,
+                Output::Notice(notice) => self.check_notice(&notice)?,
             }
         }
         Ok(any)
@@ -205,9 +215,10 @@ impl World {
     }
 
     /// Handles a notice from the leader. A notice that only a bug can cause here is a violation.
-    fn check_refusal(&mut self, notice: &Notice) -> Check {
+    fn check_notice(&mut self, notice: &Notice) -> Check {
         match notice {
             Notice::NodeLost { .. } => self.tally.note(Happened::NodeLost),
+            Notice::TimeSetBack { .. } => self.tally.note(Happened::TimeSetBack),
             Notice::Alarm(_) => {}
             Notice::NotFired { .. }
             | Notice::Refused(_)
@@ -258,7 +269,7 @@ impl World {
                     self.tell_leader(id, Input::Called(ended));
                 }
             }
-            Done::Draws(request) => {
+            Done::DraftDue(request) => {
                 let run = RunId(self.rng.uuid(EPOCH_MS));
                 let drafted = self.nodes[&id].with_state(|state| request.make_plan(state, run));
                 let delay = self.rng.between(100, 150_000);
@@ -301,8 +312,8 @@ impl World {
         }
         let is_lost = self.rng.percent(ANSWERS_LOST_PERCENT);
         let answer = match reply {
-            Some(reply) if !is_lost => Answer::Reply(reply),
-            _ => Answer::Again,
+            Some(reply) if !is_lost => ProposalResult::Reply(reply),
+            _ => ProposalResult::Again,
         };
         let leading = &self.nodes[&id].leading;
         if leading.as_ref().is_some_and(|leading| leading.term == term) {

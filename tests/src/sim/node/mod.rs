@@ -22,7 +22,7 @@ use engine::{Command, Reply, State, Timestamp};
 use super::event::Event;
 use super::invariants::Check;
 use super::tally::Happened;
-use super::world::{TICK_US, World};
+use super::world::{DAY_MS, TICK_US, World};
 use clock::SimClock;
 use disk::SimDisk;
 use hub::{Key, PresenceQueue, ReportQueue, Stream};
@@ -102,6 +102,11 @@ impl SimNode {
     /// The cluster's time, as it knows it.
     pub fn time(&self) -> Timestamp {
         self.replica.as_ref().map_or(Timestamp(0), Replica::now)
+    }
+
+    /// Whether its state still has the time of a cluster that began a day ahead.
+    pub fn is_time_ahead(&self, date: Timestamp) -> bool {
+        self.with_state(State::now) > Some(date.plus_ms(DAY_MS as u64 / 2))
     }
 
     pub fn applied(&self) -> u64 {

@@ -202,7 +202,9 @@ impl World {
             self.tally.note(Happened::SkewedProposal);
         }
         let is_ready = node.replica.as_ref().is_some_and(|replica| replica.role().ready);
-        if is_ready && node.with_state(|state| state.cluster().is_some()) == Some(true) {
+        let awaits_correction = self.starts_ahead() && node.is_time_ahead(self.date());
+        if is_ready && !awaits_correction && node.with_state(|state| state.cluster().is_some()) == Some(true)
+        {
             invariants::time::stamped(id, node.time(), self.date())?;
         }
         self.step(

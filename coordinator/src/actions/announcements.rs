@@ -12,14 +12,14 @@ use engine::state::Approval;
 use engine::{Command, State};
 use tokio::sync::broadcast::error::RecvError;
 
-use crate::actions::Context;
-use crate::actions::notify::{self, Message};
+use super::Context;
+use super::notify::{self, Message};
 
 const RETRY_PAUSE_MIN: Duration = Duration::from_secs(1);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(60);
 
 /// Never returns. Each recipient has its own loop, so one that is down delays no other.
-pub(super) async fn announce_approvals(context: &Context) {
+pub(crate) async fn announce_approvals(context: &Context) {
     let recipients = context.config.approvals.notify.iter();
     futures::future::join_all(recipients.map(|to| serve(context, to))).await;
     std::future::pending::<()>().await;
