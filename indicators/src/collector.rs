@@ -170,9 +170,19 @@ impl<'a> Collector<'a> {
     /// Inspects the value of a column or field that is not read.
     pub(crate) fn inspect_field(&mut self, place: &dyn Display, name: &str, text: &str) {
         if suspects::is_possible(text) {
-            let reason = format_args!("the column `{name}` is not read; `--column` chooses the columns");
-            self.inspect(place, text, names::scrutiny(name), reason);
+            self.inspect_field_with(place, name, text, names::scrutiny(name));
         }
+    }
+
+    pub(crate) fn inspect_field_with(
+        &mut self,
+        place: &dyn Display,
+        name: &str,
+        text: &str,
+        scrutiny: Scrutiny,
+    ) {
+        let reason = format_args!("the column `{name}` is not read; `--column` chooses the columns");
+        self.inspect(place, text, scrutiny, reason);
     }
 
     /// Records that an entry should be searched for, and is not.

@@ -438,3 +438,28 @@ fn an_unread_name_with_spaces_is_shown_whole() {
     }
     check(&[("Files: \"a b.exe\", \"c d.exe\"", "a b.exe c d.exe")]);
 }
+
+#[test]
+fn a_file_without_a_hash_in_its_row_is_taken_or_unread() {
+    check(&[
+        ("sha256,Name\n$A,a.sh\n,b.sh", "$A !line 3"),
+        ("{\"SHA256\": \"$A\"}\n{\"Where\": \"/tmp/a\"}", "$A !line 2"),
+        ("ip,FullPath\n192.0.2.1,/tmp/a", "192.0.2.1 !line 2"),
+        (
+            "$A\nthe binary is called xmr64\nthe binary is `xmr32`",
+            "$A !line 2 !line 3",
+        ),
+    ]);
+}
+
+#[test]
+fn whoever_reports_is_no_indicator() {
+    check(&[
+        ("OSPath,Size,Fqdn\n/tmp/a,9,web-3.corp.example", "/tmp/a"),
+        (
+            r#"{"Laddr": {"IP": "192.0.2.13"}, "Raddr": {"IP": "203.0.113.7"}, "ClientId": "C.1", "Fqdn": "w.corp.example"}"#,
+            "203.0.113.7",
+        ),
+        ("sam.lee  [10:44 AM]\nevil.example 10:45", "evil.example"),
+    ]);
+}

@@ -242,7 +242,10 @@ impl Reader<'_> {
                 Ok(_) => out.ignore_column(&layout.names[index]),
                 Err(_) => {}
             }
-            if is_automatic {
+            // The fields of an object that only wraps others describe those.
+            if is_automatic && nested.is_empty() {
+                layout.inspect_unread(&place, index, cell, out);
+            } else if is_automatic && layout.has_suspect(index, cell) {
                 out.inspect_field(&place, &layout.names[index], cell);
             }
         }

@@ -81,6 +81,9 @@ impl Reader {
                 !name.contains(' ') && is_bare_name(name) && suspects::find(line, Scrutiny::Prose).is_empty()
             })
             .unwrap_or(line);
+        if is_chat_header(line) {
+            return out.leave_out(&place, line, "the author and time of a message");
+        }
         let (label, text) = split_label(line);
         if is_mail_header(label, text) {
             return out.skip(&place, line, Scrutiny::Unmistakable, "a header of a quoted mail");
@@ -336,6 +339,23 @@ fn is_mail_header(label: &str, text: &str) -> bool {
         && (matches!(label, "To" | "Cc")
             || (label == "From" && text.contains(' '))
             || text.ends_with("wrote:"))
+}
+
+/// Whether a line is `sam.lee  [10:44 AM]`, whose name has the form of a domain.
+fn is_chat_header(line: &str) -> bool {
+    let Some((author, time)) = line.split_once(' ') else {
+        return false;
+    };
+    let time = time.trim_matches([' ', '[', ']', 'A', 'P', 'M']).split_once(':');
+    let is_number = |text: &str| text.len() <= 2 && text.parse::<u8>().is_ok();
+    let is_name = |word: Candidate| {
+        word.kind == Kind::Domain
+            && !word.was_defanged
+            && !word.may_name_file()
+            && !suspects::is_plausible_site(author, &word)
+    };
+    time.is_some_and(|(hour, minute)| is_number(hour) && is_number(minute))
+        && classify(author, Hint::Any).is_ok_and(is_name)
 }
 
 /// Whether a word is neither an indicator by its form nor the next heading.

@@ -57,7 +57,7 @@ const NETWORK: &[&str] = &[
     "addr", "address", "c2", "cidr", "domain", "email", "fqdn", "host", "hostname", "ip", "ipaddress", "ipv4",
     "ipv6", "mail", "sender", "subnet", "uri", "url",
 ];
-const FILE: &[&str] = &["dateiname", "file", "filename", "filepath", "path"];
+const FILE: &[&str] = &["dateiname", "file", "filename", "filepath", "ospath", "path"];
 #[rustfmt::skip]
 const GENERIC: &[&str] = &[
     "artifact", "indicator", "indikator", "ioc", "observable", "value", "wert",
@@ -84,11 +84,17 @@ pub(super) fn role(name: &str) -> Role {
     let has = |known: &[&str]| has_any(&words, known);
     if words == ["to", "ids"] {
         Role::ToIds
-    } else if words == ["process"] || words == ["process", "name"] || words == ["ransom", "note"] {
+    } else if words == ["process"]
+        || words == ["prozess"]
+        || words == ["exe"]
+        || words == ["process", "name"]
+        || words == ["ransom", "note"]
+    {
         Role::Value(Hint::File)
     } else if words == ["observable", "key"] {
         Role::Type
     } else if words == ["host", "groups"]
+        || is_local_address(&words)
         || has(CONTEXT)
         || (has(&["source"]) && name != "_source" && !has(&["ip", "address", "download", "payload"]))
     {
@@ -125,7 +131,7 @@ pub(super) fn hint(name: &str) -> Option<Hint> {
     match role(name) {
         // A `file` is given by its hash as often as by its name.
         Role::Value(Hint::File)
-            if !["name", "path", "process"]
+            if !["name", "path", "process", "prozess", "exe"]
                 .iter()
                 .any(|word| name.to_lowercase().contains(word)) =>
         {
@@ -145,6 +151,7 @@ pub(crate) fn scrutiny(name: &str) -> Scrutiny {
         .is_some_and(|last| has_any(std::slice::from_ref(last), IDENTIFIERS));
     match role(name) {
         _ if is_identifier && !has(&["sample", "dropped"]) => Scrutiny::Exempt,
+        _ if is_local_address(&words) => Scrutiny::Exempt,
         Role::Unsupported
             if has(AMBIGUOUS) && !has(&["user", "fingerprint", "serial", "thumbprint"]) && !has(HASH) =>
         {
@@ -158,6 +165,11 @@ pub(crate) fn scrutiny(name: &str) -> Scrutiny {
         Role::Unknown if !has(PROPER_NAMES) => Scrutiny::Field,
         _ => Scrutiny::Unmistakable,
     }
+}
+
+/// Whether a field has the reporting host's end of a connection.
+fn is_local_address(words: &[String]) -> bool {
+    words == ["laddr"] || (has_any(words, &["local"]) && has_any(words, &["addr", "address", "ip"]))
 }
 
 /// Whether a known word is among the words, also in the plural.

@@ -26,7 +26,11 @@ pub(super) struct Layout {
 impl Layout {
     /// `columns` are the names or numbers that the user chose, if any.
     pub(super) fn new(names: Vec<String>, columns: &[String]) -> Layout {
-        let roles: Vec<Role> = names.iter().map(|name| names::role(name)).collect();
+        let mut roles: Vec<Role> = names.iter().map(|name| names::role(name)).collect();
+        let mut scrutinies = vec![OnceCell::new(); names.len()];
+        if let Some(index) = reporting_host(&names) {
+            (roles[index], scrutinies[index]) = (Role::Context, Scrutiny::Exempt.into());
+        }
         let has_generic = roles.contains(&Role::Value(Hint::Any));
         let has_hash = roles.contains(&Role::Value(Hint::Hash));
         let mut groups = vec![Vec::new(), Vec::new()];
@@ -47,7 +51,7 @@ impl Layout {
         }
         groups.retain(|group| !group.is_empty());
         Layout {
-            scrutinies: vec![OnceCell::new(); names.len()],
+            scrutinies,
             names,
             roles,
             groups,
@@ -80,6 +84,12 @@ impl Layout {
             with_role(Role::ToIds).is_some_and(|flag| flag == "0" || flag.eq_ignore_ascii_case("false"));
         let is_off = is_off && out.obeys_to_ids;
         let exclusion = exclusion(&self.names, cells).filter(|_| self.is_automatic);
+        // A hash or an `indicator` stands for the row's file. An address does not.
+        let is_network_only = || {
+            group
+                .iter()
+                .all(|(index, hint)| *hint == Hint::Network || cell(*index).is_none())
+        };
         for (index, name) in self.names.iter().enumerate() {
             let Some(text) = cell(index) else { continue };
             match (
@@ -90,7 +100,12 @@ impl Layout {
                     if !matches!(self.roles[index], Role::Type | Role::ToIds) {
                         out.ignore_column(name);
                     }
-                    if self.is_automatic && !is_off && exclusion.is_none() && self.has_suspect(index, text) {
+                    if !self.is_automatic || is_off || exclusion.is_some() {
+                        continue;
+                    }
+                    if self.roles[index] == Role::Value(Hint::File) && is_network_only() {
+                        out.inspect_field_with(place, name, text, Scrutiny::Prose);
+                    } else if self.has_suspect(index, text) {
                         out.inspect_field(place, name, text);
                     }
                 }
@@ -103,10 +118,36 @@ impl Layout {
         true
     }
 
-    fn has_suspect(&self, index: usize, text: &str) -> bool {
-        let scrutiny = || *self.scrutinies[index].get_or_init(|| names::scrutiny(&self.names[index]));
-        suspects::is_possible(text) && !suspects::find(text, scrutiny()).is_empty()
+    /// Inspects a field of a record that gave no indicator. A file in an unknown field may be its only value.
+    pub(super) fn inspect_unread(
+        &self,
+        place: &dyn Display,
+        index: usize,
+        text: &str,
+        out: &mut Collector<'_>,
+    ) {
+        let scrutiny = match self.scrutiny(index) {
+            Scrutiny::Field => Scrutiny::Prose,
+            other => other,
+        };
+        out.inspect_field_with(place, &self.names[index], text, scrutiny);
     }
+
+    pub(super) fn has_suspect(&self, index: usize, text: &str) -> bool {
+        suspects::is_possible(text) && !suspects::find(text, self.scrutiny(index)).is_empty()
+    }
+
+    fn scrutiny(&self, index: usize) -> Scrutiny {
+        *self.scrutinies[index].get_or_init(|| names::scrutiny(&self.names[index]))
+    }
+}
+
+/// The column in which Velociraptor's exports name the host that gave the row.
+fn reporting_host(names: &[String]) -> Option<usize> {
+    let is_export = names
+        .iter()
+        .any(|name| matches!(name.as_str(), "ClientId" | "FlowId" | "OSPath"));
+    names.iter().position(|name| name == "Fqdn").filter(|_| is_export)
 }
 
 /// Whether the user's `column` is this one, by name or by its number from 1.

@@ -160,5 +160,5 @@ fn continues(previous: &str, word: &str) -> bool {
         classify(word, Hint::Any).is_ok_and(|word| word.is_unmistakable() || word.kind == Kind::Url);
     // Browsers save a second download as `report (1).doc`.
     let is_part = word.starts_with(char::is_alphanumeric) || (word.contains(").") && !word.ends_with('.'));
-    !previous.ends_with([',', ';', ':']) && is_part && !is_other_value
+    !previous.ends_with([',', ';', ':']) && !word.ends_with(':') && is_part && !is_other_value
 }

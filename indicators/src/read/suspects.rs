@@ -86,6 +86,7 @@ pub(super) fn process_names(line: &str) -> Vec<&str> {
     let is_any = |word: &str, known: &[&str]| known.iter().any(|known| known.eq_ignore_ascii_case(word));
     let written: Vec<&str> = line.split_whitespace().collect();
     let is_announced = |at: &usize| match &written[..*at] {
+        [.., noun, "is" | "was", "named" | "called"] => is_any(noun, &NOUNS),
         [.., noun, verb] if is_any(verb, &["named", "called"]) => is_any(noun, &NOUNS),
         [.., "process", "name"] | [.., "process", "name", "is" | "was"] => true,
         [.., verb, "as"] => is_any(
@@ -100,7 +101,9 @@ pub(super) fn process_names(line: &str) -> Vec<&str> {
                 "saved",
             ],
         ),
-        [.., noun] => is_any(noun, &NOUNS) && written[*at].starts_with(['`', '"', '\'', '“', '[']),
+        [.., noun, "is" | "was"] | [.., noun] => {
+            is_any(noun, &NOUNS) && written[*at].starts_with(['`', '"', '\'', '“', '['])
+        }
         [] => false,
     };
     (1..written.len())

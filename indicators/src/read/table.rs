@@ -110,8 +110,9 @@ pub(super) fn read(
         } else {
             if !layout.read(&row.line, &row.cells, out) {
                 out.leave_out(&row.line, row.text, "no value in a column of indicators");
-                for (name, cell) in layout.names.iter().zip(&row.cells).filter(|_| columns.is_empty()) {
-                    out.inspect_field(&row.line, name, cell);
+                let cells = row.cells.iter().take(layout.names.len()).enumerate();
+                for (index, cell) in cells.filter(|_| columns.is_empty()) {
+                    layout.inspect_unread(&row.line, index, cell, out);
                 }
             }
             for cell in row
