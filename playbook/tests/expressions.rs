@@ -462,3 +462,13 @@ fn a_no_break_space_is_named_as_the_cause() {
     let problems = playbook::compile(text).expect_err("not YAML").to_string();
     assert!(problems.contains("line 1 has a no-break space"), "{problems}");
 }
+
+#[test]
+fn a_template_ends_behind_strings_of_every_form() {
+    for expression in ["'''it's }'''", r"r'\' + '}'", r"'ä\'}'", "{'a': ''}.a"] {
+        let value = json!(format!("${{{expression}}}"));
+        let compiled = compile(&format!("d: {{decide: [{{else: {{v: {value}}}}}]}}"));
+        let manifest = serde_json::to_string(&compiled.manifest).expect("JSON");
+        assert!(manifest.contains(&json!(expression).to_string()), "{manifest}");
+    }
+}

@@ -39,9 +39,12 @@ pub fn import(out: Output, args: &Import) -> Result<u8> {
         CliError::invalid(format!(
             "{name} is not a CACAO playbook that can be imported\n{violations}"
         ))
-        .with_hint(
-            "`cordon explain CODE` explains a rule; `--lenient` repairs problems that need no guessing",
-        )
+        .with_hint(match args.lenient {
+            true => "`cordon explain CODE` explains a rule",
+            false => {
+                "`cordon explain CODE` explains a rule; `--lenient` repairs problems that need no guessing"
+            }
+        })
     })?;
     let imported = imported.at(jiff::Timestamp::now());
     let text = &imported.mapped.text;

@@ -391,27 +391,32 @@ fn is_spelt_as_path(text: &str) -> bool {
 
 /// The end of an expression: the first unmatched `}` outside string literals.
 fn closing(source: &str) -> Option<usize> {
-    let mut depth = 0;
-    let mut quote = None;
-    let mut escaped = false;
-    for (at, c) in source.char_indices() {
-        match quote {
-            Some(q) => match c {
-                _ if escaped => escaped = false,
-                '\\' => escaped = true,
-                _ if c == q => quote = None,
-                _ => {}
-            },
-            None => match c {
-                '"' | '\'' => quote = Some(c),
-                '{' => depth += 1,
-                '}' if depth == 0 => return Some(at),
-                '}' => depth -= 1,
-                _ => {}
-            },
+    let (mut at, mut depth) = (0, 0);
+    loop {
+        at += source[at..].find(['"', '\'', '{', '}'])?;
+        match source.as_bytes()[at] {
+            b'{' => depth += 1,
+            b'}' if depth == 0 => return Some(at),
+            b'}' => depth -= 1,
+            _ => at += string_length(&source[at..], source[..at].ends_with(['r', 'R']))? - 1,
         }
+        at += 1;
     }
-    None
+}
+
+/// The length of the string literal with which a text begins, with its single or triple quotes.
+fn string_length(text: &str, is_raw: bool) -> Option<usize> {
+    let is_triple = text.starts_with("'''") || text.starts_with("\"\"\"");
+    let quote = &text.as_bytes()[..if is_triple { 3 } else { 1 }];
+    let mut at = quote.len();
+    while !text.as_bytes().get(at..)?.starts_with(quote) {
+        at += if !is_raw && text.as_bytes().get(at) == Some(&b'\\') {
+            2
+        } else {
+            1
+        };
+    }
+    Some(at + quote.len())
 }
 
 fn here_of(parsed: &Parsed) -> Vec<String> {
