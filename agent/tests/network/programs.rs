@@ -8,6 +8,7 @@ use super::Namespace;
 /// linux/bpf.h.
 const BPF_PROG_LOAD: libc::c_long = 5;
 const BPF_LINK_CREATE: libc::c_long = 28;
+const BPF_LINK_DETACH: libc::c_long = 34;
 const BPF_PROG_TYPE_SCHED_CLS: u32 = 3;
 const BPF_TCX_INGRESS: u32 = 46;
 
@@ -31,9 +32,23 @@ struct Attach {
     flags: u32,
 }
 
+/// A program on a link.
+pub struct Attached(OwnedFd);
+
+impl Drop for Attached {
+    // Closing is not enough: a child that another test has just forked holds a copy of the descriptor.
+    fn drop(&mut self) {
+        assert_eq!(
+            bpf(BPF_LINK_DETACH, &self.0.as_raw_fd()),
+            0,
+            "the program is detached"
+        );
+    }
+}
+
 /// Attaches a program to what a link receives (tcx), until the result is dropped. None: Linux before 6.6, or this
 /// machine allows no programs.
-pub fn attach(namespace: &Namespace, link: &'static CStr) -> Option<OwnedFd> {
+pub fn attach(namespace: &Namespace, link: &'static CStr) -> Option<Attached> {
     namespace.run(move |_| {
         let load = Load {
             kind: BPF_PROG_TYPE_SCHED_CLS,
@@ -41,25 +56,34 @@ pub fn attach(namespace: &Namespace, link: &'static CStr) -> Option<OwnedFd> {
             first_instruction: PASS_ON.as_ptr().expose_provenance() as u64,
             license: c"GPL".as_ptr().expose_provenance() as u64,
         };
-        let program = call(BPF_PROG_LOAD, &load)?;
+        let program = create(BPF_PROG_LOAD, &load)?;
         let attach = Attach {
             program: program.as_raw_fd(),
             link: index(link),
             place: BPF_TCX_INGRESS,
             flags: 0,
         };
-        call(BPF_LINK_CREATE, &attach)
+        create(BPF_LINK_CREATE, &attach).map(Attached)
     })
 }
 
+#[expect(unsafe_code, reason = "the descriptor comes from a raw system call")]
+fn create<T>(command: libc::c_long, attributes: &T) -> Option<OwnedFd> {
+    let descriptor = bpf(command, attributes);
+    // SAFETY: both commands give a new descriptor.
+    (descriptor >= 0).then(|| unsafe { OwnedFd::from_raw_fd(descriptor as i32) })
+}
+
 #[expect(unsafe_code, reason = "no library has it without a loader around it")]
-fn call<T>(command: libc::c_long, attributes: &T) -> Option<OwnedFd> {
-    // SAFETY: the kernel reads `attributes`, whose size it is told, and constants that they point to. Both commands give
-    // a new descriptor.
+fn bpf<T>(command: libc::c_long, attributes: &T) -> libc::c_long {
+    // SAFETY: the kernel reads `attributes`, whose size it is given, and constants that they point to.
     unsafe {
-        let size = std::mem::size_of::<T>();
-        let descriptor = libc::syscall(libc::SYS_bpf, command, &raw const *attributes, size);
-        (descriptor >= 0).then(|| OwnedFd::from_raw_fd(descriptor as i32))
+        libc::syscall(
+            libc::SYS_bpf,
+            command,
+            &raw const *attributes,
+            std::mem::size_of::<T>(),
+        )
     }
 }
 
