@@ -404,7 +404,7 @@ fn only_infected_files_of_a_virus_scan_are_taken() {
 fn a_url_goes_on_behind_a_space_in_its_path() {
     let both = "http://a.example/my http://a.example/my%20file.exe";
     check(&[
-        ("http://a.example/my file.exe", both),
+        ("http://a.example/my file.exe", &format!("{both} !line 1")),
         ("url,note\nhxxp://a[.]example/my file.exe,x", both),
         ("http://a.example/my is online", "http://a.example/my"),
         (

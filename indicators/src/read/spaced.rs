@@ -15,6 +15,8 @@ const URL_BOTH: &str = "a URL with spaces is searched for whole, and also up to 
 const QUOTES: [(char, char); 4] = [('"', '"'), ('\'', '\''), ('`', '`'), ('“', '”')];
 /// A longer text that ends in a file name is a sentence.
 const NAME_WORDS_MAX: usize = 6;
+/// A longer line is read word by word, because each quoted name costs a pass over it.
+const SENTENCE_BYTES_MAX: usize = 8192;
 
 /// Takes the name with spaces at the start of a text. `is_file`: a label says that it names a file.
 ///
@@ -31,6 +33,11 @@ pub(super) fn read(place: Line, text: &str, is_file: bool, out: &mut Collector<'
         return false;
     }
     if take_url(&place, text, out) {
+        // Lists also have a URL and the name of its download on one line.
+        if let Some(last) = text.rsplit(' ').next().filter(|last| ends_in_filename(last)) {
+            let reason = "write %20 for the spaces of a URL, and put a file's name on a line of its own";
+            out.mark_unread_within(&place, last, text, reason);
+        }
         return true;
     }
     let words: Vec<&str> = text.split(' ').collect();
@@ -96,6 +103,9 @@ pub(super) fn read_quoted<'a>(
     out: &mut Collector<'_>,
 ) -> Cow<'a, str> {
     let mut rest = Cow::Borrowed(text);
+    if text.len() > SENTENCE_BYTES_MAX {
+        return rest;
+    }
     for (open, close) in QUOTES {
         let openings = text
             .match_indices(open)
