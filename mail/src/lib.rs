@@ -6,6 +6,7 @@
 mod address;
 mod date;
 mod delivery;
+mod encoded_words;
 mod examine;
 mod html;
 mod links;

@@ -10,7 +10,7 @@ use mail_parser::{MessageParser, MimeHeaders as _};
 
 use crate::html::Page;
 use crate::tree::{Body, Budget, Mail};
-use crate::{HEADERS_BYTES_MAX, lines, rfc822};
+use crate::{HEADERS_BYTES_MAX, encoded_words, lines, rfc822};
 
 /// What the headers of a part say about its content.
 #[derive(Default)]
@@ -125,6 +125,8 @@ fn announces_encoding(line: &str) -> bool {
 impl Content {
     fn of(head: &[u8]) -> Option<Content> {
         let head = [rfc822::header_block(head), b"\n\n"].concat();
+        let head =
+            str::from_utf8(&head).map_or_else(|_| head.clone(), |text| encoded_words::join(text).into());
         let headers = MessageParser::new().parse_headers(&head)?;
         let headers = headers.parts.first()?;
         let attribute = |name| Some(headers.content_type()?.attribute(name)?.to_owned());

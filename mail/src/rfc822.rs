@@ -3,7 +3,7 @@
 use mail_parser::decoders::charsets::map::charset_decoder;
 use mail_parser::{HeaderName, Message, MessageParser, MimeHeaders as _};
 
-use crate::{HEADERS_BYTES_MAX, Headers, address, date, lines};
+use crate::{HEADERS_BYTES_MAX, Headers, address, date, encoded_words, lines};
 
 /// Whether the text begins with headers that only a mail has. A `Date` or a `Subject` alone may begin any note.
 pub(crate) fn is_mail(text: &[u8]) -> bool {
@@ -110,7 +110,8 @@ pub(crate) fn decoded(block: &[u8]) -> String {
         Some(decode) if std::str::from_utf8(line).is_err() || line.contains(&0x1b) => decode(line),
         _ => values::text::decode_lossy(line).into_owned(),
     };
-    lines(block).map(decode).map(standard_spelling).collect()
+    let text: String = lines(block).map(decode).map(standard_spelling).collect();
+    encoded_words::join(&text)
 }
 
 /// Rewrites what the parser would misread: Outlook's `Name [mailto:ADDRESS]`, and Windows' names of charsets.

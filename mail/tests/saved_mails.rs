@@ -75,6 +75,14 @@ fn subjects_are_decoded_from_any_charset() {
         (b"Subject: =?CP932?Q?=93=FA=96=7B?=\n", "日本"),
         (b"Subject: =?gb2312?Q?=D6=D0=CE=C4?=\n", "中文"),
         (
+            b"Subject: Re: =?utf-8?Q?Gr=C3?=\r\n =?UTF-8?B?vMM=?= =?utf-8?Q?=9Fe?= =?latin1?Q?_=E0?= =?\n",
+            "Re: Grüße à =?",
+        ),
+        (
+            b"Subject: =?iso-2022-jp?B?GyRCRnwbKEI=?= =?iso-2022-jp?B?GyRCS1wbKEI=?=\n",
+            "日本",
+        ),
+        (
             b"Subject: \xc4\xe0\nContent-Type: text/plain; charset=windows-1251\n",
             "Да",
         ),

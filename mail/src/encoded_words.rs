@@ -1,0 +1,66 @@
+//! Joins adjacent encoded words (RFC 2047). Some programs cut a word inside a character, and the parser decodes each
+//! word alone.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use mail_parser::parsers::MessageStream;
+
+/// Each word in these charsets starts in a state of its own, so their bytes cannot be joined.
+const STATEFUL_CHARSETS: [&str; 4] = ["2022", "utf-7", "utf-16", "hz-"];
+
+/// An encoded word within a text.
+struct Word<'a> {
+    charset: &'a str,
+    bytes: Vec<u8>,
+    /// The text that follows it.
+    rest: &'a str,
+}
+
+/// The headers, with each run of encoded words in one charset as a single word.
+pub(crate) fn join(headers: &str) -> String {
+    let mut joined = String::with_capacity(headers.len());
+    let mut rest = headers;
+    while let Some(start) = rest.find("=?") {
+        joined.push_str(&rest[..start]);
+        rest = &rest[start..];
+        let Some(mut run) = word(rest) else {
+            joined.push_str("=?");
+            rest = &rest[2..];
+            continue;
+        };
+        let first = &rest[..rest.len() - run.rest.len()];
+        let mut is_single = true;
+        while let Some(next) = word(run.rest.trim_ascii_start())
+            && next.charset.eq_ignore_ascii_case(run.charset)
+        {
+            run.bytes.extend(next.bytes);
+            (run.rest, is_single) = (next.rest, false);
+        }
+        match is_single {
+            true => joined.push_str(first),
+            false => joined.push_str(&format!("=?{}?B?{}?=", run.charset, STANDARD.encode(run.bytes))),
+        }
+        rest = run.rest;
+    }
+    joined + rest
+}
+
+/// The word with which the text begins, if it can be joined to another.
+fn word(text: &str) -> Option<Word<'_>> {
+    let (charset, after) = text.strip_prefix("=?")?.split_once('?')?;
+    let (encoding, after) = after.split_once('?')?;
+    let (data, rest) = after.split_once('?')?;
+    let rest = rest.strip_prefix('=')?;
+    let lower_case = charset.to_ascii_lowercase();
+    let is_stateful = STATEFUL_CHARSETS.iter().any(|name| lower_case.contains(name));
+    if is_stateful || charset.contains(char::is_whitespace) || data.contains('\n') {
+        return None;
+    }
+    let mut stream = MessageStream::new(&after.as_bytes()[..data.len() + "?=".len()]);
+    let bytes = match encoding {
+        "B" | "b" => stream.decode_base64_word()?,
+        "Q" | "q" => stream.decode_quoted_printable_word()?,
+        _ => return None,
+    };
+    Some(Word { charset, bytes, rest })
+}
