@@ -239,22 +239,6 @@ pub enum Command {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         rollback: Option<Rollback>,
     },
-    /// The log form of a cancel with [`Rollback::Everything`]; see [`logged`]. Never proposed directly.
-    CancelAndRollBack {
-        /// The run to cancel.
-        run: RunId,
-        /// Why, for the audit and the agents.
-        reason: String,
-    },
-    /// The log form of a cancel with [`Rollback::IfShown`]; see [`logged`]. Never proposed directly.
-    CancelAsShown {
-        /// The run to cancel.
-        run: RunId,
-        /// Why, for the audit and the agents.
-        reason: String,
-        /// The steps that were shown.
-        shown: Vec<u16>,
-    },
     /// Rolls back a finished run.
     RollbackRun {
         /// The run to roll back.

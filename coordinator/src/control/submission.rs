@@ -128,8 +128,6 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::SetDocument(_)
         | Command::CancelRun { .. }
         | Command::PauseRun { .. }
-        | Command::CancelAndRollBack { .. }
-        | Command::CancelAsShown { .. }
         | Command::RollbackRun { .. }
         | Command::ResumeRun { .. }
         | Command::RetryRun { .. }

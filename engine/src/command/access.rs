@@ -124,8 +124,6 @@ impl Command {
             Command::Incident(command) => command.permission(),
             Command::StartRun(_)
             | Command::CancelRun { .. }
-            | Command::CancelAndRollBack { .. }
-            | Command::CancelAsShown { .. }
             | Command::RollbackRun { .. }
             | Command::PauseRun { .. }
             | Command::ResumeRun { .. }

@@ -4,9 +4,46 @@
 //! would silently ignore an extra field of `cancel_run`. Everywhere else a cancel is one command.
 //! For the same reason, events with a block or a cursor are logged as `stored_events`.
 
+use std::fmt;
+
+use serde::de::value::{EnumAccessDeserializer, StringDeserializer};
+use serde::de::{DeserializeSeed, EnumAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Command, Rollback};
+use crate::id::RunId;
+
+/// The log forms of a cancel with a rollback.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum LoggedCancel {
+    CancelAndRollBack {
+        run: RunId,
+        reason: String,
+    },
+    CancelAsShown {
+        run: RunId,
+        reason: String,
+        shown: Vec<u16>,
+    },
+}
+
+/// The names of the variants of [`LoggedCancel`].
+const CANCELS: [&str; 2] = ["cancel_and_roll_back", "cancel_as_shown"];
+
+impl From<LoggedCancel> for Command {
+    fn from(cancel: LoggedCancel) -> Command {
+        let (run, reason, rollback) = match cancel {
+            LoggedCancel::CancelAndRollBack { run, reason } => (run, reason, Rollback::Everything),
+            LoggedCancel::CancelAsShown { run, reason, shown } => (run, reason, Rollback::IfShown(shown)),
+        };
+        Command::CancelRun {
+            run,
+            reason,
+            rollback: Some(rollback),
+        }
+    }
+}
 
 /// A command in its log form. Repeated requests are also recognised by this form.
 pub(crate) struct Logged<'a>(pub &'a Command);
@@ -28,8 +65,8 @@ impl Serialize for Logged<'_> {
         };
         let (run, reason) = (*run, reason.clone());
         let cancel = match rollback {
-            Rollback::Everything => Command::CancelAndRollBack { run, reason },
-            Rollback::IfShown(shown) => Command::CancelAsShown {
+            Rollback::Everything => LoggedCancel::CancelAndRollBack { run, reason },
+            Rollback::IfShown(shown) => LoggedCancel::CancelAsShown {
                 run,
                 reason,
                 shown: shown.clone(),
@@ -52,26 +89,50 @@ pub(crate) fn serialize<S: Serializer>(command: &Command, to: S) -> Result<S::Ok
 /// # Errors
 /// The data is not a command that this build knows.
 pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Command, D::Error> {
-    Ok(match Command::deserialize(from)? {
-        Command::CancelAndRollBack { run, reason } => Command::CancelRun {
-            run,
-            reason,
-            rollback: Some(Rollback::Everything),
-        },
-        Command::CancelAsShown { run, reason, shown } => Command::CancelRun {
-            run,
-            reason,
-            rollback: Some(Rollback::IfShown(shown)),
-        },
-        command => command,
-    })
+    from.deserialize_enum("Command", &[], CommandVisitor)
+}
+
+/// Chooses by the name of a variant which type reads it.
+struct CommandVisitor;
+
+impl<'de> Visitor<'de> for CommandVisitor {
+    type Value = Command;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a command")
+    }
+
+    fn visit_enum<A: EnumAccess<'de>>(self, data: A) -> Result<Command, A::Error> {
+        let (name, content) = data.variant::<String>()?;
+        let is_cancel = CANCELS.contains(&name.as_str());
+        let variant = EnumAccessDeserializer::new(NamedVariant::<A> { name, content });
+        match is_cancel {
+            true => LoggedCancel::deserialize(variant).map(Command::from),
+            false => Command::deserialize(variant),
+        }
+    }
+}
+
+/// A variant whose name is already read.
+struct NamedVariant<'de, A: EnumAccess<'de>> {
+    name: String,
+    content: A::Variant,
+}
+
+impl<'de, A: EnumAccess<'de>> EnumAccess<'de> for NamedVariant<'de, A> {
+    type Error = A::Error;
+    type Variant = A::Variant;
+
+    fn variant_seed<S: DeserializeSeed<'de>>(self, seed: S) -> Result<(S::Value, A::Variant), A::Error> {
+        let name = seed.deserialize(StringDeserializer::<A::Error>::new(self.name))?;
+        Ok((name, self.content))
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::codec::to_bytes;
-    use crate::id::RunId;
     use crate::{Actor, Envelope};
 
     /// Each kind of cancel is logged under its own variant name.
@@ -101,7 +162,7 @@ mod tests {
             assert!(!text.contains("rollback"), "{text}");
             assert_eq!(Envelope::decode(&bytes).expect("an envelope"), envelope);
         }
-        let old = Command::CancelAndRollBack {
+        let old = LoggedCancel::CancelAndRollBack {
             run,
             reason: reason.clone(),
         };

@@ -254,8 +254,6 @@ impl State {
                 Some(Rollback::Everything) => self.cancel_and_roll_back(*run, reason, ctx),
                 Some(Rollback::IfShown(shown)) => self.cancel_as_shown(*run, reason, shown, ctx),
             },
-            Command::CancelAndRollBack { run, reason } => self.cancel_and_roll_back(*run, reason, ctx),
-            Command::CancelAsShown { run, reason, shown } => self.cancel_as_shown(*run, reason, shown, ctx),
             Command::RollbackRun {
                 run,
                 reason,
@@ -434,9 +432,7 @@ impl Command {
             Command::ConfirmAgent { agent } => ("agent.confirm", agent.to_string()),
             Command::RevokeAgent { agent, .. } => ("agent.revoke", agent.to_string()),
             Command::StartRun(start) => ("run.start", start.run.to_string()),
-            Command::CancelRun { run, .. }
-            | Command::CancelAndRollBack { run, .. }
-            | Command::CancelAsShown { run, .. } => ("run.cancel", run.to_string()),
+            Command::CancelRun { run, .. } => ("run.cancel", run.to_string()),
             Command::PauseRun { run, .. } => ("run.pause", run.to_string()),
             Command::RollbackRun { run, .. } => ("run.rollback", run.to_string()),
             Command::ResumeRun { run } => ("run.resume", run.to_string()),
