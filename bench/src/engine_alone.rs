@@ -9,7 +9,7 @@ use engine::events::{match_triggers, read};
 use engine::id::{AgentId, AttemptKey, RunId};
 use engine::leader::{Input, Leader, Now, Output, ProposalResult, Settings};
 use engine::limits::EVENTS_MAX;
-use engine::plan::{ClusterView, make_plan};
+use engine::plan::Draft;
 use engine::{Actor, Command, Effect, State, Timestamp};
 use serde_json::json;
 
@@ -258,10 +258,9 @@ impl Bench {
     /// Compiles, plans and starts a run, as a coordinator does.
     fn start(&mut self, playbook: &str, inputs: &serde_json::Value) -> anyhow::Result<Vec<Effect>> {
         let manifest = playbook::compile(playbook)?.manifest;
-        let inputs = playbook::bind_inputs(&manifest, inputs)?;
-        let named = playbook::named_hosts(&manifest, &inputs, &json!({}));
-        let cluster_view = ClusterView::of(&self.fleet.state, named.as_ref(), &BTreeSet::new());
-        let plan = make_plan(manifest, inputs, json!({}), &cluster_view, "ada")?;
+        let draft = Draft::bind(manifest, inputs, json!({}))?;
+        let cluster_view = draft.cluster_view(&self.fleet.state, &BTreeSet::new());
+        let plan = draft.make_plan(&cluster_view, "ada")?;
         self.runs += 1;
         let start = plan.start(RunId(uuid::Uuid::from_u128(self.runs)), None);
         let by = Actor::Operator("ada".into());

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use engine::id::RunId;
-use engine::plan::{ClusterView, Plan, make_plan};
+use engine::plan::{Draft, Plan};
 use engine::{Actor, Command};
 use serde_json::json;
 
@@ -41,12 +41,11 @@ pub fn run(sizes: &[usize], rounds: usize) -> anyhow::Result<()> {
         for round in 0..rounds {
             let began = Instant::now();
             let manifest = playbook::compile(PLAYBOOK)?.manifest;
-            let inputs = playbook::bind_inputs(&manifest, &json!({}))?;
-            let named = playbook::named_hosts(&manifest, &inputs, &json!({}));
+            let draft = Draft::bind(manifest, &json!({}), json!({}))?;
             let copying = Instant::now();
-            let cluster_view = ClusterView::of(&fleet.state, named.as_ref(), &BTreeSet::new());
+            let cluster_view = draft.cluster_view(&fleet.state, &BTreeSet::new());
             copied_us.push(copying.elapsed().as_micros() as u64);
-            let plan = make_plan(manifest, inputs, json!({}), &cluster_view, "ada")?;
+            let plan = draft.make_plan(&cluster_view, "ada")?;
             took_us.push(began.elapsed().as_micros() as u64);
             shape = (plan.targets.values().map(Vec::len).sum(), plan.hosts.len());
             started_us.push(start(&mut fleet, plan, round)?);

@@ -9,7 +9,7 @@
 //! - [`labels::typo_warnings`] finds labels that may be mistyped.
 //! - [`lists`] lets expressions read lists that agents stored as evidence.
 //! - [`names::Names`] resolves names to hosts.
-//! - [`plan::make_plan`] previews a run, and identifies the plan by a hash.
+//! - [`plan::Draft`] previews a run, and identifies the plan by a hash.
 //! - [`plan::child`] plans the child run of a `playbook` step.
 //! - [`leader::Leader`] is the leader's logic, without IO.
 //! - [`planner`] is the part of the leader that evaluates expressions and proposes decisions. `apply` checks each

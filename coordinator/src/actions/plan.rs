@@ -88,10 +88,16 @@ mod tests {
     use std::collections::BTreeSet;
 
     use engine::State;
-    use engine::plan::{ClusterView, make_plan};
+    use engine::plan::Draft;
     use serde_json::json;
 
     use super::*;
+
+    fn plan_of(yaml: &str, inputs: &serde_json::Value) -> Plan {
+        let draft = Draft::bind(playbook::compile(yaml).unwrap().manifest, inputs, json!({})).unwrap();
+        let cluster_view = draft.cluster_view(&State::default(), &BTreeSet::new());
+        draft.make_plan(&cluster_view, "ada").unwrap()
+    }
 
     #[test]
     fn steps_that_must_fail_get_a_warning() {
@@ -111,16 +117,7 @@ steps:
   read: {do: http.call, with: {connection: plain, method: GET, path: /a}}
   skipped: {when: inputs.where == "", notify: {to: ["webhook:${inputs.where}"], text: x}}
 "#;
-        let manifest = playbook::compile(yaml).unwrap().manifest;
-        let cluster_view = ClusterView::of(&State::default(), None, &BTreeSet::new());
-        let plan = make_plan(
-            manifest,
-            json!({"where": "cmdb"}),
-            json!({}),
-            &cluster_view,
-            "ada",
-        )
-        .unwrap();
+        let plan = plan_of(yaml, &json!({"where": "cmdb"}));
         let warnings = warnings(
             &Connections::from_toml(".".as_ref(), "[plain]\nurl = 'http://127.0.101.1'").unwrap(),
             &plan,
@@ -155,9 +152,7 @@ steps:
                 .unwrap()
                 .with_published([("tool".to_owned(), Ok(one_way))].into());
         let yaml = "playbook: p\nversion: 1\nsteps:\n  lock: {do: account.disable, with: {connection: idp, user: u}}\n";
-        let manifest = playbook::compile(yaml).unwrap().manifest;
-        let cluster_view = ClusterView::of(&State::default(), None, &BTreeSet::new());
-        let plan = make_plan(manifest, json!({}), json!({}), &cluster_view, "ada").unwrap();
+        let plan = plan_of(yaml, &json!({}));
         let warnings = warnings(&connections, &plan);
         assert!(
             matches!(&warnings[..], [only] if only.contains("account.enable") && only.contains("cannot undo")),

@@ -28,8 +28,9 @@ use tokio::time::Instant;
 
 use self::core::Node;
 use self::core::batches::Batch;
-use self::core::sessions::{Lease, Sessions};
+use self::core::sessions::Sessions;
 use self::core::updates::{Close, Update};
+use self::core::upkeep::Upkeep;
 use crate::clock;
 use crate::config;
 use crate::control::Control;
@@ -37,8 +38,8 @@ use mailbox::Line;
 use presence::Presence;
 use reports::Reports;
 
-/// How often the lease is looked at.
-const LEASE_POLL: Duration = Duration::from_millis(50);
+/// The interval between rounds of upkeep.
+const UPKEEP_EVERY: Duration = Duration::from_millis(50);
 
 /// This node's sessions. Cheap to clone.
 #[derive(Clone)]
@@ -64,6 +65,10 @@ impl Node for Hub {
 
     fn has_lease(&self) -> bool {
         self.inner.control.raft().has_lease()
+    }
+
+    fn is_stale(&self) -> bool {
+        self.inner.control.raft().status().is_stale
     }
 
     fn now(&self) -> Now {
@@ -113,7 +118,7 @@ impl Hub {
 
     /// Dispatches effects, watches the lease and reconciles recorded sessions. Never returns.
     pub async fn run(self) {
-        tokio::join!(self.dispatch(), self.watch_lease(), presence::reconcile(&self));
+        tokio::join!(self.dispatch(), self.keep_up());
     }
 
     /// How many sessions there are.
@@ -168,19 +173,20 @@ impl Hub {
         }
     }
 
-    async fn watch_lease(&self) {
-        let mut lease = Lease::new(self.now().monotonic_ms);
-        let mut every = tokio::time::interval(LEASE_POLL);
+    async fn keep_up(&self) {
+        let mut upkeep = Upkeep::new(self.now().monotonic_ms);
+        let mut every = tokio::time::interval(UPKEEP_EVERY);
         every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             every.tick().await;
-            let now_ms = self.now().monotonic_ms;
-            // A disk that hangs keeps this node from following its leader: waiting does not help.
-            let leaderless_ms_max = match self.inner.control.raft().status().is_stale {
-                true => 0,
-                false => self.inner.settings.leaderless_ms,
-            };
-            if let Some(update) = lease.look(self.has_lease(), leaderless_ms_max, now_ms) {
+            let chores = upkeep.step(self, &self.inner.sessions.lock());
+            for closed in chores.gone {
+                self.inner.presence.closed(closed);
+            }
+            for (line, update) in chores.updates {
+                line.send(update);
+            }
+            if let Some(update) = chores.for_all {
                 let sessions = self.session_count();
                 if sessions > 0 && matches!(update, Update::Close(_)) {
                     tracing::warn!(

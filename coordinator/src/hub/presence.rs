@@ -6,10 +6,9 @@ use std::time::Duration;
 use engine::command::{HostStatus, SessionClosed};
 use tokio::sync::mpsc;
 
-use super::Hub;
 use super::batch::{BatchReader, Bounds};
 use super::core::batches;
-use super::core::{Node as _, batches::Change};
+use super::core::batches::Change;
 use super::mailbox::Line;
 use crate::control::Control;
 
@@ -21,8 +20,6 @@ const BOUNDS: Bounds = Bounds {
     weight_max: 256 << 10,
     linger: Duration::from_millis(20),
 };
-/// The interval between comparisons of recorded and live sessions.
-const RECONCILE_EVERY: Duration = Duration::from_secs(10);
 
 /// The sending end of the presence queue.
 #[derive(Clone)]
@@ -87,30 +84,4 @@ fn weigh_status(status: &HostStatus) -> usize {
         .iter()
         .map(|problem| problem.code.len() + problem.message.len());
     allowed.map(String::len).chain(problems).map(|len| len + 16).sum()
-}
-
-/// Periodically repairs the session records after lost changes.
-pub(super) async fn reconcile(hub: &Hub) {
-    let control = &hub.inner.control;
-    let mut every = tokio::time::interval(RECONCILE_EVERY);
-    every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    loop {
-        every.tick().await;
-        if !control.raft().has_lease() {
-            // Retry soon, because a restarted node has stale sessions to close.
-            every.reset_after(Duration::from_millis(200));
-            continue;
-        }
-        let now_ms = hub.now().monotonic_ms;
-        let differences = {
-            let sessions = hub.inner.sessions.lock();
-            control.local(|state| sessions.reconcile(state, now_ms))
-        };
-        for closed in differences.gone {
-            hub.inner.presence.closed(closed);
-        }
-        for (line, update) in differences.unknown {
-            line.send(update);
-        }
-    }
 }

@@ -1,33 +1,8 @@
-//! Reads the members' liveness and clocks, and promotes learners that have caught up.
-
-use std::collections::BTreeSet;
-
-use engine::id::NodeId;
-use engine::leader::Clocks;
+//! Promotes learners that have caught up.
 
 use super::MEMBERS_POLL;
 use crate::control::Control;
 use crate::raft::Change;
-
-/// The other members that this node has not heard of lately.
-pub(super) fn silent(control: &Control) -> BTreeSet<NodeId> {
-    let status = control.raft().status();
-    let others = status.peers.iter().filter(|peer| peer.id != control.node().0);
-    others
-        .filter(|peer| !peer.recently_active)
-        .map(|peer| NodeId(peer.id))
-        .collect()
-}
-
-/// Compares cluster time with the members' clocks.
-pub(super) fn clocks(control: &Control) -> Clocks {
-    let status = control.raft().status();
-    let mut peers = status.peers.iter();
-    Clocks {
-        ahead_ms: control.raft().ahead_ms(),
-        are_all_known: status.clock_ahead_ms.is_some() && peers.all(|peer| peer.clock_ahead_ms.is_some()),
-    }
-}
 
 /// Promotes learners to voters. A lagging learner is refused and retried at the next tick. Never returns.
 pub(super) async fn promote_learners(control: &Control) {

@@ -140,9 +140,10 @@ impl LeaderShell {
                 },
                 Some(done) = tasks.next() => machine.handle(now(), done),
                 _ = members.tick() => {
-                    let silent = members::silent(&self.control);
-                    machine.handle(now(), Input::Silent(silent));
-                    machine.handle(now(), Input::Clocks(members::clocks(&self.control)));
+                    let raft = self.control.raft();
+                    let status = raft.status();
+                    machine.handle(now(), Input::Silent(status.silent_members()));
+                    machine.handle(now(), Input::Clocks(status.clocks(raft.now(), raft.wall())));
                 }
                 () = tokio::time::sleep(sleep) => {}
             }

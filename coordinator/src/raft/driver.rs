@@ -15,12 +15,13 @@ use tokio::sync::{broadcast, oneshot, watch};
 use super::boot::{Boot, BootError};
 use super::disk::{Disk, LogJob, monitor_free_space, thread};
 use super::handle::{
-    ChangeError, EFFECTS_MAX, EVENTS_MAX, Event, PeerStatus, ProposalReply, ProposeError, RaftConfig,
-    RaftHandle, RaftStatus, ReadError, Shared,
+    ChangeError, EFFECTS_MAX, EVENTS_MAX, Event, ProposalReply, ProposeError, RaftConfig, RaftHandle,
+    ReadError, Shared,
 };
 use super::io::{Halt, Input, Output, ProposalId, Refused, ReplicaConfig};
 use super::peers::{Fetcher, PeerDirectory, Peers};
 use super::replica::Replica;
+use super::status::RaftStatus;
 use super::time::{Reading, is_off};
 use super::transport::RaftService;
 use crate::clock;
@@ -416,26 +417,6 @@ impl Driver {
         let replica = &self.replica;
         let refuses_runs = !replica.has_room_for_runs();
         self.shared.refuses_runs.store(refuses_runs, Ordering::Relaxed);
-        let conf = replica.conf();
-        let progress = replica.peers();
-        let members = conf
-            .voters
-            .iter()
-            .map(|id| (*id, true))
-            .chain(conf.learners.iter().map(|id| (*id, false)));
-        let peers = members
-            .filter(|(id, _)| *id != replica.id())
-            .map(|(id, is_voter)| {
-                let known = progress.iter().find(|(peer, _, _)| *peer == id);
-                PeerStatus {
-                    id,
-                    matched: known.map_or(0, |(_, matched, _)| *matched),
-                    is_voter,
-                    is_learner: !is_voter,
-                    recently_active: known.is_some_and(|(_, _, heard)| *heard),
-                    clock_ahead_ms: replica.clocks().get(&id).copied(),
-                }
-            });
         let problem = replica.problem();
         let mut status = self.shared.status.lock();
         if status.problem != problem {
@@ -445,22 +426,8 @@ impl Driver {
             );
         }
         *status = RaftStatus {
-            id: replica.id(),
-            leader: replica.role().leader,
-            term: replica.role().term,
-            committed: replica.commit_index(),
-            applied: replica.applied_index(),
-            first_index: replica.first_index(),
-            checkpoint: replica.checkpoint().map_or(0, |c| c.index),
             state_hash: self.state_hash,
-            clock_ahead_ms: replica.clocks().get(&replica.id()).copied(),
-            clock_disagreement_ms: replica
-                .clock_disagreement_ms()
-                .filter(|_| replica.role().is_leader),
-            problem,
-            is_stale: replica.is_stale(),
-            voters_with_full_disks: replica.voters_with_full_disks(),
-            peers: peers.collect(),
+            ..replica.status()
         };
     }
 }

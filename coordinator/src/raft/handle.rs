@@ -13,10 +13,11 @@ use engine::{Command, Effect, Envelope, Reply, State, Timestamp};
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{broadcast, oneshot, watch};
 
-use super::io::{Fetched, Halted, Problem, Refused, Role};
+use super::io::{Fetched, Halted, Refused, Role};
 use super::membership::{Change, ChangeRefused};
 use super::message::PeerMessage;
-use super::time::is_off;
+use super::status::RaftStatus;
+use super::time::ahead_ms;
 use crate::clock::ClusterClock;
 use crate::storage::{CheckpointMeta, CheckpointStore, DiskLimits, StorageError};
 
@@ -193,68 +194,6 @@ pub enum TransferError {
     /// This node has stopped.
     #[error("this node has halted")]
     Halted,
-}
-
-/// A node's replication status.
-#[derive(Clone, Debug, Default)]
-pub struct RaftStatus {
-    /// This node.
-    pub id: u64,
-    /// The current leader, if known.
-    pub leader: Option<u64>,
-    /// The present term.
-    pub term: u64,
-    /// The greatest index known to be committed.
-    pub committed: u64,
-    /// The greatest index applied here.
-    pub applied: u64,
-    /// The first index that the log still holds.
-    pub first_index: u64,
-    /// The index of the last durable checkpoint.
-    pub checkpoint: u64,
-    /// The latest state hash, with its log index.
-    pub state_hash: Option<(u64, Digest)>,
-    /// How far this node's clock is ahead of the majority's. `None` if no majority agrees.
-    pub clock_ahead_ms: Option<i64>,
-    /// How far the members' clocks are apart, where this node leads and no majority agrees.
-    pub clock_disagreement_ms: Option<u64>,
-    /// The reason why this node is unfit to lead, if any.
-    pub problem: Option<Problem>,
-    /// The disk hangs while the cluster advances, so local state is falling behind.
-    pub is_stale: bool,
-    /// The voters without disk space for new runs. Only the leader knows about other nodes.
-    pub voters_with_full_disks: Vec<u64>,
-    /// Every member but this one.
-    pub peers: Vec<PeerStatus>,
-}
-
-impl RaftStatus {
-    /// The best successor to this leader.
-    pub(crate) fn transfer_target(&self) -> Option<u64> {
-        let candidates = self
-            .peers
-            .iter()
-            .filter(|peer| peer.id != self.id && peer.is_voter && peer.recently_active)
-            .filter(|peer| !self.voters_with_full_disks.contains(&peer.id) && !is_off(peer.clock_ahead_ms));
-        candidates.max_by_key(|peer| peer.matched).map(|peer| peer.id)
-    }
-}
-
-/// Another member.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PeerStatus {
-    /// Its raft id.
-    pub id: u64,
-    /// The greatest index it is known to hold durably. 0 unless this node leads.
-    pub matched: u64,
-    /// Whether the member votes.
-    pub is_voter: bool,
-    /// Whether the member replicates without voting.
-    pub is_learner: bool,
-    /// Heard of within an election timeout. False unless this node leads.
-    pub recently_active: bool,
-    /// As [`RaftStatus::clock_ahead_ms`].
-    pub clock_ahead_ms: Option<i64>,
 }
 
 /// The channel for a proposal's result.
@@ -478,8 +417,7 @@ impl RaftHandle {
 
     /// How far cluster time is ahead of the date, if that exceeds the tolerated skew.
     pub fn ahead_ms(&self) -> Option<u64> {
-        let ahead_ms = self.now().0.saturating_sub(self.wall().0);
-        is_off(Some(ahead_ms as i64)).then_some(ahead_ms)
+        ahead_ms(self.now(), self.wall())
     }
 
     /// Whether this node takes new runs: not if it leads and too few members have room for them on their disks.

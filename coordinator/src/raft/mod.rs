@@ -25,6 +25,7 @@ mod peers;
 mod reads;
 pub mod replica;
 mod snapshots;
+mod status;
 mod time;
 mod transport;
 
@@ -34,8 +35,8 @@ mod cluster_tests;
 pub use boot::{Boot, BootError};
 pub use driver::{StartError, start};
 pub use handle::{
-    ChangeError, History, HistoryError, PROPOSALS_MAX, PeerStatus, ProposeError, RaftConfig, RaftHandle,
-    RaftStatus, ReadError, TransferError,
+    ChangeError, History, HistoryError, PROPOSALS_MAX, ProposeError, RaftConfig, RaftHandle, ReadError,
+    TransferError,
 };
 pub use io::{
     AppliedEntry, CheckpointJob, DiskProblem, Fetched, Halt, Halted, Input, Output, Problem, ProposalId,
@@ -46,5 +47,6 @@ pub use message::{BadMessage, PeerMessage};
 pub use peers::PeerDirectory;
 pub use reads::ReadId;
 pub use replica::{ENTRY_BYTES_MAX, Replica};
+pub use status::{PeerStatus, RaftStatus};
 pub use time::{Reading, is_off};
 pub use transport::RaftService;

@@ -251,6 +251,11 @@ pub fn is_off(ahead_ms: Option<i64>) -> bool {
     ahead_ms.is_some_and(|ahead_ms| ahead_ms.unsigned_abs() > CLOCK_OFF_MS)
 }
 
+/// How far cluster time is ahead of the date, if that exceeds the tolerated skew.
+pub(super) fn ahead_ms(cluster_time: Timestamp, date: Timestamp) -> Option<u64> {
+    Some(cluster_time.0.saturating_sub(date.0)).filter(|ahead_ms| *ahead_ms > CLOCK_OFF_MS)
+}
+
 fn offset_ms(wall: Timestamp, monotonic: Duration) -> i64 {
     (wall.0 as i64).saturating_sub(monotonic.as_millis() as i64)
 }

@@ -11,8 +11,10 @@ use playbook::manifest::Manifest;
 use serde_json::Value;
 
 use super::{ClusterView, Plan, PlanError, make_plan};
-use crate::id::RunId;
+use crate::effect::Reply;
+use crate::id::{RequestId, RunId};
 use crate::state::State;
+use crate::time::Timestamp;
 
 /// A run that is asked for: a playbook with its inputs bound.
 #[derive(Clone, Debug)]
@@ -78,6 +80,23 @@ impl Draft {
         ClusterView::of(state, self.named.as_ref(), excluded_runs)
             .with_playbooks(state, &self.manifest)
             .with_event(self.event.clone(), self.group.clone())
+    }
+
+    /// As [`Draft::cluster_view`], for a plan that an operator asks for. A repeated request does not conflict with the run
+    /// that it started.
+    pub fn operator_view(
+        &self,
+        state: &State,
+        operator: &str,
+        request: Option<RequestId>,
+        now: Timestamp,
+    ) -> ClusterView {
+        let started = match request.and_then(|request| state.answer_to(&request)) {
+            Some(Reply::RunStarted { run }) => BTreeSet::from([*run]),
+            _ => BTreeSet::new(),
+        };
+        self.cluster_view(state, &started)
+            .for_person(state, operator, now)
     }
 
     /// Builds the plan. `requester` is the person who would start the run.

@@ -165,7 +165,7 @@ pub enum PlanError {
 ///
 /// # Errors
 /// Why there can be no such run.
-pub fn make_plan(
+fn make_plan(
     manifest: Manifest,
     mut inputs: Value,
     config: Value,

@@ -491,9 +491,9 @@ fn pause_ms(key: TaskKey, attempt: u32, retry: &playbook::manifest::Retry) -> u6
     hash.update(key.item.to_be_bytes());
     hash.update(attempt.to_be_bytes());
     let bytes: [u8; 32] = hash.finalize().into();
-    let make_plan = u64::from(u32::from_be_bytes([bytes[0], bytes[1], bytes[2], bytes[3]]));
+    let fraction = u64::from(u32::from_be_bytes([bytes[0], bytes[1], bytes[2], bytes[3]]));
     let half = pause / 2;
-    pause - half + ((half + 1).saturating_mul(make_plan) >> 32).min(half)
+    pause - half + ((half + 1).saturating_mul(fraction) >> 32).min(half)
 }
 
 /// What the state keeps of an outcome: its output as canonical JSON, and its error.

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use engine::command::{AnswerContent, Command, Envelope, GiveAnswer, NodeInfo, Publish, Rollback, StartRun};
+use engine::command::{AnswerContent, Command, Envelope, GiveAnswer, NodeInfo, Publish, Rollback};
 use engine::id::{AgentId, NodeId, RequestId, RunId};
+use engine::plan::Draft;
 use engine::{Actor, Refusal, Reply, Timestamp};
 
 use super::agents::SimAgent;
 use super::event::Event;
 use super::invariants::Check;
-use super::node::Sender;
 use super::rng::Rng;
+use super::shell::{Sender, SimNode};
 use super::tally::Happened;
 use super::workload;
 use super::world::{DAY_MS, EPOCH_MS, Options, World, digest};
@@ -39,8 +40,8 @@ pub(super) struct Client {
 pub(super) enum ClientOp {
     /// Sends this command.
     Ask(Command),
-    /// Starts a run. Each try gets a new run id from the node that receives it.
-    Start(Box<StartRun>),
+    /// Starts a run. Each try is planned by the node that receives it, and gets a new run id.
+    Start(Box<Draft>),
     /// Cancels the run that was last started.
     Cancel,
     /// Rolls that run back once it has ended.
@@ -122,11 +123,18 @@ impl World {
         }
         let node = alive[self.rng.below(alive.len())];
         let (request, operation) = self.clients[client].script[step].clone();
+        let operator = format!("operator-{client}");
         let command = match operation {
             ClientOp::Ask(command) => command,
-            ClientOp::Start(mut start) => {
-                start.run = RunId(self.rng.uuid(EPOCH_MS));
-                Command::StartRun(start)
+            ClientOp::Start(draft) => {
+                // The API plans after a linearizable read, which a node that lags would wait for.
+                if self.nodes[&node].applied() < self.founded_at {
+                    return Ok(());
+                }
+                let plan = self.nodes[&node]
+                    .make_plan(*draft, &operator, request)
+                    .map_err(|why| ("same_answer", format!("a valid run was not planned: {why}")))?;
+                Command::StartRun(Box::new(plan.start(RunId(self.rng.uuid(EPOCH_MS)), None)))
             }
             ClientOp::Cancel => {
                 let run = self.clients[client].run(step);
@@ -135,7 +143,8 @@ impl World {
                 let command = chosen.unwrap_or_else(|| Command::CancelRun {
                     run,
                     reason: "a change of mind".to_owned(),
-                    rollback: (client % 2 == 1).then(|| Rollback::IfShown(self.nodes[&node].shown(&run))),
+                    rollback: (client % 2 == 1)
+                        .then(|| Rollback::IfShown(self.nodes[&node].rollback_preview(&run))),
                 });
                 self.clients[client].chosen.insert(step, command.clone());
                 command
@@ -172,7 +181,7 @@ impl World {
                 unknown: false,
             },
             ClientOp::Event(text) => {
-                match self.nodes[&node].weigh(request, &text, self.nodes[&node].time()) {
+                match self.nodes[&node].match_event(request, &text, self.nodes[&node].time()) {
                     Some(Err(command)) => command,
                     Some(Ok(reply)) => {
                         let index = self.nodes[&node].applied();
@@ -192,7 +201,7 @@ impl World {
         };
         let envelope = Envelope {
             request: Some(request),
-            actor: Actor::Operator(format!("operator-{client}")),
+            actor: Actor::Operator(operator),
             command,
         };
         self.submit(
@@ -225,7 +234,7 @@ impl World {
         if let Some(command) = self.clients[client].chosen.get(&step) {
             return Some(command.clone());
         }
-        let (approval, binding, is_question) = self.nodes[&node].asked(self.rng.any())?;
+        let (approval, binding, is_question) = self.nodes[&node].pending_approval(self.rng.any())?;
         let said = match (self.rng.percent(20), is_question) {
             (true, _) => AnswerContent::Deny,
             (false, true) => AnswerContent::Fill(serde_json::json!({"go": true})),
@@ -332,6 +341,12 @@ impl World {
         if client != 0 || self.clients.len() > 1 {
             return Ok(());
         }
+        self.founded_at = self
+            .nodes
+            .values()
+            .map(SimNode::applied)
+            .max()
+            .unwrap_or_default();
         for agent in 0..self.agents.len() {
             let delay = self.rng.between(1_000, 200_000);
             self.after(delay, Event::AgentBack { agent });
@@ -341,7 +356,7 @@ impl World {
         for client in 1..=2 {
             let mut script = Vec::new();
             for _ in 0..self.rng.between(1, 3) {
-                let start = workload::start_run(&mut self.rng, &manifests, &ids, EPOCH_MS);
+                let start = workload::start_run(&mut self.rng, &manifests, &ids);
                 script.push((
                     RequestId(self.rng.uuid(EPOCH_MS)),
                     ClientOp::Start(Box::new(start)),

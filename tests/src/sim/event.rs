@@ -8,7 +8,7 @@ use engine::command::Envelope;
 use proto::v1;
 
 use super::agents::{Up, Write};
-use super::node::Done;
+use super::shell::Done;
 
 /// A scheduled event.
 #[derive(Clone, Debug)]

@@ -7,8 +7,8 @@ use super::event::Event;
 use super::invariants::Check;
 use super::invariants::service::REPLACED_US_MAX;
 use super::network::AGENT_BASE;
-use super::node::Sender;
 use super::rng::Rng;
+use super::shell::Sender;
 use super::tally::Happened;
 use super::world::{DAY_MS, World};
 

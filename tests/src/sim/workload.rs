@@ -1,10 +1,7 @@
 //! The operators' workload: runs of a few playbooks that cover every kind of outcome.
 
-use std::collections::BTreeMap;
-
-use engine::command::{PlanMetadata, StartRun};
-use engine::id::{AgentId, RunId};
-use engine::state::claims::Claims;
+use engine::id::AgentId;
+use engine::plan::Draft;
 use playbook::manifest::Manifest;
 
 use super::rng::Rng;
@@ -191,7 +188,7 @@ pub fn manifests() -> Vec<Manifest> {
 }
 
 /// A random request to start a run.
-pub fn start_run(rng: &mut Rng, manifests: &[Manifest], agents: &[AgentId], now_ms: u64) -> StartRun {
+pub fn start_run(rng: &mut Rng, manifests: &[Manifest], agents: &[AgentId]) -> Draft {
     let manifest = manifests[rng.below(manifests.len())].clone();
     let mut hosts: Vec<AgentId> = agents.iter().filter(|_| rng.percent(80)).cloned().collect();
     if hosts.is_empty() {
@@ -199,20 +196,5 @@ pub fn start_run(rng: &mut Rng, manifests: &[Manifest], agents: &[AgentId], now_
     }
     let names: Vec<&str> = hosts.iter().map(AgentId::as_str).collect();
     let inputs = serde_json::json!({ "hosts": names });
-    StartRun {
-        run: RunId(rng.uuid(now_ms)),
-        manifest_hash: manifest.sha256().parse().expect("a SHA-256 in hex"),
-        plan_metadata: Some(PlanMetadata::of(&manifest, None)),
-        manifest,
-        inputs,
-        targets: BTreeMap::from([("all".to_owned(), hosts)]),
-        config: serde_json::json!({}),
-        event: serde_json::Value::Null,
-        group: serde_json::Value::Null,
-        claims: Claims::default(),
-        inputs_hash: None,
-        fired: None,
-        left_out: Vec::new(),
-        label_rule: Default::default(),
-    }
+    Draft::bind(manifest, &inputs, serde_json::json!({})).expect("the inputs fit")
 }

@@ -13,8 +13,8 @@ use super::event::Event;
 use super::invariants::termination::REST_US_MAX;
 use super::invariants::{Check, Invariants};
 use super::network::Network;
-use super::node::SimNode;
 use super::rng::Rng;
+use super::shell::SimNode;
 use super::tally::{Happened, Tally};
 
 /// The parameters of a world.
@@ -91,6 +91,8 @@ pub struct World {
     newest_arrived: BTreeMap<(u64, u64), u64>,
     pub(super) faults_end_us: u64,
     pub(super) healed: bool,
+    /// The log index at which the hosts and playbooks of the world exist.
+    pub(super) founded_at: u64,
     /// Whether the last fault is over: the leader's disk failed, and another node took over.
     leader_was_replaced: bool,
     events: u64,
@@ -156,6 +158,7 @@ impl World {
             newest_arrived: BTreeMap::new(),
             faults_end_us: u64::MAX,
             healed: true,
+            founded_at: 0,
             leader_was_replaced: false,
             events: 0,
             fingerprint: 0xcbf2_9ce4_8422_2325,
@@ -244,7 +247,7 @@ impl World {
                 Ok(())
             }
             Event::SyncNormal { node } => {
-                self.nodes.get_mut(&node).expect("a node").sync_us = super::node::SYNC_US;
+                self.nodes.get_mut(&node).expect("a node").sync_us = super::shell::SYNC_US;
                 Ok(())
             }
             Event::DiskSpaceFreed { node } => {
@@ -350,7 +353,7 @@ impl World {
         self.network.heal();
         self.set_all_clocks(0);
         for node in self.nodes.values_mut() {
-            node.sync_us = super::node::SYNC_US;
+            node.sync_us = super::shell::SYNC_US;
             node.planned_crash = None;
             node.hangs_until_us = 0;
             node.disk_is_full = false;
@@ -402,7 +405,7 @@ impl World {
             if node.is_time_ahead(self.date()) {
                 open.push("the cluster's time is still ahead".to_owned());
             }
-            open.extend(node.open());
+            open.extend(node.unfinished());
         }
         if !open.is_empty() {
             if late {

@@ -1,11 +1,10 @@
 //! Builds plans from a copy of the state, off the threads that serve requests.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use engine::Refusal;
 use engine::id::RequestId;
 use engine::plan::{Draft, Plan, PlanError};
-use engine::{Refusal, Reply};
 use playbook::YaraRules;
 use proto::v1;
 use serde_json::{Value, json};
@@ -71,15 +70,7 @@ impl Operators {
         let now = self.control.raft().now();
         let cluster_view = self
             .control
-            .query(|state| {
-                let started = match request.and_then(|request| state.answer_to(&request)) {
-                    Some(Reply::RunStarted { run }) => BTreeSet::from([*run]),
-                    _ => BTreeSet::new(),
-                };
-                draft
-                    .cluster_view(state, &started)
-                    .for_person(state, &operator, now)
-            })
+            .query(|state| draft.operator_view(state, &operator, request, now))
             .await?;
         let scope = self.control.local(|state| state.scope_of(&operator).clone());
         if !scope.is_whole_fleet() && draft.named_hosts().next().is_none() {

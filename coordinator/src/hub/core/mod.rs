@@ -5,6 +5,7 @@
 //! - `batches`: commands for reports and presence changes, and the replies to their senders.
 //! - `sessions`: the session registry, which routes effects and closes sessions.
 //! - `updates`: events from the node to a session.
+//! - `upkeep`: what follows from a lost lease, and from a record of sessions that is wrong.
 
 pub mod batches;
 mod hello;
@@ -13,6 +14,7 @@ pub mod report;
 pub mod session;
 pub mod sessions;
 pub mod updates;
+pub mod upkeep;
 
 use engine::leader::Now;
 use engine::{State, Timestamp};
@@ -25,6 +27,8 @@ pub trait Node {
     fn local<R>(&self, read: impl FnOnce(&State) -> R) -> R;
     /// Whether the node has had recent contact with a leader.
     fn has_lease(&self) -> bool;
+    /// Whether the node's disk hangs while the cluster advances.
+    fn is_stale(&self) -> bool;
     /// The cluster's time, by which deadlines are counted.
     fn now(&self) -> Now;
     /// The date, for agents.

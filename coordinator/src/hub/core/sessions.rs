@@ -105,7 +105,7 @@ impl<S: Clone> Sessions<S> {
 
     /// Compares recorded and live sessions to recover from lost changes. Returns recorded sessions that no longer exist
     /// (all of them after a restart), and unrecorded ones whose agents must reconnect.
-    pub fn reconcile(&self, state: &State, now_ms: u64) -> Differences<S> {
+    pub(super) fn reconcile(&self, state: &State, now_ms: u64) -> Differences<S> {
         let recorded: BTreeMap<u64, &AgentId> = state
             .sessions_of(self.node)
             .map(|(agent, session)| (session, agent))
@@ -134,45 +134,11 @@ impl<S: Clone> Sessions<S> {
 
 /// The differences between recorded and live sessions.
 #[derive(Debug)]
-pub struct Differences<S> {
+pub(super) struct Differences<S> {
     /// Ended sessions that must still be recorded as closed.
     pub gone: Vec<SessionClosed>,
     /// Live but unrecorded sessions, with the updates that close them.
     pub unknown: Vec<(S, Update)>,
-}
-
-/// Tracks loss of the leader lease. Without it, a node dispatches nothing above `observe` (each session checks this),
-/// and eventually redirects its agents to other nodes.
-#[derive(Debug)]
-pub struct Lease {
-    lost_since_ms: Option<u64>,
-}
-
-impl Lease {
-    /// A node starts without a lease.
-    pub fn new(now_ms: u64) -> Lease {
-        Lease {
-            lost_since_ms: Some(now_ms),
-        }
-    }
-
-    /// Records the lease status and returns the update for all sessions, if any.
-    pub fn look(&mut self, has_lease: bool, leaderless_ms_max: u64, now_ms: u64) -> Option<Update> {
-        match (has_lease, self.lost_since_ms) {
-            (true, Some(_)) => {
-                self.lost_since_ms = None;
-                Some(Update::Assignments)
-            }
-            (false, None) => {
-                self.lost_since_ms = Some(now_ms);
-                None
-            }
-            (false, Some(since_ms)) if now_ms - since_ms > leaderless_ms_max => {
-                Some(Update::Close(Close::elsewhere("this node has lost its leader")))
-            }
-            (true, None) | (false, Some(_)) => None,
-        }
-    }
 }
 
 #[cfg(test)]
@@ -210,14 +176,5 @@ mod tests {
             sessions.recipient(&close(1)),
             Some((5, Update::Close(_)))
         ));
-    }
-
-    #[test]
-    fn agents_are_sent_elsewhere_once_a_leader_is_missed_for_long() {
-        let mut lease = Lease::new(0);
-        assert!(matches!(lease.look(true, 100, 10), Some(Update::Assignments)));
-        assert!(lease.look(false, 100, 20).is_none());
-        assert!(lease.look(false, 100, 120).is_none());
-        assert!(matches!(lease.look(false, 100, 121), Some(Update::Close(_))));
     }
 }

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use coordinator::raft::is_off;
 use engine::command::{CallEnded, Command, Envelope, Outcome, OutcomeStatus, TaskError};
-use engine::id::{AttemptKey, NodeId, RunId};
+use engine::id::{AttemptKey, RunId};
 use engine::leader::{
-    Clocks, DraftResult, Input, Leader, Notice, Now, Output, ProposalId, ProposalResult, RunRequest, Settings,
+    DraftResult, Input, Leader, Notice, Now, Output, ProposalId, ProposalResult, RunRequest, Settings,
 };
 use engine::{Actor, Assignment, Effect, Reply};
 use serde_json::json;
@@ -113,14 +112,9 @@ impl World {
             return;
         }
         leading.members_us = now_us + MEMBERS_US;
-        let silent = replica.peers().into_iter().filter(|(_, _, is_heard)| !is_heard);
-        let silent = silent.map(|(peer, _, _)| NodeId(peer)).collect();
-        let ahead_ms = replica.now().0.saturating_sub(replica.wall().0);
-        let clocks = Clocks {
-            ahead_ms: is_off(Some(ahead_ms as i64)).then_some(ahead_ms),
-            are_all_known: replica.clocks().len() == node.voters.len(),
-        };
-        self.tell_leader(id, Input::Silent(silent));
+        let status = replica.status();
+        let clocks = status.clocks(replica.now(), replica.wall());
+        self.tell_leader(id, Input::Silent(status.silent_members()));
         self.tell_leader(id, Input::Clocks(clocks));
     }
 

@@ -35,8 +35,6 @@ const SETTINGS: config::Agents = config::Agents {
     leaderless_ms: 1_500,
     renewal_grace_days: 0,
 };
-/// How often the recorded sessions are reconciled with the live ones.
-const RECONCILE_US: u64 = 10_000_000;
 /// How long a linearizable read is tried.
 const READ_US_MAX: u64 = 5_000_000;
 
@@ -118,6 +116,10 @@ impl Node for View<'_> {
 
     fn has_lease(&self) -> bool {
         self.replica.lease_ticks() > 0
+    }
+
+    fn is_stale(&self) -> bool {
+        self.replica.is_stale()
     }
 
     fn now(&self) -> Now {
@@ -353,20 +355,14 @@ impl World {
         let Some(replica) = &node.replica else {
             return Ok(());
         };
-        let view = View { replica, now };
-        let update = node
-            .lease
-            .look(view.has_lease(), SETTINGS.leaderless_ms, now.monotonic_ms);
-        if view.has_lease() && node.reconcile_us <= self.now_us {
-            node.reconcile_us = self.now_us + RECONCILE_US;
-            let differences = view.local(|state| node.sessions.reconcile(state, now.monotonic_ms));
-            let gone = differences.gone.into_iter().map(Change::Closed);
-            node.presence.items.extend(gone);
-            for (key, update) in differences.unknown {
-                self.tell(id, key, update)?;
-            }
+        let chores = node.upkeep.step(&View { replica, now }, &node.sessions);
+        node.presence
+            .items
+            .extend(chores.gone.into_iter().map(Change::Closed));
+        for (key, update) in chores.updates {
+            self.tell(id, key, update)?;
         }
-        if let Some(update) = update {
+        if let Some(update) = chores.for_all {
             self.tell_all(id, &update)?;
         }
         let keys: Vec<Key> = self.nodes[&id].streams.keys().copied().collect();
