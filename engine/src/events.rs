@@ -4,6 +4,7 @@
 //! Their conditions may be slow, so they are evaluated without holding the state, and the log records only the results.
 //! [`crate::State::apply`] refuses results that predate a new listener; the caller then matches the events again.
 
+pub(crate) mod keys;
 mod ocsf;
 
 use std::collections::BTreeMap;
@@ -24,6 +25,7 @@ use crate::planner::wait_scope;
 use crate::state::State;
 use crate::time::Timestamp;
 
+use keys::{KeyFields, reads_names};
 pub use ocsf::{EventProblem, from_value, read, read_any};
 
 /// The kind of event that a listener subscribes to.
@@ -48,6 +50,8 @@ pub struct Event {
     pub sha256: Digest,
     /// The text, parsed.
     pub value: Value,
+    /// The values that were sent defanged, as expressions see them.
+    pub refanged: Vec<String>,
 }
 
 /// The result of matching events, before it is proposed.
@@ -70,6 +74,17 @@ pub struct Matched {
     pub waits: u32,
     /// Evaluation errors of conditions and keys, each naming its listener.
     pub problems: Vec<String>,
+    /// The event's values that were sent defanged.
+    pub refanged: Vec<String>,
+}
+
+impl Matched {
+    /// What the event's sender is told.
+    pub fn into_notes(self) -> Vec<String> {
+        let refanged = values::summarize_refanged(&self.refanged);
+        let refanged = refanged.map(|summary| format!("defanged values were {summary}"));
+        self.problems.into_iter().chain(refanged).collect()
+    }
 }
 
 /// The listeners for a batch of events, copied so that they can be evaluated without holding the state.
@@ -77,6 +92,7 @@ pub struct Matched {
 pub struct Listeners {
     revision: u64,
     config: Value,
+    key_fields: KeyFields,
     by_source: BTreeMap<Source, Listening>,
 }
 
@@ -101,16 +117,48 @@ impl fmt::Display for Listener<'_> {
 /// The listeners for one kind of event.
 #[derive(Debug, Default)]
 struct Listening {
-    triggers: Vec<(TriggerId, Arc<Declared>)>,
+    triggers: Vec<Armed>,
     waits: Vec<Waiting>,
 }
 
+/// An armed trigger.
+#[derive(Debug)]
+struct Armed {
+    id: TriggerId,
+    declared: Arc<Declared>,
+    /// Whether `by` is made of host names or mail addresses.
+    groups_by_names: bool,
+    /// The same for `dedupe.key`.
+    dedupes_by_names: bool,
+}
+
+impl Armed {
+    fn new(id: TriggerId, declared: Arc<Declared>) -> Armed {
+        let (_, by) = condition_and_group_key(&declared.on);
+        let dedupe = declared.dedupe.as_ref();
+        Armed {
+            groups_by_names: reads_names(by.as_slice()),
+            dedupes_by_names: dedupe.is_some_and(|dedupe| reads_names(&dedupe.key.expressions())),
+            id,
+            declared,
+        }
+    }
+
+    fn keys_read_names(&self) -> bool {
+        self.groups_by_names || self.dedupes_by_names
+    }
+}
+
 impl Listening {
+    fn keys_read_names(&self) -> bool {
+        self.triggers.iter().any(Armed::keys_read_names)
+    }
+
     /// The fields of an event that conditions and keys read. Most of a typical event is never read.
     fn fields_read(&self) -> FieldsRead {
         let conditions = self.waits.iter().filter_map(|waiting| waiting.when.as_ref());
         let mut expressions: Vec<&Expression> = conditions.map(|(when, _)| when).collect();
-        for (_, declared) in &self.triggers {
+        for Armed { declared, .. } in &self.triggers {
             let (when, by) = condition_and_group_key(&declared.on);
             expressions.extend(when.into_iter().chain(by));
             expressions.extend(declared.dedupe.iter().flat_map(|dedupe| dedupe.key.expressions()));
@@ -165,8 +213,8 @@ impl Listeners {
             if let Some(source) = source_of(&trigger.declared.on)
                 && let Some(listening) = by_source.get_mut(&source)
             {
-                let declared = trigger.declared.clone();
-                listening.triggers.push((trigger.id.clone(), declared));
+                let armed = Armed::new(trigger.id.clone(), trigger.declared.clone());
+                listening.triggers.push(armed);
             }
         }
         for (run, step) in state.waits() {
@@ -183,9 +231,13 @@ impl Listeners {
                 listening.waits.push(Waiting { run, step, when });
             }
         }
+        let keyed = events
+            .iter()
+            .filter(|event| by_source[&event.source].keys_read_names());
         Listeners {
             revision: state.triggers().revision(),
             config: state.config(),
+            key_fields: KeyFields::of(state, keyed.map(|event| &event.value)),
             by_source,
         }
     }
@@ -213,10 +265,32 @@ impl Listeners {
                 .or_insert_with(|| listening.unwrap_or(&Listening::default()).fields_read());
             let value = fields.convert(&event.value);
             scope.bind_shared("event", &value);
-            let taken = asked.ask(event, &value, listening, &scope, &mut go_on)?;
+            let mut for_keys = scope.child();
+            if listening.is_some_and(Listening::keys_read_names) {
+                for_keys.bind_shared("event", &fields.convert(&self.key_fields.respell(&event.value)));
+            }
+            let scopes = Scopes {
+                as_sent: &scope,
+                for_keys: &for_keys,
+            };
+            let taken = asked.ask(event, &value, listening, scopes, &mut go_on)?;
             asked.events.push(taken);
         }
         Ok(asked)
+    }
+}
+
+/// What a trigger's expressions read.
+#[derive(Clone, Copy)]
+struct Scopes<'a> {
+    as_sent: &'a Scope<'a>,
+    /// Its event has the spellings of [`KeyFields`].
+    for_keys: &'a Scope<'a>,
+}
+
+impl<'a> Scopes<'a> {
+    fn of_key(self, reads_names: bool) -> &'a Scope<'a> {
+        if reads_names { self.for_keys } else { self.as_sent }
     }
 }
 
@@ -226,16 +300,20 @@ impl TriggerMatches {
         event: &Event,
         value: &Shared,
         listening: Option<&'a Listening>,
-        scope: &Scope<'_>,
+        scopes: Scopes<'_>,
         mut go_on: impl FnMut(Listener<'a>) -> Result<(), E>,
     ) -> Result<(NewEvent, Matched), E> {
-        let mut matched = Matched::default();
+        let mut matched = Matched {
+            refanged: event.refanged.clone(),
+            ..Matched::default()
+        };
         let mut hits = Vec::new();
         matched.problems.extend(misses(&event.source, listening));
         let triggers = listening.iter().flat_map(|listening| &listening.triggers);
-        for (id, declared) in triggers {
+        for armed in triggers {
+            let id = &armed.id;
             go_on(Listener::Trigger(id))?;
-            match hit(id, declared, scope, event.sha256, &mut matched.problems) {
+            match hit(armed, scopes, event.sha256, &mut matched.problems) {
                 Ok(None) => {}
                 Ok(Some(hit)) => {
                     matched.triggers += 1;
@@ -374,15 +452,15 @@ enum TriggerError {
 
 /// Matches an event against a trigger of its source. `own` is the event's SHA-256.
 fn hit(
-    id: &TriggerId,
-    declared: &Declared,
-    scope: &Scope<'_>,
+    armed: &Armed,
+    scopes: Scopes<'_>,
     own: Digest,
     notes: &mut Vec<String>,
 ) -> Result<Option<Hit>, TriggerError> {
+    let Armed { id, declared, .. } = armed;
     let (when, by) = condition_and_group_key(&declared.on);
     if let Some(when) = when
-        && !scope.test(when).map_err(TriggerError::When)?
+        && !scopes.as_sent.test(when).map_err(TriggerError::When)?
     {
         return Ok(None);
     }
@@ -397,10 +475,12 @@ fn hit(
             Err(why) => Err(TriggerError::Key(format!("{what}: {why}"))),
         }
     };
-    let by = by.map(|by| key("by", scope.eval(by))).transpose()?;
+    let by = by
+        .map(|by| key("by", scopes.of_key(armed.groups_by_names).eval(by)))
+        .transpose()?;
     let dedupe = match &declared.dedupe {
         Some(dedupe) if by.is_none() || by_key_only(&dedupe.key) => {
-            let mut scope = scope.child();
+            let mut scope = scopes.of_key(armed.dedupes_by_names).child();
             if let Some(by) = &by {
                 scope.bind("group", &json!({"key": crate::sources::parsed(by)}));
             }

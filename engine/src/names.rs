@@ -15,11 +15,15 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::id::{AgentId, id_from_hostname};
+use crate::state::State;
+use crate::state::agents::Agent;
 
 /// The label in which admins record a device's id in another system (OCSF's `device.uid`).
 pub(crate) const DEVICE_LABEL: &str = "device_uid";
 /// Hosts that an error names.
 const NAMED_MAX: usize = 3;
+/// [`agent_called`] reads the facts of at most this many hosts, because it runs for each event.
+const CANDIDATES_MAX: usize = 64;
 /// The most characters of a name that an error quotes.
 const NAME_SHOWN: usize = 100;
 /// The fields of an OCSF device that identify a host, most significant first.
@@ -116,7 +120,50 @@ struct Reported {
     addresses: Vec<String>,
 }
 
+/// The one agent whose id matches a host name. Unlike [`Names`], it does not read the whole fleet, so it knows neither
+/// labels nor names that hosts only report.
+pub(crate) fn agent_called<'a>(state: &'a State, name: &str) -> Option<&'a AgentId> {
+    let name = normal(name);
+    let with_id = |id: &str| {
+        state
+            .agent(&id.parse().ok()?)
+            .filter(|agent| agent.revoked.is_none())
+    };
+    if let Some(agent) = with_id(&name) {
+        return Some(&agent.id);
+    }
+    let short = id_from_hostname(stem(&name));
+    let is_longer_id = |agent: &&Agent| {
+        agent
+            .id
+            .as_str()
+            .strip_prefix(&short)
+            .is_some_and(|rest| rest.starts_with('-'))
+    };
+    let first = short.parse().ok()?;
+    let longer = state.agents_after(&first).take_while(is_longer_id);
+    let mut candidates: Vec<&Agent> = longer.take(CANDIDATES_MAX + 1).collect();
+    if candidates.len() > CANDIDATES_MAX {
+        candidates = Vec::from_iter(with_id(&id_from_hostname(&name)));
+    }
+    candidates.extend(with_id(&short));
+    candidates.retain(|agent| agent.revoked.is_none() && Named::of(agent).is_called(&name));
+    match candidates[..] {
+        [only] => Some(&only.id),
+        _ => None,
+    }
+}
+
 impl Named<'_> {
+    pub(crate) fn of(agent: &Agent) -> Named<'_> {
+        Named {
+            id: &agent.id,
+            enrolled_as: &agent.enrolled_as,
+            labels: &agent.labels,
+            facts: &agent.facts,
+        }
+    }
+
     /// The domain of the host name with which it enrolled, or else of the one that it reports, with the dot before it.
     fn domain(&self) -> Option<String> {
         let domain = |name: &str| {

@@ -20,11 +20,8 @@ pub use targets::{
 };
 use type_names::{how_given, how_written};
 pub use type_names::{parse_type, type_name};
-pub(crate) use value::pattern;
 pub use value::{canonical_value, check};
-
-/// A note names at most this many refanged values.
-const REFANGED_NAMED_MAX: usize = 3;
+pub(crate) use value::{pattern, refanged};
 
 /// Binds the given values to the declared inputs. Returns an object with every input, defaults included.
 ///
@@ -158,12 +155,7 @@ pub fn inputs_of_event(
 pub fn refanged_inputs(manifest: &Manifest, given: &Value) -> Vec<String> {
     let note = |(name, input): (&String, &Input)| {
         let all = value::refanged(&input.kind, given.get(name)?);
-        let (named, others) = all.split_at(all.len().min(REFANGED_NAMED_MAX));
-        let more = match others.len() {
-            0 => String::new(),
-            count => format!(" and {count} more"),
-        };
-        (!all.is_empty()).then(|| format!("input {name} was refanged to {}{more}", named.join(", ")))
+        Some(format!("input {name} was {}", values::summarize_refanged(&all)?))
     };
     manifest.inputs.iter().filter_map(note).collect()
 }

@@ -192,34 +192,80 @@ pub(crate) fn kind_of_field(name: &str) -> Option<Kind> {
     })
 }
 
-/// Gives the typed fields of an event their canonical spelling, and returns whether any changed.
-///
-/// Text that does not parse stays: an alert must not be lost because its sender writes `-` for an unknown address.
-pub fn canonicalize(event: &mut Value) -> bool {
-    canonicalize_field("", event)
+/// Whether an event's field of this name holds mail addresses.
+pub fn is_mail_field(name: &str) -> bool {
+    kind_of_field(name) == Some(Kind::Email)
 }
 
-fn canonicalize_field(name: &str, value: &mut Value) -> bool {
-    let mut changed = false;
+/// What [`canonicalize`] did to an event.
+#[derive(Debug, Default)]
+pub struct Respelled {
+    /// Whether any field changed.
+    pub is_changed: bool,
+    /// The new texts of the fields that were defanged.
+    pub refanged: Vec<String>,
+}
+
+/// Gives the typed fields of an event their canonical spelling.
+///
+/// Text that does not parse stays: an alert must not be lost because its sender writes `-` for an unknown address.
+pub fn canonicalize(event: &mut Value) -> Respelled {
+    let mut respelled = Respelled::default();
+    visit_typed_fields("", event, &mut |kinds, text| {
+        if let Some(parsed) = other_spelling(kinds, text) {
+            respelled.is_changed = true;
+            respelled
+                .refanged
+                .extend(parsed.was_defanged.then(|| parsed.text.clone()));
+            *text = parsed.text;
+        }
+    });
+    respelled
+}
+
+/// Drops the display names from the mail addresses of an event.
+pub fn drop_display_names(event: &mut Value) {
+    visit_typed_fields("", event, &mut |kinds, text| {
+        if kinds == [Kind::Email]
+            && let Some(address) = bare_address(text)
+        {
+            *text = address;
+        }
+    });
+}
+
+/// The address in `Name <address>`. None: the text has another form.
+pub(crate) fn bare_address(text: &str) -> Option<String> {
+    let parsed = text
+        .contains('<')
+        .then(|| values::parse(Kind::Email, text).ok())??;
+    is_plainly(Kind::Email, &parsed.text, &parsed.text).then_some(parsed.text)
+}
+
+/// Calls `visit` for each text in a typed field, with the types that it may have.
+fn visit_typed_fields(name: &str, value: &mut Value, visit: &mut impl FnMut(&[Kind], &mut String)) {
     match value {
-        Value::String(text) => changed = rewrite(kind_of_field(name).as_slice(), text),
+        Value::String(text) => {
+            if let Some(kind) = kind_of_field(name) {
+                visit(&[kind], text);
+            }
+        }
         Value::Array(items) => {
             for item in items {
-                changed |= canonicalize_field(name, item);
+                visit_typed_fields(name, item, visit);
             }
         }
         Value::Object(fields) => {
             let value_kinds = kinds_of_value(name, fields);
             for (name, field) in fields {
-                changed |= match field {
-                    Value::String(text) if name == "value" => rewrite(value_kinds, text),
-                    _ => canonicalize_field(name, field),
-                };
+                match field {
+                    Value::String(text) if name == "value" => visit(value_kinds, text),
+                    _ => visit_typed_fields(name, field, visit),
+                }
             }
         }
         _ => {}
     }
-    changed
 }
 
 /// The possible types of `value` in a fingerprint or an observable.
@@ -239,23 +285,15 @@ fn kinds_of_value(object: &str, fields: &Map<String, Value>) -> &'static [Kind] 
     }
 }
 
-fn rewrite(kinds: &[Kind], text: &mut String) -> bool {
-    // Most fields have no type, and most addresses are plain IPv4.
-    if kinds.is_empty()
-        || (kinds == [Kind::Ip] && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.')))
-    {
-        return false;
+/// The canonical spelling of a field's text, if it differs.
+fn other_spelling(kinds: &[Kind], text: &str) -> Option<values::Parsed> {
+    // Most addresses are plain IPv4.
+    if kinds == [Kind::Ip] && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.')) {
+        return None;
     }
-    match kinds
-        .iter()
-        .find_map(|&kind| Some((kind, values::parse(kind, text).ok()?)))
-    {
-        Some((kind, parsed)) if parsed.text != *text && is_plainly(kind, text, &parsed.text) => {
-            *text = parsed.text;
-            true
-        }
-        _ => false,
-    }
+    let parse = |&kind: &Kind| Some((kind, values::parse(kind, text).ok()?));
+    let (kind, parsed) = kinds.iter().find_map(parse)?;
+    (parsed.text != text && is_plainly(kind, text, &parsed.text)).then_some(parsed)
 }
 
 /// Whether a field's text is plainly of the type that it parses as. Outside OCSF, the name may mean something else.
@@ -263,8 +301,6 @@ pub(crate) fn is_plainly(kind: Kind, text: &str, canonical: &str) -> bool {
     match kind {
         // Without a prefix length, it may be a netmask.
         Kind::Cidr => text.contains('/'),
-        // With a prefix length, it is the address of an interface.
-        Kind::Ip => !text.contains('/'),
         Kind::Email => {
             // A display name would be lost, and rules against phishing read it.
             let has_display_name = text.trim_start().find('<').is_some_and(|at| at > 0);

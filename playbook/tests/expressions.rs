@@ -94,7 +94,9 @@ fn literals_match_typed_values_in_any_spelling() {
         "event.from == 'CEO <eve@evil.example>' && event.from.contains('CEO')",
     ] {
         let compiled = compile(&when(condition));
-        assert_eq!(compiled.warnings, [], "{condition}");
+        let warnings: Vec<_> = compiled.warnings.iter().map(|warning| warning.code).collect();
+        let defanged = condition.matches("[.]").count();
+        assert_eq!(warnings, vec!["W0410"; defanged], "{condition}");
         let source = &compiled.manifest.steps[1].when.as_ref().expect("a condition").0;
         assert_eq!(eval(source), Ok(json!(true)), "{source}");
     }
@@ -132,7 +134,13 @@ fn stored_expressions_match_events_constants_and_labels() {
         ("event.hashes.exists(h, null != h.algorithm_name)", false),
         ("target.labels.tier == 'gold'", false),
         ("event.user.name in config.users", false),
-        ("event.from in config.senders", false),
+        ("event.from in config.senders", true),
+        (
+            "event.from == 'eve@evil.example' && event.from == inputs.mail",
+            true,
+        ),
+        ("{'eve@evil.example': true}[event.from]", true),
+        ("event.from in ['ceo@evil.example', 'CEO']", false),
     ] {
         assert_eq!(eval(source), Ok(json!(holds)), "{source}");
     }
@@ -400,10 +408,12 @@ fn event_fields_that_may_mean_something_else_stay_as_sent() {
         ("to", "Package@1.2.0"),
         ("subnet", "255.255.255.0"),
         ("subnet", "192.0.2.5/24"),
-        ("ip", "192.0.2.5/32"),
         ("url", "https://api.example"),
     ] {
-        assert!(!playbook::ocsf::canonicalize(&mut json!({field: text})), "{text}");
+        assert!(
+            !playbook::ocsf::canonicalize(&mut json!({field: text})).is_changed,
+            "{text}"
+        );
         let condition = format!("event.{field} == '{text}'");
         assert_eq!(
             compile(&when(&condition)).manifest.steps[1].when,
@@ -471,4 +481,42 @@ fn a_template_ends_behind_strings_of_every_form() {
         let manifest = serde_json::to_string(&compiled.manifest).expect("JSON");
         assert!(manifest.contains(&json!(expression).to_string()), "{manifest}");
     }
+}
+
+#[test]
+fn defanged_defaults_and_parameters_get_a_warning() {
+    for steps in [
+        "x: {ask: {roles: [lead], form: {a: {type: list<ip>, default: ['192.0.2[.]1', 192.0.2.2]}}}}",
+        "x: {do: host.isolate, targets: all, with: {mode: network, ttl: 1h, allow: ['192.0.2[.]1', '${inputs.ip}']}}",
+    ] {
+        let warnings = compile(steps).warnings;
+        let shown: Vec<_> = warnings
+            .iter()
+            .map(|warning| (warning.code, &*warning.message))
+            .collect();
+        assert_eq!(shown, [("W0410", "this is refanged to 192.0.2.1")], "{steps}");
+    }
+    assert!(codes("x: {notify: {to: ['log:soc'], text: 'see evil[.]example'}}").is_empty());
+}
+
+#[test]
+fn what_cel_has_and_playbooks_lack_is_refused_by_name() {
+    for (condition, feature) in [
+        ("{'a': true}[1]", "the keys of a map must be text"),
+        ("'a' in [1, 'a']", "a list of mixed types"),
+        ("'aa'.replace('a', 'b', 1) == 'ba'", "`replace` with a limit"),
+    ] {
+        let problems = playbook::compile(&playbook(&when(condition))).expect_err(condition);
+        assert!(problems.to_string().contains(feature), "{problems}");
+    }
+}
+
+#[test]
+fn a_comment_in_a_template_may_have_quotes() {
+    let text = json!("${inputs.note // it's free text\n + '}'} and https://example.org/'");
+    let manifest = compile(&format!("x: {{notify: {{to: ['log:soc'], text: {text}}}}}")).manifest;
+    let Kind::Notify { text, .. } = &manifest.steps[1].kind else {
+        panic!("not a notify");
+    };
+    assert!(text.expressions()[0].0.ends_with("+ '}'"), "{text}");
 }

@@ -2,7 +2,12 @@
 
 use std::borrow::Cow;
 
+use serde_json::Value;
+
 use crate::strip_prefix_ignore_case;
+
+/// A message names at most this many refanged values.
+const NAMED_MAX: usize = 3;
 
 const SCHEMES: [(&str, &str); 6] = [
     ("hxxp:", "http:"),
@@ -23,6 +28,39 @@ const MARKS: [(&str, &str); 7] = [
     ("://", "://"),
     ("/", "/"),
 ];
+
+/// The texts of `canonical` that were defanged in `given`. Both values have the same structure.
+pub fn refanged_texts(given: &Value, canonical: &Value) -> Vec<String> {
+    match (given, canonical) {
+        (Value::String(given), Value::String(canonical)) => {
+            let is_refanged = refang(given) != *given && refang(canonical) == *canonical;
+            Vec::from_iter(is_refanged.then(|| canonical.clone()))
+        }
+        (Value::Array(given), Value::Array(canonical)) => {
+            let items = given.iter().zip(canonical);
+            items
+                .flat_map(|(given, item)| refanged_texts(given, item))
+                .collect()
+        }
+        (Value::Object(given), Value::Object(_)) => {
+            let fields = given.iter();
+            fields
+                .flat_map(|(name, given)| refanged_texts(given, &canonical[name]))
+                .collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// `refanged to A, B, C and 2 more`, for a warning. None: there are no values.
+pub fn summarize_refanged(values: &[String]) -> Option<String> {
+    let (named, others) = values.split_at(values.len().min(NAMED_MAX));
+    let more = match others.len() {
+        0 => String::new(),
+        count => format!(" and {count} more"),
+    };
+    (!values.is_empty()).then(|| format!("refanged to {}{more}", named.join(", ")))
+}
 
 /// Undoes defanging: `hxxps://evil[.]example` becomes `https://evil.example`. Other text is returned borrowed.
 pub fn refang(text: &str) -> Cow<'_, str> {

@@ -27,7 +27,7 @@ mod url;
 
 use std::borrow::Cow;
 
-pub use defang::refang;
+pub use defang::{refang, refanged_texts, summarize_refanged};
 pub use duration::{NOT_WHOLE_MILLISECONDS, format_duration, parse_duration};
 pub use size::parse_size;
 pub use url::url_with_path;

@@ -363,6 +363,7 @@ async fn label(client: &mut Client, id: String, changes: &[String]) -> Result<v1
     for change in changes {
         match (change.split_once('='), change.strip_suffix('-')) {
             (Some((key, value)), _) if !key.is_empty() => {
+                super::warn_refanged_label(key, value);
                 labels.insert(key.to_owned(), value.to_owned());
             }
             (None, Some(key)) if !key.is_empty() => {

@@ -5,7 +5,7 @@ use proto::v1::{ListConstantsRequest, SetConstantRequest};
 use serde_json::{Value, json};
 use values::Kind;
 
-use super::{agent, warn};
+use super::{agent, warn, warn_refanged};
 use crate::{
     args::Constant,
     client::{Client, request_id},
@@ -45,10 +45,10 @@ fn read_value(text: &str, kind: Option<&Type>) -> std::result::Result<Value, Str
         Err(error) if error.is_data() && !is_text => return Err(error.to_string()),
         _ => values::text::skip_bom(text).into(),
     };
-    match kind {
-        Some(kind) => playbook::canonical_value(kind, &value),
-        None => Ok(value),
-    }
+    let Some(kind) = kind else { return Ok(value) };
+    let canonical = playbook::canonical_value(kind, &value)?;
+    warn_refanged("the value", &value, &canonical);
+    Ok(canonical)
 }
 
 /// Replaces the names of hosts by their agents' ids, which are what expressions compare with.

@@ -37,6 +37,9 @@ pub async fn run(out: Output, client: &mut Client, command: EnrollToken) -> Resu
                 replace,
                 request_id: request_id(),
             };
+            for (key, value) in &request.labels {
+                super::warn_refanged_label(key, value);
+            }
             create(out, client, request, names_host).await?;
         }
         EnrollToken::List => list(out, client).await?,

@@ -257,6 +257,19 @@ fn warn(warnings: &[String]) {
     }
 }
 
+/// Warns if a value is used in another form because it was given defanged.
+fn warn_refanged(what: &str, given: &serde_json::Value, canonical: &serde_json::Value) {
+    if let Some(summary) = values::summarize_refanged(&values::refanged_texts(given, canonical)) {
+        warn(&[format!("{what} is {summary}")]);
+    }
+}
+
+/// Warns if the coordinator will refang a label's value.
+fn warn_refanged_label(key: &str, value: &str) {
+    let canonical = values::canonical_label(value.trim());
+    warn_refanged(&format!("label {key}"), &value.into(), &canonical.into());
+}
+
 /// `KEY=VALUE` arguments as a map; a key given twice is an error.
 fn key_values(given: &[String]) -> Result<HashMap<String, String>> {
     let mut map = HashMap::new();

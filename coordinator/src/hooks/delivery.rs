@@ -192,7 +192,7 @@ impl Report {
         self.runs.triggered += taken.fired;
         for matched in taken.matched.into_iter().take(events) {
             self.matched += usize::from(matched.triggers + matched.waits > 0);
-            for note in matched.problems {
+            for note in matched.into_notes() {
                 if self.notes.len() < NOTES_MAX && !self.notes.contains(&note) {
                     self.notes.push(note);
                 }

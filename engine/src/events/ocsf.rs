@@ -137,7 +137,8 @@ fn finish(
     is_changed: bool,
 ) -> Result<Event, EventProblem> {
     let mut value = Value::Object(fields);
-    let is_changed = canonicalize(&mut value) || is_changed;
+    let respelled = canonicalize(&mut value);
+    let is_changed = is_changed || respelled.is_changed;
     let text: Arc<str> = match sent {
         Some(sent) if !is_changed => values::text::skip_bom(sent).into(),
         _ => serde_json::to_string(&value)
@@ -152,6 +153,7 @@ fn finish(
         sha256: Digest(sha2::Sha256::digest(sent.unwrap_or(&text)).into()),
         text,
         value,
+        refanged: respelled.refanged,
     })
 }
 

@@ -15,6 +15,7 @@ use serde_json::Value;
 use super::{ClusterView, Draft, PlanError};
 use crate::command::{Fired, StartRun};
 use crate::events::by_key_only;
+use crate::events::keys::{KeyFields, reads_names};
 use crate::hash::digest_of;
 use crate::id::{Digest, RunId};
 use crate::sources::parsed;
@@ -28,6 +29,8 @@ pub struct FiringRequest {
     text: Arc<str>,
     published_by: String,
     config: Value,
+    /// Present if the dedupe key is made of host names or mail addresses in the group's events.
+    key_fields: Option<KeyFields>,
 }
 
 /// A request with its playbook compiled and its inputs bound.
@@ -57,6 +60,7 @@ impl FiringRequest {
                 text: published.text.clone(),
                 published_by: published.published_by.clone(),
                 config: state.config(),
+                key_fields: key_fields(state, &firing),
                 firing,
             }),
             None => Err(format!(
@@ -90,6 +94,17 @@ impl FiringRequest {
             && !by_key_only(&key.key)
         {
             let mut scope = Scope::new();
+            let (mut event, mut group) = (event.clone(), group.clone());
+            if let Some(fields) = &self.key_fields {
+                let events = group
+                    .get_mut("events")
+                    .and_then(Value::as_array_mut)
+                    .into_iter()
+                    .flatten();
+                for event in events.chain([&mut event]) {
+                    *event = fields.respell(event);
+                }
+            }
             scope.bind("event", &event);
             scope.bind("group", &group);
             scope.bind("config", &config);
@@ -106,6 +121,16 @@ impl FiringRequest {
             dedupe,
         })
     }
+}
+
+fn key_fields(state: &State, firing: &Firing) -> Option<KeyFields> {
+    let group = firing.group.as_ref()?;
+    let dedupe = state.triggers().get(&firing.trigger)?.declared.dedupe.as_ref()?;
+    if !reads_names(&dedupe.key.expressions()) {
+        return None;
+    }
+    let group = parsed(group);
+    Some(KeyFields::of(state, group["events"].as_array()?))
 }
 
 impl BoundFiringRequest {

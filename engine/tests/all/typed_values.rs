@@ -176,3 +176,104 @@ fn an_event_in_another_spelling_is_a_duplicate() {
         );
     }
 }
+
+/// A world with some hosts, and a playbook with this trigger.
+fn armed(trigger: &str) -> World {
+    let mut world = World::new();
+    world.line("bootstrap");
+    world.line("token t uses=9 ttl=100000");
+    for host in [
+        "web-1",
+        "mail.corp.example",
+        "app.prod.example",
+        "app.stg.example",
+    ] {
+        world.line(&format!("enroll t key={host} host={host}"));
+    }
+    world.lead(true);
+    let trigger = format!("| triggers: [{trigger}]");
+    for line in [
+        "| playbook: p",
+        "| version: 1",
+        &trigger,
+        &format!("| {NO_WORK}"),
+        "publish",
+    ] {
+        world.line(line);
+    }
+    world
+}
+
+/// Sends an event for each text, as its host name and its sender. Returns the number of runs.
+fn runs_of(world: &mut World, texts: &[&str]) -> usize {
+    for text in texts {
+        let event = json!({"class_uid": 2004, "device": {"hostname": text}, "email": {"from": text}});
+        let event = read(&event.to_string(), None).unwrap();
+        let matched = match_triggers(&world.state, Timestamp(world.now), &[event]);
+        assert_eq!(matched.matched[0].problems, [""; 0]);
+        world.apply(
+            Actor::Operator("siem".into()),
+            Command::Events(Box::new(matched.command.unwrap())),
+        );
+        world.line("tick 1");
+    }
+    world.state.runs_newest_first().count()
+}
+
+#[test]
+fn every_name_of_a_host_or_a_sender_gives_the_same_key() {
+    let host = "${event.device.hostname}";
+    for (key, texts, runs) in [
+        (host, &["web-1", "WEB-1.corp.example"][..], 1),
+        (host, &["mail", "mail.corp.example", "mail-corp-example"], 1),
+        (host, &["mail", "mail.evil.example"], 2),
+        (host, &["app", "app.prod.example", "app.stg.example"], 3),
+        (
+            "${event.device.hostname + \"/x\"}",
+            &["web-1", "web-1.corp.example"],
+            1,
+        ),
+        (
+            "${event.device.hostname.split(\".\")[1]}",
+            &["web-1.a", "web-1.b", "web-2.b"],
+            2,
+        ),
+        (
+            "${event.email.from}",
+            &["Eve <EVE@evil.example>", "eve@evil.example"],
+            1,
+        ),
+    ] {
+        let mut world = armed(&format!(
+            "{{event: detection_finding, dedupe: {{key: '{key}', window: 1h}}}}"
+        ));
+        assert_eq!(runs_of(&mut world, texts), runs, "{key}: {texts:?}");
+    }
+}
+
+#[test]
+fn a_threshold_counts_every_name_of_a_host_together() {
+    let threshold =
+        "threshold: {event: detection_finding, by: event.device.hostname, at_least: 2, within: 1h}";
+    let names = ["web-1", "web-1.corp.example", "web-1.corp.example", "web-1"];
+    assert_eq!(runs_of(&mut armed(&format!("{{{threshold}}}")), &names[..2]), 1);
+    let dedupe = "dedupe: {key: '${group.events[0].device.hostname}', window: 1h}";
+    assert_eq!(
+        runs_of(&mut armed(&format!("{{{threshold}, {dedupe}}}")), &names),
+        1
+    );
+}
+
+#[test]
+fn the_sender_of_a_defanged_event_is_told() {
+    let event = json!({"class_uid": 2004, "src_endpoint": {"ip": "192.0.2[.]1"}, "dst_endpoint": {"ip": "192.0.2.2/32"}});
+    let event = read(&event.to_string(), None).unwrap();
+    assert_eq!(event.value["dst_endpoint"]["ip"], "192.0.2.2");
+    let matched = match_triggers(&World::new().state, Timestamp(0), &[event])
+        .matched
+        .remove(0);
+    assert_eq!(
+        matched.into_notes(),
+        ["defanged values were refanged to 192.0.2.1"]
+    );
+}

@@ -165,7 +165,7 @@ pub fn canonical_value(kind: &Type, value: &Value) -> Result<Value, String> {
 }
 
 /// The canonical spellings of the values that are given defanged.
-pub(super) fn refanged(kind: &Type, value: &Value) -> Vec<String> {
+pub(crate) fn refanged(kind: &Type, value: &Value) -> Vec<String> {
     match (kind, value) {
         (Type::List(inner), Value::Array(items)) => {
             items.iter().flat_map(|item| refanged(inner, item)).collect()

@@ -25,7 +25,8 @@ impl Compiler {
             return;
         };
         for (given, template) in with.iter_mut() {
-            respell(template, &action.parameters_schema()["properties"][given]);
+            let refanged = respell(template, &action.parameters_schema()["properties"][given]);
+            self.warn_refanged(places.get(given).copied().unwrap_or(place), &refanged);
         }
         let with = &*with;
         let parameters = action.parameters();
@@ -164,22 +165,30 @@ fn search_finding(parameter: &str, text: &str) -> Option<String> {
     Some(format!("`{parameter}`: {problem}"))
 }
 
-/// Gives typed literals the spelling that agents read.
-fn respell(template: &mut Template, schema: &Value) {
+/// Gives typed literals the spelling that agents read. Returns those that were defanged.
+fn respell(template: &mut Template, schema: &Value) -> Vec<String> {
     match template {
-        Template::Literal(value) => catalogue::canonical(schema, value),
-        Template::List(items) => items.iter_mut().for_each(|item| respell(item, &schema["items"])),
-        Template::Map(fields) => {
-            for (name, field) in fields {
-                respell(
-                    field,
-                    schema["properties"]
-                        .get(name)
-                        .unwrap_or(&schema["additionalProperties"]),
-                );
-            }
+        Template::Literal(value) => {
+            let written = value.clone();
+            catalogue::canonical(schema, value);
+            values::refanged_texts(&written, value)
         }
-        Template::Text(_) | Template::Expression(_) => {}
+        Template::List(items) => items
+            .iter_mut()
+            .flat_map(|item| respell(item, &schema["items"]))
+            .collect(),
+        Template::Map(fields) => {
+            let schema_of = |name: &str| {
+                schema["properties"]
+                    .get(name)
+                    .unwrap_or(&schema["additionalProperties"])
+            };
+            fields
+                .iter_mut()
+                .flat_map(|(name, field)| respell(field, schema_of(name)))
+                .collect()
+        }
+        Template::Text(_) | Template::Expression(_) => Vec::new(),
     }
 }
 

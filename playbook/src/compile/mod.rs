@@ -170,6 +170,14 @@ impl Compiler {
         self.report(code, self.place_of(place), message, hint);
     }
 
+    /// Warns of literals that the run uses in their refanged form.
+    fn warn_refanged(&mut self, place: Place, refanged: &[String]) {
+        if let Some(summary) = values::summarize_refanged(refanged) {
+            let hint = "write the value as the run uses it";
+            self.problem("W0410", place, format!("this is {summary}"), hint);
+        }
+    }
+
     /// Records a problem unchanged.
     fn report(&mut self, code: &'static str, place: Place, message: String, hint: String) {
         if !self.repeated {

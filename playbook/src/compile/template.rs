@@ -391,10 +391,13 @@ fn is_spelt_as_path(text: &str) -> bool {
 
 /// The end of an expression: the first unmatched `}` outside string literals.
 fn closing(source: &str) -> Option<usize> {
-    let (mut at, mut depth) = (0, 0);
+    let (mut at, mut depth, mut is_comment) = (0, 0, false);
     loop {
-        at += source[at..].find(['"', '\'', '{', '}'])?;
+        at += source[at..].find(['"', '\'', '{', '}', '/', '\n'])?;
         match source.as_bytes()[at] {
+            b'/' => is_comment |= source[at..].starts_with("//"),
+            b'\n' => is_comment = false,
+            b'"' | b'\'' if is_comment => {}
             b'{' => depth += 1,
             b'}' if depth == 0 => return Some(at),
             b'}' => depth -= 1,

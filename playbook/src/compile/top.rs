@@ -126,7 +126,10 @@ impl Compiler {
         place: Place,
     ) -> Option<Value> {
         match bind::check(input, value) {
-            Ok(value) => Some(value),
+            Ok(canonical) => {
+                self.warn_refanged(place, &bind::refanged(&input.kind, value));
+                Some(canonical)
+            }
             Err(why) => {
                 self.problem("E0112", place, format!("the default of `{name}`: {why}"), "");
                 None

@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::machine::{self, MISSING_FIELD_HINT};
 use super::meter::Meter;
 use super::program::{Parsed, parse, path_of};
-use super::typed::respelled;
+use super::typed::{ReadAs, respelled};
 use super::value::Cel;
 use super::{Fact, STEPS_MAX, Scope, Shared, reads};
 
@@ -154,7 +154,7 @@ impl Condition {
             _ => return None,
         };
         let read_as = self.parsed.typed.get(&id).copied().unwrap_or_default();
-        if read_as[1 - side].is_some() || !fields_read(other).is_empty() {
+        if read_as[1 - side].is_some_and(|read| read != ReadAs::Mailbox) || !fields_read(other).is_empty() {
             return None;
         }
         let one_of = |values: &[Cel]| {
@@ -247,7 +247,9 @@ impl FieldTest<'_> {
             .filter(|text| !text.contains('\\'));
         match &self.shortcut {
             Some(Shortcut::OneOf(values)) => {
-                (text.is_some() || json.parse::<u64>().is_ok()).then(|| values.contains(json))
+                // A mail address with a display name equals the bare address.
+                let is_exact = text.is_some_and(|text| !text.contains('<'));
+                (is_exact || json.parse::<u64>().is_ok()).then(|| values.contains(json))
             }
             Some(Shortcut::Contains(parts)) => {
                 let text = text?;

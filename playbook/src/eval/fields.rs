@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use cel::common::ast::{EntryExpr, Expr, operators};
 use serde_json::Value;
 
 use super::value::Cel;
@@ -43,4 +44,44 @@ impl FieldsRead {
         // If a field is missing, the error names the fields that are there, so all are needed.
         selected.map_or_else(|| Shared::new(value), |fields| Shared(Cel::Map(Arc::new(fields))))
     }
+}
+
+/// The last names of the fields that an expression reads, if it only selects and joins them. None: it does more.
+pub fn whole_fields(expression: &Expression) -> Option<Vec<String>> {
+    const JOINING: [&str; 7] = [
+        operators::ADD,
+        operators::CONDITIONAL,
+        operators::INDEX,
+        "coalesce",
+        "join",
+        "lowerAscii",
+        "string",
+    ];
+    let parsed = cached(expression).ok()?;
+    let (mut fields, mut nodes) = (Vec::new(), vec![parsed.program.expression()]);
+    while let Some(node) = nodes.pop() {
+        match &node.expr {
+            Expr::Ident(_) | Expr::Literal(_) => {}
+            Expr::Select(select) => {
+                fields.push(select.field.clone());
+                nodes.push(&select.operand);
+            }
+            Expr::List(list) => nodes.extend(&list.elements),
+            // A constant that is looked up by the field may have the name as it is sent.
+            Expr::Call(call)
+                if call.func_name == operators::INDEX && !matches!(call.args[1].expr, Expr::Literal(_)) =>
+            {
+                return None;
+            }
+            Expr::Call(call) if JOINING.contains(&call.func_name.as_str()) => {
+                nodes.extend(call.target.as_deref().into_iter().chain(&call.args));
+            }
+            Expr::Map(map) => nodes.extend(map.entries.iter().filter_map(|entry| match &entry.expr {
+                EntryExpr::MapEntry(entry) => Some(&entry.value),
+                EntryExpr::StructField(_) => None,
+            })),
+            _ => return None,
+        }
+    }
+    Some(fields)
 }

@@ -156,6 +156,16 @@ fn items_of<'s>(list: &Schema<'s>) -> Schema<'s> {
     }
 }
 
+/// Whether a list has both text and other literals.
+fn has_mixed_literals(elements: &[IdedExpr]) -> bool {
+    let is_text = elements.iter().filter_map(|element| match &element.expr {
+        Expr::Literal(LiteralValue::Null) => None,
+        Expr::Literal(literal) => Some(matches!(literal, LiteralValue::String(_))),
+        _ => None,
+    });
+    is_text.collect::<BTreeSet<bool>>().len() > 1
+}
+
 struct Form<'a, 's> {
     read: &'a dyn Fn(&[String]) -> Schema<'s>,
     /// The variables of the enclosing comprehensions.
@@ -433,6 +443,13 @@ impl<'s> Form<'_, 's> {
                 let reported = self.mistakes.split_off(before);
                 self.mistakes
                     .extend(reported.into_iter().filter(|mistake| !is_harmless(mistake)));
+            }
+            if has_mixed_literals(&list.elements) {
+                for mistake in &mut self.mistakes[before..] {
+                    if let Mistake::Comparison { message, .. } = mistake {
+                        message.insert_str(0, "`in` does not take a list of mixed types: ");
+                    }
+                }
             }
             return;
         }

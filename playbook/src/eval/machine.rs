@@ -265,10 +265,9 @@ impl<'p> Machine<'p, '_> {
             }
             (operators::INDEX, [operand, index]) => {
                 let (value, index) = (self.eval(operand, frame)?, self.eval(index, frame)?);
-                if let (Some(&[read, _]), Cel::Map(entries), Cel::Text(key)) =
-                    (self.program.typed.get(&id), &value, &index)
+                if let (Cel::Map(entries), Cel::Text(key)) = (&value, &index)
                     && !entries.contains_key(key)
-                    && let Some(found) = self.lookups.find(id, &value, read, &index, &mut self.meter)?
+                    && let Some(found) = self.entry_respelled(id, &value, &index)?
                 {
                     return Ok(found);
                 }
@@ -365,6 +364,21 @@ impl<'p> Machine<'p, '_> {
             new_right.as_ref().unwrap_or(right),
         );
         Ok(matches!(sides, (Cel::Text(left), Cel::Text(right)) if left == right))
+    }
+
+    /// The entry of a map whose key is another spelling of `key`.
+    fn entry_respelled(&mut self, id: u64, map: &Cel, key: &Cel) -> Result<Option<Cel>, Fault> {
+        let Some(&[read_map, read_key]) = self.program.typed.get(&id) else {
+            return Ok(None);
+        };
+        let new_key = respelled(key, read_key, &mut self.meter)?;
+        if let (Cel::Map(entries), Some(Cel::Text(key))) = (map, &new_key)
+            && let Some(found) = entries.get(key)
+        {
+            return Ok(Some(found.clone()));
+        }
+        let key = new_key.as_ref().unwrap_or(key);
+        self.lookups.find(id, map, read_map, key, &mut self.meter)
     }
 
     fn contains_respelled(&mut self, id: u64, item: &Cel, container: &Cel) -> Result<bool, Fault> {

@@ -109,6 +109,15 @@ fn of_two(operator: &str, left: TypedOperand<'_>, right: TypedOperand<'_>) -> Op
     if !is_checked || !result(operator, &one, &other).is_empty() {
         return None;
     }
+    if operator == operators::INDEX && one.iter().eq(["object"]) {
+        return Some(Mistake::Operand {
+            message: format!(
+                "the keys of a map must be text, and {}",
+                describe_operand(right.0, &other)
+            ),
+            hint: "a list has its items by number, a map by name".to_owned(),
+        });
+    }
     let read = match (read_as(left), read_as(right)) {
         (Some(one), Some(other)) => Some(format!("write {one} and {other}")),
         (one, other) => one.or(other).map(|read| format!("write {read}")),

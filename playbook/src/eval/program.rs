@@ -340,6 +340,9 @@ impl Walk {
         if name == "split" && given == 3 {
             return self.refuse("`split` with a limit is not supported; write `text.split(\",\")`");
         }
+        if name == "replace" && given == 4 {
+            return self.refuse("`replace` with a limit is not supported; write `text.replace(old, new)`");
+        }
         if given < least || given > most || (call.target.is_some() && !member) {
             return self.refuse(format!("`{name}` is called as `{}`", signatures::usage(name)));
         }

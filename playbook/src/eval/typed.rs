@@ -32,6 +32,8 @@ pub(crate) enum ReadAs {
     Evident,
     /// Like `Evident`, or else as a host.
     Observable,
+    /// A field of an event that keeps its display name, and is compared by its address.
+    Mailbox,
 }
 
 /// How each operand of a call is read. None: as it is written.
@@ -89,7 +91,11 @@ pub(super) fn operands(call: &CallExpr, variables: &Variables) -> Option<Operand
             [(&left, &right), (&right, &left)].map(|(own, other)| {
                 let may_differ = is_constant(own) || is_label(own) || is_label(other);
                 let host = (is_constant(own) && is_host_id(other)).then_some(ReadAs::Kind(Kind::Host));
-                type_of(other).or(host).or(may_differ.then_some(ReadAs::Evident))
+                let is_mailbox = type_of(own) == Some(ReadAs::Kind(Kind::Email));
+                type_of(other)
+                    .or(host)
+                    .or(may_differ.then_some(ReadAs::Evident))
+                    .or(is_mailbox.then_some(ReadAs::Mailbox))
             })
         }
         "contains" | "startsWith" | "endsWith" | "matches" => {
@@ -146,6 +152,7 @@ fn respell(text: &str, read: ReadAs, meter: &mut Meter) -> Result<Option<String>
     let parse = |kind| values::parse(kind, text).ok();
     let parsed = match read {
         ReadAs::Kind(kind) => parse(kind),
+        ReadAs::Mailbox => return Ok(crate::ocsf::bare_address(text)),
         // Words such as the label `Production` have no type.
         ReadAs::Evident if text.len() < 32 && !text.contains(['.', ':', '(', '[']) => None,
         ReadAs::Evident => EVIDENT.into_iter().find_map(parse),

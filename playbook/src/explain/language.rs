@@ -767,6 +767,15 @@ pub(super) const ALL: &[Explanation] = &[
         "warn: {notify: {to: [\"log:soc\"], text: }}",
         "warn: {notify: {to: [\"log:soc\"], text: a host was isolated}}",
     ),
+    shown(
+        "W0410",
+        "A defanged value is refanged",
+        "A warning: a typed default, parameter or literal is written as reports write indicators. The run uses the \
+         real address, which the message shows.",
+        Steps,
+        "cut: {do: host.isolate, targets: all, with: {mode: network, ttl: 1h, allow: [\"192.0.2[.]1\"]}}",
+        "cut: {do: host.isolate, targets: all, with: {mode: network, ttl: 1h, allow: [192.0.2.1]}}",
+    ),
     plain(
         "E0501",
         "The inputs are not a map",

@@ -66,7 +66,9 @@ fn a_run_that_would_differ_from_its_plan_does_not_start() {
         let set = ["constant", "set", "partners", r#"["10.9.9[.]9"]"#];
         let untyped = String::from_utf8(run(&set)?.stderr)?;
         assert!(untyped.contains("is stored as written"), "{untyped}");
-        crate::support::cordon(&config, &[&set[..], &["--type", "list<ip>"]].concat())?;
+        let typed = run(&[&set[..], &["--type", "list<ip>"]].concat())?;
+        assert!(typed.status.success());
+        assert!(String::from_utf8(typed.stderr)?.contains("the value is refanged to 10.9.9.9"));
         refused(&start(&first, &[])?);
         let listed = crate::support::cordon(&config, &["constant", "list", "-o", "jsonl"])?;
         assert_eq!(listed.trim(), r#"{"name":"partners","value":["10.9.9.9"]}"#);
@@ -95,6 +97,9 @@ fn a_run_that_would_differ_from_its_plan_does_not_start() {
         assert!(refusal.contains("the plan has changed"), "{refusal}");
 
         label("host-2", "criticality-")?;
+        let labelled = run(&["agent", "label", "host-2", "peer=10.9.9[.]9"])?;
+        assert!(String::from_utf8(labelled.stderr)?.contains("label peer is refanged to 10.9.9.9"));
+        label("host-2", "peer-")?;
         assert_eq!(plan()?, first, "it is again what it was");
         let agent = AgentProcess::prepare(&mut deployment.world, &deployment.cluster, "host-3", "").await?;
         agent.enroll(&deployment.cluster, &deployment.operator).await?;

@@ -129,7 +129,7 @@ fn tested(preview: &mut Preview, (line, entry): Line) -> Result<v1::TestedEvent,
         Entry::Event(event) => {
             let (matched, outcomes) = preview.send(&event)?;
             tested.triggers = outcomes.into_iter().map(tested_trigger).collect();
-            (tested.waits, tested.notes) = (matched.waits, matched.problems);
+            (tested.waits, tested.notes) = (matched.waits, matched.into_notes());
             tested.event_json = event.text.to_string();
             tested.kind = match event.source {
                 Source::Class(name) => name,

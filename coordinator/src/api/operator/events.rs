@@ -90,6 +90,6 @@ pub(super) fn taken(matched: Matched) -> v1::EventTaken {
         problem: String::new(),
         triggers: matched.triggers,
         waits: matched.waits,
-        notes: matched.problems,
+        notes: matched.into_notes(),
     }
 }

@@ -80,12 +80,7 @@ fn device_parameter(action: &str) -> Option<&'static str> {
 }
 
 fn names_of(agents: &Agents) -> Names<'_> {
-    Names::new(agents.iter().map(|agent| Named {
-        id: &agent.id,
-        enrolled_as: &agent.enrolled_as,
-        labels: &agent.labels,
-        facts: &agent.facts,
-    }))
+    Names::new(agents.iter().map(Named::of))
 }
 
 fn derived_id(name: &str) -> AgentId {

@@ -17,6 +17,8 @@ use crate::manifest::Type;
 pub(super) struct Literals {
     /// New texts, by the id of the literal.
     replaced: BTreeMap<u64, String>,
+    /// The new texts of the literals that were defanged.
+    pub refanged: Vec<String>,
     pub invalid: Vec<Invalid>,
 }
 
@@ -50,8 +52,13 @@ impl Literals {
     }
 
     fn replace(&mut self, literal: &IdedExpr, text: String) {
-        if text_of(literal) != Some(text.as_str()) {
-            self.replaced.insert(literal.id, text);
+        let written = text_of(literal);
+        if written == Some(text.as_str()) {
+            return;
+        }
+        let refanged = values::refanged_texts(&written.into(), &text.as_str().into());
+        if self.replaced.insert(literal.id, text).is_none() {
+            self.refanged.extend(refanged);
         }
     }
 }

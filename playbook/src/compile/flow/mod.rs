@@ -161,6 +161,8 @@ impl Compiler {
                 format!("ask `has({name})` first, and decide what a missing value means"),
             );
         }
+        self.focus = None;
+        self.warn_refanged(used.place, &literals.refanged);
         if let Some(source) = literals.respelled(&used.parsed) {
             self.respelled.insert(number, source);
         }
