@@ -3,25 +3,25 @@ playbook: cryptominer
 fleet: {a1: , b2: {labels: {criticality: critical}}, c3: }
 inputs: {hosts: [a1, b2, c3]}
 fakes:
-  named:
+  list_by_name:
     - host: a1
       output: {processes: &byname [{pid: 42, ppid: 1, name: xmrig, exe: /tmp/xmrig, exe_sha256: &rig "2222222222222222222222222222222222222222222222222222222222222222", start_ticks: 7, cmdline: [./xmrig]}]}
     - {output: {processes: []}}
-  look:
+  list_by_path:
     - host: b2
       output: {processes: &byhash [{pid: 43, ppid: 1, name: kworker, exe: /opt/k, exe_sha256: &bad "1111111111111111111111111111111111111111111111111111111111111111", start_ticks: 8, cmdline: [k]}]}
     - {output: {processes: [{pid: 9, name: cat, exe: /tmp/cat}]}}
   scan:
     - {host: b2, output: {matches: [{path: /opt/k, rule: miner_program, sha256: *bad}], scanned: 9}}
     - {output: &nothing {matches: [], scanned: 9, skipped: [{path: /opt, code: not_found}, {path: /var/lib/x/run, code: link_outside}]}}
-  starters: {output: {matches: [{path: /etc/cron.d/k}]}}
+  find_persistence: {output: {matches: [{path: /etc/cron.d/k}]}}
   programs:
     - {host: a1, output: {files: [{path: /tmp/xmrig, sha256: *rig, copies: 2}]}}
     - {output: {files: [{path: /opt/k, sha256: *bad, copies: 2}]}}
   evidence: {output: {files: []}}
   kill: {output: {killed: [{pid: 42, name: x, exe: /x}]}}
-  again_named: {output: {processes: []}}
-  again: {output: {processes: []}}
+  recheck_by_name: {output: {processes: []}}
+  recheck_by_path: {output: {processes: []}}
   isolate: {output: {isolated: true, ruleset_sha256: *bad}}
 people:
   kill: &two [{by: ann, role: incident-commander, approve: it is a miner}, {by: bob, role: incident-commander, approve: so it is}]
@@ -44,7 +44,7 @@ cases:
   where it comes back the host is isolated, a critical one when two agree:
     inputs: {isolate: true}
     fakes:
-      again:
+      recheck_by_path:
         - {host: a1, output: {processes: [{pid: 90, name: new, exe: /tmp/new, cmdline: [new, "stratum+tcp://198.51.100.7:3333"]}]}}
         - {host: b2, output: {processes: *byhash}}
     expect:
@@ -54,23 +54,23 @@ cases:
 
   a critical host is left alone when people say no:
     inputs: {isolate: true}
-    fakes: {again: {host: b2, output: {processes: *byhash}}, again_named: {host: a1, output: {processes: *byname}}}
+    fakes: {recheck_by_path: {host: b2, output: {processes: *byhash}}, recheck_by_name: {host: a1, output: {processes: *byname}}}
     people: {isolate: {by: ann, deny: it renders}}
     expect: {run: succeeded, approvals: {isolate: denied}, outputs: {came_back: [a1, b2], isolated: [a1]}}
 
   a critical host is left alone when nobody answers:
     inputs: {isolate: true}
-    fakes: {again: {host: b2, output: {processes: *byhash}}, again_named: {host: a1, output: {processes: *byname}}}
+    fakes: {recheck_by_path: {host: b2, output: {processes: *byhash}}, recheck_by_name: {host: a1, output: {processes: *byname}}}
     people: {isolate: []}
     expect: {run: succeeded, approvals: {isolate: expired}, outputs: {isolated: [a1]}}
 
   people say no to ending it:
     people: {isolate: [], kill: {by: ann, deny: it is ours}}
-    expect: {run: succeeded, approvals: {kill: denied}, steps: {again: skipped}, outputs: {verdict: found, killed: []}}
+    expect: {run: succeeded, approvals: {kill: denied}, steps: {recheck_by_path: skipped}, outputs: {verdict: found, killed: []}}
 
   nobody says that it may be ended:
     people: {isolate: [], kill: []}
-    expect: {run: succeeded, approvals: {kill: expired}, steps: {again: skipped}, outputs: {killed: []}}
+    expect: {run: succeeded, approvals: {kill: expired}, steps: {recheck_by_path: skipped}, outputs: {killed: []}}
 
   without leave it is only kept:
     inputs: {kill: false}
@@ -79,34 +79,34 @@ cases:
 
   nothing is found:
     people: {isolate: [], kill: []}
-    fakes: {named: {output: {processes: []}}, look: {output: {processes: []}}, scan: {output: *nothing}}
-    expect: {run: succeeded, steps: {starters: skipped, evidence: skipped}, outputs: {verdict: not_found, found_on: [], in_part: [a1, b2, c3]}}
+    fakes: {list_by_name: {output: {processes: []}}, list_by_path: {output: {processes: []}}, scan: {output: *nothing}}
+    expect: {run: succeeded, steps: {find_persistence: skipped, evidence: skipped}, outputs: {verdict: not_found, found_on: [], in_part: [a1, b2, c3]}}
 
   hosts that do not answer make it incomplete:
     inputs: {webhook: soc-hook}
     people: {isolate: [], kill: []}
-    fakes: {named: {error: broken}, look: {error: broken}, scan: {error: broken}, page: {error: broken}}
-    expect: {run: succeeded, steps: {named: failed, look: failed, scan: failed, page: failed}, outputs: {verdict: incomplete, not_looked_at: [a1, b2, c3]}}
+    fakes: {list_by_name: {error: broken}, list_by_path: {error: broken}, scan: {error: broken}, page: {error: broken}}
+    expect: {run: succeeded, steps: {list_by_name: failed, list_by_path: failed, scan: failed, page: failed}, outputs: {verdict: incomplete, not_looked_at: [a1, b2, c3]}}
 
   what fails is told, and stops nothing:
     inputs: {hosts: [a1], isolate: true}
     people: {isolate: []}
     fakes:
-      starters: {error: broken}
-      again_named: {output: {processes: *byname}}
+      find_persistence: {error: broken}
+      recheck_by_name: {output: {processes: *byname}}
       isolate: {error: nft}
-    expect: {run: succeeded, steps: {starters: failed, isolate: failed}, outputs: {killed: [a1], came_back: [a1], isolated: []}}
+    expect: {run: succeeded, steps: {find_persistence: failed, isolate: failed}, outputs: {killed: [a1], came_back: [a1], isolated: []}}
 
   a second look that fails says nothing:
     inputs: {hosts: [a1]}
     people: {isolate: []}
-    fakes: {kill: {fault: lost}, again_named: {error: broken}, again: {error: broken}}
-    expect: {run: succeeded, steps: {again_named: failed, again: failed}, outputs: {killed: [], came_back: [], not_looked_at: [a1]}}
+    fakes: {kill: {fault: lost}, recheck_by_name: {error: broken}, recheck_by_path: {error: broken}}
+    expect: {run: succeeded, steps: {recheck_by_name: failed, recheck_by_path: failed}, outputs: {killed: [], came_back: [], not_looked_at: [a1]}}
 
   a second look that was cut short says nothing either:
     inputs: {hosts: [a1]}
     people: {isolate: []}
-    fakes: {evidence: {error: no_space}, again: {output: {processes: [], truncated: true}}}
+    fakes: {evidence: {error: no_space}, recheck_by_path: {output: {processes: [], truncated: true}}}
     expect: {run: succeeded, steps: {evidence: failed}, outputs: {killed: [a1], came_back: [], not_looked_at: [a1]}}
 
   what could not be kept lives on:
@@ -124,8 +124,8 @@ cases:
   a scan that was cut short is not a whole one:
     people: {isolate: [], kill: []}
     fakes:
-      named: {output: {processes: []}}
-      look: {output: {processes: []}}
+      list_by_name: {output: {processes: []}}
+      list_by_path: {output: {processes: []}}
       scan: [{host: a1, output: {matches: [], scanned: 9, truncated: true}}, {host: b2, output: {matches: [], scanned: 9, skipped: [{path: /opt/x, code: limit_cpu}]}}, {output: *nothing}]
     expect: {run: succeeded, outputs: {verdict: incomplete, not_looked_at: [a1, b2]}}
 
@@ -133,8 +133,8 @@ cases:
     inputs: {roots: [/tmp, /dta]}
     people: {isolate: [], kill: []}
     fakes:
-      named: {output: {processes: []}}
-      look: {output: {processes: []}}
+      list_by_name: {output: {processes: []}}
+      list_by_path: {output: {processes: []}}
       scan: [{host: a1, output: {matches: [], skipped: [{path: /dta, code: not_found}]}}, {output: {matches: [], scanned: 9, skipped: [{path: /dta, code: not_found}]}}]
     expect:
       run: succeeded
@@ -145,9 +145,9 @@ cases:
     inputs: {hosts: [a1]}
     people: {isolate: []}
     fakes: {kill: {error: denied}}
-    expect: {run: succeeded, steps: {kill: failed, again: skipped}}
+    expect: {run: succeeded, steps: {kill: failed, recheck_by_path: skipped}}
 
   a list of processes that was cut short, or lacks some, is not a whole one:
     people: {isolate: [], kill: []}
-    fakes: {named: {output: {processes: []}}, look: [{host: a1, output: {processes: [], unseen: 1}}, {output: {processes: [], truncated: true}}], scan: {output: *nothing}}
+    fakes: {list_by_name: {output: {processes: []}}, list_by_path: [{host: a1, output: {processes: [], unseen: 1}}, {output: {processes: [], truncated: true}}], scan: {output: *nothing}}
     expect: {run: succeeded, outputs: {verdict: incomplete, not_looked_at: [a1, b2, c3]}}

@@ -57,14 +57,14 @@ targets:
   all: {hosts: "${inputs.hosts}"}
 steps:
   default_paths: {decide: [{else: {roots: *usual}}]}   # a host may lack some of these
-  named:                                    # apart, for a list of all that runs may be longer than one answer holds
+  list_by_name:                             # apart, for a list of all that runs may be longer than one answer holds
     targets: all
     do: process.list
     with: {name: "{${inputs.names.join(',')}}", with_hash: true}
     strategy: {max_parallel: 200, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 2m}
     on_failure: continue
-  look:                                     # what runs from where miners are dropped, or from memory alone
+  list_by_path:                             # what runs from where miners are dropped, or from memory alone
     targets: all
     do: process.list
     with: {exe: "{${inputs.roots.map(r, r == '/' ? '/**' : r + '/**').join(',')},/memfd:*}", with_hash: true}
@@ -78,27 +78,27 @@ steps:
     strategy: {max_parallel: 200, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 45m}
     on_failure: continue
-  files:                                    # what the rules say is a miner's program
+  miner_hashes:                             # what the rules say is a miner's program
     needs: [scan.done]
     decide:
       - else: {sha256: "${steps.scan.ok.map(s, s.output.matches.filter(m, m.rule == 'miner_program').map(m, m.sha256)).flatten().distinct()}"}
   miners:                                   # by name, by what it was started with, or because its file is a miner's
-    needs: [named.done, look.done, files]
+    needs: [list_by_name.done, list_by_path.done, miner_hashes]
     decide:
       - else:
           processes: >-
-            ${(steps.named.ok.map(i, i.output.processes.map(p,
+            ${(steps.list_by_name.ok.map(i, i.output.processes.map(p,
             {'host': i.target.id, 'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe, 'sha256': has(p.exe_sha256) ? p.exe_sha256 : ''}).take(256, 50000))
-            + steps.look.ok.map(i, i.output.processes.filter(p,
+            + steps.list_by_path.ok.map(i, i.output.processes.filter(p,
             p.cmdline.exists(a, a.startsWith("stratum+") || a.startsWith("--donate-level") || a.startsWith("--randomx-"))
-            || (has(p.exe_sha256) && p.exe_sha256 in steps.files.output.sha256)).map(p,
+            || (has(p.exe_sha256) && p.exe_sha256 in steps.miner_hashes.output.sha256)).map(p,
             {'host': i.target.id, 'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe, 'sha256': has(p.exe_sha256) ? p.exe_sha256 : ''}).take(256, 50000))).flatten()}
   coverage:                                 # hosts that were not wholly looked at, and folders that a person named and that were looked at on no host
-    needs: [named.done, look.done, scan.done, default_paths]
+    needs: [list_by_name.done, list_by_path.done, scan.done, default_paths]
     decide:
       - else:
           not: >-
-            ${((steps.named.items + steps.look.items).filter(i, i.status != "succeeded" || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0))
+            ${((steps.list_by_name.items + steps.list_by_path.items).filter(i, i.status != "succeeded" || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0))
             + steps.scan.items.filter(i, i.status != "succeeded" || i.output.truncated || i.output.scanned == 0
             || i.output.skipped.exists(s, !(s.code in ["not_found", "gone", "not_regular", "too_large", "other_mount", "link_outside"])))).map(i, i.target.id).distinct()}
           part: >-                          # without a match, and with something beneath `roots` that lies elsewhere
@@ -119,11 +119,11 @@ steps:
       - when: size(steps.coverage.output.not + steps.coverage.output.nowhere) > 0
         set: {verdict: incomplete, severity: medium, hosts: []}
       - else: {verdict: not_found, severity: low, hosts: []}
-  ran:
+  miner_paths:
     needs: [miners]
     decide:
       - else: {exe: "${steps.miners.output.processes.map(m, m.exe).distinct()}"}
-  starters:                                 # what may bring it back: removing it is for people
+  find_persistence:                         # what may bring it back: removing it is for people
     needs: [verdict]
     targets: all
     when: target.id in steps.verdict.output.hosts
@@ -153,16 +153,16 @@ steps:
     timeout: {queue: 10m, attempt: 15m}
     on_failure: continue
   evidence:
-    needs: [verdict, scan.done, starters.done]
+    needs: [verdict, scan.done, find_persistence.done]
     targets: all
     when: >-
       (steps.scan.here.status == "succeeded" && size(steps.scan.here.output.matches) > 0)
-      || (steps.starters.here.status == "succeeded" && size(steps.starters.here.output.matches) > 0)
+      || (steps.find_persistence.here.status == "succeeded" && size(steps.find_persistence.here.output.matches) > 0)
     do: file.collect
     with:
       paths: >-
         ${((steps.scan.here.status == "succeeded" ? steps.scan.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct().take(500, 125000) : [])
-        + (steps.starters.here.status == "succeeded" ? steps.starters.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct().take(500, 125000) : [])).distinct()}
+        + (steps.find_persistence.here.status == "succeeded" ? steps.find_persistence.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct().take(500, 125000) : [])).distinct()}
       max_bytes: 512MiB
       max_files: 1000
     strategy: {fail_when: failed + unknown == total}
@@ -186,7 +186,7 @@ steps:
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 1m}
     on_failure: continue
-  again_named:                              # cron runs once a minute
+  recheck_by_name:                          # cron runs once a minute
     needs: [kill.done]
     targets: all
     when: steps.kill.here.status in ["succeeded", "unknown"]
@@ -196,7 +196,7 @@ steps:
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 2m}
     on_failure: continue
-  again:
+  recheck_by_path:
     needs: [kill.done]
     targets: all
     when: steps.kill.here.status in ["succeeded", "unknown"]
@@ -206,21 +206,21 @@ steps:
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 2m}
     on_failure: continue
-  back:
-    needs: [again_named.done, again.done, ran]
+  respawned_hosts:
+    needs: [recheck_by_name.done, recheck_by_path.done, miner_paths]
     decide:
       - else:
           hosts: >-
-            ${(steps.again_named.ok.filter(i, size(i.output.processes) > 0) + steps.again.ok.filter(i, i.output.processes.exists(p,
+            ${(steps.recheck_by_name.ok.filter(i, size(i.output.processes) > 0) + steps.recheck_by_path.ok.filter(i, i.output.processes.exists(p,
             p.cmdline.exists(a, a.startsWith("stratum+") || a.startsWith("--donate-level") || a.startsWith("--randomx-"))
-            || p.exe in steps.ran.output.exe))).map(i, i.target.id).distinct()}
+            || p.exe in steps.miner_paths.output.exe))).map(i, i.target.id).distinct()}
           unseen: >-
-            ${(steps.again_named.items + steps.again.items).filter(i,
+            ${(steps.recheck_by_name.items + steps.recheck_by_path.items).filter(i,
             i.status != "skipped" && (i.status != "succeeded" || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0))).map(i, i.target.id)}
   isolate:
-    needs: [back]
+    needs: [respawned_hosts]
     targets: all
-    when: inputs.isolate && target.id in steps.back.output.hosts
+    when: inputs.isolate && target.id in steps.respawned_hosts.output.hosts
     do: host.isolate
     with: {mode: network, allow: [coordinator], ttl: "${inputs.ttl}"}
     gate: {when: has(target.labels.criticality) && target.labels.criticality.lowerAscii() == "critical", approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, on_expiry: reject, not: requester}}
@@ -229,9 +229,9 @@ steps:
     timeout: {queue: 10m, attempt: 90s, total: 15m}
     on_failure: continue
   summary:
-    needs: [verdict, coverage, back, isolate.done]
+    needs: [verdict, coverage, respawned_hosts, isolate.done]
     decide:
-      - else: {text: "cryptominer ${run.id}: ${steps.verdict.output.verdict} on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), ended on ${size(steps.kill.ok)}, back on ${size(steps.back.output.hosts)}, isolated ${size(steps.isolate.ok)}${size(steps.coverage.output.part) > 0 ? ', only a part seen on ' + string(size(steps.coverage.output.part)) : ''}${size(steps.coverage.output.nowhere) > 0 ? ', looked at nowhere: ' + steps.coverage.output.nowhere.join(' ') : ''}"}
+      - else: {text: "cryptominer ${run.id}: ${steps.verdict.output.verdict} on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), ended on ${size(steps.kill.ok)}, back on ${size(steps.respawned_hosts.output.hosts)}, isolated ${size(steps.isolate.ok)}${size(steps.coverage.output.part) > 0 ? ', only a part seen on ' + string(size(steps.coverage.output.part)) : ''}${size(steps.coverage.output.nowhere) > 0 ? ', looked at nowhere: ' + steps.coverage.output.nowhere.join(' ') : ''}"}
   log_summary: {needs: [summary, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}}
   page: {needs: [summary, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}, on_failure: continue}
 outputs:
@@ -240,19 +240,19 @@ outputs:
   running_on: "${steps.miners.output.processes.map(m, m.host).distinct()}"
   files: "${steps.scan.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path, 'rule': m.rule, 'sha256': m.sha256})).flatten().take(10000, 450000)}"
   files_total: "${size(steps.scan.ok.map(i, i.output.matches).flatten())}"
-  starters: "${steps.starters.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path})).flatten().take(10000, 300000)}"
-  starters_total: "${size(steps.starters.ok.map(i, i.output.matches).flatten())}"
+  starters: "${steps.find_persistence.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path})).flatten().take(10000, 300000)}"
+  starters_total: "${size(steps.find_persistence.ok.map(i, i.output.matches).flatten())}"
   not_kept: >-
     ${steps.programs.items.filter(i, i.status != 'skipped' && (!has(i.output.skipped) || size(i.output.skipped) > 0)).map(i,
     {'host': i.target.id, 'programs': has(i.output.skipped) ? i.output.skipped.map(s, s.path)
     : steps.miners.output.processes.filter(m, m.host == i.target.id).map(m, m.exe).distinct()})}
   killed: "${steps.kill.ok.filter(i, size(i.output.killed) > 0).map(i, i.target.id)}"
-  came_back: "${steps.back.output.hosts}"
+  came_back: "${steps.respawned_hosts.output.hosts}"
   isolated: "${steps.isolate.ok.map(i, i.target.id)}"
-  not_looked_at: "${(steps.coverage.output.not + steps.back.output.unseen).distinct()}"
+  not_looked_at: "${(steps.coverage.output.not + steps.respawned_hosts.output.unseen).distinct()}"
   in_part: "${steps.coverage.output.part}"
   nowhere: "${steps.coverage.output.nowhere}"
   collected_in_part: >-
-    ${((steps.scan.ok + steps.starters.ok).filter(i, [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
+    ${((steps.scan.ok + steps.find_persistence.ok).filter(i, [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
     .exists(paths, size(paths.take(500, 125000)) < size(paths)))
     + steps.evidence.ok.filter(i, i.output.truncated)).map(i, i.target.id).distinct()}

@@ -64,7 +64,7 @@ steps:
     strategy: {max_parallel: 200, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 15m}
     on_failure: continue
-  hosts:
+  classify_hosts:
     needs: [scan.done]
     decide:
       - else:
@@ -76,19 +76,19 @@ steps:
             ${steps.scan.items.filter(i, i.status != "succeeded" || i.output.truncated || !i.output.matches.exists(m, m.rule == "has_logins")
             || i.output.skipped.exists(s, !(s.code in ["not_found", "gone", "symlink", "link_outside", "not_regular"]))).map(i, i.target.id)}
   verdict:
-    needs: [hosts]
+    needs: [classify_hosts]
     decide:
-      - when: size(steps.hosts.output.entered) > 0
+      - when: size(steps.classify_hosts.output.entered) > 0
         set: {verdict: entered, severity: critical}
-      - when: size(steps.hosts.output.attacked) > 0
+      - when: size(steps.classify_hosts.output.attacked) > 0
         set: {verdict: attacked, severity: medium}
-      - when: size(steps.hosts.output.unread) > 0
+      - when: size(steps.classify_hosts.output.unread) > 0
         set: {verdict: incomplete, severity: medium}
       - else: {verdict: below_thresholds, severity: low}
   isolate:
-    needs: [hosts]
+    needs: [classify_hosts]
     targets: all
-    when: inputs.isolate && target.id in steps.hosts.output.entered
+    when: inputs.isolate && target.id in steps.classify_hosts.output.entered
     do: host.isolate
     with: {mode: network, allow: [coordinator], ttl: "${inputs.ttl}"}
     gate: {when: has(target.labels.criticality) && target.labels.criticality.lowerAscii() == "critical", approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, on_expiry: reject, not: requester}}
@@ -97,33 +97,33 @@ steps:
     timeout: {queue: 10m, attempt: 90s, total: 15m}
     on_failure: continue
   logs:
-    needs: [hosts]
+    needs: [classify_hosts]
     targets: all
-    when: target.id in steps.hosts.output.entered || target.id in steps.hosts.output.attacked
+    when: target.id in steps.classify_hosts.output.entered || target.id in steps.classify_hosts.output.attacked
     do: file.collect
     with: {roots: "${inputs.roots}", globs: "${inputs.globs + ['wtmp*', 'btmp*', 'lastlog']}", max_bytes: 1GiB, max_files: 100, missing: allow}
     strategy: {max_parallel: 20, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 30m}
     on_failure: continue
   sessions:                                 # who is logged in where a login succeeded
-    needs: [hosts]
+    needs: [classify_hosts]
     targets: all
-    when: target.id in steps.hosts.output.entered
+    when: target.id in steps.classify_hosts.output.entered
     do: host.info
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 1m}
     on_failure: continue
   summary:
-    needs: [verdict, hosts, isolate.done, logs.done, sessions.done]
+    needs: [verdict, classify_hosts, isolate.done, logs.done, sessions.done]
     decide:
-      - else: {text: "failed-logins ${run.id} from ${inputs.ip}: ${steps.verdict.output.verdict}, entered ${size(steps.hosts.output.entered)}, attacked ${size(steps.hosts.output.attacked)} of ${size(inputs.hosts)} host(s), isolated ${size(steps.isolate.ok)}"}
+      - else: {text: "failed-logins ${run.id} from ${inputs.ip}: ${steps.verdict.output.verdict}, entered ${size(steps.classify_hosts.output.entered)}, attacked ${size(steps.classify_hosts.output.attacked)} of ${size(inputs.hosts)} host(s), isolated ${size(steps.isolate.ok)}"}
   log_summary: {needs: [summary, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}}
   page: {needs: [summary, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}, on_failure: continue}
 outputs:
   verdict: "${steps.verdict.output.verdict}"
-  entered: "${steps.hosts.output.entered}"
-  succeeded: "${steps.hosts.output.succeeded}"
-  attacked: "${steps.hosts.output.attacked}"
+  entered: "${steps.classify_hosts.output.entered}"
+  succeeded: "${steps.classify_hosts.output.succeeded}"
+  attacked: "${steps.classify_hosts.output.attacked}"
   logged_in: "${steps.sessions.ok.map(i, {'host': i.target.id, 'users': has(i.output.users_logged_in) ? i.output.users_logged_in : []})}"
   isolated: "${steps.isolate.ok.map(i, i.target.id)}"
-  not_looked_at: "${steps.hosts.output.unread}"
+  not_looked_at: "${steps.classify_hosts.output.unread}"

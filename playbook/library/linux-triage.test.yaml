@@ -5,7 +5,7 @@ inputs: {hosts: [a1, b2]}
 fakes:
   host: {output: {hostname: a, os: debian, kernel: "6.1", uptime_s: 60}}
   processes: {output: {processes: [{pid: 1, name: systemd, exe: /usr/lib/systemd/systemd}]}}
-  dropped: {output: {matches: []}}
+  find_temp_files: {output: {matches: []}}
   persistence: {output: {matches: [], visited: 9, errors: [{path: /usr/local/lib/systemd, code: not_found}]}}
   keep_persistence: {output: {files: []}}
   keep_logs: {output: {files: []}}
@@ -22,7 +22,7 @@ cases:
   what runs from a folder that all may write to is striking:
     fakes:
       processes: [{host: a1, output: {processes: [{pid: 42, exe: /dev/shm/x}, {pid: 43, exe: "/tmp/y"}, {pid: 44, exe: "/memfd:x"}]}}]
-      dropped: [{host: a1, output: {matches: [{path: /dev/shm/x}]}}]
+      find_temp_files: [{host: a1, output: {matches: [{path: /dev/shm/x}]}}]
       persistence: [{host: a1, output: {matches: [{path: /etc/cron.d/x}], visited: 9}}]
     expect:
       run: succeeded
@@ -54,21 +54,21 @@ cases:
     expect: {run: succeeded, outputs: {verdict: nothing_striking, incomplete: [], not_kept: [{host: a1, files: [/var/log/syslog]}]}}
 
   no step that fails goes untold:
-    fakes: {host: {host: a1, error: broken}, dropped: {host: b2, error: broken}}
+    fakes: {host: {host: a1, error: broken}, find_temp_files: {host: b2, error: broken}}
     expect: {run: succeeded, outputs: {verdict: incomplete, incomplete: [a1, b2]}}
 
   folders that could not be read are no quiet ones:
     fakes:
-      dropped: {host: a1, output: {matches: [], errors: [{path: /tmp, code: io}]}}
+      find_temp_files: {host: a1, output: {matches: [], errors: [{path: /tmp, code: io}]}}
       persistence: {host: b2, output: {matches: [], visited: 9, errors: [{path: /etc, code: denied}, {path: /home, code: outside_policy}]}}
     expect: {run: succeeded, outputs: {verdict: incomplete, incomplete: [a1, b2]}}
 
   hosts that do not answer make it incomplete:
     inputs: {webhook: soc-hook}
-    fakes: {host: {error: broken}, processes: {error: broken}, dropped: {error: broken}, persistence: {error: broken}, page: {error: broken}}
+    fakes: {host: {error: broken}, processes: {error: broken}, find_temp_files: {error: broken}, persistence: {error: broken}, page: {error: broken}}
     expect:
       run: succeeded
-      steps: {host: failed, processes: failed, dropped: failed, persistence: failed, page: failed}
+      steps: {host: failed, processes: failed, find_temp_files: failed, persistence: failed, page: failed}
       outputs: {verdict: incomplete, incomplete: [a1, b2], systems: []}
 
   a list of processes that was cut short is not a whole one:

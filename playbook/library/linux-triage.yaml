@@ -26,7 +26,7 @@ steps:
     strategy: {max_parallel: 100, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 5m}
     on_failure: continue
-  dropped:                                  # what lies where everybody may write
+  find_temp_files:                          # what lies where everybody may write
     needs: [processes.done]
     targets: all
     do: file.find
@@ -68,13 +68,13 @@ steps:
     timeout: {queue: 10m, attempt: 30m}
     on_failure: continue
   coverage:                                 # hosts that a step failed on, or of which a part was not looked at
-    needs: [host.done, processes.done, dropped.done, persistence.done, keep_persistence.done, keep_logs.done]
+    needs: [host.done, processes.done, find_temp_files.done, persistence.done, keep_persistence.done, keep_logs.done]
     decide:
       - else:
           not: >-
             ${((steps.host.items + steps.keep_persistence.items + steps.keep_logs.items).filter(i, !(i.status in ["succeeded", "skipped"]))
             + steps.processes.items.filter(i, i.status != "succeeded" || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0))
-            + (steps.dropped.items + steps.persistence.items).filter(i, i.status != "succeeded" || i.output.truncated
+            + (steps.find_temp_files.items + steps.persistence.items).filter(i, i.status != "succeeded" || i.output.truncated
             || i.output.errors.exists(e, !(e.code in ["not_found", "gone", "not_regular", "too_large", "other_mount", "link_outside"])))
             + steps.persistence.ok.filter(i, i.output.visited == 0)).map(i, i.target.id).distinct()}
   verdict:                                  # what deserves a second look, not what is bad
@@ -104,8 +104,8 @@ outputs:
     ${steps.processes.ok.map(i, i.output.processes.filter(p, p.exe.matches("^/(tmp/|var/tmp/|dev/shm/|memfd:)")).map(p, {'host': i.target.id, 'pid': p.pid, 'exe': p.exe})).flatten().take(10000, 150000)}
   strange_processes_total: >-
     ${size(steps.processes.ok.map(i, i.output.processes.filter(p, p.exe.matches("^/(tmp/|var/tmp/|dev/shm/|memfd:)"))).flatten())}
-  dropped: "${steps.dropped.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path})).flatten().take(10000, 300000)}"
-  dropped_total: "${size(steps.dropped.ok.map(i, i.output.matches).flatten())}"
+  dropped: "${steps.find_temp_files.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path})).flatten().take(10000, 300000)}"
+  dropped_total: "${size(steps.find_temp_files.ok.map(i, i.output.matches).flatten())}"
   persistence: "${steps.persistence.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path})).flatten().take(10000, 300000)}"
   persistence_total: "${size(steps.persistence.ok.map(i, i.output.matches).flatten())}"
   not_kept: >-

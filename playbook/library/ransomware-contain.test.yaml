@@ -16,10 +16,10 @@ fakes:
     output:
       processes: [{pid: 4242, ppid: 1, name: evilcrypt, exe: /tmp/evilcrypt, exe_sha256: &dropper "2222222222222222222222222222222222222222222222222222222222222222", start_ticks: 77}]
   kill: {output: {killed: [{pid: 4242, name: evilcrypt, exe: /tmp/evilcrypt}]}}
-  kill_asked: {output: {killed: [{pid: 4242, name: evilcrypt, exe: /tmp/evilcrypt}]}}
+  kill_with_approval: {output: {killed: [{pid: 4242, name: evilcrypt, exe: /tmp/evilcrypt}]}}
   programs: {output: {files: [{path: /tmp/evilcrypt, sha256: *dropper, copies: 2}]}}
   sweep: {output: {matches: []}}
-  notes: {output: {files: [{path: /srv/data/README_RESTORE.txt, sha256: *note, copies: 2}]}}
+  keep_ransom_notes: {output: {files: [{path: /srv/data/README_RESTORE.txt, sha256: *note, copies: 2}]}}
   release: {output: {released: true, was_isolated: true}}
 
 cases:
@@ -35,7 +35,7 @@ cases:
         isolate: {status: succeeded, hosts: {a1: succeeded, b2: skipped, c3: skipped}}
         isolate_critical: skipped
         isolate_others: skipped
-        look: skipped
+        hold_for_review: skipped
         page: succeeded
         log_result: succeeded
         release: {hosts: {a1: succeeded, b2: skipped}}
@@ -46,7 +46,7 @@ cases:
         - {step: kill, host: a1, with: {signal: KILL, processes: [{pid: 4242, start_ticks: 77, exe: /tmp/evilcrypt}]}}
         - {step: sweep, host: b2, with: {sha256: [*dropper]}}
         - {step: sweep, host: a1, times: 0}
-        - {step: notes, host: a1, with: {paths: [/srv/data/README_RESTORE.txt, /srv/hr/README_RESTORE.txt], roots: [/home, /srv]}}
+        - {step: keep_ransom_notes, host: a1, with: {paths: [/srv/data/README_RESTORE.txt, /srv/hr/README_RESTORE.txt], roots: [/home, /srv]}}
       outputs_exact: {verdict: infected, collected_in_part: [], infected: [a1], isolated: [a1], not_isolated: [], killed: [a1], not_killed: [], not_kept: [], also_present: [c3], not_swept: [], not_scanned: [], nowhere: [], still_isolated: []}
       took: {at_least: 3m, at_most: 5m}
 
@@ -54,7 +54,7 @@ cases:
     fakes: {scan: {output: *nothing}}
     expect:
       run: succeeded
-      steps: {isolate: skipped, processes: skipped, programs: skipped, kill: skipped, sweep: skipped, notes: skipped, release: skipped, page: skipped}
+      steps: {isolate: skipped, processes: skipped, programs: skipped, kill: skipped, sweep: skipped, keep_ransom_notes: skipped, release: skipped, page: skipped}
       outputs: {verdict: clean, infected: [], not_scanned: [], nowhere: []}
       asked: [{action: host.isolate, times: 0}]
 
@@ -99,8 +99,8 @@ cases:
       processes: {output: {processes: []}}
     expect:
       run: succeeded
-      order: [isolate, look, release]
-      steps: {kill: skipped, look: succeeded, dropper: {output: {sha256: []}}, sweep: skipped}
+      order: [isolate, hold_for_review, release]
+      steps: {kill: skipped, hold_for_review: succeeded, program_hashes: {output: {sha256: []}}, sweep: skipped}
 
   a busy host is asked again:
     fakes:
@@ -114,14 +114,14 @@ cases:
     fakes:
       isolate: {fault: lost}
       processes: {error: broken}
-      notes: {fault: timeout}
+      keep_ransom_notes: {fault: timeout}
     expect:
       run: succeeded
       steps:
         isolate: {status: failed, hosts: {a1: unknown}}
         processes: failed
         kill: skipped
-        notes: {status: failed, hosts: {a1: {status: failed, error: timeout}}}
+        keep_ransom_notes: {status: failed, hosts: {a1: {status: failed, error: timeout}}}
         release: succeeded
       outputs: {isolated: [], not_isolated: [a1], not_killed: [a1]}
 
@@ -162,10 +162,10 @@ cases:
 
   a step that fails on all hosts stops no other step:
     inputs: {hosts: [a1], webhook: pager}
-    fakes: {isolate: {error: denied}, programs: {error: io}, kill: {error: denied}, notes: {error: io}, page: {error: io}}
+    fakes: {isolate: {error: denied}, programs: {error: io}, kill: {error: denied}, keep_ransom_notes: {error: io}, page: {error: io}}
     expect:
       run: succeeded
-      steps: {isolate: failed, programs: failed, kill: failed, notes: failed, release: skipped, page: failed}
+      steps: {isolate: failed, programs: failed, kill: failed, keep_ransom_notes: failed, release: skipped, page: failed}
       outputs: {infected: [a1], isolated: [], not_isolated: [a1], killed: [], not_kept: [{host: a1, programs: [/tmp/evilcrypt]}]}
 
   encryption is ended though its program could not be kept, and that is told:
@@ -209,10 +209,10 @@ cases:
     fakes: {scan: [{host: b2, after: 25m, output: *nothing}, {output: {matches: *notes}}]}
     people: &both
       isolate_critical: [{by: cho, role: incident-commander, after: 4m, approve: it burns}, {by: responder, after: 4m, approve: mine, refused: asked for the run}, {by: ivo, role: incident-commander, after: 5m, approve: cut it off}]
-      kill_asked: [{by: cho, role: incident-commander, approve: it is no backup}, {by: ivo, role: incident-commander, approve: nor anything of ours}]
+      kill_with_approval: [{by: cho, role: incident-commander, approve: it is no backup}, {by: ivo, role: incident-commander, approve: nor anything of ours}]
     expect:
       run: succeeded
-      approvals: {isolate_critical: {status: approved, hosts: [a1], quorum: 2, times: 1}, kill_asked: {status: approved, hosts: [a1], quorum: 2}}
+      approvals: {isolate_critical: {status: approved, hosts: [a1], quorum: 2, times: 1}, kill_with_approval: {status: approved, hosts: [a1], quorum: 2}}
       order: [isolate, isolate_critical, verdict]
       notified:
         - {to: "log:soc", times: 1, text: &result "after approvals, infected 2 of 3 host(s), isolated 2, NOT isolated 0, processes ended on 2"}
@@ -237,8 +237,8 @@ cases:
         scan: skipped
         kill: skipped
         isolate_critical: {status: failed, hosts: {a1: {status: failed, error: approval_expired}}}
-        kill_asked: {status: failed, hosts: {a1: {status: failed, error: approval_expired}}}
-      approvals: {isolate_critical: {status: expired, escalated: true}, kill_asked: expired}
+        kill_with_approval: {status: failed, hosts: {a1: {status: failed, error: approval_expired}}}
+      approvals: {isolate_critical: {status: expired, escalated: true}, kill_with_approval: expired}
       outputs: {infected: [a1], isolated: [], not_isolated: [a1], killed: [], not_killed: [a1]}
       notified: [{to: "log:soc", text: "after approvals, infected 1 of 1 host(s), isolated 0, NOT isolated 1"}]
       took: {at_least: 1h}
@@ -247,10 +247,10 @@ cases:
     inputs: {webhook: pager}
     fakes: {page_result: {error: io}}
     fleet: *critical
-    people: {isolate_critical: {by: cho, deny: it is the payment gateway}, kill_asked: {by: cho, deny: it is the disk encryption}}
+    people: {isolate_critical: {by: cho, deny: it is the payment gateway}, kill_with_approval: {by: cho, deny: it is the disk encryption}}
     expect:
       run: succeeded
-      approvals: {isolate_critical: denied, kill_asked: denied}
+      approvals: {isolate_critical: denied, kill_with_approval: denied}
       notified: [{to: "log:soc", text: "isolated 0, NOT isolated 1, processes ended on 0"}]
       asked: [{action: process.kill, times: 0}, {action: host.isolate, times: 0}]
       outputs: {isolated: [], not_isolated: [a1], killed: [], not_killed: [a1]}
@@ -265,7 +265,7 @@ cases:
     inputs: {release: true}
     fleet: {h1: , h2: , h3: , h4: , h5: , h6: , h7: , h8: , h9: , h10: , h11: , h12: , h13: , h14: , h15: , h16: , h17: , h18: , h19: , h20: }
     fakes: {scan: [{host: a1, output: {matches: [{path: /home/eve/howto.txt, rule: ransom_note, sha256: *note}]}}, {output: *nothing}]}
-    people: {isolate_others: [{by: responder, approve: mine, refused: asked for the run}, {by: cho, role: incident-commander, deny: it is about such notes}], kill_asked: {by: cho, deny: it is the backup}}
+    people: {isolate_others: [{by: responder, approve: mine, refused: asked for the run}, {by: cho, role: incident-commander, deny: it is about such notes}], kill_with_approval: {by: cho, deny: it is the backup}}
     expect:
       run: succeeded
       approvals: {isolate_others: {status: denied, hosts: [a1], quorum: 2}}
@@ -276,15 +276,15 @@ cases:
     inputs: {unasked: 1, hosts: &many [ha, hb, hc, hd, he, hf, hg, hh, hi, hj, hk, hl, hm, hn]}
     fleet: {ha: , hb: , hc: , hd: , he: , hf: , hg: , hh: , hi: , hj: , hk: , hl: , hm: , hn: }
     fakes: {scan: {output: {matches: *notes}}}
-    people: {isolate_others: [{by: cho, approve: it is everywhere}, {by: ivo, approve: all of them}], kill_asked: []}
+    people: {isolate_others: [{by: cho, approve: it is everywhere}, {by: ivo, approve: all of them}], kill_with_approval: []}
     expect:
       run: succeeded
       steps: {isolate: failed}
-      approvals: {isolate_others: {status: approved, quorum: 2}, kill_asked: expired}
+      approvals: {isolate_others: {status: approved, quorum: 2}, kill_with_approval: expired}
       outputs: {isolated: *many, not_isolated: [], still_isolated: *many}
 
   nobody answers about the others:
     inputs: {hosts: [a1]}
     fakes: {scan: {output: {matches: [{path: /srv/x, rule: ransom_note, sha256: *note}]}}}
-    people: {kill_asked: []}
+    people: {kill_with_approval: []}
     expect: {run: succeeded, approvals: {isolate_others: {status: expired, escalated: true}}, outputs: {isolated: [], not_isolated: [a1]}}

@@ -146,7 +146,7 @@ steps:
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 2m, attempt: 1m}
     on_failure: continue
-  kill_asked:                               # where people are asked about the isolation, they are asked about this too
+  kill_with_approval:                       # where people are asked about the isolation, they are asked about this too
     needs: [programs.done, processes.done, isolate.done]
     targets: all
     when: >-
@@ -161,11 +161,11 @@ steps:
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 2m, attempt: 1m}
     on_failure: continue
-  unreported:                               # hosts that did not say which programs are kept
+  copy_failures:                            # hosts that did not say which programs are kept
     needs: [programs.done]
     decide:
       - else: {hosts: "${steps.programs.items.filter(i, i.status != 'skipped' && !has(i.output.skipped)).map(i, i.target.id)}"}
-  notes:                                    # what the rules matched, and what is called as notes are
+  keep_ransom_notes:                        # what the rules matched, and what is called as notes are
     needs: [processes.done, scan.done, scan_critical.done]
     targets: all
     when: steps.processes.here.status != "skipped"
@@ -213,30 +213,30 @@ steps:
   log_summary: {needs: [summary, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}}
   page: {needs: [summary, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}, on_failure: continue}
   result:                                   # after the kills and all approvals: the first message is out of date
-    needs: [verdict, log_summary.done, page.done, isolate.done, isolate_critical.done, isolate_others.done, kill.done, kill_asked.done]
-    when: steps.isolate_critical.status != "skipped" || steps.isolate_others.status != "skipped" || steps.kill_asked.status != "skipped" || steps.kill.status != "skipped"
+    needs: [verdict, log_summary.done, page.done, isolate.done, isolate_critical.done, isolate_others.done, kill.done, kill_with_approval.done]
+    when: steps.isolate_critical.status != "skipped" || steps.isolate_others.status != "skipped" || steps.kill_with_approval.status != "skipped" || steps.kill.status != "skipped"
     decide:
-      - else: {text: "ransomware-contain ${run.id}: after approvals, infected ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), isolated ${size((steps.isolate.ok + steps.isolate_critical.ok + steps.isolate_others.ok).filter(i, i.output.isolated))}, NOT isolated ${size(steps.verdict.output.hosts) - size((steps.isolate.ok + steps.isolate_critical.ok + steps.isolate_others.ok).filter(i, i.output.isolated))}, processes ended on ${size((steps.kill.ok + steps.kill_asked.ok).filter(i, size(i.output.killed) > 0 && size(i.output.refused) == 0))}"}
+      - else: {text: "ransomware-contain ${run.id}: after approvals, infected ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), isolated ${size((steps.isolate.ok + steps.isolate_critical.ok + steps.isolate_others.ok).filter(i, i.output.isolated))}, NOT isolated ${size(steps.verdict.output.hosts) - size((steps.isolate.ok + steps.isolate_critical.ok + steps.isolate_others.ok).filter(i, i.output.isolated))}, processes ended on ${size((steps.kill.ok + steps.kill_with_approval.ok).filter(i, size(i.output.killed) > 0 && size(i.output.refused) == 0))}"}
   log_result: {needs: [result, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.result.output.text}"}}
   page_result: {needs: [result, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.result.output.text}"}, on_failure: continue}
-  dropper:                                  # what ran on the infected hosts
+  program_hashes:                           # what ran on the infected hosts
     needs: [processes.done]
     decide:
       - else: {sha256: "${steps.processes.ok.map(i, i.output.processes.filter(p, has(p.exe_sha256)).map(p, p.exe_sha256)).flatten().distinct()}"}
   sweep:                                    # the same bytes, wherever the rules found nothing
-    needs: [dropper, processes.done]
+    needs: [program_hashes, processes.done]
     targets: all
-    when: size(steps.dropper.output.sha256) > 0 && steps.processes.here.status == "skipped"
+    when: size(steps.program_hashes.output.sha256) > 0 && steps.processes.here.status == "skipped"
     do: file.find
-    with: {roots: "${inputs.roots}", sha256: "${steps.dropper.output.sha256}", missing: allow}
+    with: {roots: "${inputs.roots}", sha256: "${steps.program_hashes.output.sha256}", missing: allow}
     expect: >-                              # as for the scan: nothing found in a part is not nothing found
       size(output.matches) > 0 || !(output.truncated
       || output.errors.exists(e, !(e.code in ["not_found", "gone", "not_regular", "too_large"])))
     strategy: {max_parallel: 500, fail_when: ok == 0 && failed + unknown > 0}
     timeout: {queue: 10m, attempt: 30m}
     on_failure: continue
-  look:                                     # a moment in which a person can look at the isolated hosts
-    needs: [kill.done, kill_asked.done, isolate_critical.done, isolate_others.done, sweep.done, notes.done]
+  hold_for_review:                          # a moment in which a person can look at the isolated hosts
+    needs: [kill.done, kill_with_approval.done, isolate_critical.done, isolate_others.done, sweep.done, keep_ransom_notes.done]
     when: inputs.hold
     delay: 5s
     decide:
@@ -261,16 +261,16 @@ outputs:
   not_isolated: >-
     ${steps.isolate.items.filter(i, !(i.status in ['succeeded', 'skipped', 'cancelled'])).map(i, i.target.id)
     + (steps.isolate_critical.items + steps.isolate_others.items).filter(i, !(i.status in ['succeeded', 'skipped'])).map(i, i.target.id)}
-  killed: "${(steps.kill.ok + steps.kill_asked.ok).filter(i, size(i.output.killed) > 0 && size(i.output.refused) == 0).map(i, i.target.id)}"
+  killed: "${(steps.kill.ok + steps.kill_with_approval.ok).filter(i, size(i.output.killed) > 0 && size(i.output.refused) == 0).map(i, i.target.id)}"
   not_killed: >-
-    ${((steps.kill.items + steps.kill_asked.items).filter(i, i.status != 'skipped' && (i.status != 'succeeded' || size(i.output.refused) > 0))
+    ${((steps.kill.items + steps.kill_with_approval.items).filter(i, i.status != 'skipped' && (i.status != 'succeeded' || size(i.output.refused) > 0))
     + steps.processes.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || i.output.truncated || size(i.output.processes) > 256
     || (has(i.output.unseen) && i.output.unseen > 0)))).map(i, i.target.id).distinct()}
   not_kept: >-
     ${steps.programs.items.filter(i, has(i.output.skipped) && size(i.output.skipped) > 0).map(i,
     {'host': i.target.id, 'programs': i.output.skipped.map(s, s.path)})
-    + (size(steps.unreported.output.hosts) * size(steps.processes.ok) > 2000000 ? steps.unreported.output.hosts.map(h, {'host': h, 'programs': []})
-    : steps.processes.ok.filter(i, i.target.id in steps.unreported.output.hosts).map(i,
+    + (size(steps.copy_failures.output.hosts) * size(steps.processes.ok) > 2000000 ? steps.copy_failures.output.hosts.map(h, {'host': h, 'programs': []})
+    : steps.processes.ok.filter(i, i.target.id in steps.copy_failures.output.hosts).map(i,
     {'host': i.target.id, 'programs': i.output.processes.map(p, p.exe).distinct().take(256, 50000)}))}
   also_present: "${steps.sweep.ok.filter(i, size(i.output.matches) > 0).map(i, i.target.id)}"
   not_swept: "${steps.sweep.items.filter(i, !(i.status in ['succeeded', 'skipped'])).map(i, i.target.id)}"
@@ -281,4 +281,4 @@ outputs:
   collected_in_part: >-
     ${((steps.scan.ok + steps.scan_critical.ok).filter(i, [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
     .exists(paths, size(paths.take(1000, 250000)) < size(paths)))
-    + steps.notes.ok.filter(i, i.output.truncated)).map(i, i.target.id).distinct()}
+    + steps.keep_ransom_notes.ok.filter(i, i.output.truncated)).map(i, i.target.id).distinct()}

@@ -3,13 +3,13 @@ playbook: suspicious-process
 fleet: {a1: , b2: {labels: {criticality: critical}}, c3: }
 inputs: {hosts: [a1, b2, c3], exe: "/tmp/**"}
 fakes:
-  look:
+  list_processes:
     - host: [a1, b2]
       output: {processes: &seen [{pid: 42, ppid: 1, name: x, exe: /tmp/x, exe_sha256: &bad "1111111111111111111111111111111111111111111111111111111111111111", start_ticks: 7}]}
     - {output: {processes: []}}
   evidence: {output: {files: [{path: /tmp/x, sha256: *bad, copies: 2}]}}
   kill: {output: {killed: [{pid: 42, name: x, exe: /tmp/x}]}}
-  again: {output: {processes: []}}
+  recheck: {output: {processes: []}}
   isolate: {output: {isolated: true, ruleset_sha256: *bad}}
 people:
   kill: &two [{by: ann, role: incident-commander, approve: it is malware}, {by: bob, role: incident-commander, approve: so it is}]
@@ -20,7 +20,7 @@ cases:
     people: {isolate: []}
     expect:
       run: succeeded
-      order: [look, found, evidence, kill, again]
+      order: [list_processes, verdict, evidence, kill, recheck]
       steps: {kill: {hosts: {a1: succeeded, b2: succeeded, c3: skipped}}, isolate: skipped}
       asked:
         - {step: evidence, host: a1, with: {processes: [{pid: 42, start_ticks: 7}]}}
@@ -31,7 +31,7 @@ cases:
 
   where it comes back the host is isolated, a critical one when two agree:
     inputs: {isolate: true, sha256: [*bad]}
-    fakes: {again: {output: {processes: *seen}}}
+    fakes: {recheck: {output: {processes: *seen}}}
     expect:
       run: succeeded
       approvals: {isolate: {status: approved, hosts: [b2], quorum: 2}}
@@ -44,19 +44,19 @@ cases:
     people: {kill: [], isolate: []}
     expect:
       run: succeeded
-      steps: {evidence: skipped, kill: skipped, again: skipped}
+      steps: {evidence: skipped, kill: skipped, recheck: skipped}
       outputs: {verdict: not_found, found_on: []}
       asked: [{action: process.kill, times: 0}]
 
   a program that could not be hashed may be the one:
     inputs: {sha256: [*bad]}
     people: {kill: [], isolate: []}
-    fakes: {look: [{host: a1, output: {processes: [{pid: 42, ppid: 1, name: x, exe: /tmp/x, start_ticks: 7}]}}, {output: {processes: []}}]}
+    fakes: {list_processes: [{host: a1, output: {processes: [{pid: 42, ppid: 1, name: x, exe: /tmp/x, start_ticks: 7}]}}, {output: {processes: []}}]}
     expect: {run: succeeded, steps: {kill: skipped}, outputs: {verdict: incomplete, found_on: [], not_looked_at: [a1]}}
 
   nobody agrees that it is ended:
     people: {kill: [], isolate: []}
-    expect: {run: succeeded, approvals: {kill: expired}, steps: {kill: {hosts: {a1: failed, b2: failed}}, again: skipped}, outputs: {verdict: found, killed: []}}
+    expect: {run: succeeded, approvals: {kill: expired}, steps: {kill: {hosts: {a1: failed, b2: failed}}, recheck: skipped}, outputs: {verdict: found, killed: []}}
 
   a no ends the question:
     people: {kill: {by: ann, deny: it is the backup}, isolate: []}
@@ -64,34 +64,34 @@ cases:
 
   a critical host is left alone when people say no:
     inputs: {isolate: true}
-    fakes: {again: {output: {processes: *seen}}}
+    fakes: {recheck: {output: {processes: *seen}}}
     people: {isolate: {by: ann, deny: that is the payment gateway}}
     expect: {run: succeeded, approvals: {isolate: denied}, steps: {isolate: {hosts: {a1: succeeded, b2: failed}}}, outputs: {isolated: [a1]}}
 
   a critical host is left alone when nobody answers:
     inputs: {isolate: true}
-    fakes: {again: {output: {processes: *seen}}}
+    fakes: {recheck: {output: {processes: *seen}}}
     people: {isolate: []}
     expect: {run: succeeded, approvals: {isolate: expired}, steps: {isolate: {hosts: {a1: succeeded, b2: failed}}}, outputs: {isolated: [a1]}}
 
   what cannot be reached makes the answer incomplete:
     inputs: {webhook: soc-hook}
     people: {kill: [], isolate: []}
-    fakes: {look: {error: broken}, page: {error: broken}}
-    expect: {run: succeeded, steps: {look: failed, page: failed}, outputs: {verdict: incomplete, not_looked_at: [a1, b2, c3]}}
+    fakes: {list_processes: {error: broken}, page: {error: broken}}
+    expect: {run: succeeded, steps: {list_processes: failed, page: failed}, outputs: {verdict: incomplete, not_looked_at: [a1, b2, c3]}}
 
   a second look that fails stops nothing:
     inputs: {hosts: [a1]}
     people: {isolate: []}
-    fakes: {again: {error: broken}}
-    expect: {run: succeeded, steps: {again: failed, kill: succeeded}, outputs: {killed: [a1], came_back: [], not_looked_at: [a1]}}
+    fakes: {recheck: {error: broken}}
+    expect: {run: succeeded, steps: {recheck: failed, kill: succeeded}, outputs: {killed: [a1], came_back: [], not_looked_at: [a1]}}
 
   a process that cannot be ended, and a host that cannot be isolated, are told:
     inputs: {hosts: [a1], isolate: true}
     people: {isolate: []}
     fakes:
       kill: {fault: lost}
-      again: {output: {processes: *seen}}
+      recheck: {output: {processes: *seen}}
       isolate: {error: nft}
     expect: {run: succeeded, steps: {kill: {hosts: {a1: unknown}}, isolate: failed}, outputs: {killed: [], came_back: [a1], isolated: []}}
 
@@ -99,7 +99,7 @@ cases:
     inputs: {hosts: [a1]}
     people: {isolate: []}
     fakes: {kill: {error: denied}}
-    expect: {run: succeeded, steps: {kill: failed, again: skipped}}
+    expect: {run: succeeded, steps: {kill: failed, recheck: skipped}}
 
   people may want it seen, not ended:
     inputs: {kill: false}
@@ -108,7 +108,7 @@ cases:
 
   a list of processes that was cut short is not a whole one:
     people: {isolate: [], kill: []}
-    fakes: {look: {output: {processes: [], truncated: true}}}
+    fakes: {list_processes: {output: {processes: [], truncated: true}}}
     expect: {run: succeeded, outputs: {verdict: incomplete, not_looked_at: [a1, b2, c3]}}
 
   what could not be kept lives on, and is named:

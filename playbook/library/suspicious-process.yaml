@@ -17,55 +17,55 @@ limits: {timeout: 8h}
 targets:
   all: {hosts: "${inputs.hosts}"}
 steps:
-  look:
+  list_processes:
     targets: all
     do: process.list
     with: {exe: "${inputs.exe}", name: "${inputs.name}", with_hash: true}
     strategy: {max_parallel: 500, fail_when: failed + unknown == total}
     timeout: {queue: 5m, attempt: 2m}
     on_failure: continue
-  found:                                    # the hosts, and on each exactly which processes
-    needs: [look.done]
+  verdict:                                  # the hosts, and on each exactly which processes
+    needs: [list_processes.done]
     decide:
-      - when: steps.look.ok.exists(i, i.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256)))
+      - when: steps.list_processes.ok.exists(i, i.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256)))
         set:
           verdict: found
           severity: high
-          hosts: "${steps.look.ok.filter(i, i.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))).map(i, i.target.id)}"
+          hosts: "${steps.list_processes.ok.filter(i, i.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))).map(i, i.target.id)}"
       - when: >-                            # a program that could not be hashed may be one of them
-          steps.look.items.exists(i, i.status != "succeeded" || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0)
+          steps.list_processes.items.exists(i, i.status != "succeeded" || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0)
           || (size(inputs.sha256) > 0 && i.output.processes.exists(p, !has(p.exe_sha256))))
         set: {verdict: incomplete, severity: medium, hosts: []}
       - else: {verdict: not_found, severity: low, hosts: []}
   evidence:                                 # before it is ended, and from the process: many have deleted their file
-    needs: [look.done, found]
+    needs: [list_processes.done, verdict]
     targets: all
-    when: steps.look.here.status == "succeeded" && steps.look.here.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))
+    when: steps.list_processes.here.status == "succeeded" && steps.list_processes.here.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))
     do: file.collect
     with:
-      processes: "${steps.look.here.output.processes.filter(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256)).map(p, {'pid': p.pid, 'start_ticks': p.start_ticks}).take(1000)}"
+      processes: "${steps.list_processes.here.output.processes.filter(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256)).map(p, {'pid': p.pid, 'start_ticks': p.start_ticks}).take(1000)}"
       max_bytes: 256MiB
       max_files: 50
       missing: allow                        # one that has ended meanwhile: the others are kept all the same
     timeout: {queue: 5m, attempt: 10m}
     strategy: {fail_when: failed + unknown == total}
     on_failure: continue
-  unreported:                               # hosts that did not say which programs are kept
+  copy_failures:                            # hosts that did not say which programs are kept
     needs: [evidence.done]
     decide:
       - else: {hosts: "${steps.evidence.items.filter(i, i.status != 'skipped' && !has(i.output.skipped)).map(i, i.target.id)}"}
   kill:                                     # pid, start and executable must still agree, so nothing else is hit; what is not kept lives on
-    needs: [look.done, evidence.done, found]
+    needs: [list_processes.done, evidence.done, verdict]
     targets: all
     when: >-
-      inputs.kill && steps.look.here.status == "succeeded" && steps.look.here.output.processes.exists(p,
+      inputs.kill && steps.list_processes.here.status == "succeeded" && steps.list_processes.here.output.processes.exists(p,
       (size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))
       && (inputs.kill_unkept || (steps.evidence.here.status == "succeeded" && has(p.exe_sha256)
       && steps.evidence.here.output.files.exists(f, f.sha256 == p.exe_sha256))))
     do: process.kill
     with:
       processes: >-
-        ${steps.look.here.output.processes.filter(p, (size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))
+        ${steps.list_processes.here.output.processes.filter(p, (size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))
         && (inputs.kill_unkept || (steps.evidence.here.status == "succeeded" && has(p.exe_sha256)
         && steps.evidence.here.output.files.exists(f, f.sha256 == p.exe_sha256)))).map(p, {'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe}).take(256, 50000)}
       signal: KILL
@@ -74,7 +74,7 @@ steps:
     timeout: {queue: 5m, attempt: 1m}
     strategy: {fail_when: failed + unknown == total}
     on_failure: continue
-  again:
+  recheck:
     needs: [kill.done]
     targets: all
     when: steps.kill.here.status in ["succeeded", "unknown"]
@@ -85,11 +85,11 @@ steps:
     strategy: {fail_when: failed + unknown == total}
     on_failure: continue
   isolate:
-    needs: [again.done]
+    needs: [recheck.done]
     targets: all
     when: >-
-      inputs.isolate && steps.again.here.status == "succeeded"
-      && steps.again.here.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))
+      inputs.isolate && steps.recheck.here.status == "succeeded"
+      && steps.recheck.here.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))
     do: host.isolate
     with: {mode: network, allow: [coordinator], ttl: "${inputs.ttl}"}
     gate: {when: has(target.labels.criticality) && target.labels.criticality.lowerAscii() == "critical", approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, on_expiry: reject, not: requester}}
@@ -98,24 +98,24 @@ steps:
     strategy: {fail_when: failed + unknown == total}
     on_failure: continue
   summary:
-    needs: [found, isolate.done]
+    needs: [verdict, isolate.done]
     decide:
-      - else: {text: "suspicious-process ${run.id}: ${steps.found.output.verdict} on ${size(steps.found.output.hosts)} of ${size(inputs.hosts)} host(s), ended on ${size(steps.kill.ok)}, program not kept on ${size(steps.evidence.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || size(i.output.skipped) > 0)))}, isolated ${size(steps.isolate.ok)}"}
-  log_summary: {needs: [summary, found], notify: {to: ["log:soc"], severity: "${steps.found.output.severity}", text: "${steps.summary.output.text}"}}
-  page: {needs: [summary, found], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.found.output.severity}", text: "${steps.summary.output.text}"}, on_failure: continue}
+      - else: {text: "suspicious-process ${run.id}: ${steps.verdict.output.verdict} on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), ended on ${size(steps.kill.ok)}, program not kept on ${size(steps.evidence.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || size(i.output.skipped) > 0)))}, isolated ${size(steps.isolate.ok)}"}
+  log_summary: {needs: [summary, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}}
+  page: {needs: [summary, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}, on_failure: continue}
 outputs:
-  verdict: "${steps.found.output.verdict}"
-  found_on: "${steps.found.output.hosts}"
-  executables: "${steps.look.ok.map(i, i.output.processes.filter(p, has(p.exe_sha256) && (size(inputs.sha256) == 0 || p.exe_sha256 in inputs.sha256)).map(p, p.exe_sha256)).flatten().distinct()}"
+  verdict: "${steps.verdict.output.verdict}"
+  found_on: "${steps.verdict.output.hosts}"
+  executables: "${steps.list_processes.ok.map(i, i.output.processes.filter(p, has(p.exe_sha256) && (size(inputs.sha256) == 0 || p.exe_sha256 in inputs.sha256)).map(p, p.exe_sha256)).flatten().distinct()}"
   not_kept: >-
     ${steps.evidence.items.filter(i, has(i.output.skipped) && size(i.output.skipped) > 0).map(i,
     {'host': i.target.id, 'programs': i.output.skipped.map(s, s.path)})
-    + (size(steps.unreported.output.hosts) * size(steps.look.ok) > 2000000 ? steps.unreported.output.hosts.map(h, {'host': h, 'programs': []})
-    : steps.look.ok.filter(i, i.target.id in steps.unreported.output.hosts).map(i, {'host': i.target.id, 'programs':
+    + (size(steps.copy_failures.output.hosts) * size(steps.list_processes.ok) > 2000000 ? steps.copy_failures.output.hosts.map(h, {'host': h, 'programs': []})
+    : steps.list_processes.ok.filter(i, i.target.id in steps.copy_failures.output.hosts).map(i, {'host': i.target.id, 'programs':
     i.output.processes.filter(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256)).map(p, p.exe).distinct().take(256, 50000)}))}
   killed: "${steps.kill.ok.filter(i, size(i.output.killed) > 0).map(i, i.target.id)}"
-  came_back: "${steps.again.ok.filter(i, i.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))).map(i, i.target.id)}"
+  came_back: "${steps.recheck.ok.filter(i, i.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))).map(i, i.target.id)}"
   isolated: "${steps.isolate.ok.map(i, i.target.id)}"
   not_looked_at: >-
-    ${(steps.look.items + steps.again.items).filter(i, i.status != 'skipped' && (i.status != 'succeeded' || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0)
+    ${(steps.list_processes.items + steps.recheck.items).filter(i, i.status != 'skipped' && (i.status != 'succeeded' || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0)
     || (size(inputs.sha256) > 0 && i.output.processes.exists(p, !has(p.exe_sha256))))).map(i, i.target.id).distinct()}

@@ -14,7 +14,7 @@ fakes:
   evidence: {output: {files: []}}
   logs: {output: {files: []}}
   kill: {output: {killed: [{pid: 42, name: sh, exe: /usr/bin/dash}]}}
-  again: {output: {processes: [{pid: 7, ppid: 1, name: php-fpm8.4}, {pid: 50, ppid: 1, name: bash}]}}
+  recheck: {output: {processes: [{pid: 7, ppid: 1, name: php-fpm8.4}, {pid: 50, ppid: 1, name: bash}]}}
 people:
   kill: &two [{by: ann, role: incident-commander, approve: it is a shell}, {by: bob, role: incident-commander, approve: so it is}]
   isolate: *two
@@ -39,7 +39,7 @@ cases:
     people: {isolate: []}
     fakes:
       processes: {output: {processes: [{pid: 7, ppid: 1, name: httpd}, {pid: 45, ppid: 44, name: nc}, {pid: 44, ppid: 43, name: python3}, {pid: 43, ppid: 7, name: sh}, {pid: 50, ppid: 1, name: bash}]}}
-      again: {output: {processes: *shell}}
+      recheck: {output: {processes: *shell}}
     expect:
       run: succeeded
       asked: [{step: kill, with: {processes: [{pid: 45}, {pid: 44}, {pid: 43}]}}]
@@ -48,8 +48,8 @@ cases:
   a second look that fails is told:
     inputs: {hosts: [a1]}
     people: {isolate: []}
-    fakes: {again: {error: broken}}
-    expect: {run: succeeded, steps: {again: failed}, outputs: {came_back: [], not_looked_at: [a1]}}
+    fakes: {recheck: {error: broken}}
+    expect: {run: succeeded, steps: {recheck: failed}, outputs: {came_back: [], not_looked_at: [a1]}}
 
   without leave to isolate and to end it only looks:
     inputs: {kill: false}

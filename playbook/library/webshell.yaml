@@ -195,7 +195,7 @@ steps:
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 5m, attempt: 1m}
     on_failure: continue
-  again:                                    # who knows the way in may have started others
+  recheck:                                  # who knows the way in may have started others
     needs: [kill.done]
     targets: all
     when: steps.kill.here.status in ["succeeded", "unknown"]
@@ -205,19 +205,19 @@ steps:
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 5m, attempt: 2m}
     on_failure: continue
-  back:
-    needs: [again.done]
+  respawned_hosts:
+    needs: [recheck.done]
     decide:
       - else:
           hosts: >-
-            ${steps.again.ok.map(i, {'host': i.target.id, 'shells': i.output.processes.filter(p, p.name in inputs.shells),
+            ${steps.recheck.ok.map(i, {'host': i.target.id, 'shells': i.output.processes.filter(p, p.name in inputs.shells),
             'servers': i.output.processes.filter(p, inputs.servers.exists(s, p.name.startsWith(s))).map(p, p.pid)})
             .filter(h, h.shells.exists(p, p.ppid in h.servers)).map(h, h.host)}
-          unseen: "${steps.again.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0))).map(i, i.target.id)}"
+          unseen: "${steps.recheck.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0))).map(i, i.target.id)}"
   summary:
-    needs: [verdict, coverage, isolate.done, kill.done, logs.done, back]
+    needs: [verdict, coverage, isolate.done, kill.done, logs.done, respawned_hosts]
     decide:
-      - else: {text: "webshell ${run.id}: ${steps.verdict.output.verdict} on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), isolated ${size(steps.isolate.ok)}, shells ended on ${size(steps.kill.ok)}, back on ${size(steps.back.output.hosts)}${size(steps.coverage.output.nowhere) > 0 ? ', looked at nowhere: ' + steps.coverage.output.nowhere.join(' ') : ''}"}
+      - else: {text: "webshell ${run.id}: ${steps.verdict.output.verdict} on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), isolated ${size(steps.isolate.ok)}, shells ended on ${size(steps.kill.ok)}, back on ${size(steps.respawned_hosts.output.hosts)}${size(steps.coverage.output.nowhere) > 0 ? ', looked at nowhere: ' + steps.coverage.output.nowhere.join(' ') : ''}"}
   log_summary: {needs: [summary, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}}
   page: {needs: [summary, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}, on_failure: continue}
 outputs:
@@ -228,8 +228,8 @@ outputs:
   shells_on: "${steps.shells.output.processes.map(p, p.host).distinct()}"
   isolated: "${steps.isolate.ok.map(i, i.target.id)}"
   killed: "${steps.kill.ok.filter(i, size(i.output.killed) > 0).map(i, i.target.id)}"
-  came_back: "${steps.back.output.hosts}"
-  not_looked_at: "${(steps.coverage.output.not + steps.back.output.unseen).distinct()}"
+  came_back: "${steps.respawned_hosts.output.hosts}"
+  not_looked_at: "${(steps.coverage.output.not + steps.respawned_hosts.output.unseen).distinct()}"
   nowhere: "${steps.coverage.output.nowhere}"
   collected_in_part: >-
     ${(steps.scan.ok.filter(i, [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
