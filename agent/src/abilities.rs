@@ -28,9 +28,9 @@ const WITHIN: std::time::Duration = std::time::Duration::from_secs(3);
 impl Abilities {
     /// Probes the host. `isolation` is the configured isolation mode.
     #[cfg(target_os = "linux")]
-    pub async fn look(isolation: IsolationMode) -> Abilities {
+    pub async fn probe(isolation: IsolationMode) -> Abilities {
         let mut abilities = Abilities::default();
-        let firewall = tokio::time::timeout(WITHIN, crate::isolation::abilities::look()).await;
+        let firewall = tokio::time::timeout(WITHIN, crate::isolation::abilities::probe()).await;
         let firewall = firewall.unwrap_or_else(|_| crate::isolation::abilities::Firewall {
             nft: None,
             isolate: Err(format!("nft did not answer within {WITHIN:?}")),
@@ -51,7 +51,7 @@ impl Abilities {
 
     /// Reports no abilities: this platform is not supported yet.
     #[cfg(not(target_os = "linux"))]
-    pub async fn look(_isolation: IsolationMode) -> Abilities {
+    pub async fn probe(_isolation: IsolationMode) -> Abilities {
         Abilities::default()
     }
 

@@ -208,7 +208,7 @@ fn run(config: Config, status: HostStatus) -> Result<(), Failed> {
     runtime()?.block_on(async move {
         let stop = CancellationToken::new();
         stop_on_signals(&stop)?;
-        parts.facts = Facts::Host(Arc::new(Abilities::look(parts.isolation).await));
+        parts.facts = Facts::Host(Arc::new(Abilities::probe(parts.isolation).await));
         if let Err(failed) = ready(spiffe.id()) {
             // A closed pipe or a full disk must not stop the agent.
             tracing::warn!(error = failed.message, "cannot say that the agent is ready");
@@ -286,7 +286,7 @@ fn check(config: &Config) -> Result<(), Failed> {
         dump::write(&journal, true, &mut std::io::sink())
             .map_err(|error| Failed::new(EXIT_JOURNAL, error))?;
     }
-    let abilities = runtime()?.block_on(Abilities::look(config.isolation));
+    let abilities = runtime()?.block_on(Abilities::probe(config.isolation));
     for (ability, why) in &abilities.cannot {
         tracing::warn!(ability, why, "this host cannot do everything");
     }

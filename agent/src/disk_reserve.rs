@@ -29,7 +29,7 @@ const FREE_BYTES_MIN: u64 = 16 * 1024 * 1024;
 ///
 /// # Errors
 /// There is no room, or the folder cannot be written.
-pub fn keep(state_dir: &Path) -> io::Result<()> {
+pub fn create(state_dir: &Path) -> io::Result<()> {
     let folder = state_dir.join(FOLDER);
     if !folder.is_dir() {
         std::fs::create_dir(&folder)?;
@@ -80,8 +80,8 @@ pub fn is_full(error: &(dyn Error + 'static)) -> bool {
 }
 
 /// Replenishes the reserve, and raises or clears the full-disk problem.
-pub fn look(state_dir: &Path, status: &HostStatus) {
-    let kept = keep(state_dir);
+pub fn replenish(state_dir: &Path, status: &HostStatus) {
+    let kept = create(state_dir);
     let free_bytes = statvfs(state_dir).map_or(u64::MAX, |disk| disk.f_bavail.saturating_mul(disk.f_frsize));
     let is_full = free_bytes < FREE_BYTES_MIN || kept.as_ref().is_err_and(|error| is_full(error));
     if is_full {

@@ -47,7 +47,7 @@ pub enum Mode {
 
 /// The catalogue's properties of an assigned action.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Traits {
+pub(crate) struct ActionProperties {
     /// The higher of the catalogue's impact and the coordinator's.
     pub impact: Impact,
     /// Goes before collection and scans.
@@ -57,14 +57,14 @@ pub(crate) struct Traits {
 }
 
 /// Looks up the action in the catalogue. An unknown action has the `claimed` impact and is not urgent.
-pub(crate) fn traits_of(action: &str, claimed: Impact) -> Traits {
+pub(crate) fn traits_of(action: &str, claimed: Impact) -> ActionProperties {
     match catalogue::find(action) {
-        Some(known) => Traits {
+        Some(known) => ActionProperties {
             impact: known.impact.max(claimed),
             urgent: known.urgent,
             timeout_ms: known.default_timeout_ms,
         },
-        None => Traits {
+        None => ActionProperties {
             impact: claimed,
             urgent: false,
             timeout_ms: 60_000,
@@ -170,16 +170,16 @@ mod tests {
                 actions: Some(vec![action.name.to_owned()]),
                 ..Policy::default()
             };
-            let reported = code(&allowed, action.name, "null");
+            let code = code(&allowed, action.name, "null");
             if action.runs_on != RunsOn::Coordinator {
-                assert_eq!(reported.as_deref(), Some("invalid_parameters"), "{}", action.name);
+                assert_eq!(code.as_deref(), Some("invalid_parameters"), "{}", action.name);
                 assert!(
                     supported().contains(&action.name) || cfg!(not(feature = "yara")),
                     "{}",
                     action.name
                 );
             } else {
-                assert_eq!(reported.as_deref(), Some(NOT_IMPLEMENTED), "{}", action.name);
+                assert_eq!(code.as_deref(), Some(NOT_IMPLEMENTED), "{}", action.name);
                 assert!(!supported().contains(&action.name), "{}", action.name);
                 refused += 1;
             }

@@ -15,7 +15,7 @@ use certs::{Identity, Role};
 use common::{Authorities, Heard, Node, Store, assign, in_the_past, key, parts, tell};
 use futures::future::BoxFuture;
 use proto::v1;
-use proto::v1::agent_message::Body as Said;
+use proto::v1::agent_message::Body as AgentBody;
 use proto::v1::coordinator_message::Body;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
@@ -180,7 +180,7 @@ async fn the_certificate_is_renewed_with_a_new_key_and_used_at_once() {
     let (_, say, first_key) = node.session().await;
     assert_eq!(first_key, identity.key_sha256());
     let request = loop {
-        if let Heard::Said(Said::Renew(request)) = node.next().await {
+        if let Heard::Message(AgentBody::Renew(request)) = node.next().await {
             break request;
         }
     };

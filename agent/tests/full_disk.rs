@@ -90,10 +90,10 @@ fn the_journal_goes_on_after_a_restart_too() {
 fn what_must_be_written_takes_the_room_that_was_kept_and_the_disk_is_reported() {
     with_disk(c"size=48m", |disk| {
         let status = HostStatus::default();
-        disk_reserve::look(disk, &status);
+        disk_reserve::replenish(disk, &status);
         assert_eq!(status.to_wire().problems, []);
         fill(disk);
-        disk_reserve::look(disk, &status);
+        disk_reserve::replenish(disk, &status);
         assert_eq!(status.to_wire().problems[0].code, "disk_full");
 
         let write = || std::fs::write(disk.join("record"), [b'r'; 100_000]);
@@ -102,7 +102,7 @@ fn what_must_be_written_takes_the_room_that_was_kept_and_the_disk_is_reported() 
         assert_eq!(std::fs::read(disk.join("record")).expect("reads").len(), 100_000);
 
         std::fs::remove_file(disk.join("log-of-others")).expect("removed");
-        disk_reserve::look(disk, &status);
+        disk_reserve::replenish(disk, &status);
         assert_eq!(status.to_wire().problems, []);
     });
 }
@@ -114,7 +114,7 @@ fn a_renewed_identity_is_kept() {
         let (old, new) = (authorities.agent(), authorities.agent());
         let folder = disk.join("identity");
         old.save(&folder).expect("saved");
-        disk_reserve::keep(disk).expect("there is room");
+        disk_reserve::create(disk).expect("there is room");
         fill(disk);
         assert!(disk_reserve::is_full(
             &new.save(&folder).expect_err("there is no room")

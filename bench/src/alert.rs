@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, bail, ensure};
 use proto::v1;
 use serde_json::json;
-use testbed::{AgentProcess, Reality, all_online, namespace};
+use testbed::{AgentProcess, IsolationSupport, all_online, namespace};
 
 use crate::deployment::{self, Deployment};
 use crate::{door, percentile};
@@ -42,23 +42,23 @@ const ROUND_MAX: Duration = Duration::from_secs(30);
 
 /// Prints one line.
 pub fn run(rounds: usize) -> anyhow::Result<()> {
-    let reality = namespace::survey_with(&std::env::current_exe()?, false);
-    if let Reality::Loopback { why, .. } = reality {
+    let support = namespace::survey_with(&std::env::current_exe()?, false);
+    if let IsolationSupport::Loopback { why, .. } = support {
         bail!("isolation needs root, namespaces and nft: {why}");
     }
     // Only threads that start after this are in the new network.
     let measuring = std::thread::spawn(move || {
         namespace::enter_network()?;
-        tokio::runtime::Runtime::new()?.block_on(Box::pin(measure(reality, rounds)))
+        tokio::runtime::Runtime::new()?.block_on(Box::pin(measure(support, rounds)))
     });
     measuring
         .join()
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
-async fn measure(reality: Reality, rounds: usize) -> anyhow::Result<()> {
+async fn measure(support: IsolationSupport, rounds: usize) -> anyhow::Result<()> {
     namespace::loopback_up().await?;
-    let mut deployment = Deployment::start_in(reality).await?;
+    let mut deployment = Deployment::start_in(support).await?;
     let agent = AgentProcess::prepare(&mut deployment.world, &deployment.cluster, "web-1", "").await?;
     agent.enroll(&deployment.cluster, &deployment.operator).await?;
     agent.start().await?;

@@ -6,7 +6,8 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use proto::v1;
 use testbed::{
-    Api, Cluster, HookClient, OperatorClient, Reality, World, has_ended, request_id, run_summary_line,
+    Api, Cluster, HookClient, IsolationSupport, OperatorClient, World, has_ended, request_id,
+    run_summary_line,
 };
 
 /// Members of the cluster.
@@ -24,16 +25,16 @@ pub struct Deployment {
 impl Deployment {
     /// Starts a fresh cluster and waits for its leader.
     pub async fn start() -> anyhow::Result<Deployment> {
-        let reality = Reality::Loopback {
+        let support = IsolationSupport::Loopback {
             why: "a benchmark isolates nothing".to_owned(),
             nft: None,
         };
-        Deployment::start_in(reality).await
+        Deployment::start_in(support).await
     }
 
     /// The same in a world of this kind.
-    pub async fn start_in(reality: Reality) -> anyhow::Result<Deployment> {
-        let mut world = World::new(reality, std::env::current_exe()?).await?;
+    pub async fn start_in(support: IsolationSupport) -> anyhow::Result<Deployment> {
+        let mut world = World::new(support, std::env::current_exe()?).await?;
         let cluster = Cluster::prepare(&mut world, NODES).await?;
         cluster.configure(HookClient::LISTENER)?;
         cluster.launch().await?;

@@ -101,7 +101,7 @@ impl Client {
                     Ok(Ok(answer)) => return Ok(answer.into_inner()),
                     Ok(Err(status)) if !is_transient(&status) => return Err(status.into()),
                     Ok(Err(status)) => {
-                        let error = self.judge(status);
+                        let error = self.to_cli_error(status);
                         hope |= error.exit_code != exit_codes::DENIED;
                         self.describe(error)
                     }
@@ -187,8 +187,8 @@ impl Client {
     }
 
     /// Converts a failed call to an error. Checks with the TLS layer whether the server refused this certificate.
-    pub fn judge(&self, status: Status) -> CliError {
-        member::judge(&self.tls, status)
+    pub fn to_cli_error(&self, status: Status) -> CliError {
+        member::to_cli_error(&self.tls, status)
     }
 
     fn describe(&self, mut error: CliError) -> CliError {

@@ -103,7 +103,7 @@ pub async fn find(endpoints: &[String], first: usize, tls: &ClientTls) -> Result
 }
 
 /// Converts a failed call to an error. Checks with the TLS layer whether the server refused this certificate.
-pub fn judge(tls: &ClientTls, status: Status) -> CliError {
+pub fn to_cli_error(tls: &ClientTls, status: Status) -> CliError {
     match tls.refusal() {
         Some(why) if is_transient(&status) => CliError::denied(why),
         _ => status.into(),
@@ -133,7 +133,7 @@ async fn ask(endpoints: &[String], at: usize, tls: &ClientTls) -> Result<Member,
             _ => match api.status(StatusRequest {}).await {
                 Ok(status) => Some(status.into_inner()),
                 Err(status) if is_transient(&status) => {
-                    let mut error = judge(tls, status);
+                    let mut error = to_cli_error(tls, status);
                     error.what = format!("{endpoint}: {}", error.what);
                     let is_transient = error.exit_code != exit_codes::DENIED;
                     return Err(Unusable { error, is_transient });

@@ -84,7 +84,7 @@ pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     match arguments.command.unwrap_or(Verb::Run) {
         Verb::Check => match check_config(&config) {
             Ok(()) => {
-                let reported = writeln!(
+                let written = writeln!(
                     std::io::stdout(),
                     "{} is good: node {} (raft id {}) of cluster {}",
                     arguments.config.display(),
@@ -92,7 +92,7 @@ pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
                     config.node.0,
                     config.cluster
                 );
-                match reported {
+                match written {
                     Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
                         fail(EXIT_INTERNAL, &error)
                     }

@@ -196,7 +196,7 @@ impl PeerClients {
         leader: NodeId,
         reshape: MembershipChange,
     ) -> Result<Result<(), MembershipError>, ForwardError> {
-        use v1::reshape_request::Reshape as Asked;
+        use v1::reshape_request::Reshape;
 
         let mut client = self
             .client(leader)
@@ -205,9 +205,9 @@ impl PeerClients {
         let mut request = tonic::Request::new(v1::ReshapeRequest {
             cluster_id: self.inner.cluster.to_string(),
             reshape: Some(match reshape {
-                MembershipChange::Add(id) => Asked::Add(id),
-                MembershipChange::Remove(id) => Asked::Remove(id),
-                MembershipChange::Lead(id) => Asked::Lead(id),
+                MembershipChange::Add(id) => Reshape::Add(id),
+                MembershipChange::Remove(id) => Reshape::Remove(id),
+                MembershipChange::Lead(id) => Reshape::Lead(id),
             }),
         });
         request.set_timeout(FORWARD_TIMEOUT);

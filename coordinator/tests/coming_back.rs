@@ -8,7 +8,7 @@ use certs::tls::{ClientTls, ConnectOptions};
 use certs::{Identity, IssuingCa, Role, SpiffeId, Validity};
 use common::{Cluster, Enrolled, Session, TRUST_DOMAIN, code, retry};
 use proto::v1;
-use proto::v1::coordinator_message::Body as Told;
+use proto::v1::coordinator_message::Body as CoordinatorBody;
 use proto::v1::enroll_service_client::EnrollServiceClient;
 use tonic::{Code, Status};
 
@@ -100,7 +100,7 @@ async fn attach(
     };
     let mut session = agent.open(&cluster.agent_endpoint(0), hello).await?;
     loop {
-        if let Told::Mark(mark) = session.next().await? {
+        if let CoordinatorBody::Mark(mark) = session.next().await? {
             return Ok((session, mark.mark));
         }
     }

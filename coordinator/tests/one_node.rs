@@ -4,8 +4,8 @@ mod common;
 
 use common::{Cluster, PATIENCE, code, ended, message, retry, run_to_end, start_run, started};
 use proto::v1;
-use proto::v1::agent_message::Body as Said;
-use proto::v1::coordinator_message::Body as Told;
+use proto::v1::agent_message::Body as AgentBody;
+use proto::v1::coordinator_message::Body as CoordinatorBody;
 use tonic::Code;
 
 const LOOK: &str = "
@@ -125,7 +125,11 @@ async fn what_lies_or_is_too_large_is_refused() {
         facts_json: format!("{{\"x\":\"{}\"}}", "a".repeat(20 << 10)),
         status: None,
     };
-    session.say.send(message(Said::Heartbeat(huge))).await.unwrap();
+    session
+        .say
+        .send(message(AgentBody::Heartbeat(huge)))
+        .await
+        .unwrap();
     let refused = session.next().await.unwrap_err();
     assert!(refused.message().contains("facts_json"), "{refused:?}");
 
@@ -141,7 +145,7 @@ async fn what_lies_or_is_too_large_is_refused() {
     };
     cluster.operator(0).await.revoke_agent(revoke).await.unwrap();
     let last = session.next().await.unwrap();
-    assert!(matches!(last, Told::Goodbye(_)), "{last:?}");
+    assert!(matches!(last, CoordinatorBody::Goodbye(_)), "{last:?}");
     let mut again = agent.open(&endpoint, agent.hello()).await.unwrap();
     assert_eq!(code(&again.next().await.unwrap_err()), "not_enrolled");
 }
@@ -172,10 +176,12 @@ async fn an_agent_renews_over_its_session() {
     let (key, csr) = certs::new_key_and_csr().unwrap();
     session
         .say
-        .send(message(Said::Renew(v1::RenewRequest { csr_der: csr.into() })))
+        .send(message(AgentBody::Renew(v1::RenewRequest {
+            csr_der: csr.into(),
+        })))
         .await
         .unwrap();
-    let Told::Renewed(renewed) = session.next().await.unwrap() else {
+    let CoordinatorBody::Renewed(renewed) = session.next().await.unwrap() else {
         panic!("a renewal")
     };
     assert_eq!(renewed.refused, "");
@@ -233,7 +239,11 @@ async fn a_message_larger_than_allowed_is_refused_in_words() {
         facts_json: "a".repeat(2 << 20),
         status: None,
     };
-    session.say.send(message(Said::Heartbeat(huge))).await.unwrap();
+    session
+        .say
+        .send(message(AgentBody::Heartbeat(huge)))
+        .await
+        .unwrap();
     let refused = session.next().await.unwrap_err();
     assert!(
         refused.message().contains("larger than the 1048576 bytes"),

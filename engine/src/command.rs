@@ -40,7 +40,7 @@ pub use hosts::{
 pub use plan_metadata::{PlanMetadata, StepMetadata};
 pub(crate) use report::FOUND_DONE;
 pub use report::{CallEnded, CallResponse, Outcome, OutcomeStatus, Report, ReportBody, TaskError};
-pub use start::{Fired, Publish, Rollback, StartChild, StartRun};
+pub use start::{FiringOrigin, Publish, Rollback, StartChild, StartRun};
 
 /// A log entry: an envelope, stamped by the leader that proposed it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

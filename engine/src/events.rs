@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use playbook::canonical::canonical_json;
 use playbook::eval::{EvalError, FieldsRead, Scope, Shared};
-use playbook::manifest::{Expression, Kind, Template, Trigger as Declared, TriggerOn};
+use playbook::manifest::{Expression, Kind, Template, Trigger as DeclaredTrigger, TriggerOn};
 use serde_json::{Value, json};
 
 use crate::command::{Hit, NewEvent, TakeEvents};
@@ -79,7 +79,7 @@ pub struct Matched {
 }
 
 impl Matched {
-    /// What the event's sender is told.
+    /// The notes for the event's sender.
     pub fn into_notes(self) -> Vec<String> {
         let refanged = values::summarize_refanged(&self.refanged);
         let refanged = refanged.map(|summary| format!("defanged values were {summary}"));
@@ -125,7 +125,7 @@ struct Listening {
 #[derive(Debug)]
 struct Armed {
     id: TriggerId,
-    declared: Arc<Declared>,
+    declared: Arc<DeclaredTrigger>,
     /// Whether `by` is made of host names or mail addresses.
     groups_by_names: bool,
     /// The same for `dedupe.key`.
@@ -133,7 +133,7 @@ struct Armed {
 }
 
 impl Armed {
-    fn new(id: TriggerId, declared: Arc<Declared>) -> Armed {
+    fn new(id: TriggerId, declared: Arc<DeclaredTrigger>) -> Armed {
         let (_, by) = condition_and_group_key(&declared.on);
         let dedupe = declared.dedupe.as_ref();
         Armed {
@@ -242,12 +242,12 @@ impl Listeners {
         }
     }
 
-    /// Evaluates the listeners against the events that they were collected for. `go_on` is called before each listener,
+    /// Evaluates the listeners against the events that they were collected for. `before_each` is called before each listener,
     /// and its error aborts the evaluation.
     pub fn ask<'a, E>(
         &'a self,
         events: &[Event],
-        mut go_on: impl FnMut(Listener<'a>) -> Result<(), E>,
+        mut before_each: impl FnMut(Listener<'a>) -> Result<(), E>,
     ) -> Result<TriggerMatches, E> {
         let mut asked = TriggerMatches {
             revision: self.revision,
@@ -273,7 +273,7 @@ impl Listeners {
                 as_sent: &scope,
                 for_keys: &for_keys,
             };
-            let taken = asked.ask(event, &value, listening, scopes, &mut go_on)?;
+            let taken = asked.ask(event, &value, listening, scopes, &mut before_each)?;
             asked.events.push(taken);
         }
         Ok(asked)
@@ -301,7 +301,7 @@ impl TriggerMatches {
         value: &Shared,
         listening: Option<&'a Listening>,
         scopes: Scopes<'_>,
-        mut go_on: impl FnMut(Listener<'a>) -> Result<(), E>,
+        mut before_each: impl FnMut(Listener<'a>) -> Result<(), E>,
     ) -> Result<(NewEvent, Matched), E> {
         let mut matched = Matched {
             refanged: event.refanged.clone(),
@@ -312,7 +312,7 @@ impl TriggerMatches {
         let triggers = listening.iter().flat_map(|listening| &listening.triggers);
         for armed in triggers {
             let id = &armed.id;
-            go_on(Listener::Trigger(id))?;
+            before_each(Listener::Trigger(id))?;
             match hit(armed, scopes, event.sha256, &mut matched.problems) {
                 Ok(None) => {}
                 Ok(Some(hit)) => {
@@ -331,7 +331,7 @@ impl TriggerMatches {
         }
         for waiting in listening.iter().flat_map(|listening| &listening.waits) {
             let (run, step) = (waiting.run, waiting.step);
-            go_on(Listener::Wait(run, step))?;
+            before_each(Listener::Wait(run, step))?;
             match waiting.takes(value) {
                 Ok(false) => {}
                 Ok(true) => {

@@ -7,7 +7,7 @@ pub const FACTS_BYTES_MAX: usize = 16 * 1024;
 pub(crate) const PROBLEMS_MAX: usize = 16;
 /// Descriptions of what an isolated host still reaches.
 pub(crate) const ALLOWED_MAX: usize = 64;
-/// Machines that are told apart where several show one agent's identity.
+/// The most machines that are tracked for one agent's identity.
 pub(crate) const MACHINES_MAX: usize = 8;
 /// A copy of a machine that was not seen for this long is gone.
 pub(crate) const COPY_GONE_MS: u64 = 7 * 24 * 60 * 60 * 1000;

@@ -31,7 +31,7 @@ const DEVICE_FIELDS: [&str; 4] = ["hostname", "name", "uid", "ip"];
 
 /// The data of a host that name resolution uses.
 #[derive(Clone, Copy, Debug)]
-pub struct Named<'a> {
+pub struct HostNames<'a> {
     /// Its agent.
     pub id: &'a AgentId,
     /// The host name with which it enrolled; empty: not recorded.
@@ -99,7 +99,7 @@ impl fmt::Display for NoHost {
 /// Finds hosts by their names.
 pub struct Names<'a> {
     /// In the order of their ids.
-    hosts: Vec<Named<'a>>,
+    hosts: Vec<HostNames<'a>>,
     index: OnceCell<Index>,
 }
 
@@ -147,16 +147,16 @@ pub(crate) fn agent_called<'a>(state: &'a State, name: &str) -> Option<&'a Agent
         candidates = Vec::from_iter(with_id(&id_from_hostname(&name)));
     }
     candidates.extend(with_id(&short));
-    candidates.retain(|agent| agent.revoked.is_none() && Named::of(agent).is_called(&name));
+    candidates.retain(|agent| agent.revoked.is_none() && HostNames::of(agent).is_called(&name));
     match candidates[..] {
         [only] => Some(&only.id),
         _ => None,
     }
 }
 
-impl Named<'_> {
-    pub(crate) fn of(agent: &Agent) -> Named<'_> {
-        Named {
+impl HostNames<'_> {
+    pub(crate) fn of(agent: &Agent) -> HostNames<'_> {
+        HostNames {
             id: &agent.id,
             enrolled_as: &agent.enrolled_as,
             labels: &agent.labels,
@@ -196,7 +196,7 @@ impl Named<'_> {
 
 impl<'a> Names<'a> {
     /// The names of these hosts, which come in the order of their ids.
-    pub fn new(hosts: impl IntoIterator<Item = Named<'a>>) -> Names<'a> {
+    pub fn new(hosts: impl IntoIterator<Item = HostNames<'a>>) -> Names<'a> {
         Names {
             hosts: hosts.into_iter().collect(),
             index: OnceCell::new(),
@@ -242,7 +242,7 @@ impl<'a> Names<'a> {
                 let means = |(field, name): (&str, &str), hosts: &BTreeSet<usize>| {
                     let hosts = hosts.iter().take(NAMED_MAX).map(|at| self.hosts[*at].id.as_str());
                     let hosts = hosts.collect::<Vec<_>>().join(" or ");
-                    format!("its {field} {:?} means {hosts}", shown(name))
+                    format!("its {field} {:?} means {hosts}", truncated(name))
                 };
                 let said = vec![means(first, &left), means((field, name), &fits)];
                 return Err(NoHost::Contradictory { said });
@@ -256,7 +256,7 @@ impl<'a> Names<'a> {
     }
 
     fn only(&self, fits: BTreeSet<usize>, is_reported: bool, name: &str) -> Result<ResolvedHost<'a>, NoHost> {
-        let name = || shown(name);
+        let name = || truncated(name);
         let id = |at: &usize| self.hosts[*at].id;
         match (fits.first(), fits.len()) {
             (Some(at), 1) => Ok(ResolvedHost {
@@ -320,7 +320,7 @@ impl<'a> Names<'a> {
 }
 
 impl Index {
-    fn of(hosts: &[Named<'_>]) -> Index {
+    fn of(hosts: &[HostNames<'_>]) -> Index {
         let mut index = Index::default();
         for (at, host) in hosts.iter().enumerate() {
             if let Some(uid) = host.labels.get(DEVICE_LABEL) {
@@ -345,7 +345,7 @@ impl Index {
 }
 
 /// A name in an error.
-fn shown(name: &str) -> String {
+fn truncated(name: &str) -> String {
     name.chars().take(NAME_SHOWN).collect()
 }
 
@@ -384,7 +384,7 @@ mod tests {
                 )
             })
             .collect();
-        let all = Names::new(hosts.iter().map(|(id, enrolled_as, labels, facts)| Named {
+        let all = Names::new(hosts.iter().map(|(id, enrolled_as, labels, facts)| HostNames {
             id,
             enrolled_as,
             labels,

@@ -12,7 +12,7 @@ use crate::id::{AgentId, Digest};
 use crate::two_people::{two_person_reason, two_person_reason_for_run};
 
 /// The frozen content of a plan.
-pub(crate) struct Frozen<'a> {
+pub(crate) struct PlanContent<'a> {
     pub manifest: &'a Manifest,
     pub manifest_hash: Digest,
     pub inputs: &'a Value,
@@ -29,7 +29,7 @@ pub(crate) struct Frozen<'a> {
     pub label_rule: LabelRule,
 }
 
-impl Frozen<'_> {
+impl PlanContent<'_> {
     /// Hashes everything that determines a run before it starts: the manifest, inputs, constants, frozen targets with
     /// their labels, and each step's impact, undo action, and whether its gate needs a second person.
     ///

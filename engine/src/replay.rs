@@ -24,7 +24,7 @@ pub struct Replayed {
     /// The index of the last entry that was applied again.
     pub last: u64,
     /// The number of planning passes that were repeated.
-    pub drafted: usize,
+    pub passes: usize,
     /// The number of logged decisions, all of which were verified.
     pub decisions: usize,
 }
@@ -101,11 +101,11 @@ pub fn replay<B: AsRef<[u8]>>(
     let id = expected.id;
     let lists = Lists::new(load);
     let base = state.applied_index();
-    let drafted = drafted_of(entries, id)?;
+    let by_pass = decisions_by_pass(entries, id)?;
     let mut found = Replayed {
         first: 0,
         last: base,
-        drafted: 0,
+        passes: 0,
         decisions: 0,
     };
     if state.run(&id).is_some() {
@@ -129,8 +129,8 @@ pub fn replay<B: AsRef<[u8]>>(
         if found.first == 0 && state.run(&id).is_some() {
             found.first = *index;
         }
-        if let Some(recorded) = drafted.get(index) {
-            found.drafted += 1;
+        if let Some(recorded) = by_pass.get(index) {
+            found.passes += 1;
             found.decisions += compare(&state, id, *index, recorded, &lists)?;
         }
         found.last = *index;
@@ -155,11 +155,11 @@ struct Recorded {
 }
 
 /// A run's logged decisions, by the index of the state on which they were based.
-fn drafted_of<B: AsRef<[u8]>>(
+fn decisions_by_pass<B: AsRef<[u8]>>(
     entries: &[(u64, B)],
     run: RunId,
 ) -> Result<BTreeMap<u64, Vec<Recorded>>, ReplayError> {
-    let mut drafted: BTreeMap<u64, Vec<Recorded>> = BTreeMap::new();
+    let mut by_pass: BTreeMap<u64, Vec<Recorded>> = BTreeMap::new();
     for (index, bytes) in entries.iter().filter(|(_, bytes)| !bytes.as_ref().is_empty()) {
         let entry = Entry::decode(bytes.as_ref()).map_err(|error| (*index, error))?;
         let Command::Decide {
@@ -172,13 +172,13 @@ fn drafted_of<B: AsRef<[u8]>>(
         let decisions: Vec<_> = decisions.into_iter().filter(|d| d.run() == run).collect();
         if !decisions.is_empty() {
             let index = *index;
-            drafted
+            by_pass
                 .entry(seen_index)
                 .or_default()
                 .push(Recorded { index, decisions });
         }
     }
-    Ok(drafted)
+    Ok(by_pass)
 }
 
 /// Recomputes the decisions based on this state, and compares them with the log. One pass may span several entries,
@@ -231,8 +231,12 @@ fn compare(
 
 /// The first thing in which two versions of a run differ, for people.
 fn difference(replayed: &Run, held: &Run) -> String {
-    if replayed.word() != held.word() {
-        return format!("it is {} there, and {} here", replayed.word(), held.word());
+    if replayed.status_name() != held.status_name() {
+        return format!(
+            "it is {} there, and {} here",
+            replayed.status_name(),
+            held.status_name()
+        );
     }
     for number in 0..held.steps.len().min(replayed.steps.len()) {
         let (there, here) = (&replayed.steps[number], &held.steps[number]);

@@ -277,7 +277,7 @@ impl State {
         }
         state.evidence.quarantine = body.quarantine;
         for handed_in in body.handed_in {
-            state.evidence.push_handed_in(handed_in);
+            state.evidence.push_submitted(handed_in);
         }
         for published in body.playbooks {
             state.playbooks.insert(published);

@@ -21,7 +21,7 @@ pub struct Integration {
     /// What a connection can or must configure.
     pub settings: Vec<Setting>,
     /// Sent with every request but the login.
-    pub(crate) headers: Named,
+    pub(crate) headers: NamedTemplates,
     pub(crate) errors: Vec<Rule>,
     /// Extracts the server's own words from an error response.
     pub(crate) error_message: Option<Template>,
@@ -47,7 +47,7 @@ pub struct Setting {
 }
 
 /// Headers, query parameters or form fields, in the order of the text.
-pub(crate) type Named = Vec<(String, Template)>;
+pub(crate) type NamedTemplates = Vec<(String, Template)>;
 
 #[derive(Debug)]
 pub(crate) struct Action {
@@ -82,8 +82,8 @@ pub(crate) enum Work {
 pub(crate) struct Exchange {
     pub method: &'static str,
     pub path: Option<Template>,
-    pub query: Named,
-    pub headers: Named,
+    pub query: NamedTemplates,
+    pub headers: NamedTemplates,
     pub body: Option<Body>,
     pub only_reads: bool,
     pub expects_json: bool,
@@ -97,7 +97,7 @@ pub(crate) struct Exchange {
 #[derive(Debug)]
 pub(crate) enum Body {
     Json(Template),
-    Form(Named),
+    Form(NamedTemplates),
     Text(Template),
 }
 
@@ -112,8 +112,8 @@ pub(crate) enum Repeat {
 pub(crate) struct Pages {
     pub has_more: Expression,
     pub url: Option<Template>,
-    pub query: Named,
-    pub json: Named,
+    pub query: NamedTemplates,
+    pub json: NamedTemplates,
     pub max: u32,
 }
 

@@ -51,7 +51,7 @@ pub struct Field {
 #[derive(Debug, Default)]
 pub(crate) struct Fields(pub Vec<(String, String)>);
 
-/// What may still be read of one mail, and what was left out.
+/// The remaining budget for reading one mail, and the parts that were skipped.
 #[derive(Debug, Default)]
 pub(crate) struct Budget {
     parts: usize,

@@ -95,8 +95,8 @@ fn literals_match_typed_values_in_any_spelling() {
     ] {
         let compiled = compile(&when(condition));
         let warnings: Vec<_> = compiled.warnings.iter().map(|warning| warning.code).collect();
-        let defanged = condition.matches("[.]").count();
-        assert_eq!(warnings, vec!["W0410"; defanged], "{condition}");
+        let expected = Vec::from_iter(condition.contains("[.]").then_some("W0410"));
+        assert_eq!(warnings, expected, "{condition}");
         let source = &compiled.manifest.steps[1].when.as_ref().expect("a condition").0;
         assert_eq!(eval(source), Ok(json!(true)), "{source}");
     }
@@ -486,7 +486,7 @@ fn a_template_ends_behind_strings_of_every_form() {
 #[test]
 fn defanged_defaults_and_parameters_get_a_warning() {
     for steps in [
-        "x: {ask: {roles: [lead], form: {a: {type: list<ip>, default: ['192.0.2[.]1', 192.0.2.2]}}}}",
+        "x: {ask: {roles: [lead], expires: 1h, form: {a: {type: list<ip>, default: ['192.0.2[.]1', 192.0.2.2]}}}}",
         "x: {do: host.isolate, targets: all, with: {mode: network, ttl: 1h, allow: ['192.0.2[.]1', '${inputs.ip}']}}",
     ] {
         let warnings = compile(steps).warnings;

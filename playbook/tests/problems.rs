@@ -121,7 +121,7 @@ fn more_steps_and_rules_than_a_run_can_have_are_refused() {
 }
 
 /// The codes of what is told of steps behind `a`, which can be skipped, `siem`, which can fail, and `ps`, which can be skipped on a host.
-fn told_of(step: &str) -> Vec<&'static str> {
+fn codes_after(step: &str) -> Vec<&'static str> {
     let text = format!(
         "
 playbook: guards
@@ -232,7 +232,7 @@ fn a_read_that_something_guards_is_right() {
         "b: {needs: [siem.done], when: \"!(steps.siem.status in ['failed', 'expired', 'unknown'])\", notify: {to: ['log:x'], text: x}}",
         "e: {decide: [{else: {log: '$${jndi:ldap', x: '${\"${HOME}\"}'}}]}",
     ] {
-        assert_eq!(told_of(step), Vec::<&str>::new(), "{step}");
+        assert_eq!(codes_after(step), Vec::<&str>::new(), "{step}");
     }
 }
 
@@ -296,13 +296,13 @@ fn what_can_be_missing_only_when_things_went_wrong_is_a_warning() {
         ),
     ] {
         assert_eq!(
-            told_of(&format!("b: {{decide: [{{else: {{}}}}]}}\n{step}")),
+            codes_after(&format!("b: {{decide: [{{else: {{}}}}]}}\n{step}")),
             codes,
             "{step}"
         );
     }
     let undone = |json: &str| {
-        told_of(&format!(
+        codes_after(&format!(
             "b: {{do: http.call, with: {{connection: fw, method: POST, path: /x}}, compensate: \
              {{do: http.call, with: {{connection: fw, method: DELETE, path: /x, json: '{json}'}}}}}}"
         ))
@@ -328,6 +328,6 @@ fn comparisons_that_can_hold_are_right() {
         "config.any && !event.x && size(event.y + 1) > 0 && config['a b'].exists(i, i) && (event.z ? [1] : 2) != 2",
     ] {
         let step = format!("b: {{needs: [ps.done], when: \"{condition}\", decide: [{{else: {{}}}}]}}");
-        assert_eq!(told_of(&step), Vec::<&str>::new(), "{condition}");
+        assert_eq!(codes_after(&step), Vec::<&str>::new(), "{condition}");
     }
 }

@@ -1,6 +1,6 @@
 //! Which steps never begin, whatever a run meets: each is told once, with why.
 
-fn told(steps: &str) -> Vec<String> {
+fn warnings_of(steps: &str) -> Vec<String> {
     let text = format!("playbook: p\nversion: 1\ntargets: {{all: {{select: 'true'}}}}\nsteps:\n{steps}");
     let compiled = playbook::compile(&text).unwrap_or_else(|problems| panic!("{problems}"));
     let warnings = compiled.warnings.into_iter();
@@ -24,7 +24,7 @@ fn what_a_false_condition_and_a_dead_need_leave_behind_is_reported() {
   after: {decide: [{else: {x: 1}}], needs: [turn]}
 ";
     assert_eq!(
-        told(steps),
+        warnings_of(steps),
         [
             "`a` never begins: its condition is always false",
             "`b` never begins: it needs `a`, which never begins",
@@ -44,18 +44,18 @@ fn a_step_cannot_follow_a_success_and_a_failure_of_the_same_step() {
   either: {decide: [{else: {x: 1}}], needs: [good.done, bad.done]}
 ";
     assert_eq!(
-        told(steps),
+        warnings_of(steps),
         ["`both` never begins: its needs require `a` both to succeed and to fail"]
     );
     // Of several hosts one can fail and another not.
     let hosts = steps.replace("decide: [{else: {x: 1}}]", "do: host.info, targets: all");
     assert_eq!(
-        told(&hosts),
+        warnings_of(&hosts),
         ["`both` never begins: its needs require `a` both to succeed and to fail"]
     );
     let hosts = hosts.replace(
         "both: {do: host.info, targets: all",
         "both: {decide: [{else: {x: 1}}]",
     );
-    assert_eq!(told(&hosts), Vec::<String>::new());
+    assert_eq!(warnings_of(&hosts), Vec::<String>::new());
 }

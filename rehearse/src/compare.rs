@@ -434,7 +434,7 @@ impl Findings {
 
     fn notified(&mut self, wanted: &Expected<ExpectNotified>, all: &[RecordedAttempt]) {
         let expected = &wanted.value;
-        let reported = all.iter().filter(|asked| asked.action == NOTIFY);
+        let notifications = all.iter().filter(|asked| asked.action == NOTIFY);
         let text = |asked: &RecordedAttempt, name: &str| {
             asked.parameters[name].as_str().unwrap_or_default().to_owned()
         };
@@ -449,11 +449,11 @@ impl Findings {
                     .as_ref()
                     .is_none_or(|wanted| text(asked, "text").contains(wanted))
         };
-        let found = reported.clone().filter(of_it).count() as u64;
+        let found = notifications.clone().filter(of_it).count() as u64;
         if count_matches(expected.times, found) {
             return;
         }
-        let all: Vec<String> = reported
+        let all: Vec<String> = notifications
             .take(5)
             .map(|asked| format!("{}: {:?}", text(asked, "to"), text(asked, "text")))
             .collect();

@@ -11,15 +11,19 @@ use crate::world::{NODE, World};
 impl World<'_> {
     /// Evaluates an event as a coordinator does.
     pub(crate) fn comes_in(&mut self, incoming: &Incoming) {
-        let weighed = match_triggers(&self.state, self.now(), std::slice::from_ref(&incoming.event));
-        for message in weighed.matched.into_iter().flat_map(|matched| matched.problems) {
+        let matched_events = match_triggers(&self.state, self.now(), std::slice::from_ref(&incoming.event));
+        for message in matched_events
+            .matched
+            .into_iter()
+            .flat_map(|matched| matched.problems)
+        {
             self.unheard.push(UnexpectedResult {
                 code: "T0208",
                 place: incoming.place,
                 message,
             });
         }
-        let taken = weighed.command;
+        let taken = matched_events.command;
         let mut hits = taken
             .iter()
             .flat_map(|taken| &taken.events)

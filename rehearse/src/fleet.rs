@@ -18,13 +18,13 @@ pub(crate) struct Fleet {
 struct Live {
     online: bool,
     /// Attempts that it has begun, and whose end it has not reported.
-    at_work: BTreeMap<AttemptKey, Work>,
+    at_work: BTreeMap<AttemptKey, RunningAttempt>,
     /// The number of its sessions.
     sessions: u64,
 }
 
 /// A running attempt.
-struct Work {
+struct RunningAttempt {
     /// The result that it reports at its end. None: it never reports.
     ends: Option<Outcome>,
     /// The result that it reports when it is stopped. None: it reports nothing.
@@ -70,8 +70,8 @@ impl Fleet {
         }
     }
 
-    /// Forgets the attempts that the cluster no longer wants: all except these.
-    pub fn keep(&mut self, host: &AgentId, wanted: &BTreeSet<AttemptKey>) {
+    /// Keeps only the `wanted` attempts.
+    pub fn retain_attempts(&mut self, host: &AgentId, wanted: &BTreeSet<AttemptKey>) {
         if let Some(live) = self.hosts.get_mut(host) {
             live.at_work.retain(|key, _| wanted.contains(key));
         }
@@ -122,13 +122,13 @@ impl Fleet {
 }
 
 /// An attempt on a host. It stops on request, unless its fake is silent.
-fn on_host(ends: &FakeOutcome) -> Work {
+fn on_host(ends: &FakeOutcome) -> RunningAttempt {
     let stopped = Outcome {
         status: OutcomeStatus::Cancelled,
         output: serde_json::Value::Null,
         error: None,
     };
-    Work {
+    RunningAttempt {
         ends: outcome(ends),
         stops: (!matches!(ends, FakeOutcome::Silent)).then_some(stopped),
         over: false,

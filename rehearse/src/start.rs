@@ -138,14 +138,17 @@ impl World<'_> {
 
     /// The event's key for a trigger, or the reason why the trigger does not take it.
     fn hit(&self, listening: &State, number: u16, event: &Event) -> Result<Option<String>, String> {
-        let weighed = match_triggers(listening, self.now(), std::slice::from_ref(event));
-        let hits = weighed.command.into_iter().flat_map(|taken| taken.events);
+        let matched_events = match_triggers(listening, self.now(), std::slice::from_ref(event));
+        let hits = matched_events.command.into_iter().flat_map(|taken| taken.events);
         let by = hits.flat_map(|event| event.hits).find_map(|hit| match hit {
             Hit::Trigger { of, by, .. } if of.number == number => Some(by),
             _ => None,
         });
         by.ok_or_else(|| {
-            let mut problems = weighed.matched.into_iter().flat_map(|matched| matched.problems);
+            let mut problems = matched_events
+                .matched
+                .into_iter()
+                .flat_map(|matched| matched.problems);
             problems
                 .next()
                 .unwrap_or_else(|| "it has another class, or its `when` does not hold".to_owned())

@@ -249,7 +249,7 @@ impl<'a> World<'a> {
                 self.perform(output);
             }
             for host in std::mem::take(&mut self.changed) {
-                self.look(&host);
+                self.sync_assignments(&host);
             }
         }
         Err(CaseError::Endless("it never stops in one moment"))
@@ -313,13 +313,13 @@ impl<'a> World<'a> {
     }
 
     /// Gives a host its changed assignments.
-    fn look(&mut self, host: &AgentId) {
+    fn sync_assignments(&mut self, host: &AgentId) {
         if !self.fleet.is_online(host) {
             return;
         }
         let wanted = self.state.assignments(host);
         self.fleet
-            .keep(host, &wanted.iter().map(|task| task.key).collect());
+            .retain_attempts(host, &wanted.iter().map(|task| task.key).collect());
         for task in wanted {
             let known = self.fleet.has(host, &task.key);
             if task.cancel.is_some() {

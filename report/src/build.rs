@@ -134,7 +134,7 @@ impl Report {
             }
         }
         let mut wanted = &self.totals.hashes | &self.attached;
-        let is_visible = |file: &&_| reader.is_none_or(|reader| state.view_of(reader).has_handed_in(file));
+        let is_visible = |file: &&_| reader.is_none_or(|reader| state.view_of(reader).has_submitted(file));
         for file in state
             .handed_in()
             .filter(is_visible)

@@ -60,7 +60,7 @@ impl AgentProcess {
                 source,
             })?;
         }
-        let real = world.reality().is_real();
+        let real = world.isolation_support().is_real();
         let disk = if real {
             machine.bind(&disk_outside, &world.disk()).await?;
             world.disk()

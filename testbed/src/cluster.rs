@@ -19,7 +19,7 @@ const OPERATOR: &str = "demo";
 
 /// A cluster of coordinators with fresh identities.
 pub struct Cluster {
-    birth: PathBuf,
+    init_folder: PathBuf,
     info: certs::init::Cluster,
     pub nodes: Vec<Node>,
 }
@@ -67,21 +67,21 @@ impl Cluster {
 
     /// Like `prepare`, with roles on or off.
     pub async fn prepare_with(world: &mut World, size: usize, roles: Roles) -> Result<Cluster, WorldError> {
-        let birth = world.folder().join("cluster");
+        let init_folder = world.folder().join("cluster");
         let mut machines = Vec::new();
         for number in 1..=size {
             machines.push(world.machine(&format!("c{number}")).await?);
         }
         let members = machines.iter().map(member).collect();
         let trust_domain = certs::init::TRUST_DOMAIN_DEFAULT;
-        let info = certs::init::create(&birth, trust_domain, members, OPERATOR)
+        let info = certs::init::create(&init_folder, trust_domain, members, OPERATOR)
             .map_err(|error| WorldError::Certificates(error.to_string()))?;
         let nodes = info
             .members
             .iter()
             .zip(machines)
             .map(|(member, machine)| Node {
-                config: birth
+                config: init_folder
                     .join("coordinators")
                     .join(&member.name)
                     .join("coordinator.toml"),
@@ -95,7 +95,11 @@ impl Cluster {
                 remove_admin(&node.config)?;
             }
         }
-        Ok(Cluster { birth, info, nodes })
+        Ok(Cluster {
+            init_folder,
+            info,
+            nodes,
+        })
     }
 
     /// Appends tables to the configuration of each prepared node. `{address}` stands for the node's IP address.
@@ -108,8 +112,9 @@ impl Cluster {
     /// Prepares one more member, which joins as a learner once it is started and added.
     pub async fn prepare_joiner(&mut self, world: &mut World, name: &str) -> Result<Node, WorldError> {
         let machine = world.machine(name).await?;
-        let (home, member) = certs::init::add_coordinator(&self.birth, &mut self.info, member(&machine))
-            .map_err(|error| WorldError::Certificates(error.to_string()))?;
+        let (home, member) =
+            certs::init::add_coordinator(&self.init_folder, &mut self.info, member(&machine))
+                .map_err(|error| WorldError::Certificates(error.to_string()))?;
         let config = home.join("coordinator.toml");
         allow_full_disk(&config)?;
         Ok(Node {
@@ -121,7 +126,7 @@ impl Cluster {
 
     /// The folder that `cordon init` made.
     pub fn init_folder(&self) -> &Path {
-        &self.birth
+        &self.init_folder
     }
 
     /// The cluster's id, trust domain and members.
@@ -131,7 +136,7 @@ impl Cluster {
 
     /// Where the first operator's identity is.
     pub fn operator_home(&self) -> PathBuf {
-        self.birth.join("operators").join(OPERATOR)
+        self.init_folder.join("operators").join(OPERATOR)
     }
 
     /// An operator client that uses any node.
@@ -142,8 +147,8 @@ impl Cluster {
 
     /// A client for another operator, with a certificate from the operators' CA. It uses only this node.
     pub fn another_operator(&self, name: &str, node: &Node) -> Result<OperatorClient, WorldError> {
-        let issued = certs::init::load(&self.birth)
-            .and_then(|cluster| certs::init::issue_operator(&self.birth, &cluster, name));
+        let issued = certs::init::load(&self.init_folder)
+            .and_then(|cluster| certs::init::issue_operator(&self.init_folder, &cluster, name));
         let (home, _) = issued.map_err(|error| WorldError::Certificates(error.to_string()))?;
         OperatorClient::new(&home, &self.info.trust_domain, vec![node.operator_endpoint()])
     }
@@ -151,11 +156,11 @@ impl Cluster {
     /// A client that uses any node, for a person whose certificate is requested, signed and installed in their own
     /// folder.
     pub fn person(&self, name: &str) -> Result<OperatorClient, WorldError> {
-        let home = self.birth.with_file_name("people").join(name);
+        let home = self.init_folder.with_file_name("people").join(name);
         let (identity, roots) = (home.join("identity"), home.join("roots/coordinator.pem"));
         let say = |error: &dyn std::fmt::Display| WorldError::Certificates(error.to_string());
         let request = certs::person::request(&identity).map_err(|error| say(&error))?;
-        let signed = certs::init::sign_operator(&self.birth, &self.info, name, &request)
+        let signed = certs::init::sign_operator(&self.init_folder, &self.info, name, &request)
             .map_err(|error| say(&error))?;
         certs::person::install(&signed, &identity, &roots, None).map_err(|error| say(&error))?;
         OperatorClient::new(&home, &self.info.trust_domain, signed.endpoints)

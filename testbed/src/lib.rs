@@ -59,7 +59,7 @@ const LOOK_AGAIN: Duration = Duration::from_millis(25);
 
 /// The kind of world that this computer supports.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Reality {
+pub enum IsolationSupport {
     /// Machines in namespaces, and nft works in them: isolation is real.
     Namespaces { nft: PathBuf },
     /// Plain processes on the loopback.
@@ -110,7 +110,7 @@ pub enum WorldError {
 
 /// A set of machines on one network, with a folder for their files.
 pub struct World {
-    reality: Reality,
+    support: IsolationSupport,
     executable: PathBuf,
     folder: tempfile::TempDir,
     network: Option<Network>,
@@ -119,17 +119,17 @@ pub struct World {
     machines: u16,
 }
 
-impl Reality {
+impl IsolationSupport {
     /// Whether isolation cuts traffic here.
     pub fn is_real(&self) -> bool {
-        matches!(self, Reality::Namespaces { .. })
+        matches!(self, IsolationSupport::Namespaces { .. })
     }
 
     /// The nft program, if there is one.
     pub fn nft(&self) -> Option<&Path> {
         match self {
-            Reality::Namespaces { nft } => Some(nft),
-            Reality::Loopback { nft, .. } => nft.as_deref(),
+            IsolationSupport::Namespaces { nft } => Some(nft),
+            IsolationSupport::Loopback { nft, .. } => nft.as_deref(),
         }
     }
 
@@ -144,7 +144,7 @@ impl World {
     /// network already ([`namespace::enter_network`]), with the tokio runtime built after that.
     ///
     /// `executable` answers the hidden arguments of the keeper, the coordinator and the agent.
-    pub async fn new(reality: Reality, executable: PathBuf) -> Result<World, WorldError> {
+    pub async fn new(support: IsolationSupport, executable: PathBuf) -> Result<World, WorldError> {
         let folder = tempfile::Builder::new()
             .prefix("cordon-")
             .tempdir()
@@ -156,7 +156,7 @@ impl World {
             let path = folder.path().join(name);
             std::fs::create_dir(&path).map_err(|source| WorldError::File { path, source })?;
         }
-        let network = if reality.is_real() {
+        let network = if support.is_real() {
             let network = Network::open()?;
             network.loopback_up().await?;
             network.make_bridge(BRIDGE, &network::addresses(1)).await?;
@@ -167,7 +167,7 @@ impl World {
         let [.., high, low] = std::process::id().to_be_bytes();
         let count = WORLDS.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
         Ok(World {
-            reality,
+            support,
             executable,
             folder,
             network,
@@ -178,8 +178,8 @@ impl World {
     }
 
     /// What kind of world this is.
-    pub fn reality(&self) -> &Reality {
-        &self.reality
+    pub fn isolation_support(&self) -> &IsolationSupport {
+        &self.support
     }
 
     /// The world's folder: logs, configurations, state. It is removed with the world.

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use rustix::mount::{MountFlags, MountPropagationFlags};
 use rustix::thread::UnshareFlags;
 
-use crate::{Reality, nft};
+use crate::{IsolationSupport, nft};
 
 /// The hidden argument for a child that tests namespace support in throwaway namespaces.
 pub(crate) const TRIAL_ARGUMENT: &str = "__demo-trial";
@@ -26,15 +26,15 @@ pub struct NamespaceError {
 ///
 /// `single_threaded` says whether the process that will call [`enter_network`] has only one thread,
 /// which a user namespace needs.
-pub fn survey(single_threaded: bool) -> Reality {
+pub fn survey(single_threaded: bool) -> IsolationSupport {
     survey_with(Path::new("/proc/self/exe"), single_threaded)
 }
 
 /// Like `survey`, but runs the helpers from another executable, as tests need.
-pub fn survey_with(executable: &Path, single_threaded: bool) -> Reality {
+pub fn survey_with(executable: &Path, single_threaded: bool) -> IsolationSupport {
     let nft = nft::find();
     let Some(nft) = nft else {
-        return Reality::Loopback {
+        return IsolationSupport::Loopback {
             why: "nft is neither in PATH nor in /usr/sbin or /sbin, so isolation cannot be applied; \
                   install nftables to see it"
                 .to_owned(),
@@ -42,14 +42,14 @@ pub fn survey_with(executable: &Path, single_threaded: bool) -> Reality {
         };
     };
     if !rustix::process::geteuid().is_root() && !single_threaded {
-        return Reality::Loopback {
+        return IsolationSupport::Loopback {
             why: "not root, and a process with several threads cannot make a user namespace".to_owned(),
             nft: Some(nft),
         };
     }
     match trial(executable) {
-        Ok(()) => Reality::Namespaces { nft },
-        Err(why) => Reality::Loopback { why, nft: Some(nft) },
+        Ok(()) => IsolationSupport::Namespaces { nft },
+        Err(why) => IsolationSupport::Loopback { why, nft: Some(nft) },
     }
 }
 

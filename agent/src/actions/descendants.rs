@@ -70,7 +70,7 @@ impl Descendants {
 }
 
 /// Resumes stopped processes, ignoring those that have exited.
-pub fn go_on<'a>(stopped: impl IntoIterator<Item = &'a OwnedFd>) {
+pub fn resume<'a>(stopped: impl IntoIterator<Item = &'a OwnedFd>) {
     for pidfd in stopped {
         let _ = pidfd_send_signal(pidfd, Signal::CONT);
     }

@@ -51,10 +51,10 @@ struct Disk {
 
 /// Runs the action.
 pub async fn run(_context: Context) -> Result<Value, ActionError> {
-    blocking(look).await.and_then(output)
+    blocking(host_info).await.and_then(output)
 }
 
-fn look() -> Result<Output, ActionError> {
+fn host_info() -> Result<Output, ActionError> {
     let failed = |what: &str| {
         let what = format!("the system does not give its {what}");
         move |error: sysinfo::Error| ActionError::new("io", format!("{what}: {error}"))

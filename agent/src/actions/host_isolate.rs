@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::parameters::{self, Span};
 use super::{ActionError, Context, Environment, IsolationMode};
-use crate::isolation::{Order, isolate};
+use crate::isolation::{IsolationRequest, isolate};
 use crate::peer::Peer;
 
 /// The default for `confirm_within`.
@@ -66,7 +66,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         Allowed::Peer(peer) => Some(peer.clone()),
         _ => None,
     });
-    let order = Order {
+    let order = IsolationRequest {
         run_id: context.key.run_id,
         dns: parameters.allow.contains(&Allowed::Dns),
         programs: parameters.allow.contains(&Allowed::Programs),

@@ -73,12 +73,12 @@ pub(crate) struct Executable {
 
 /// A filter on processes.
 #[derive(Debug)]
-pub struct Chosen {
+pub struct ProcessFilter {
     name: Option<Patterns>,
     exe: Option<Patterns>,
 }
 
-impl Chosen {
+impl ProcessFilter {
     /// `name` is a glob on the process name or the executable's file name. `exe` is a glob on the executable's path.
     ///
     /// # Errors
@@ -88,7 +88,7 @@ impl Chosen {
             glob.map(|glob| Patterns::new(field, std::slice::from_ref(glob)))
                 .transpose()
         };
-        Ok(Chosen {
+        Ok(ProcessFilter {
             name: glob("name", name)?,
             exe: glob("exe", exe)?,
         })

@@ -14,7 +14,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::descendants::{Stopped, go_on, stop_with_descendants};
+use super::descendants::{Stopped, resume, stop_with_descendants};
 use super::output::ExactPath;
 use super::parameters::Program;
 use super::process;
@@ -193,7 +193,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
                 }
                 if parameters.with_children {
                     // A stopped process acts only on KILL, so resume them all.
-                    go_on(all.iter().map(|held| &held.pidfd));
+                    resume(all.iter().map(|held| &held.pidfd));
                 }
             }
         }

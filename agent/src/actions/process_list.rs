@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use super::missing::{Missing, MissingTargets};
 use super::output::{ExactPath, LISTS_BYTES_MAX};
 use super::parameters::Program;
-use super::process::{self, Chosen, Process};
+use super::process::{self, Process, ProcessFilter};
 use super::whole_list::{LongList, WholeList};
 use super::{ActionError, Context, blocking, parameters};
 use crate::child::is_child;
@@ -91,7 +91,7 @@ fn list(parameters: &Parameters, cancel: &CancellationToken) -> Result<(LongList
         Some(Program::File(file)) => (None, Some(file.as_bytes())),
         None => (None, None),
     };
-    let chosen = Chosen::new(parameters.name.as_ref(), glob)?;
+    let chosen = ProcessFilter::new(parameters.name.as_ref(), glob)?;
     let boot_ms = process::boot_ms().map_err(|refusal| {
         ActionError::new(
             "io",

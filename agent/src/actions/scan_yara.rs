@@ -19,7 +19,7 @@ use yara::scan::{ChildKiller, Item, Limits, Match, Request, StringMatch};
 
 use self::pace::Pace;
 use self::processes::{ProcessSelector, Processes};
-use self::queue::{Order, Queue, Subject, Verdict};
+use self::queue::{Queue, ScanSettings, Subject, Verdict};
 use super::confined_open::{Fence, RegularFile};
 use super::filter::{Filter, FilterParameters};
 use super::missing::{Missing, MissingTargets};
@@ -163,17 +163,17 @@ async fn search(
 ) -> Result<(Output, MissingTargets), ActionError> {
     parameters.rules = rules::text(context, std::mem::take(&mut parameters.rules)).await?;
     let fence = Fence::new(&context.environment.roots);
-    let victim = ChildKiller::default();
+    let killer = ChildKiller::default();
     let work = blocking({
-        let (victim, cancel) = (victim.clone(), context.cancel.clone());
-        move || scan(parameters, &fence, &victim, &cancel)
+        let (killer, cancel) = (killer.clone(), context.cancel.clone());
+        move || scan(parameters, &fence, &killer, &cancel)
     });
     let mut work = std::pin::pin!(work);
     let done = tokio::select! {
         done = &mut work => done,
         () = context.cancel.cancelled() => {
             // The scan cannot check for cancellation while it waits for its child.
-            victim.kill();
+            killer.kill();
             work.await
         }
     };
@@ -184,7 +184,7 @@ async fn search(
 fn scan(
     parameters: Parameters,
     fence: &Fence,
-    victim: &ChildKiller,
+    killer: &ChildKiller,
     cancel: &CancellationToken,
 ) -> Result<(Results, MissingTargets), ActionError> {
     let filter = Filter::new(&parameters.filter)?;
@@ -206,10 +206,10 @@ fn scan(
         maps_files: true,
         page_bytes: procfs::page_size() as usize,
     };
-    let order = Order {
+    let order = ScanSettings {
         request,
         rules: &parameters.rules,
-        victim,
+        killer,
         cancel,
     };
     let owners = Owners::read();

@@ -121,7 +121,7 @@ impl<T: Serialize> LongList<T> {
         let truncated = is_incomplete || self.whole.is_some();
         let mut whole = None;
         if let Some(kept) = self.whole {
-            match kept.keep(context, name).await {
+            match kept.store(context, name).await {
                 Ok((sha256, size_bytes)) => {
                     whole = Some(WholeList {
                         sha256,
@@ -173,7 +173,7 @@ impl Whole {
     }
 
     /// Stores the list as evidence, and returns its hash and size.
-    async fn keep(self, context: &Context, name: &str) -> Result<(String, u64), ActionError> {
+    async fn store(self, context: &Context, name: &str) -> Result<(String, u64), ActionError> {
         let file = self
             .lines
             .into_inner()

@@ -64,7 +64,7 @@ const STDERR_BYTES_MAX: u64 = 4 * 1024;
 const CODES_MAX: usize = 256;
 
 #[derive(Serialize, Deserialize)]
-struct Order {
+struct ChildRequest {
     action: String,
     parameters: Value,
     timeout_ms: u64,
@@ -143,7 +143,7 @@ pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
         "scan.indicators" => actions::scan_indicators::fetch_set(&context).await?,
         _ => Vec::new(),
     };
-    let order = Order {
+    let order = ChildRequest {
         evidence_bytes: evidence.len(),
         action: action.to_owned(),
         parameters: context.parameters.clone(),
@@ -287,7 +287,7 @@ pub fn main() -> anyhow::Result<()> {
     let socket = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     let mut line = Vec::new();
     io::stdin().lock().read_until(b'\n', &mut line)?;
-    let order: Order = serde_json::from_slice(&line)?;
+    let order: ChildRequest = serde_json::from_slice(&line)?;
     let mut evidence = vec![0; order.evidence_bytes];
     io::stdin().lock().read_exact(&mut evidence)?;
     let (receipt, receipts) = mpsc::unbounded_channel();
@@ -321,7 +321,7 @@ fn send(said: &Message) -> io::Result<()> {
     stdout.flush()
 }
 
-impl Order {
+impl ChildRequest {
     fn into_context(self, agent: Arc<Agent>) -> Context {
         let environment = Environment {
             state_dir: self.state_dir,

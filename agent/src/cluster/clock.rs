@@ -130,8 +130,8 @@ impl ClusterClock {
 }
 
 impl CertificateClock for ClusterClock {
-    fn judge_at(&self, not_before: SystemTime, not_after: SystemTime) -> SystemTime {
-        judge_at(SystemTime::now(), self.lock().floor, not_before, not_after)
+    fn validation_time(&self, not_before: SystemTime, not_after: SystemTime) -> SystemTime {
+        validation_time(SystemTime::now(), self.lock().floor, not_before, not_after)
     }
 }
 
@@ -171,7 +171,12 @@ impl ClockSample {
 }
 
 /// The time at which to validate a coordinator's certificate. A time outside its validity period rejects it.
-fn judge_at(own: SystemTime, floor: SystemTime, not_before: SystemTime, not_after: SystemTime) -> SystemTime {
+fn validation_time(
+    own: SystemTime,
+    floor: SystemTime,
+    not_before: SystemTime,
+    not_after: SystemTime,
+) -> SystemTime {
     if not_after < floor {
         return floor;
     }
@@ -225,7 +230,7 @@ mod tests {
     #[test]
     fn certificates_are_judged_by_the_clusters_time_within_bounds() {
         let is_good = |own: i32, floor: i32, from: i32, until: i32| {
-            let at = judge_at(day(own), day(floor), day(from), day(until));
+            let at = validation_time(day(own), day(floor), day(from), day(until));
             (day(from)..=day(until)).contains(&at)
         };
         assert!(is_good(0, 0, -1, 6), "the clock is right");

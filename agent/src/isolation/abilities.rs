@@ -19,7 +19,7 @@ pub struct Firewall {
 }
 
 /// Has the kernel check the isolation rules without applying them.
-pub async fn look() -> Firewall {
+pub async fn probe() -> Firewall {
     let nft = match Nft::find() {
         Ok(nft) => nft,
         Err(error) => {

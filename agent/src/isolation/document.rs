@@ -18,18 +18,18 @@ const DAY_S: u64 = 24 * 60 * 60;
 
 /// Commands that nft carries out in one transaction.
 #[derive(Debug)]
-pub struct Document {
+pub struct NftTransaction {
     commands: Vec<String>,
 }
 
-impl Document {
+impl NftTransaction {
     /// As nft reads it: one command a line.
     pub fn text(&self) -> String {
         self.commands.join("\n") + "\n"
     }
 
     /// The same rules in new tables of another name, which only the process that loads them can change.
-    pub fn owned(&self, name: &str) -> Document {
+    pub fn owned(&self, name: &str) -> NftTransaction {
         let mut commands: Vec<String> = Vec::new();
         for command in self.commands.iter().filter(|command| command.starts_with("add ")) {
             let renamed = command.replacen(TABLE, name, 1);
@@ -39,7 +39,7 @@ impl Document {
                 commands.push(format!("{renamed} {{ flags owner; }}"));
             }
         }
-        Document { commands }
+        NftTransaction { commands }
     }
 
     /// The number of objects that exist after the document is applied.
@@ -54,7 +54,7 @@ impl Document {
 }
 
 /// Takes our tables away at once, whether they are there or not.
-pub fn removal(with_links: bool) -> Document {
+pub fn removal(with_links: bool) -> NftTransaction {
     let families: &[&str] = if with_links { &[INET, NETDEV] } else { &[INET] };
     let commands = families.iter().flat_map(|family| {
         [
@@ -62,7 +62,7 @@ pub fn removal(with_links: bool) -> Document {
             format!("delete table {family} {TABLE}"),
         ]
     });
-    Document {
+    NftTransaction {
         commands: commands.collect(),
     }
 }
@@ -92,16 +92,16 @@ impl Builder {
     }
 
     /// Removes the table instead of replacing it.
-    pub fn removal(mut self) -> Document {
+    pub fn removal(mut self) -> NftTransaction {
         self.commands.truncate(2);
         self.finish(None)
     }
 
     /// Combines this builder's commands and those of `other` into one transaction.
-    pub fn finish(mut self, other: Option<Builder>) -> Document {
+    pub fn finish(mut self, other: Option<Builder>) -> NftTransaction {
         self.commands
             .extend(other.into_iter().flat_map(|other| other.commands));
-        Document {
+        NftTransaction {
             commands: self.commands,
         }
     }

@@ -1,6 +1,6 @@
 //! Keeps an isolation in force until it is released or expires, despite firewall reloads, reboots and new links.
 //!
-//! One pass ([`Holder::look`]) reconciles the firewall with the saved state. It runs at startup, on kernel
+//! One pass ([`Holder::reconcile_once`]) reconciles the firewall with the saved state. It runs at startup, on kernel
 //! notifications, and every few seconds. Each pass is sufficient on its own.
 
 use std::os::unix::fs::MetadataExt;
@@ -15,7 +15,7 @@ use super::lease::DRIFT;
 use super::links::{links, programs};
 use super::nft::Nft;
 use super::observed::{Observed, foreign_edits, observe};
-use super::owned::Owned;
+use super::owned::ProtectedTable;
 use super::ruleset::Spec;
 use super::state::{LOCK_EVERY, Lock, Saved};
 use super::tampering::{DISTURBED, Disturbances};
@@ -64,7 +64,7 @@ pub enum Restored {
 /// The errors of nft, or `io` if the saved state cannot be read or written.
 pub async fn restore(state_dir: &Path) -> Result<Restored, ActionError> {
     let mut holder = Holder::new(state_dir, HostStatus::default());
-    let found = holder.look(None).await;
+    let found = holder.reconcile_once(None).await;
     holder.owned.give_up().await;
     found
 }
@@ -89,7 +89,7 @@ pub async fn hold(
     };
     loop {
         let by = changes.as_mut().and_then(Changes::by);
-        let found = holder.look(by).await;
+        let found = holder.reconcile_once(by).await;
         if let Some(looked) = looked.take() {
             looked();
         }
@@ -127,7 +127,7 @@ struct Holder {
     status: HostStatus,
     /// The device of the state folder when the record was last seen.
     disk: Option<u64>,
-    owned: Owned,
+    owned: ProtectedTable,
     /// When the isolation ends, as seen last.
     ends: Option<Instant>,
     /// When the allowed traffic next changes, as of the last pass.
@@ -141,7 +141,7 @@ impl Holder {
             state_dir: state_dir.to_owned(),
             status,
             disk: None,
-            owned: Owned::default(),
+            owned: ProtectedTable::default(),
             ends: None,
             changes: None,
             disturbances: Disturbances::default(),
@@ -149,7 +149,7 @@ impl Holder {
     }
 
     /// Runs one reconciliation pass. `by` is the process that last changed the firewall.
-    async fn look(&mut self, by: Option<String>) -> Result<Restored, ActionError> {
+    async fn reconcile_once(&mut self, by: Option<String>) -> Result<Restored, ActionError> {
         let load = || {
             Saved::load(&self.state_dir)
                 .map_err(|error| ActionError::io("reading what is known of an isolation", &error))

@@ -49,7 +49,8 @@ impl Link {
 /// # Errors
 /// `io`.
 pub fn links() -> Result<BTreeSet<Link>, ActionError> {
-    let links = look().map_err(|error| ActionError::io("listing the network's links", &error.into()))?;
+    let links =
+        list_links().map_err(|error| ActionError::io("listing the network's links", &error.into()))?;
     Ok(links.into_iter().map(|(link, _)| link).collect())
 }
 
@@ -63,7 +64,7 @@ pub fn programs() -> Result<Vec<String>, ActionError> {
     let failed = |error: rustix::io::Errno| ActionError::io("looking for programs on links", &error.into());
     let socket = open(None, 0).map_err(failed)?;
     let (mut found, mut unseen) = (Vec::new(), None);
-    for (link, has_xdp) in look().map_err(failed)? {
+    for (link, has_xdp) in list_links().map_err(failed)? {
         if has_xdp {
             found.push(format!("{}: XDP", link.name));
         }
@@ -81,7 +82,7 @@ pub fn programs() -> Result<Vec<String>, ActionError> {
     }
 }
 
-fn look() -> rustix::io::Result<Vec<(Link, bool)>> {
+fn list_links() -> rustix::io::Result<Vec<(Link, bool)>> {
     let socket = open(None, 0)?;
     let mut found = Vec::new();
     list(&socket, RTM_GETLINK, &[0; LINK_BYTES], |_, body| {

@@ -77,7 +77,7 @@ const ATTEMPTS_MAX: usize = 5;
 
 /// A request to isolate the host.
 #[derive(Clone, Debug)]
-pub struct Order {
+pub struct IsolationRequest {
     /// The run that asks for it.
     pub run_id: String,
     /// The host's resolvers stay reachable.
@@ -129,7 +129,7 @@ pub struct Released {
 /// `bypassed` where programs would carry packets past the rules; `not_confirmed` when no coordinator could be
 /// reached through the rules, `cancelled`: in all these cases the host is as it was before.
 pub async fn isolate(
-    order: Order,
+    order: IsolationRequest,
     environment: &Environment,
     cancel: &CancellationToken,
 ) -> Result<Isolated, ActionError> {
@@ -201,7 +201,7 @@ pub async fn isolate(
     let tried = async {
         put_in_place(&nft, &mut spec, trial).await?;
         // The owned copy of the previous rules filters packets until it is gone.
-        owned::gone(&nft).await?;
+        owned::wait_until_removed(&nft).await?;
         // The kernel would end a first trial at its deadline: a success after that would prove nothing.
         let margin = (confirm_within / 4).min(Duration::from_secs(1));
         confirm(environment, started + confirm_within - margin, cancel).await?;
@@ -324,7 +324,7 @@ pub async fn release(environment: &Environment, undone_run: Option<&str>) -> Res
     remove(&nft).await?;
     let lifted = |error| ActionError::io("forgetting the isolation, which is lifted", &error).uncertain();
     Saved::forget(state_dir).map_err(lifted)?;
-    owned::gone(&nft)
+    owned::wait_until_removed(&nft)
         .await
         .map_err(|error| ActionError::from(error).uncertain())?;
     environment.status.set_isolation(None);
@@ -483,7 +483,7 @@ async fn confirm(
     }
 }
 
-/// As [`put_in_place`]; gives the rules as nft lists them now.
+/// Applies the rules as [`put_in_place`] does, and returns nft's listing of them.
 async fn apply_and_list(nft: &Nft, spec: &mut Spec, lasts: Duration) -> Result<Vec<String>, ActionError> {
     let mut attempts = 0;
     loop {

@@ -8,7 +8,7 @@ use serde_json::Value;
 use tokio::io::AsyncWriteExt;
 use tokio::process::{Child, Command};
 
-use super::document::{Document, TABLE};
+use super::document::{NftTransaction, TABLE};
 use crate::actions::ActionError;
 
 /// Where nft is looked for before PATH: a user's PATH often lacks these.
@@ -75,12 +75,12 @@ impl Nft {
     }
 
     /// Applies the document atomically.
-    pub async fn apply(&self, document: &Document) -> Result<(), NftError> {
+    pub async fn apply(&self, document: &NftTransaction) -> Result<(), NftError> {
         self.run(&["-f", "-"], Some(document.text())).await.map(drop)
     }
 
     /// Validates the document with nft and the kernel, without applying it.
-    pub async fn check(&self, document: &Document) -> Result<(), NftError> {
+    pub async fn check(&self, document: &NftTransaction) -> Result<(), NftError> {
         self.run(&["-c", "-f", "-"], Some(document.text()))
             .await
             .map(drop)

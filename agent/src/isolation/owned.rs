@@ -12,7 +12,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::process::Child;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::document::{Document, INET};
+use super::document::{INET, NftTransaction};
 use super::lease::DRIFT;
 use super::nft::{Nft, NftError};
 use super::ruleset::{self, Spec};
@@ -29,9 +29,9 @@ const WITHIN: Duration = Duration::from_secs(3);
 /// The delay before retrying on a host that did not support owned tables.
 const AGAIN_AFTER: Duration = Duration::from_secs(600);
 
-/// The copy, if there is one, and the process that it belongs to.
+/// The protected copy of the rules, and the process that owns it.
 #[derive(Default)]
-pub struct Owned {
+pub struct ProtectedTable {
     owner: Option<Child>,
     /// The digest and expiry time of the copied rules.
     of: Option<(String, Instant)>,
@@ -41,7 +41,7 @@ pub struct Owned {
     not_before: Option<Instant>,
 }
 
-impl Owned {
+impl ProtectedTable {
     /// Loads the rules of `spec` for the time `left`. They are built anew, because the ordinary tables may be flushed before
     /// they can be listed. An equal copy stays. True also on a host without owned tables; false: try again.
     pub async fn copy(&mut self, nft: &Nft, state_dir: &Path, spec: &Spec, left: Duration) -> bool {
@@ -104,7 +104,7 @@ impl Owned {
 ///
 /// # Errors
 /// As nft's; `Held` when the owner does not let go.
-pub async fn gone(nft: &Nft) -> Result<(), NftError> {
+pub async fn wait_until_removed(nft: &Nft) -> Result<(), NftError> {
     let wait = async {
         while nft.has_table(INET, |name| name.starts_with(OWNED)).await? {
             sleep(Duration::from_millis(10)).await;
@@ -126,7 +126,7 @@ async fn make(
     nft: &Nft,
     state_dir: &Path,
     name: &str,
-    rules: &Document,
+    rules: &NftTransaction,
 ) -> Result<Option<Child>, Box<dyn std::error::Error>> {
     // A link may have gone, which must not be taken for a host without owned tables.
     nft.check(rules).await?;

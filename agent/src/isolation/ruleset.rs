@@ -17,7 +17,7 @@ use std::net::{IpAddr, SocketAddr};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use super::document::{Builder, Document, INET, any_of};
+use super::document::{Builder, INET, NftTransaction, any_of};
 use super::frames;
 use super::links::Link;
 use crate::peer::{Peer, PeerPort};
@@ -75,7 +75,7 @@ pub enum Direction {
 }
 
 /// Builds a transaction that replaces any existing isolation with this one, for `lease_s` seconds.
-pub fn isolation(spec: &Spec, lease_s: u64) -> Document {
+pub fn isolation(spec: &Spec, lease_s: u64) -> NftTransaction {
     let mut builder = Builder::new(INET);
     builder.lease("nf_proto", &["ipv4", "ipv6"], lease_s);
     address_sets(&mut builder, spec);

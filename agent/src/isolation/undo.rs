@@ -40,7 +40,7 @@ pub async fn undo(
     )?;
     let put = async {
         let baseline = apply_and_list(nft, &mut spec, left).await?;
-        owned::gone(nft).await?;
+        owned::wait_until_removed(nft).await?;
         let mut held = Saved::confirmed(spec.clone(), orders);
         if let Ok(held) = &mut held {
             held.baseline = baseline;

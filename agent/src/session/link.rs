@@ -80,7 +80,7 @@ struct Live {
 
 /// An action triggered by a timer.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Due {
+pub enum TimerAction {
     /// Open this connection to this coordinator.
     Connect {
         /// The new connection's id.
@@ -267,7 +267,7 @@ impl Link {
     }
 
     /// Returns the next due action. Call it until it returns `None`.
-    pub fn due(&mut self, now_ms: u64) -> Option<Due> {
+    pub fn due(&mut self, now_ms: u64) -> Option<TimerAction> {
         match &mut self.phase {
             Phase::Waiting { until_ms } if *until_ms <= now_ms && !self.order.is_empty() => {
                 self.connection += 1;
@@ -278,24 +278,24 @@ impl Link {
                 self.phase = Phase::Connecting {
                     deadline_ms: now_ms + within_ms,
                 };
-                Some(Due::Connect {
+                Some(TimerAction::Connect {
                     connection: self.connection,
                     endpoint: self.endpoint(),
                 })
             }
-            Phase::Connecting { deadline_ms } if *deadline_ms <= now_ms => Some(Due::Silent {
+            Phase::Connecting { deadline_ms } if *deadline_ms <= now_ms => Some(TimerAction::Silent {
                 reason: "no connection in time".to_owned(),
             }),
-            Phase::Greeting { deadline_ms } if *deadline_ms <= now_ms => Some(Due::Silent {
+            Phase::Greeting { deadline_ms } if *deadline_ms <= now_ms => Some(TimerAction::Silent {
                 reason: "no welcome in time".to_owned(),
             }),
-            Phase::Live(live) if live.heard_ms + live.lease_ms <= now_ms => Some(Due::Silent {
+            Phase::Live(live) if live.heard_ms + live.lease_ms <= now_ms => Some(TimerAction::Silent {
                 reason: format!("not a word for {} ms", live.lease_ms),
             }),
             Phase::Live(live) if live.next_heartbeat_ms <= now_ms => {
                 live.next_heartbeat_ms = now_ms + live.heartbeat_ms;
                 live.sequence += 1;
-                Some(Due::Heartbeat {
+                Some(TimerAction::Heartbeat {
                     sequence: live.sequence,
                 })
             }

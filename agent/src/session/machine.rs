@@ -47,7 +47,7 @@ use super::event::{
 };
 use super::jitter::Jitter;
 use super::lanes::{Lanes, Waiting};
-use super::link::{Due, Link, LinkTimes};
+use super::link::{Link, LinkTimes, TimerAction};
 use super::outbox::Outbox;
 use super::tasks::{AttemptState, Judgement, Tasks};
 
@@ -350,7 +350,7 @@ impl Machine {
             return;
         }
         let key = assignment.key.clone();
-        match self.judge(&key) {
+        match self.classify(&key) {
             Judgement::New => {}
             Judgement::UnderWay => return,
             Judgement::Ended => return self.answer_again(key),
@@ -406,8 +406,8 @@ impl Machine {
         }
     }
 
-    fn judge(&self, key: &AttemptKey) -> Judgement {
-        let judgement = self.tasks.judge(key);
+    fn classify(&self, key: &AttemptKey) -> Judgement {
+        let judgement = self.tasks.classify(key);
         if Fault::SkipFencing.is_planted() && judgement != Judgement::UnderWay {
             // The planted fault: only attempts still in progress are deduplicated.
             return match self.tasks.get(key) {
@@ -443,7 +443,7 @@ impl Machine {
     }
 
     fn cancelled(&mut self, now: Now, key: AttemptKey, reason: String) {
-        match self.tasks.judge(&key) {
+        match self.tasks.classify(&key) {
             Judgement::UnderWay => self.stop_attempt(now, &key, &reason),
             Judgement::Ended => self.answer_again(key),
             // The cancellation overtook the assignment. Record an outcome so that it never runs.
@@ -665,10 +665,10 @@ impl Machine {
     fn advance_link(&mut self, now: Now) {
         while let Some(due) = self.link.due(now.monotonic_ms) {
             match due {
-                Due::Connect { connection, endpoint } => {
+                TimerAction::Connect { connection, endpoint } => {
                     self.outputs.push_back(Output::Connect { connection, endpoint });
                 }
-                Due::Silent { reason } => {
+                TimerAction::Silent { reason } => {
                     let connection = self.link.connection();
                     self.outputs.push_back(Output::Disconnect {
                         connection,
@@ -676,7 +676,7 @@ impl Machine {
                     });
                     self.detached(now, reason, true);
                 }
-                Due::Heartbeat { sequence } => self.send(OutgoingMessage::Heartbeat { sequence }),
+                TimerAction::Heartbeat { sequence } => self.send(OutgoingMessage::Heartbeat { sequence }),
             }
         }
     }

@@ -127,7 +127,7 @@ impl Tasks {
     }
 
     /// Classifies an assignment or cancellation by its key.
-    pub fn judge(&self, key: &AttemptKey) -> Judgement {
+    pub fn classify(&self, key: &AttemptKey) -> Judgement {
         let Some(task) = self.by_id.get(&TaskId::of(key)) else {
             return if key.token <= self.floor {
                 Judgement::Forgotten { floor: self.floor }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use proto::limits::SOURCE_BATCH_LINES_MAX;
 use proto::v1;
-use proto::v1::host_source::Log as Wanted;
+use proto::v1::host_source::Log as WantedLog;
 use proto::v1::source_service_client::SourceServiceClient;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
@@ -76,13 +76,13 @@ impl Follower {
         self.policy.sources.check(wanted)?;
         let (roots, from_beginning) = (&self.policy.roots, self.source.from_beginning);
         match wanted {
-            Wanted::File(path) => Ok(Box::new(FileLog::new(roots, path.into(), from_beginning))),
-            Wanted::Journal(journal)
+            WantedLog::File(path) => Ok(Box::new(FileLog::new(roots, path.into(), from_beginning))),
+            WantedLog::Journal(journal)
                 if journal.directory.is_empty() || Fence::new(roots).holds(Path::new(&journal.directory)) =>
             {
                 Ok(Box::new(JournalLog::new(journal.clone(), from_beginning)))
             }
-            Wanted::Journal(journal) => Err(format!(
+            WantedLog::Journal(journal) => Err(format!(
                 "{} is outside `policy.roots` in agent.toml",
                 journal.directory
             )),

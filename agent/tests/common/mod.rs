@@ -22,7 +22,7 @@ use certs::{Identity, IssuingCa, Role, SpiffeId, Validity};
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use proto::v1;
-use proto::v1::agent_message::Body as Said;
+use proto::v1::agent_message::Body as AgentBody;
 use proto::v1::agent_service_server::{AgentService, AgentServiceServer};
 use proto::v1::coordinator_message::Body;
 use tokio::sync::mpsc;
@@ -82,7 +82,7 @@ pub enum Heard {
         key_sha256: [u8; 32],
         say: mpsc::Sender<v1::CoordinatorMessage>,
     },
-    Said(Said),
+    Message(AgentBody),
 }
 
 /// One coordinator: it lives until it is dropped or killed.
@@ -152,7 +152,7 @@ impl Node {
             let Heard::Opened { key_sha256, say } = self.next().await else {
                 continue;
             };
-            let Heard::Said(Said::Hello(hello)) = self.next().await else {
+            let Heard::Message(AgentBody::Hello(hello)) = self.next().await else {
                 panic!("not Hello")
             };
             let welcome = v1::Welcome {
@@ -172,7 +172,7 @@ impl Node {
     /// The next end of an attempt.
     pub async fn ended(&mut self) -> (v1::AttemptKey, v1::Ended) {
         loop {
-            let Heard::Said(Said::Reports(reports)) = self.next().await else {
+            let Heard::Message(AgentBody::Reports(reports)) = self.next().await else {
                 continue;
             };
             for report in reports.reports {
@@ -266,7 +266,7 @@ impl AgentService for Service {
         tokio::spawn(async move {
             while let Ok(Some(message)) = inbound.message().await {
                 let Some(body) = message.body else { continue };
-                let _ = heard.send(Heard::Said(body));
+                let _ = heard.send(Heard::Message(body));
             }
         });
         // A graceful end of the server waits for its streams: this one ends when the node is killed.

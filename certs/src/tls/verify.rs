@@ -155,7 +155,7 @@ impl Trust {
 /// The clock for the dates of a server's certificate, because the machine's clock may be wrong.
 pub trait CertificateClock: Send + Sync {
     /// Returns the time for a certificate with these dates. A time outside of them refuses the certificate.
-    fn judge_at(&self, not_before: SystemTime, not_after: SystemTime) -> SystemTime;
+    fn validation_time(&self, not_before: SystemTime, not_after: SystemTime) -> SystemTime;
 }
 
 /// Verifies a server by its role. Its DNS name or address is not checked.
@@ -185,7 +185,7 @@ impl ServerCertVerifier for ServerVerifier {
             None => now,
             Some(clock) => {
                 let leaf = Leaf::parse(end_entity).map_err(|error| refused(error.into()))?;
-                let at = clock.judge_at(leaf.not_before, leaf.not_after);
+                let at = clock.validation_time(leaf.not_before, leaf.not_after);
                 UnixTime::since_unix_epoch(at.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default())
             }
         };

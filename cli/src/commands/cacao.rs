@@ -248,7 +248,7 @@ fn verdict(signature: Signature, now: jiff::Timestamp) -> Verdict {
         Key::Unreadable => Err(("invalid", "its key is not base 64".to_owned())),
     };
     let key_sha256 = key.as_ref().ok().map(PublicKey::sha256);
-    let (status, why) = judge(&signature, key, now);
+    let (status, why) = check_document(&signature, key, now);
     Verdict {
         signature,
         key_sha256,
@@ -257,7 +257,7 @@ fn verdict(signature: Signature, now: jiff::Timestamp) -> Verdict {
     }
 }
 
-fn judge(
+fn check_document(
     signature: &Signature,
     key: std::result::Result<PublicKey, (&'static str, String)>,
     now: jiff::Timestamp,

@@ -54,7 +54,7 @@ struct Sent {
 
 pub async fn send(out: Output, client: &mut Client, args: SendEvents) -> Result<u8> {
     if let (Some(submission), Some(file)) = (&args.submission, &args.handed_in) {
-        return submission::hand_in(out, client, &args, submission, file).await;
+        return submission::submit_file(out, client, &args, submission, file).await;
     }
     let input = input::open(&args.file)?;
     let mapping = match &args.mapping {

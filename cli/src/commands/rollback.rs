@@ -77,7 +77,7 @@ fn agree(out: Output, id: &str, plan: &PlanRollbackReply, confirm: bool) -> Resu
     let asks = !confirm && tasks > 0;
     // `-o json` prints one document, so the plan is printed by itself only if it will not be carried out.
     if out.format == Format::Table || (asks && !can_ask()) {
-        out.one(&shown(out, plan), &document(id, "", plan))?;
+        out.one(&plan_text(out, plan), &document(id, "", plan))?;
     }
     if !asks {
         return Ok(());
@@ -106,7 +106,7 @@ fn done(out: Output, id: &str, status: &str, plan: &PlanRollbackReply) -> Result
 }
 
 /// The plan for people: a line for each task, in the order in which they are done.
-fn shown(out: Output, plan: &PlanRollbackReply) -> String {
+fn plan_text(out: Output, plan: &PlanRollbackReply) -> String {
     let mut rows = Vec::new();
     for undo in &plan.undo {
         let by = match undo.action.as_str() {

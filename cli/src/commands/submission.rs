@@ -34,7 +34,7 @@ struct Report {
     exit_code: u8,
 }
 
-pub async fn hand_in(
+pub async fn submit_file(
     out: Output,
     client: &mut Client,
     args: &SendEvents,
@@ -172,7 +172,14 @@ fn fields(path: &Path) -> Result<String> {
         true => bounded(io::stdin(), path, JSON_BYTES_MAX, "event")?,
         false => read(path, JSON_BYTES_MAX, "event")?,
     };
-    CliError::decode("read", path, &bytes)
+    let text = CliError::decode("read", path, &bytes)?;
+    match values::json::parse(&text) {
+        Err(error) if !text.is_empty() => Err(CliError::invalid(format!(
+            "{} is not JSON: {error}",
+            path.display()
+        ))),
+        _ => Ok(text),
+    }
 }
 
 pub(super) fn read(path: &Path, bytes_max: u64, limit: &str) -> Result<Vec<u8>> {

@@ -103,7 +103,7 @@ async fn follow(
                     Ok(None) => {
                         break CliError::new(exit_codes::CONNECTION, "the coordinator closed the stream");
                     }
-                    Err(status) if is_transient(&status) => break client.judge(status),
+                    Err(status) if is_transient(&status) => break client.to_cli_error(status),
                     Err(status) => return Err(status.into()),
                 }
             },
@@ -134,7 +134,7 @@ async fn open(
     let mut api = client.api().await?;
     match timeout(OPEN_TIMEOUT, api.watch_run(request)).await {
         Ok(Ok(answer)) => Ok(answer.into_inner()),
-        Ok(Err(status)) => Err(client.judge(status)),
+        Ok(Err(status)) => Err(client.to_cli_error(status)),
         Err(_) => Err(CliError::new(
             exit_codes::CONNECTION,
             format!("{} did not answer", client.endpoint()),

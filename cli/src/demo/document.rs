@@ -4,7 +4,7 @@ use serde::Serialize;
 
 /// The whole document, on one line.
 #[derive(Debug, Serialize)]
-pub struct Document {
+pub struct DemoReport {
     pub ok: bool,
     pub run: Run,
     pub tasks: Tasks,
@@ -75,7 +75,7 @@ pub(crate) struct Chaos {
     pub lost: usize,
 }
 
-impl std::fmt::Display for Document {
+impl std::fmt::Display for DemoReport {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(&serde_json::to_string(self).map_err(|_| std::fmt::Error)?)
     }

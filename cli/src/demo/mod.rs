@@ -28,7 +28,7 @@ use std::process::ExitCode;
 
 use crate::{exit_codes, output};
 use story::Story;
-use testbed::{Reality, namespace};
+use testbed::{IsolationSupport, namespace};
 
 /// Fewest agents: two infected hosts and one that only has the file.
 const AGENTS_MIN: u16 = 3;
@@ -112,7 +112,7 @@ pub fn run(args: &Args) -> u8 {
 }
 
 /// Dropping the scenario ends its machines and removes its folder, so Ctrl-C leaves nothing behind.
-async fn until_interrupted(args: &Args, story: &Story, reality: Reality) -> u8 {
+async fn until_interrupted(args: &Args, story: &Story, reality: IsolationSupport) -> u8 {
     use tokio::signal::unix::{SignalKind, signal};
     let (mut interrupt, mut terminate) =
         match (signal(SignalKind::interrupt()), signal(SignalKind::terminate())) {

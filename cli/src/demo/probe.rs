@@ -66,7 +66,7 @@ async fn any(agent: &AgentProcess, targets: &[SocketAddr]) -> Result<bool, World
 
 /// Checks the probes. Every host must reach every target, except that infected hosts reach only the coordinators while
 /// isolated.
-pub fn judge(probes: &[Probe], hosts: &[PlantedHost], when: &str) -> Result<(), String> {
+pub fn check_probes(probes: &[Probe], hosts: &[PlantedHost], when: &str) -> Result<(), String> {
     let wrong: Vec<String> = probes
         .iter()
         .filter(|probe| probe.when == when)

@@ -9,13 +9,14 @@ use serde_json::json;
 use super::approvers::{self, Approvers};
 use super::chaos::{self, Killed, Proof};
 use super::check::{self, Check};
-use super::document::{Document, Evidence, Isolation, Probe, Run, Tasks};
+use super::document::{DemoReport, Evidence, Isolation, Probe, Run, Tasks};
 use super::plant::{self, Part, PlantedHost};
 use super::probe::{self, OTHER_PORT, Targets};
 use super::story::Story;
 use super::{Args, Outcome};
 use testbed::{
-    self, AgentProcess, Cluster, Machine, OperatorClient, Reality, Roles, World, WorldError, has_ended,
+    self, AgentProcess, Cluster, IsolationSupport, Machine, OperatorClient, Roles, World, WorldError,
+    has_ended,
 };
 
 /// How many coordinators.
@@ -43,7 +44,7 @@ struct Watched {
 }
 
 /// Plays the whole story.
-pub async fn run(args: &Args, story: &Story, reality: Reality) -> Result<Outcome, WorldError> {
+pub async fn run(args: &Args, story: &Story, reality: IsolationSupport) -> Result<Outcome, WorldError> {
     let executable = std::env::current_exe().map_err(|source| WorldError::File {
         path: "/proc/self/exe".into(),
         source,
@@ -69,8 +70,8 @@ pub async fn run(args: &Args, story: &Story, reality: Reality) -> Result<Outcome
 }
 
 async fn play(args: &Args, story: &Story, world: World) -> Result<Outcome, WorldError> {
-    describe(story, world.reality());
-    let real = world.reality().is_real();
+    describe(story, world.isolation_support());
+    let real = world.isolation_support().is_real();
     let mut stage = set_up(args, story, world).await?;
     let result = act(args, story, &mut stage, real).await;
     if result.is_err() {
@@ -114,13 +115,13 @@ async fn play(args: &Args, story: &Story, world: World) -> Result<Outcome, World
     })
 }
 
-fn describe(story: &Story, reality: &Reality) {
+fn describe(story: &Story, reality: &IsolationSupport) {
     match reality {
-        Reality::Namespaces { .. } => story.detail(
+        IsolationSupport::Namespaces { .. } => story.detail(
             "Every machine of this demo has its own network, processes and mounts in Linux namespaces; \
              isolation is real,\nand nothing of this computer's own network is touched.",
         ),
-        Reality::Loopback { why, nft } => {
+        IsolationSupport::Loopback { why, nft } => {
             story.detail(&format!("No namespaces here: {why}."));
             story.detail(if nft.is_some() {
                 "Agents run on the loopback; isolation's rules are only checked with `nft -c`, never applied."
@@ -163,7 +164,7 @@ async fn act(
     story: &Story,
     stage: &mut Stage,
     real: bool,
-) -> Result<(Document, Vec<Check>), WorldError> {
+) -> Result<(DemoReport, Vec<Check>), WorldError> {
     let operator = stage.cluster.operator()?;
     story.step("Two approvers make their own keys, and get their role");
     let approvers = Approvers::appoint(&stage.cluster, &operator).await?;
@@ -263,11 +264,11 @@ async fn act(
         ),
         Check::new(
             "before: everything is reachable",
-            probe::judge(&probes, &hosts, "before"),
+            probe::check_probes(&probes, &hosts, "before"),
         ),
         Check::new(
             "after: everything is reachable",
-            probe::judge(&probes, &hosts, "after"),
+            probe::check_probes(&probes, &hosts, "after"),
         ),
         Check::new("every effect happened once", none(&proof.duplicates)),
         Check::new("journals and records tell the same", none(&proof.lost)),
@@ -277,7 +278,7 @@ async fn act(
         ),
     ];
     if real {
-        let judged = probe::judge(&probes, &hosts, "during");
+        let judged = probe::check_probes(&probes, &hosts, "during");
         checks.push(Check::new(
             "during: the isolated reach the coordinators only",
             judged,
@@ -295,7 +296,7 @@ async fn act(
     for check in &checks {
         story.assertion(check.name, check.problem.as_deref());
     }
-    let document = Document {
+    let document = DemoReport {
         ok: checks.iter().all(|check| check.problem.is_none()),
         run: Run {
             id: watched.run.id.clone(),

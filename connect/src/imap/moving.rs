@@ -22,7 +22,7 @@ pub(super) enum Direction {
 }
 
 #[derive(Deserialize)]
-pub(super) struct Order {
+pub(super) struct MoveRequest {
     messages: Vec<Message>,
     /// A purge marks messages with this run. A restore leaves those that other runs have marked too.
     run: Option<String>,
@@ -55,7 +55,11 @@ enum Outcome {
 }
 
 impl Imap {
-    pub(super) async fn move_all(&self, order: Order, direction: Direction) -> Result<Value, CallError> {
+    pub(super) async fn move_all(
+        &self,
+        order: MoveRequest,
+        direction: Direction,
+    ) -> Result<Value, CallError> {
         let keyword = order.run.map(|run| format!("{KEYWORD_PREFIX}{run}"));
         let keyword = keyword.as_deref();
         let mailboxes = self.by_mailbox(order.messages).await?;

@@ -50,7 +50,7 @@ pub(super) async fn parse(context: &Context, task: &Task<'_>) -> Result<Value, C
         };
         let stored = context
             .evidence
-            .hand_in(std::mem::take(&mut attachment.content).into(), origin)
+            .submit_file(std::mem::take(&mut attachment.content).into(), origin)
             .await;
         stored.map_err(|error| artifact::failure(&error))?;
     }

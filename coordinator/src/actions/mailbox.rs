@@ -149,7 +149,7 @@ impl Poller<'_> {
             media: mail::RFC822,
             file,
         };
-        let sha256 = self.context.evidence.hand_in(mail, origin).await?;
+        let sha256 = self.context.evidence.submit_file(mail, origin).await?;
         // Triggers deduplicate by this field, and would drop a mail without it.
         headers.message_uid.get_or_insert_with(|| sha256.to_string());
         let raw = json!({"sha256": sha256, "size_bytes": size_bytes, "media": mail::RFC822, "name": file});

@@ -120,7 +120,7 @@ pub fn run(state: &State, run: &Run, detail: Detail, now: Timestamp) -> v1::Run 
         id: run.id.to_string(),
         playbook: run.manifest().playbook.clone(),
         version: run.manifest().version,
-        status: run.word().into(),
+        status: run.status_name().into(),
         requester: run.requester.clone(),
         created_at_ms: run.created_at.0,
         ended_at_ms: time(run.ended_at),
@@ -202,7 +202,7 @@ fn child(run: &Run, child: &Run) -> v1::ChildRun {
         attempt: of.map_or(0, |key| key.attempt),
         playbook: child.manifest().playbook.clone(),
         version: child.manifest().version,
-        status: child.word().into(),
+        status: child.status_name().into(),
     }
 }
 

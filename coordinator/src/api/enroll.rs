@@ -17,7 +17,7 @@ use sha2::{Digest as _, Sha256};
 use tonic::{Request, Response, Status};
 
 use super::auth::{self, Caller};
-use super::bucket::Refusals;
+use super::refusal_limit::Refusals;
 use crate::control::Control;
 use crate::error::ApiError;
 use crate::hub::wire;
@@ -195,7 +195,7 @@ impl Enroll {
 impl EnrollService for Enroll {
     async fn enroll(&self, request: Request<v1::EnrollRequest>) -> Result<Response<v1::EnrollReply>, Status> {
         let addr = source(&request)?.ip();
-        if !self.refusals.is_heard(addr, Instant::now()) {
+        if !self.refusals.is_within_limit(addr, Instant::now()) {
             return Err(ApiError::TooMany.into());
         }
         let enrolled = Enroll::enroll(self, request.into_inner()).await;
@@ -211,7 +211,7 @@ impl EnrollService for Enroll {
         request: Request<v1::RenewIdentityRequest>,
     ) -> Result<Response<v1::EnrollReply>, Status> {
         let addr = source(&request)?;
-        if !self.refusals.is_heard(addr.ip(), Instant::now()) {
+        if !self.refusals.is_within_limit(addr.ip(), Instant::now()) {
             return Err(ApiError::TooMany.into());
         }
         let renewed = Enroll::renew(self, request.into_inner(), addr).await;

@@ -3,7 +3,6 @@
 
 pub mod agents;
 pub mod auth;
-pub mod bucket;
 pub mod convert;
 pub mod enroll;
 mod event_store;
@@ -11,6 +10,7 @@ pub mod limits;
 pub mod operator;
 pub mod peers;
 mod plan;
+pub mod refusal_limit;
 pub(crate) mod sizes;
 pub(crate) mod sources;
 pub mod standard;

@@ -140,13 +140,13 @@ impl PeerService for Peers {
         &self,
         request: Request<v1::ReshapeRequest>,
     ) -> Result<Response<v1::ReshapeReply>, Status> {
-        use v1::reshape_request::Reshape as Asked;
+        use v1::reshape_request::Reshape;
 
         self.check(&request, &request.get_ref().cluster_id)?;
         let reshape = match request.get_ref().reshape {
-            Some(Asked::Add(id)) => MembershipChange::Add(id),
-            Some(Asked::Remove(id)) => MembershipChange::Remove(id),
-            Some(Asked::Lead(id)) => MembershipChange::Lead(id),
+            Some(Reshape::Add(id)) => MembershipChange::Add(id),
+            Some(Reshape::Remove(id)) => MembershipChange::Remove(id),
+            Some(Reshape::Lead(id)) => MembershipChange::Lead(id),
             None => Err(ApiError::Invalid {
                 field: "reshape",
                 problem: "it asks for no change that this node knows".into(),

@@ -451,10 +451,10 @@ enroll = "0.0.0.0:7403"
 
     #[test]
     fn a_section_in_one_line_is_reported_on_it() {
-        let reported = problems(&[("[node]", "disk = {runs_free_percent_min = 101}\n[node]")]);
+        let message = problems(&[("[node]", "disk = {runs_free_percent_min = 101}\n[node]")]);
         assert!(
-            reported.starts_with("/etc/cordon/coordinator.toml:2: disk.runs"),
-            "{reported}"
+            message.starts_with("/etc/cordon/coordinator.toml:2: disk.runs"),
+            "{message}"
         );
     }
 

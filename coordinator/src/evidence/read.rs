@@ -83,7 +83,7 @@ impl Evidence {
                 let view = state.view_of(&run.requester);
                 let mut records = state.handed_in().filter(|record| record.sha256 == digest);
                 records.any(|record| {
-                    record.submission == playbook::YaraRules::SUBMISSION || view.has_handed_in(record)
+                    record.submission == playbook::YaraRules::SUBMISSION || view.has_submitted(record)
                 })
             })
         };

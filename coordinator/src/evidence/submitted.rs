@@ -35,7 +35,11 @@ pub(crate) struct Origin<'a> {
 
 impl Evidence {
     /// Stores a file that is in memory. A repeat adds no second record.
-    pub(crate) async fn hand_in(&self, content: Bytes, origin: Origin<'_>) -> Result<Digest, EvidenceError> {
+    pub(crate) async fn submit_file(
+        &self,
+        content: Bytes,
+        origin: Origin<'_>,
+    ) -> Result<Digest, EvidenceError> {
         let mut handing = self.begin_submission(u64::MAX).await?;
         if let Err(error) = handing.append(content).await {
             handing.give_up().await?;

@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 use super::core::updates::{Update, Updates};
 
 /// One session, as the rest of the node sees it.
-pub struct Line {
+pub struct SessionHandle {
     /// The session's agent.
     pub agent: AgentId,
     /// The session number, which increases on each node.
@@ -19,12 +19,12 @@ pub struct Line {
     ended: AtomicBool,
 }
 
-impl Line {
+impl SessionHandle {
     /// Creates the mailbox with an assignment check pending.
-    pub fn new(agent: AgentId, session: u64) -> Line {
+    pub fn new(agent: AgentId, session: u64) -> SessionHandle {
         let mut updates = Updates::default();
         updates.add(Update::Assignments);
-        Line {
+        SessionHandle {
             agent,
             session,
             wake: Notify::new(),

@@ -34,7 +34,7 @@ use self::core::upkeep::Upkeep;
 use crate::clock;
 use crate::config;
 use crate::control::Control;
-use mailbox::Line;
+use mailbox::SessionHandle;
 use presence::Presence;
 use reports::Reports;
 
@@ -55,7 +55,7 @@ struct Inner {
     node_name: String,
     settings: config::Agents,
     began: Instant,
-    sessions: Mutex<Sessions<Arc<Line>>>,
+    sessions: Mutex<Sessions<Arc<SessionHandle>>>,
 }
 
 impl Node for Hub {
@@ -132,28 +132,28 @@ impl Hub {
     }
 
     fn tell_all(&self, update: &Update) {
-        let lines = self.inner.sessions.lock().all();
-        lines.iter().for_each(|line| line.send(update.clone()));
+        let handles = self.inner.sessions.lock().all();
+        handles.iter().for_each(|handle| handle.send(update.clone()));
     }
 
     /// Begins a session of an agent.
-    fn attach(&self, agent: &AgentId) -> Arc<Line> {
+    fn attach(&self, agent: &AgentId) -> Arc<SessionHandle> {
         let now_ms = self.now().monotonic_ms;
-        let line = |session| Arc::new(Line::new(agent.clone(), session));
-        let (line, replaced) = self.inner.sessions.lock().attach(agent, now_ms, line);
+        let handle = |session| Arc::new(SessionHandle::new(agent.clone(), session));
+        let (handle, replaced) = self.inner.sessions.lock().attach(agent, now_ms, handle);
         if let Some((earlier, update)) = replaced {
             earlier.send(update);
         }
-        line
+        handle
     }
 
     /// Ends a session, however its stream ended.
-    fn detach(&self, line: &Line) {
-        line.end();
-        self.inner.sessions.lock().detach(&line.agent, line.session);
+    fn detach(&self, handle: &SessionHandle) {
+        handle.end();
+        self.inner.sessions.lock().detach(&handle.agent, handle.session);
         self.inner.presence.closed(SessionClosed {
-            agent: line.agent.clone(),
-            session: line.session,
+            agent: handle.agent.clone(),
+            session: handle.session,
         });
     }
 
@@ -163,8 +163,8 @@ impl Hub {
             match effects.recv().await {
                 Ok(batch) => {
                     let sessions = self.inner.sessions.lock();
-                    for (line, update) in batch.iter().filter_map(|effect| sessions.recipient(effect)) {
-                        line.send(update);
+                    for (handle, update) in batch.iter().filter_map(|effect| sessions.recipient(effect)) {
+                        handle.send(update);
                     }
                 }
                 Err(RecvError::Lagged(_)) => self.tell_all(&Update::Assignments),
@@ -183,8 +183,8 @@ impl Hub {
             for closed in chores.gone {
                 self.inner.presence.closed(closed);
             }
-            for (line, update) in chores.updates {
-                line.send(update);
+            for (handle, update) in chores.updates {
+                handle.send(update);
             }
             if let Some(update) = chores.for_all {
                 let sessions = self.session_count();
@@ -201,13 +201,13 @@ impl Hub {
 }
 
 /// Commits a batch and delivers the results to its sessions.
-async fn commit<B: Batch<Arc<Line>>>(batch: B, control: &Control) {
+async fn commit<B: Batch<Arc<SessionHandle>>>(batch: B, control: &Control) {
     let mut batches = VecDeque::from([batch]);
     while let Some(batch) = batches.pop_front() {
         let answer = control.submit(batch.envelope(control.node())).await;
-        let settled = batch.settle(answer.map(|(_, reply)| reply), |line| line.has_ended());
-        for (line, update) in settled.updates {
-            line.send(update);
+        let settled = batch.settle(answer.map(|(_, reply)| reply), |handle| handle.has_ended());
+        for (handle, update) in settled.updates {
+            handle.send(update);
         }
         for next in settled.next.into_iter().rev() {
             batches.push_front(next);

@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 use super::batch::{BatchReader, Bounds};
 use super::core::batches;
 use super::core::batches::Change;
-use super::mailbox::Line;
+use super::mailbox::SessionHandle;
 use crate::control::Control;
 
 /// The queue's capacity. When it is full, openings wait and closings are left to reconciliation.
@@ -24,11 +24,11 @@ const BOUNDS: Bounds = Bounds {
 /// The sending end of the presence queue.
 #[derive(Clone)]
 pub struct Presence {
-    changes: mpsc::Sender<Change<Arc<Line>>>,
+    changes: mpsc::Sender<Change<Arc<SessionHandle>>>,
 }
 
 /// The receiving end, for [`run`].
-pub struct PresenceQueue(BatchReader<Change<Arc<Line>>>);
+pub struct PresenceQueue(BatchReader<Change<Arc<SessionHandle>>>);
 
 impl Presence {
     /// A queue and its two ends.
@@ -41,7 +41,7 @@ impl Presence {
     }
 
     /// Queues a session opening or a host update.
-    pub async fn changed(&self, change: Change<Arc<Line>>) {
+    pub async fn changed(&self, change: Change<Arc<SessionHandle>>) {
         // It fails only while the node stops.
         let _stopping = self.changes.send(change).await;
     }
@@ -65,7 +65,7 @@ pub async fn run(mut queue: PresenceQueue, control: Control) {
     }
 }
 
-fn batch_weight(change: &Change<Arc<Line>>) -> usize {
+fn batch_weight(change: &Change<Arc<SessionHandle>>) -> usize {
     match change {
         Change::Opened { opened, .. } => {
             let status = opened.status.as_ref().map_or(0, weigh_status);

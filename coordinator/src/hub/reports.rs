@@ -8,7 +8,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use super::batch::{BatchReader, Bounds};
 use super::core::batches;
 use super::core::batches::SessionReport;
-use super::mailbox::Line;
+use super::mailbox::SessionHandle;
 use crate::control::Control;
 
 /// The maximum number of queued reports on this node.
@@ -34,7 +34,7 @@ pub struct ReportQueue(BatchReader<Item>);
 
 /// A report and the queue capacity that it holds until it is committed.
 struct Item {
-    report: SessionReport<Arc<Line>>,
+    report: SessionReport<Arc<SessionHandle>>,
     weight: usize,
     room: Option<OwnedSemaphorePermit>,
 }
@@ -54,7 +54,7 @@ impl Reports {
     }
 
     /// Queues a report, waiting while the queue is full. The reply goes to the session's mailbox.
-    pub async fn hand_in(&self, report: SessionReport<Arc<Line>>, weight: usize) {
+    pub async fn enqueue(&self, report: SessionReport<Arc<SessionHandle>>, weight: usize) {
         let weight = weight + 128;
         let kib = u32::try_from(weight >> 10)
             .unwrap_or(u32::MAX)

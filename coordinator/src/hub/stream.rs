@@ -18,7 +18,7 @@ use super::core::Node as _;
 use super::core::batches::{Change, SessionReport, refused_session};
 use super::core::session::{Caller, Output, Session, too_large};
 use super::core::updates::{Answer, Update};
-use super::mailbox::Line;
+use super::mailbox::SessionHandle;
 
 /// The agent's half of the stream.
 pub(crate) type Inbound = BoxStream<'static, Result<v1::AgentMessage, Status>>;
@@ -29,7 +29,7 @@ struct Attached {
     session: Session,
     inbound: Inbound,
     /// Set while the session is attached.
-    line: Option<Arc<Line>>,
+    handle: Option<Arc<SessionHandle>>,
     is_over: bool,
 }
 
@@ -61,7 +61,7 @@ impl Hub {
             hub: self.clone(),
             session: Session::new(caller, next_mark, self),
             inbound,
-            line: None,
+            handle: None,
             is_over: false,
         });
         futures::stream::unfold(attached, |mut attached| async move {
@@ -101,15 +101,19 @@ impl Attached {
 
     /// Waits until something happens, and lets the session know.
     async fn wait(&mut self) -> Result<(), Status> {
-        let updates = self.line.as_ref().map(|line| line.take()).unwrap_or_default();
+        let updates = self
+            .handle
+            .as_ref()
+            .map(|handle| handle.take())
+            .unwrap_or_default();
         if !updates.is_empty() {
             self.session.update(&self.hub, updates);
             return Ok(());
         }
-        let line = self.line.clone();
+        let handle = self.handle.clone();
         let changed = async {
-            match &line {
-                Some(line) => line.changed().await,
+            match &handle {
+                Some(handle) => handle.changed().await,
                 None => std::future::pending().await,
             }
         };
@@ -117,7 +121,7 @@ impl Attached {
         tokio::select! {
             () = changed => {}
             message = self.inbound.next(), if self.session.takes_messages() => match message {
-                None => self.session.gone(),
+                None => self.session.handle_stream_end(),
                 Some(message) => self.session.handle_message(&self.hub, message.map_err(unreadable)?),
             },
             () = tokio::time::sleep_until(deadline) => self.session.wake(&self.hub),
@@ -132,17 +136,17 @@ impl Attached {
         match output {
             Output::Open(opened, mark) => self.open(*opened, mark).await,
             Output::Report(checked) => {
-                if let Some(line) = &self.line {
+                if let Some(handle) = &self.handle {
                     let weight = checked.weight;
-                    let item = SessionReport::new(line.clone(), agent, *checked);
-                    inner.reports.hand_in(item, weight).await;
+                    let item = SessionReport::new(handle.clone(), agent, *checked);
+                    inner.reports.enqueue(item, weight).await;
                 }
             }
             Output::Facts(facts) => inner.presence.changed(Change::Facts(agent, facts)).await,
             Output::Status(status) => inner.presence.changed(Change::Status(agent, status)).await,
             Output::Renew { current, csr_der } => {
-                if let Some(line) = self.line.clone() {
-                    self.hub.spawn_renewal(line, current, csr_der);
+                if let Some(handle) = self.handle.clone() {
+                    self.hub.spawn_renewal(handle, current, csr_der);
                 }
             }
             Output::Read => {
@@ -160,11 +164,11 @@ impl Attached {
     }
 
     async fn open(&mut self, mut opened: SessionOpened, mark: String) {
-        let line = self.hub.attach(&opened.agent);
-        self.line = Some(line.clone());
-        opened.session = line.session;
+        let handle = self.hub.attach(&opened.agent);
+        self.handle = Some(handle.clone());
+        opened.session = handle.session;
         let change = Change::Opened {
-            session: line,
+            session: handle,
             opened: Box::new(opened),
             mark,
         };
@@ -177,8 +181,8 @@ impl Attached {
     }
 
     fn detach(&mut self) {
-        if let Some(line) = self.line.take() {
-            self.hub.detach(&line);
+        if let Some(handle) = self.handle.take() {
+            self.hub.detach(&handle);
         }
     }
 }
@@ -186,12 +190,12 @@ impl Attached {
 impl Hub {
     /// Renews an agent's certificate over its live stream. Runs in a separate task, so that committing the key does not
     /// delay other messages.
-    fn spawn_renewal(&self, line: Arc<Line>, current: Digest, csr_der: Vec<u8>) {
+    fn spawn_renewal(&self, handle: Arc<SessionHandle>, current: Digest, csr_der: Vec<u8>) {
         let hub = self.clone();
         tokio::spawn(async move {
-            let renewed = hub.renew(&line.agent, current, &csr_der).await;
+            let renewed = hub.renew(&handle.agent, current, &csr_der).await;
             let answer = renewed.unwrap_or_else(Answer::NotRenewed);
-            line.send(Update::Answer(answer));
+            handle.send(Update::Answer(answer));
         });
     }
 }

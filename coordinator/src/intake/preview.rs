@@ -20,7 +20,7 @@ pub(crate) struct Preview {
     pub(crate) now: Timestamp,
 }
 
-/// What one trigger would make of an event. Each text is the reason.
+/// How a trigger would handle an event, with the reason.
 pub(crate) enum Outcome {
     Runs(Box<StartRun>),
     Refused(String),
@@ -50,9 +50,9 @@ impl Preview {
         let mut time = Stopwatch::new();
         let asked = listeners.ask(events, |next| time.switch_to(next));
         let asked = asked.map_err(|TooLong(longest)| ApiError::TooCostly { events: 1, longest })?;
-        let mut weighed = asked.drop_duplicates(&self.state, self.now);
+        let mut matched_events = asked.drop_duplicates(&self.state, self.now);
         let request = RequestId(uuid::Uuid::now_v7());
-        if let Some(command) = weighed.command
+        if let Some(command) = matched_events.command
             && let Reply::Refused(refusal) = self.apply(Some(request), Command::Events(Box::new(command)))
         {
             return Err(refusal.into());
@@ -84,7 +84,7 @@ impl Preview {
             };
             outcomes.insert(run.trigger.clone(), outcome(run.reason.clone()));
         }
-        Ok((weighed.matched.pop().unwrap_or_default(), outcomes))
+        Ok((matched_events.matched.pop().unwrap_or_default(), outcomes))
     }
 
     fn listening(&self, event: &Event) -> impl Iterator<Item = &Trigger> {

@@ -196,7 +196,7 @@ impl World {
             let ahead_ms = if self.ahead.contains(&id) { DAY_MS } else { 0 };
             self.step(
                 id,
-                Input::Clock(Reading {
+                Input::Clock(ClockReading {
                     monotonic: Duration::from_millis(self.rounds * ROUND_MS),
                     wall: Timestamp(self.date_ms() + ahead_ms),
                 }),

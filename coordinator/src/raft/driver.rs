@@ -22,7 +22,7 @@ use super::io::{Halt, Input, Output, ProposalId, Refused, ReplicaConfig};
 use super::peers::{Fetcher, PeerDirectory, Peers};
 use super::replica::Replica;
 use super::status::RaftStatus;
-use super::time::{Reading, is_off};
+use super::time::{ClockReading, is_off};
 use super::transport::RaftService;
 use crate::clock;
 use crate::storage::{Checkpoint, CheckpointStore, Owner, StorageError, Wal, WalConfig};
@@ -189,7 +189,7 @@ impl Driver {
         loop {
             let wait = next_tick.saturating_duration_since(Instant::now());
             let first = events.recv_timeout(wait);
-            self.replica.step(Input::Clock(Reading {
+            self.replica.step(Input::Clock(ClockReading {
                 monotonic: self.shared.started.elapsed(),
                 wall: clock::wall(),
             }))?;
@@ -355,7 +355,7 @@ impl Driver {
         }
         if let Some(conf) = output.conf {
             tracing::info!(voters = ?conf.voters, learners = ?conf.learners, "members");
-            self.peers.keep(|id| conf.contains(id));
+            self.peers.retain_members(|id| conf.contains(id));
         }
         if let Some(wanted) = output.fetch {
             self.fetcher.fetch(wanted);

@@ -9,7 +9,7 @@ use engine::{Effect, Envelope, Reply, State};
 use super::membership::{Change, ChangeRefused};
 use super::message::PeerMessage;
 use super::reads::ReadId;
-use super::time::Reading;
+use super::time::ClockReading;
 use crate::storage::{
     Checkpoint, CheckpointMeta, ConfState, HardState, LogEntry, LogStore, REPLACE, StorageError,
 };
@@ -24,7 +24,7 @@ pub enum Input {
     Tick,
     /// A reading of the local clocks, which the replica never reads itself. Send it before other inputs, as often as
     /// precision requires.
-    Clock(Reading),
+    Clock(ClockReading),
     /// A message from a peer that the caller has authenticated.
     Message(PeerMessage),
     /// Put a command into the log.

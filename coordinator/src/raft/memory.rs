@@ -9,7 +9,7 @@ use raft::eraftpb::{Entry, EntryType, Message};
 use super::cache::Cache;
 use super::io::Halt;
 
-/// A leader's heartbeat commits only what this node has acknowledged to it. `term` is this node's.
+/// Checks that a heartbeat commits only entries that this node acknowledged. `term` is this node's.
 pub(super) fn check_acknowledged_entries(
     log: &RaftLog<Cache>,
     term: u64,

@@ -48,5 +48,5 @@ pub use peers::PeerDirectory;
 pub use reads::ReadId;
 pub use replica::{ENTRY_BYTES_MAX, Replica};
 pub use status::{PeerStatus, RaftStatus};
-pub use time::{Reading, is_off};
+pub use time::{ClockReading, is_off};
 pub use transport::RaftService;

@@ -198,7 +198,7 @@ impl Peers {
     }
 
     /// Ends the streams to those who are not members any more.
-    pub(super) fn keep(&mut self, is_member: impl Fn(u64) -> bool) {
+    pub(super) fn retain_members(&mut self, is_member: impl Fn(u64) -> bool) {
         self.streams.retain(|id, _| is_member(*id));
     }
 }

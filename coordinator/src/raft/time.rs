@@ -1,4 +1,4 @@
-//! One member's view of cluster time (docs/adr/0014). No clock is read here: [`Reading`]s are passed in.
+//! One member's view of cluster time (docs/adr/0014). No clock is read here: [`ClockReading`]s are passed in.
 //!
 //! The leader stamps entries with [`ClusterTime::now`]. This time advances from its inherited value at the rate of the
 //! leader's monotonic clock. It catches up to the latest time that a majority of the voters has reached, and slows down
@@ -25,7 +25,7 @@ const SLOWED_BY: u32 = 16;
 
 /// The clocks of this machine at one moment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Reading {
+pub struct ClockReading {
     /// The time since an arbitrary origin. It never decreases and is unaffected by date changes.
     pub monotonic: Duration,
     /// The date.
@@ -60,7 +60,7 @@ pub(super) struct ClusterTime {
     me: u64,
     /// How long a clock report stays valid.
     counts_for: Duration,
-    reading: Reading,
+    reading: ClockReading,
     /// Cluster time since the Unix epoch.
     now: Duration,
     /// Whether `now` is authoritative: this node leads, or received it from its leader.
@@ -89,7 +89,7 @@ impl ClusterTime {
         ClusterTime {
             me,
             counts_for,
-            reading: Reading::default(),
+            reading: ClockReading::default(),
             now: Duration::from_millis(found.0),
             is_known: false,
             valid_from_index: 0,
@@ -101,8 +101,8 @@ impl ClusterTime {
 
     /// Advances to a new clock reading. `applied` is the state's time, which may be known from entries alone. `voters`
     /// is set while this node leads.
-    pub fn read(&mut self, reading: Reading, applied: Timestamp, voters: Option<&[u64]>) {
-        let passed = match self.reading == Reading::default() {
+    pub fn read(&mut self, reading: ClockReading, applied: Timestamp, voters: Option<&[u64]>) {
+        let passed = match self.reading == ClockReading::default() {
             // The first reading: a monotonic clock may have begun long before this node.
             true => Duration::ZERO,
             false => reading.monotonic.saturating_sub(self.reading.monotonic),
@@ -200,7 +200,7 @@ impl ClusterTime {
         &self.clocks
     }
 
-    /// How far the members' clocks are apart, where this node leads and no majority agrees: nobody can tell which are right.
+    /// The spread of the members' clocks if no majority agrees. Only a leader knows it.
     pub(crate) fn disagreement_ms(&self) -> Option<u64> {
         self.disagreement_ms
     }
@@ -282,7 +282,7 @@ mod tests {
                 Timestamp(TRUE_MS.saturating_add_signed(found_ahead_ms)),
                 COUNTS_FOR,
             );
-            let began = Reading {
+            let began = ClockReading {
                 monotonic: Duration::ZERO,
                 wall: Timestamp(TRUE_MS),
             };
@@ -300,7 +300,7 @@ mod tests {
             for _ in 0..ms.div_ceil(100) {
                 self.at_ms += 100;
                 let wall = |ahead_ms: i64| Timestamp((TRUE_MS + self.at_ms).saturating_add_signed(ahead_ms));
-                let reading = Reading {
+                let reading = ClockReading {
                     monotonic: Duration::from_millis(self.at_ms),
                     wall: wall(ahead_ms[0]),
                 };
@@ -421,7 +421,7 @@ mod tests {
 
     #[test]
     fn a_follower_takes_its_leaders_word_and_has_its_own_clock_where_there_is_none() {
-        let reading = Reading {
+        let reading = ClockReading {
             monotonic: Duration::from_secs(5),
             wall: Timestamp(TRUE_MS + DAY_MS as u64),
         };

@@ -39,7 +39,7 @@ impl Write {
     }
 }
 
-/// A log that keeps what was synced apart from what was only written.
+/// A log in memory that separates synced from unsynced writes.
 #[derive(Clone, Debug, Default)]
 pub struct MemoryLog {
     durable: Recovered,

@@ -11,9 +11,9 @@ use certs::init::Member;
 use certs::tls::{ClientTls, ConnectOptions};
 use certs::{Identity, Role, Roots};
 use proto::v1;
-use proto::v1::agent_message::Body as Said;
+use proto::v1::agent_message::Body as AgentBody;
 use proto::v1::agent_service_client::AgentServiceClient;
-use proto::v1::coordinator_message::Body as Told;
+use proto::v1::coordinator_message::Body as CoordinatorBody;
 use proto::v1::enroll_service_client::EnrollServiceClient;
 use proto::v1::operator_service_client::OperatorServiceClient;
 use tokio::sync::mpsc;
@@ -273,13 +273,13 @@ impl Enrolled {
     pub async fn attach(&self, endpoint: &str) -> Session {
         let mut session = self.open(endpoint, self.hello()).await.unwrap();
         let first = session.next().await.unwrap();
-        assert!(matches!(first, Told::Welcome(_)), "{first:?}");
+        assert!(matches!(first, CoordinatorBody::Welcome(_)), "{first:?}");
         session
     }
 
     pub async fn open(&self, endpoint: &str, hello: v1::Hello) -> Result<Session, Status> {
         let (say, said) = mpsc::channel(16);
-        say.try_send(message(Said::Hello(hello))).unwrap();
+        say.try_send(message(AgentBody::Hello(hello))).unwrap();
         let told = self
             .client(endpoint)
             .await
@@ -297,13 +297,14 @@ pub struct Session {
 
 impl Session {
     /// The next message that says something.
-    pub async fn next(&mut self) -> Result<Told, Status> {
+    pub async fn next(&mut self) -> Result<CoordinatorBody, Status> {
         loop {
             let message = tokio::time::timeout(PATIENCE, self.told.message())
                 .await
                 .expect("a message in time")?;
             match message.expect("the session goes on").body {
-                Some(Told::Committed(committed)) if committed == v1::ReportsCommitted::default() => {}
+                Some(CoordinatorBody::Committed(committed))
+                    if committed == v1::ReportsCommitted::default() => {}
                 Some(body) => return Ok(body),
                 None => {}
             }
@@ -312,14 +313,14 @@ impl Session {
 
     pub async fn assignment(&mut self) -> v1::Assign {
         match self.next().await.unwrap() {
-            Told::Assign(assign) => assign,
+            CoordinatorBody::Assign(assign) => assign,
             other => panic!("not an assignment: {other:?}"),
         }
     }
 
     pub async fn committed(&mut self) -> v1::ReportsCommitted {
         match self.next().await.unwrap() {
-            Told::Committed(committed) => committed,
+            CoordinatorBody::Committed(committed) => committed,
             other => panic!("no answer to a report: {other:?}"),
         }
     }
@@ -328,7 +329,7 @@ impl Session {
         let reports = v1::Reports {
             reports: vec![report],
         };
-        self.say.send(message(Said::Reports(reports))).await.unwrap();
+        self.say.send(message(AgentBody::Reports(reports))).await.unwrap();
     }
 
     /// Says that an attempt began and ended well, and waits until both are committed.
@@ -345,7 +346,7 @@ impl Session {
     }
 }
 
-pub fn message(body: Said) -> v1::AgentMessage {
+pub fn message(body: AgentBody) -> v1::AgentMessage {
     v1::AgentMessage { body: Some(body) }
 }
 

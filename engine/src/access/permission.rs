@@ -49,10 +49,14 @@ impl Permission {
 
     /// Whether it is refused to people with a scope.
     pub(crate) fn is_fleet_wide(self) -> bool {
-        matches!(
-            self,
-            Permission::Automate | Permission::Lift | Permission::Administer
-        )
+        match self {
+            Permission::Automate | Permission::Lift | Permission::Administer => true,
+            Permission::Connect
+            | Permission::View
+            | Permission::Answer
+            | Permission::Respond
+            | Permission::Stop => false,
+        }
     }
 
     /// The roles that give it, in words.

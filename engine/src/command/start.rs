@@ -42,7 +42,7 @@ pub struct StartRun {
     pub inputs_hash: Option<Digest>,
     /// The firing that started the run. None: a person or another run started it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fired: Option<Fired>,
+    pub fired: Option<FiringOrigin>,
     /// Which of its hosts are critical.
     #[serde(default, skip_serializing_if = "LabelRule::is_exact")]
     pub label_rule: LabelRule,
@@ -54,7 +54,7 @@ pub struct StartRun {
 
 /// The trigger firing that starts a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Fired {
+pub struct FiringOrigin {
     /// Which firing: it becomes one run.
     pub firing: u64,
     /// The hash of the deduplication key, if the key depends on the whole group of events.

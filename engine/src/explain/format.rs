@@ -6,7 +6,7 @@ use crate::time::Timestamp;
 const TEXT_SHOWN: usize = 200;
 
 /// Truncates untrusted text, and escapes control and invisible characters so that it is safe on one terminal line.
-pub(super) fn shown(text: &str) -> String {
+pub(super) fn escape_for_terminal(text: &str) -> String {
     let mut clean = String::new();
     for (at, c) in text.chars().enumerate() {
         if at == TEXT_SHOWN {
@@ -74,8 +74,11 @@ mod tests {
 
     #[test]
     fn nothing_that_drives_a_terminal_is_in_a_sentence_and_nothing_is_endless() {
-        assert_eq!(shown("a\x1b[2J\u{202e}\nü"), "a\\u{1b}[2J\\u{202e}\\u{a}ü");
-        let long = shown(&"x".repeat(10_000));
+        assert_eq!(
+            escape_for_terminal("a\x1b[2J\u{202e}\nü"),
+            "a\\u{1b}[2J\\u{202e}\\u{a}ü"
+        );
+        let long = escape_for_terminal(&"x".repeat(10_000));
         assert_eq!(long.chars().count(), TEXT_SHOWN + 1);
         assert!(long.ends_with('…'));
     }

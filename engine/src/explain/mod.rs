@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use self::format::{ago, plural, shown, span};
+use self::format::{ago, escape_for_terminal, plural, span};
 pub use self::left_out::{LeftOut, left_out};
 use crate::state::audit::AuditRecord;
 use crate::state::tasks::TaskStatus;
@@ -107,12 +107,12 @@ pub fn find_task(run: &Run, step: u16, name: &str) -> Result<Subject, NoTask> {
     match (named.next(), named.next()) {
         (Some(item), None) => Ok(Subject::Task(step, item)),
         (Some(first), Some(second)) => Err(NoTask::Several {
-            name: shown(name),
+            name: escape_for_terminal(name),
             step: declared.to_owned(),
             first,
             second,
         }),
-        (None, _) => blocking_task(run, step, name).ok_or_else(|| NoTask::Unknown(shown(name))),
+        (None, _) => blocking_task(run, step, name).ok_or_else(|| NoTask::Unknown(escape_for_terminal(name))),
     }
 }
 
@@ -139,7 +139,7 @@ fn blocking_task(run: &Run, step: u16, host: &str) -> Option<Subject> {
 /// The subject's status, in one word.
 pub fn status(run: &Run, about: Subject) -> &'static str {
     match about {
-        Subject::Run => run.word(),
+        Subject::Run => run.status_name(),
         Subject::Step(step) => run.steps[usize::from(step)].status.as_str(),
         Subject::Task(step, item) => run.task(step, item).status.as_str(),
     }
@@ -190,7 +190,7 @@ impl<'a> Explainer<'a> {
         let key = self.run.parent.map(|parent| parent.attempt.task);
         let above = key.and_then(|key| Some((self.state.run(&key.run)?, key.step)));
         above.map_or(String::new(), |(above, step)| {
-            let name = shown(&above.declared(step).name);
+            let name = escape_for_terminal(&above.declared(step).name);
             format!(" (step {name} of run {} began it)", above.id)
         })
     }
@@ -228,7 +228,7 @@ impl<'a> Explainer<'a> {
             RunStatus::Succeeded => format!("succeeded{}{}", self.took(), self.describe_step_counts()),
             RunStatus::Failed => match self.failed_first() {
                 Some(step) => format!("failed{}: step {}", self.took(), self.named_step(step)),
-                None => format!("failed{}: {}", self.took(), shown(&self.run.reason)),
+                None => format!("failed{}: {}", self.took(), escape_for_terminal(&self.run.reason)),
             },
             RunStatus::Cancelled => format!("was cancelled{}: {}", self.took(), self.cancelled()),
         };
@@ -381,7 +381,7 @@ impl<'a> Explainer<'a> {
         match self.record("run.timeout") {
             Some(_) => self.out_of_time(),
             _ if self.run.reason.is_empty() => "the run was no longer needed".to_owned(),
-            _ => shown(&self.run.reason),
+            _ => escape_for_terminal(&self.run.reason),
         }
     }
 
@@ -402,9 +402,9 @@ impl<'a> Explainer<'a> {
         let who = record.actor.strip_prefix("operator/").unwrap_or(&record.actor);
         let detail: Value = serde_json::from_str(&record.detail).unwrap_or_default();
         let reason = match detail["reason"].as_str() {
-            Some(reason) if !reason.is_empty() => format!(" ({})", shown(reason)),
+            Some(reason) if !reason.is_empty() => format!(" ({})", escape_for_terminal(reason)),
             _ => String::new(),
         };
-        Some((shown(who), reason))
+        Some((escape_for_terminal(who), reason))
     }
 }

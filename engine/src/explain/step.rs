@@ -3,7 +3,7 @@
 use playbook::manifest::NeedState;
 
 use super::Explainer;
-use super::format::{ago, plural, shown, span, within};
+use super::format::{ago, escape_for_terminal, plural, span, within};
 use super::left_out::{LeftOut, left_out};
 use crate::lists::{is_list_name, refusals};
 use crate::planner::{ALL_RULED_OUT, RULED_OUT};
@@ -240,7 +240,10 @@ impl Explainer<'_> {
         let stopped = match (state.stopped, state.reason.as_str()) {
             (false, _) => String::new(),
             (true, "" | OUT_OF_TIME) => "it starts no more tasks; ".to_owned(),
-            (true, reason) => format!("it starts no more tasks because {}; ", shown(reason)),
+            (true, reason) => format!(
+                "it starts no more tasks because {}; ",
+                escape_for_terminal(reason)
+            ),
         };
         format!("{stopped}{clause}{rest}")
     }
@@ -261,7 +264,7 @@ impl Explainer<'_> {
         let mut followed = self.run.followed(step).map(|need| need.step);
         if let Some(other) = followed.find(|&other| !self.status(other).is_end()) {
             if state.stopped {
-                let (why, other) = (shown(&state.reason), self.name(other));
+                let (why, other) = (escape_for_terminal(&state.reason), self.name(other));
                 return format!("it has failed ({why}), and ends when the earlier step {other} has ended");
             }
             return format!(
@@ -323,7 +326,7 @@ impl Explainer<'_> {
                     (n, Some(rule)) => format!(
                         ", though {n} of {} did not, because its rule `{}` did not hold",
                         plural(counts.total(), "task"),
-                        shown(&rule.0)
+                        escape_for_terminal(&rule.0)
                     ),
                 };
                 (format!("succeeded{when}{but}"), None)
@@ -406,9 +409,13 @@ impl Explainer<'_> {
         .flatten()
         .collect();
         match (&self.run.declared(step).strategy.fail_when, state.status) {
-            _ if said.is_empty() => shown(&state.reason),
+            _ if said.is_empty() => escape_for_terminal(&state.reason),
             (Some(rule), StepStatus::Failed) => {
-                format!("its rule `{}` held: {}", shown(&rule.0), said.join("; "))
+                format!(
+                    "its rule `{}` held: {}",
+                    escape_for_terminal(&rule.0),
+                    said.join("; ")
+                )
             }
             _ => said.join("; "),
         }
@@ -424,10 +431,9 @@ impl Explainer<'_> {
             } else {
                 ""
             };
-            let when = declared
-                .when
-                .as_ref()
-                .map_or(String::new(), |when| format!(" `{}`", shown(&when.0)));
+            let when = declared.when.as_ref().map_or(String::new(), |when| {
+                format!(" `{}`", escape_for_terminal(&when.0))
+            });
             return (format!("was skipped: its condition{when} was false{of}"), None);
         }
         let unmet = declared.needs.iter().find(|need| {
@@ -452,7 +458,7 @@ impl Explainer<'_> {
                 format!("was skipped: the run failed at step {}", self.name(failed)),
                 Some(failed),
             ),
-            _ => (format!("was skipped: {}", shown(reason)), None),
+            _ => (format!("was skipped: {}", escape_for_terminal(reason)), None),
         }
     }
 

@@ -3,7 +3,7 @@
 use playbook::manifest::OnExpiry;
 
 use super::Explainer;
-use super::format::{ago, either, plural, shown, span, within};
+use super::format::{ago, either, escape_for_terminal, plural, span, within};
 use crate::limits::QUEUE_MS_DEFAULT;
 use crate::state::approvals::Approval;
 use crate::state::children::RUN_FAILED;
@@ -18,8 +18,8 @@ impl Explainer<'_> {
         }
         match self.run.task(step, item).item.as_deref() {
             Some(json) => match serde_json::from_str::<serde_json::Value>(json) {
-                Ok(serde_json::Value::String(text)) => shown(&text),
-                _ => shown(json),
+                Ok(serde_json::Value::String(text)) => escape_for_terminal(&text),
+                _ => escape_for_terminal(json),
             },
             None => "the call".to_owned(),
         }
@@ -58,9 +58,9 @@ impl Explainer<'_> {
         about.zip(probe).map_or(String::new(), |(about, probe)| {
             format!(
                 "may have been done ({}: {}), and its probe {} ",
-                shown(&about.code),
-                shown(&about.message),
-                shown(&probe.action)
+                escape_for_terminal(&about.code),
+                escape_for_terminal(&about.message),
+                escape_for_terminal(&probe.action)
             )
         })
     }
@@ -74,8 +74,12 @@ impl Explainer<'_> {
     fn error(&self, task: &Task) -> String {
         match task.error.as_deref() {
             None => "no reason was given".to_owned(),
-            Some(error) if error.message.is_empty() => shown(&error.code),
-            Some(error) => format!("{}: {}", shown(&error.code), shown(&error.message)),
+            Some(error) if error.message.is_empty() => escape_for_terminal(&error.code),
+            Some(error) => format!(
+                "{}: {}",
+                escape_for_terminal(&error.code),
+                escape_for_terminal(&error.message)
+            ),
         }
     }
 
@@ -166,7 +170,7 @@ impl Explainer<'_> {
                 format!(
                     "waits for the rollback of run {}, which is {}{ends}",
                     child.id,
-                    child.word()
+                    child.status_name()
                 )
             });
         }
@@ -177,7 +181,7 @@ impl Explainer<'_> {
             );
         }
         if agent.is_none() {
-            let action = shown(self.run.kind(step).1.unwrap_or("a call"));
+            let action = escape_for_terminal(self.run.kind(step).1.unwrap_or("a call"));
             return format!("waits for another system to answer ({action}, started {begun}){ends}");
         }
         format!(
@@ -191,7 +195,7 @@ impl Explainer<'_> {
     fn playbook(&self, step: u16) -> String {
         format!(
             "the playbook {}",
-            shown(self.run.kind(step).1.unwrap_or_default())
+            escape_for_terminal(self.run.kind(step).1.unwrap_or_default())
         )
     }
 
@@ -213,7 +217,7 @@ impl Explainer<'_> {
             "{how} run {}, which it began {begun} ({}) and which is {}{ends}; there, {why}",
             child.id,
             self.playbook(step),
-            child.word()
+            child.status_name()
         )
     }
 
@@ -257,14 +261,14 @@ impl Explainer<'_> {
             }
             (TaskStatus::Skipped, _) => format!(
                 "was skipped: its condition{} was false",
-                declared
-                    .when
-                    .as_ref()
-                    .map_or(String::new(), |when| format!(" `{}`", shown(&when.0)))
+                declared.when.as_ref().map_or(String::new(), |when| format!(
+                    " `{}`",
+                    escape_for_terminal(&when.0)
+                ))
             ),
             (TaskStatus::Failed, "settled") => format!(
                 "failed because a person settled it as not done: {}",
-                shown(task.error.as_deref().map_or("", |error| &error.message))
+                escape_for_terminal(task.error.as_deref().map_or("", |error| &error.message))
             ),
             (TaskStatus::Failed, "timeout") => {
                 format!("failed{when}{tries}: {}", self.timeout(step, task))
@@ -355,7 +359,14 @@ impl Explainer<'_> {
 
     /// What people are asked, and what happens when they do not answer: the rest of a clause.
     pub(super) fn needs_approval(&self, approval: &Approval) -> String {
-        let by = |roles: &[String]| either(&roles.iter().map(|role| shown(role)).collect::<Vec<_>>());
+        let by = |roles: &[String]| {
+            either(
+                &roles
+                    .iter()
+                    .map(|role| escape_for_terminal(role))
+                    .collect::<Vec<_>>(),
+            )
+        };
         let progress = |roles: &[String], people: u32, missing: u32| {
             format!(
                 "by {} ({} of {people} given)",
@@ -380,10 +391,9 @@ impl Explainer<'_> {
                 )
             }
         };
-        let barred = approval
-            .barred
-            .as_ref()
-            .map_or(String::new(), |who| format!(", not by {}", shown(who)));
+        let barred = approval.barred.as_ref().map_or(String::new(), |who| {
+            format!(", not by {}", escape_for_terminal(who))
+        });
         let gate = self
             .run
             .declared(approval.step)

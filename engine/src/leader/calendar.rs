@@ -2,7 +2,7 @@
 //! times.
 
 use playbook::manifest::TriggerOn;
-use playbook::schedule::Schedule as Times;
+use playbook::schedule::Schedule as CronSchedule;
 
 use super::proposals::{Purpose, StepContext};
 use super::{BUSY_PAUSE_MS, Notice, Now, Output, ProposalResult};
@@ -27,7 +27,7 @@ pub(super) struct Calendar {
 }
 
 impl Calendar {
-    pub fn look(&mut self) {
+    pub fn mark_changed(&mut self) {
         self.changed = true;
     }
 
@@ -103,7 +103,7 @@ fn next_time(
     from: Timestamp,
     ctx: &mut StepContext<'_>,
 ) -> Option<Timestamp> {
-    let times = match Times::parse(cron, time_zone) {
+    let times = match CronSchedule::parse(cron, time_zone) {
         Ok(times) => times,
         Err(why) => {
             let trigger = trigger.id.clone();

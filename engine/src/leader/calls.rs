@@ -94,7 +94,7 @@ impl Calls {
     }
 
     /// Queues a run's new calls, and aborts those that it no longer requests.
-    pub fn look(&mut self, run: RunId, ctx: &mut StepContext<'_>) {
+    pub fn queue_new(&mut self, run: RunId, ctx: &mut StepContext<'_>) {
         let mut wanted = ctx.state.calls(&run);
         if self.with_runs {
             wanted.extend(ctx.state.children_open(&run));

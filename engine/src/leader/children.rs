@@ -27,7 +27,7 @@ pub(super) struct Children {
     waiting: VecDeque<AttemptKey>,
     /// Attempts to draft again, by retry time.
     later: BTreeSet<(u64, AttemptKey)>,
-    drawing: usize,
+    planning: usize,
     drafted: Vec<(AttemptKey, Result<StartChild, Box<Outcome>>)>,
     /// Those whose run the state refused, and why.
     refused: BTreeMap<AttemptKey, String>,
@@ -35,7 +35,7 @@ pub(super) struct Children {
 
 impl Children {
     /// Queues a run's new requests for child runs.
-    pub fn look(&mut self, run: RunId, state: &State) {
+    pub fn queue_new(&mut self, run: RunId, state: &State) {
         for call in state.children_wanted(&run) {
             if self.known.insert(call.key) {
                 self.waiting.push_back(call.key);
@@ -66,7 +66,7 @@ impl Children {
             self.later.pop_first();
             self.waiting.push_back(attempt);
         }
-        while self.drawing < CONCURRENT_DRAFTS_MAX
+        while self.planning < CONCURRENT_DRAFTS_MAX
             && let Some(attempt) = self.waiting.pop_front()
         {
             match ChildRequest::of(ctx.state, attempt) {
@@ -80,7 +80,7 @@ impl Children {
                 }
                 Some(Err(why)) => calls.report(not_begun(attempt, *why)),
                 Some(Ok(asked)) => {
-                    self.drawing += 1;
+                    self.planning += 1;
                     ctx.outputs
                         .push(Output::Draft(Box::new(RunRequest::Child(asked))));
                 }
@@ -90,7 +90,7 @@ impl Children {
 
     /// Records a drafted run, or the attempt's outcome if there is no run.
     pub fn drafted(&mut self, attempt: AttemptKey, drafted: Result<StartChild, Box<Outcome>>) {
-        self.drawing -= 1;
+        self.planning -= 1;
         self.drafted.push((attempt, drafted));
     }
 

@@ -47,7 +47,7 @@ enum Stage {
 }
 
 impl Firings {
-    pub fn look(&mut self) {
+    pub fn mark_changed(&mut self) {
         self.may_be_more = true;
     }
 

@@ -43,7 +43,7 @@ use calls::Calls;
 use children::Children;
 use firings::Firings;
 use members::Members;
-use planning::Work;
+use planning::Planning;
 use proposals::{Proposals, Purpose, StepContext};
 use time_watch::TimeWatch;
 
@@ -84,7 +84,7 @@ pub struct Settings {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ProposalId(u64);
 
-/// Something that happened.
+/// An event for the leader.
 #[derive(Debug)]
 pub enum Input<'a> {
     /// Entries were applied; these are their effects. All must be reported, those of the leader's own proposals too.
@@ -118,7 +118,7 @@ pub enum ProposalResult {
     TooLarge(String),
 }
 
-/// Something to do.
+/// IO that the leader requests.
 #[derive(Debug)]
 pub enum Output {
     /// Propose this in the leader's name, and report the answer.
@@ -193,7 +193,7 @@ pub struct Leader {
     founding: Option<Command>,
     found_after_ms: u64,
     proposals: Proposals,
-    work: Work,
+    work: Planning,
     calls: Calls,
     runs_are_calls: bool,
     children: Children,
@@ -221,7 +221,7 @@ impl Leader {
             founding: settings.founding,
             found_after_ms: 0,
             proposals: Proposals::default(),
-            work: Work::new(now.monotonic_ms + grace_ms),
+            work: Planning::new(now.monotonic_ms + grace_ms),
             calls: Calls::new(settings.runs_are_calls),
             runs_are_calls: settings.runs_are_calls,
             children: Children::default(),
@@ -287,13 +287,13 @@ impl Leader {
         if std::mem::take(&mut self.look_at_all) {
             self.work.look_at_all(state);
             self.changed.extend(state.active_runs().map(|run| run.id));
-            self.firings.look();
-            self.calendar.look();
+            self.firings.mark_changed();
+            self.calendar.mark_changed();
         }
         for run in std::mem::take(&mut self.changed) {
-            self.calls.look(run, &mut ctx);
+            self.calls.queue_new(run, &mut ctx);
             if !self.runs_are_calls {
-                self.children.look(run, state);
+                self.children.queue_new(run, state);
             }
         }
         self.children.step(&mut self.calls, &mut ctx);
@@ -337,8 +337,8 @@ impl Leader {
                     self.changed.insert(*run);
                 }
                 Effect::Triggers => {
-                    self.firings.look();
-                    self.calendar.look();
+                    self.firings.mark_changed();
+                    self.calendar.mark_changed();
                 }
                 Effect::Alarm(alarm) => self.notices.push(Notice::Alarm(alarm.clone())),
                 Effect::Assignments(_)

@@ -17,7 +17,7 @@ const TOO_LARGE_PAUSE_MS: u64 = 1_000;
 
 /// Decisions and ticks.
 #[derive(Debug)]
-pub(super) struct Work {
+pub(super) struct Planning {
     planner: Planner,
     pub lists: ListCache,
     /// Commands of the last plan that are not answered. The next plan waits for them, so that one plan covers all that
@@ -33,9 +33,9 @@ pub(super) struct Work {
     grace_until_ms: u64,
 }
 
-impl Work {
-    pub fn new(grace_until_ms: u64) -> Work {
-        Work {
+impl Planning {
+    pub fn new(grace_until_ms: u64) -> Planning {
+        Planning {
             planner: Planner::default(),
             lists: ListCache::default(),
             plans_open: 0,
@@ -92,7 +92,7 @@ impl Work {
             ProposalResult::TooLarge(_) => TOO_LARGE_PAUSE_MS,
         };
         self.plan_after_ms = now.monotonic_ms + pause_ms;
-        self.planner.look_again(runs);
+        self.planner.replan(runs);
     }
 
     /// The tick was answered.

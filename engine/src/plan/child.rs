@@ -166,7 +166,7 @@ impl BoundChildRequest {
     /// Builds the plan, and returns the command that starts it.
     ///
     /// # Errors
-    /// How the attempt ends, if there can be no such run.
+    /// The attempt's outcome, if the child run cannot start.
     pub fn make_plan(self, cluster_view: &ClusterView, run: RunId) -> Result<StartChild, Box<Outcome>> {
         let ChildRequest {
             attempt,

@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 
 use crate::access::Scope;
 use crate::id::{AgentId, RunId};
-use crate::names::{Named, Names};
+use crate::names::{HostNames, Names};
 use crate::plan::child::{Source, source};
 use crate::plan::policy::PolicyView;
 use crate::sources::parsed;
@@ -135,7 +135,7 @@ impl ClusterView {
 
     /// A resolver for host names.
     pub fn names(&self) -> Names<'_> {
-        Names::new(self.agents.iter().map(|known| Named {
+        Names::new(self.agents.iter().map(|known| HostNames {
             id: &known.id,
             enrolled_as: &known.enrolled_as,
             labels: &known.labels,
@@ -155,7 +155,7 @@ impl ClusterView {
         self
     }
 
-    /// What a step of this playbook would start; None: nothing is published that can be run.
+    /// The published playbook that a step would start, if it can run.
     pub(super) fn playbook(&self, own: &Manifest, name: &str, version: Option<u32>) -> Option<Arc<Manifest>> {
         let published = self.playbooks.get(&(name.to_owned(), version));
         let published = published.and_then(|source| source.manifest().ok());

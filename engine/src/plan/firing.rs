@@ -13,7 +13,7 @@ use playbook::manifest::TriggerOn;
 use serde_json::Value;
 
 use super::{ClusterView, Draft, PlanError};
-use crate::command::{Fired, StartRun};
+use crate::command::{FiringOrigin, StartRun};
 use crate::events::by_key_only;
 use crate::events::keys::{KeyFields, reads_names};
 use crate::hash::digest_of;
@@ -152,7 +152,7 @@ impl BoundFiringRequest {
                 other => other.to_string(),
             })?;
         Ok(StartRun {
-            fired: Some(Fired {
+            fired: Some(FiringOrigin {
                 firing: self.firing,
                 dedupe: self.dedupe,
             }),

@@ -5,7 +5,7 @@ use playbook::manifest::{FanOut, Gate, Kind, OnExpiry, Step};
 use serde_json::Value;
 
 use super::cluster_view::ClusterView;
-use super::untrusted_targeting::Chosen;
+use super::untrusted_targeting::HostControlled;
 use crate::id::AgentId;
 use crate::limits::GATE_STEPS_MAX;
 use crate::planner::target_value;
@@ -203,8 +203,8 @@ fn waiting(
 ) -> Option<usize> {
     let total = tasks.may_act(&declared.over);
     let Some(when) = &gate.when else { return total };
-    let chosen = Chosen::by(when, impact);
-    if chosen == Chosen::Facts {
+    let chosen = HostControlled::by(when, impact);
+    if chosen == HostControlled::Facts {
         return total;
     }
     let begun_at = steps_taken();
@@ -239,7 +239,7 @@ fn waiting(
         target_value(host, labels, known.map(|known| &*known.facts), &sources)
     };
     let unconfirmed = |host: &AgentId| {
-        chosen == Chosen::Ids && cluster_view.get(host).is_some_and(|known| known.unconfirmed)
+        chosen == HostControlled::Ids && cluster_view.get(host).is_some_and(|known| known.unconfirmed)
     };
     let hosts = tasks.may_act_on.iter();
     Some(

@@ -67,7 +67,7 @@ impl<'a> HostExclusions<'a> {
         ways
     }
 
-    /// Of these hosts of a step, those on which it may have something to do.
+    /// The hosts on which the step may run a task.
     pub(crate) fn may_act_on(&self, step: u16, hosts: &[AgentId]) -> Vec<AgentId> {
         let hosts = hosts.iter().filter(|host| !self.passes_by(step, host));
         hosts.cloned().collect()

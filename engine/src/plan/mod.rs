@@ -27,7 +27,7 @@ use serde_json::{Value, json};
 
 use crate::command::{LabelRule, PlanMetadata, StartRun, StepMetadata};
 use crate::id::{AgentId, Digest, RunId};
-use crate::plan_hash::{Frozen, set_of};
+use crate::plan_hash::{PlanContent, set_of};
 use crate::state::claims::Claims;
 use crate::two_people::is_critical;
 
@@ -216,7 +216,7 @@ fn make_plan(
     policy::add_gates(&mut steps, &targets, &ways, cluster_view, requester);
     let manifest_hash: Digest = manifest.sha256().parse().expect("a SHA-256 in hex");
     let foreseen: Vec<_> = steps.iter().map(PlannedStep::metadata).collect();
-    let frozen = Frozen {
+    let frozen = PlanContent {
         manifest: &manifest,
         manifest_hash,
         inputs: &inputs,

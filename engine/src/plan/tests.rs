@@ -133,7 +133,7 @@ fn the_catalogue_that_the_plan_was_drawn_with_is_in_the_hash() {
     let hash_with = |change: &dyn Fn(&mut StepMetadata)| {
         let mut steps = PlanMetadata::of(&plan.manifest, None).steps;
         change(&mut steps[1]);
-        let frozen = Frozen {
+        let frozen = PlanContent {
             event: &Value::Null,
             group: &Value::Null,
             manifest: &plan.manifest,

@@ -38,7 +38,7 @@ pub(super) fn refuse_fact_selectors(manifest: &Manifest) -> Result<(), PlanError
 
 /// The host-controlled data that a gate's condition reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Chosen {
+pub(crate) enum HostControlled {
     /// None, or the step's impact is at most `collect`.
     Nothing,
     /// Ids. Tasks on unconfirmed hosts wait regardless of the condition.
@@ -47,13 +47,13 @@ pub(crate) enum Chosen {
     Facts,
 }
 
-impl Chosen {
+impl HostControlled {
     /// Classifies a gate's condition, given the step's impact.
-    pub fn by(when: &Expression, impact: Impact) -> Chosen {
+    pub fn by(when: &Expression, impact: Impact) -> HostControlled {
         match impact > Impact::Collect {
-            true if playbook::reads_facts(when) => Chosen::Facts,
-            true if playbook::reads_ids(when) => Chosen::Ids,
-            _ => Chosen::Nothing,
+            true if playbook::reads_facts(when) => HostControlled::Facts,
+            true if playbook::reads_ids(when) => HostControlled::Ids,
+            _ => HostControlled::Nothing,
         }
     }
 }

@@ -12,7 +12,7 @@ use super::run::RunPlanner;
 use crate::command::{Decision, Gated, StepMetadata};
 use crate::id::AgentId;
 use crate::limits::{GATE_STEPS_MAX, OUTPUT_BYTES_MAX};
-use crate::plan::untrusted_targeting::Chosen;
+use crate::plan::untrusted_targeting::HostControlled;
 use crate::sources::{Sources, parsed};
 use crate::state::approvals::push_item;
 
@@ -42,8 +42,8 @@ impl RunPlanner<'_> {
             return Some(gated);
         };
         let total = tasks.len();
-        let chosen = Chosen::by(when, StepMetadata::of(declared).impact);
-        if chosen == Chosen::Facts {
+        let chosen = HostControlled::by(when, StepMetadata::of(declared).impact);
+        if chosen == HostControlled::Facts {
             gated
                 .items
                 .extend((total > 0).then(|| (from, from + total as u32 - 1)));
@@ -63,7 +63,7 @@ impl RunPlanner<'_> {
                 self.bind_item(&mut scope, &sources, name, &parsed(value));
             }
             let agent = hosts.get(host as usize).and_then(|id| self.state.agent(id));
-            if let Some(agent) = agent.filter(|agent| chosen == Chosen::Ids && agent.unconfirmed) {
+            if let Some(agent) = agent.filter(|agent| chosen == HostControlled::Ids && agent.unconfirmed) {
                 broken += 1;
                 first.get_or_insert_with(|| {
                     format!("{} chose its id itself, and nobody has confirmed it", agent.id)

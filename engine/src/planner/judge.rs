@@ -8,7 +8,7 @@ use super::lists::{Reader, bind};
 use super::open::parameters;
 use super::run::RunPlanner;
 use super::scope::error_value;
-use super::task_action::Work;
+use super::task_action::TaskWork;
 use crate::codes::EXPECTATION;
 use crate::command::{Decision, TaskError, Verdict};
 use crate::limits::PASS_EVAL_STEPS_MAX;
@@ -76,7 +76,7 @@ impl RunPlanner<'_> {
         {
             return unknown("probe", "nobody looks any more".into());
         }
-        let work = match Work::action(&probe.action) {
+        let work = match TaskWork::action(&probe.action) {
             Ok(work) => work,
             Err(why) => return unknown("action", why),
         };

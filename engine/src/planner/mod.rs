@@ -104,7 +104,7 @@ impl Planner {
     }
 
     /// Returns the commands to propose now, each small enough for a log entry. The caller may drop a command that it
-    /// cannot propose: its runs are planned again after [`PROPOSAL_WAIT_MS`], or on [`Planner::look_again`]. `now_ms`
+    /// cannot propose: its runs are planned again after [`PROPOSAL_WAIT_MS`], or on [`Planner::replan`]. `now_ms`
     /// is monotonic, and `decide` plans one run.
     pub fn plan(
         &mut self,
@@ -150,7 +150,7 @@ impl Planner {
     }
 
     /// Marks runs for planning again after their proposals failed.
-    pub fn look_again(&mut self, runs: impl IntoIterator<Item = RunId>) {
+    pub fn replan(&mut self, runs: impl IntoIterator<Item = RunId>) {
         for run in runs {
             self.flying.remove(&run);
             self.dirty.insert(run);

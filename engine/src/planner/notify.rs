@@ -69,12 +69,12 @@ impl RunPlanner<'_> {
             _ => {
                 let scope = self.scope(&sources);
                 let tasks = message.to.iter().skip(from as usize).map(|to| {
-                    let (reported, parameters) = message
+                    let (item, parameters) = message
                         .render(&scope, to)
                         .map_err(|e| format!("{}: {}", e.code, e.message))?;
                     Ok(NewTask {
                         host: 0,
-                        item: Some(canonical_json(&json!(reported)).into()),
+                        item: Some(canonical_json(&json!(item)).into()),
                         parameters: Some(parameters),
                         born: None,
                     })
@@ -111,12 +111,12 @@ impl RunPlanner<'_> {
             return Err("a `notify` runs on no host".into());
         };
         let each = |(item, _): (Value, u32)| (0..message.to.len() as u32).map(move |to| (item.clone(), to));
-        let (gone, reported) = self.without_task(step, items.into_iter().flat_map(each).collect(), from);
-        let total = self.kept(step, from) + gone.len() + reported.len();
+        let (gone, to_notify) = self.without_task(step, items.into_iter().flat_map(each).collect(), from);
+        let total = self.kept(step, from) + gone.len() + to_notify.len();
         if total > STEP_TASKS_MAX {
             return Err(format!("it has {total} tasks, of at most {STEP_TASKS_MAX}"));
         }
-        let tasks = reported.iter().map(|(item, to)| {
+        let tasks = to_notify.iter().map(|(item, to)| {
             let render = |scope: &Scope<'_>| Ok(message.render(scope, &message.to[*to as usize])?.1);
             self.new_task(declared, &scope, sources, Some(&render), (&[], 0, Some(item)))
         });

@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 use super::RULED_OUT;
 use super::notify::Message;
 use super::run::{Needs, RunPlanner};
-use super::task_action::Work;
+use super::task_action::TaskWork;
 use crate::command::{Decision, Gated, InitialOutcome, NewTask, NewTasks, TaskError};
 use crate::id::AgentId;
 use crate::limits::{
@@ -127,7 +127,13 @@ impl RunPlanner<'_> {
         };
         match self.run.undoes(step) {
             Some(of) => self.undo_opening(step, of, from),
-            None => self.opening(step, declared, Work::of(self.state, self.run, step)?, with, from),
+            None => self.opening(
+                step,
+                declared,
+                TaskWork::of(self.state, self.run, step)?,
+                with,
+                from,
+            ),
         }
     }
 
@@ -135,7 +141,7 @@ impl RunPlanner<'_> {
         &self,
         step: u16,
         declared: &Step,
-        work: Work,
+        work: TaskWork,
         with: &std::collections::BTreeMap<String, Template>,
         from: u32,
     ) -> Result<Opening, String> {
@@ -203,7 +209,9 @@ impl RunPlanner<'_> {
             Items::Hosts
                 if own.is_none() && self.pending_hosts(step, hosts).into_iter().eq(from..shared.total) =>
             {
-                NewTasks::Hosts { count: groups.room() }
+                NewTasks::Hosts {
+                    count: groups.free_slots(),
+                }
             }
             Items::Hosts => {
                 // Previously skipped tasks come first. They are skipped again if the step's needs can no longer be met.
@@ -557,7 +565,7 @@ pub(super) fn parameters(
     state: &State,
     scope: &Scope<'_>,
     with: &std::collections::BTreeMap<String, Template>,
-    work: Work,
+    work: TaskWork,
 ) -> Result<Arc<str>, TaskError> {
     let error = |code: &str, message: String| TaskError {
         code: code.into(),
@@ -565,7 +573,7 @@ pub(super) fn parameters(
     };
     let mut value =
         rendered(scope, with, &|name| work.is_path(name)).map_err(|why| error("expression", why))?;
-    if let Work::Action(action) = work {
+    if let TaskWork::Action(action) = work {
         catalogue::canonical(action.parameters_schema(), &mut value);
         state.pin_rulesets(&mut value);
     }

@@ -149,7 +149,7 @@ impl<'a> RunPlanner<'a> {
         let steps = self.run.manifest().steps.len() as u16;
         let mut ended = false;
         for step in 0..steps {
-            ended |= self.look(step);
+            ended |= self.advance(step);
         }
         if !ended && (0..steps).all(|step| self.status(step).is_end()) {
             if self.may_undo() {
@@ -179,7 +179,7 @@ impl<'a> RunPlanner<'a> {
             if !open.iter().all(|&earlier| self.run.may_overtake(step, earlier)) {
                 break;
             }
-            if self.look(step) {
+            if self.advance(step) {
                 return true;
             }
             open.push(step);
@@ -188,7 +188,7 @@ impl<'a> RunPlanner<'a> {
     }
 
     /// Decides what can be decided about a step; true: it ended.
-    fn look(&mut self, step: u16) -> bool {
+    fn advance(&mut self, step: u16) -> bool {
         if self.held.contains(&step) || self.is_budget_spent() {
             return false;
         }
@@ -461,7 +461,7 @@ impl<'a> RunPlanner<'a> {
     }
 
     /// Closes the step. Unless the run is failing, it holds the step instead while any of its needs is unfinished:
-    /// dependants read the lists of all earlier steps, and must see complete ones. Always returns true, for `look` to
+    /// dependants read the lists of all earlier steps, and must see complete ones. Always returns true, for `advance` to
     /// return.
     pub(super) fn close(&mut self, step: u16, status: StepStatus, reason: &str) -> bool {
         let fails =

@@ -15,24 +15,27 @@ use crate::state::{Run, State};
 
 /// What a task does.
 #[derive(Clone, Copy)]
-pub(super) enum Work {
+pub(super) enum TaskWork {
     /// An action, on a host or by the leader.
     Action(&'static Action),
     /// A child run, with its worst-case impact.
     Run(Impact),
 }
 
-impl Work {
+impl TaskWork {
     /// The work of a `do` or `playbook` step.
     ///
     /// # Errors
     /// When this build does not know the action.
-    pub fn of(state: &State, run: &Run, step: u16) -> Result<Work, String> {
+    pub fn of(state: &State, run: &Run, step: u16) -> Result<TaskWork, String> {
         match &run.declared(step).kind {
-            Kind::Do { action, .. } => Work::action(action),
-            Kind::Playbook { name, .. } => {
-                Ok(Work::Run(impact_of(state, run, name, run.version_begun(step))))
-            }
+            Kind::Do { action, .. } => TaskWork::action(action),
+            Kind::Playbook { name, .. } => Ok(TaskWork::Run(impact_of(
+                state,
+                run,
+                name,
+                run.version_begun(step),
+            ))),
             other => Err(format!("a `{}` has no tasks", other.name())),
         }
     }
@@ -41,16 +44,16 @@ impl Work {
     ///
     /// # Errors
     /// When this build does not know it.
-    pub fn action(name: &str) -> Result<Work, String> {
+    pub fn action(name: &str) -> Result<TaskWork, String> {
         let action =
             catalogue::find(name).ok_or_else(|| format!("action: the leader has no action {name}"))?;
-        Ok(Work::Action(action))
+        Ok(TaskWork::Action(action))
     }
 
     /// The problems with these parameters, if any. A child run's inputs are checked when it is planned.
     pub fn problems(self, parameters: &Value) -> Option<String> {
         match self {
-            Work::Action(action) => {
+            TaskWork::Action(action) => {
                 let problems = action.check_parameters(parameters);
                 if problems.is_empty() {
                     return None;
@@ -64,13 +67,15 @@ impl Work {
                 }
                 Some(text)
             }
-            Work::Run(_) => None,
+            TaskWork::Run(_) => None,
         }
     }
 
     /// The parameter is the path of a request.
     pub fn is_path(self, parameter: &str) -> bool {
-        let Work::Action(action) = self else { return false };
+        let TaskWork::Action(action) = self else {
+            return false;
+        };
         let pattern = &action.parameters_schema()["properties"][parameter]["pattern"];
         pattern == catalogue::REQUEST_PATH_PATTERN
     }
@@ -78,22 +83,22 @@ impl Work {
     /// The worst-case impact. `scope` has the values that all tasks of the step share.
     pub fn impact(self, scope: &Scope<'_>, with: &BTreeMap<String, Template>) -> Impact {
         match self {
-            Work::Action(action) => action.impact_with(|name| scope.render(with.get(name)?).ok()),
-            Work::Run(impact) => impact,
+            TaskWork::Action(action) => action.impact_with(|name| scope.render(with.get(name)?).ok()),
+            TaskWork::Run(impact) => impact,
         }
     }
 
     /// Whether the work has priority over collection and scans.
     pub(crate) fn is_urgent(self) -> bool {
-        matches!(self, Work::Action(action) if action.urgent)
+        matches!(self, TaskWork::Action(action) if action.urgent)
     }
 
     /// The default attempt timeout.
     pub fn attempt_ms(self) -> u64 {
         match self {
-            Work::Action(action) if action.default_timeout_ms > 0 => action.default_timeout_ms,
-            Work::Action(_) => ATTEMPT_MS_DEFAULT,
-            Work::Run(_) => CHILD_MS_DEFAULT,
+            TaskWork::Action(action) if action.default_timeout_ms > 0 => action.default_timeout_ms,
+            TaskWork::Action(_) => ATTEMPT_MS_DEFAULT,
+            TaskWork::Run(_) => CHILD_MS_DEFAULT,
         }
     }
 }

@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 use super::lists::{ListState, bind};
 use super::open::{Opening, parameters};
 use super::run::RunPlanner;
-use super::task_action::Work;
+use super::task_action::TaskWork;
 use crate::command::{Decision, InitialOutcome, NewTask, NewTasks, NewUndo, TaskError};
 use crate::id::{AgentId, TaskKey};
 use crate::limits::{CHILD_MS_DEFAULT, PASS_EVAL_STEPS_MAX, RUN_STEPS_MAX};
@@ -316,11 +316,11 @@ impl RunPlanner<'_> {
                     .collect();
                 match about.len() {
                     0 => "the coordinator".to_owned(),
-                    reported if reported < items.len() => {
+                    shown if shown < items.len() => {
                         format!(
                             "the coordinator for {} and {} more",
                             about.join(", "),
-                            items.len() - reported
+                            items.len() - shown
                         )
                     }
                     _ => format!("the coordinator for {}", about.join(", ")),
@@ -370,11 +370,11 @@ impl RunPlanner<'_> {
         // The step may have failed before a retry. A notification of that failure does not count.
         let first = self.run.manifest().step_count();
         let ended_at = self.run.steps[usize::from(step)].ended_at;
-        let reported = (first..).zip(&self.run.undo.steps).any(|(number, undo)| {
+        let is_notified = (first..).zip(&self.run.undo.steps).any(|(number, undo)| {
             let told_at = self.run.steps[usize::from(number)].started_at;
             undo.of == step && !undo.undoes() && (told_at.is_none() || told_at >= ended_at)
         });
-        if notify.is_empty() || reported {
+        if notify.is_empty() || is_notified {
             return None;
         }
         let run = self.run;
@@ -451,7 +451,7 @@ impl RunPlanner<'_> {
             set: if called { String::new() } else { undone.set.clone() },
             impact: impact_of(action, &with.with),
             urgent: action.urgent,
-            attempt_ms: Work::Action(action).attempt_ms(),
+            attempt_ms: TaskWork::Action(action).attempt_ms(),
             parameters: None,
         };
         let parameters = self.all_parameters(of, &items, &with, PASS_EVAL_STEPS_MAX);
@@ -555,7 +555,7 @@ impl RunPlanner<'_> {
                 self.bind_item(&mut scope, &sources, name, &parsed(value));
             }
             bind(&mut scope, "output", self.output_value(of, item, &sources, None));
-            parameters(self.state, &scope, &with.with, Work::Action(action))
+            parameters(self.state, &scope, &with.with, TaskWork::Action(action))
         };
         let begun_at = steps_taken();
         let mut all = Vec::with_capacity(items.len());

@@ -113,7 +113,7 @@ impl State {
         &self.allowlist
     }
 
-    /// Adds all these values, or removes them all if there is no reason.
+    /// Adds the values with `reason`. Removes them if it is `None`.
     pub(super) fn set_allowed(
         &mut self,
         values: &[String],

@@ -276,7 +276,7 @@ impl Approval {
         after > 0 && self.items[after - 1].1 >= item
     }
 
-    /// Whether the request has reached its maximum age in wall-clock time, pauses included. Escalation doubles the
+    /// Whether the request has reached its maximum age in cluster time, pauses included. Escalation doubles the
     /// limit.
     pub(crate) fn is_too_old(&self, now: Timestamp) -> bool {
         let times = 1 + u64::from(self.escalated);

@@ -234,7 +234,7 @@ impl Run {
         };
         match tasks {
             NewTasks::Hosts { count } => {
-                for host in (from..hosts).take((*count).min(groups.room()) as usize) {
+                for host in (from..hosts).take((*count).min(groups.free_slots()) as usize) {
                     self.open_task(step, make(host, host), ctx);
                 }
             }

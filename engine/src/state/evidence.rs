@@ -84,13 +84,13 @@ impl Evidence {
 
     /// Adds the record of a submitted file. A duplicate (same content, person and submission) only adds the nodes that
     /// hold it. Returns whether anything changed.
-    pub(crate) fn take_handed_in(&mut self, handed_in: &SubmittedEvidence) -> bool {
+    pub(crate) fn take_submitted(&mut self, handed_in: &SubmittedEvidence) -> bool {
         match self.same_handed_in.get(&key_of(handed_in)) {
             Some(&i) => merge_nodes(&mut self.handed_in[i as usize].nodes, &handed_in.nodes),
             None => {
                 let mut nodes = Vec::new();
                 merge_nodes(&mut nodes, &handed_in.nodes);
-                self.push_handed_in(SubmittedEvidence {
+                self.push_submitted(SubmittedEvidence {
                     nodes,
                     ..handed_in.clone()
                 });
@@ -99,7 +99,7 @@ impl Evidence {
         }
     }
 
-    pub(crate) fn push_handed_in(&mut self, handed_in: SubmittedEvidence) {
+    pub(crate) fn push_submitted(&mut self, handed_in: SubmittedEvidence) {
         let i = self.handed_in.len() as u32;
         self.same_handed_in.insert(key_of(&handed_in), i);
         self.handed_in.push(handed_in);

@@ -296,7 +296,7 @@ impl Run {
                 let goes_on = ended_well(state) && (left || !anew.is_empty());
                 state.anew.extend(anew);
                 if goes_on {
-                    state.go_on();
+                    state.reopen();
                     more = true;
                 }
             }

@@ -55,7 +55,7 @@ impl Run {
 
 impl Groups<'_> {
     /// The free slots in the current or next group. Without groups, the number of all remaining tasks.
-    pub fn room(&self) -> u32 {
+    pub fn free_slots(&self) -> u32 {
         let filled = self.opened - self.skipped;
         let left = self.total.saturating_sub(self.opened);
         let end = self.ends().find(|&end| end > filled);
@@ -83,11 +83,13 @@ impl Groups<'_> {
     pub fn fill<T: Borrow<NewTask>>(&self, tasks: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
         let counts_tasks_by_result = self.counts_tasks_by_result;
         let left = self.total.saturating_sub(self.opened);
-        tasks.take(left as usize).scan(self.room(), move |room, task| {
-            let fills = !(counts_tasks_by_result && task.borrow().born == Some(InitialOutcome::Skipped));
-            *room = room.checked_sub(u32::from(fills))?;
-            Some(task)
-        })
+        tasks
+            .take(left as usize)
+            .scan(self.free_slots(), move |room, task| {
+                let fills = !(counts_tasks_by_result && task.borrow().born == Some(InitialOutcome::Skipped));
+                *room = room.checked_sub(u32::from(fills))?;
+                Some(task)
+            })
     }
 
     /// The cumulative end positions of the groups. Tasks after the last one form a final group.
@@ -126,8 +128,8 @@ mod tests {
         let mut sizes = Vec::new();
         while groups.opened < total {
             assert_eq!(groups.is_between(), groups.opened > 0);
-            sizes.push(groups.room());
-            groups.opened += groups.room();
+            sizes.push(groups.free_slots());
+            groups.opened += groups.free_slots();
         }
         assert!(!groups.is_between());
         sizes

@@ -275,7 +275,7 @@ impl State {
             Command::Calls(ended) => self.calls_ended(ended, ctx),
             Command::Publish(publish) => self.publish(publish, ctx),
             Command::Custody(custody) => self.take_custody(custody, ctx),
-            Command::SubmitEvidence(handed_in) => self.take_handed_in(handed_in, ctx),
+            Command::SubmitEvidence(handed_in) => self.take_submitted(handed_in, ctx),
             Command::Quarantine { sha256, run, change } => {
                 self.change_quarantine(*sha256, *run, *change, ctx)
             }

@@ -48,7 +48,7 @@ impl State {
         if !matches!(run.status, RunStatus::Running | RunStatus::RollingBack) {
             return Err(Refusal::State(format!(
                 "run {id} is {}: there is nothing to pause",
-                run.word()
+                run.status_name()
             )));
         }
         let goes_on = run.paused_at.is_none();
@@ -64,7 +64,7 @@ impl State {
     pub(super) fn resume_run(&mut self, id: RunId, ctx: &mut ApplyContext<'_>) -> Result<Reply, Refusal> {
         let run = self.known_run(id)?;
         if run.status.is_end() {
-            return Err(Refusal::State(format!("run {id} is over: {}", run.word())));
+            return Err(Refusal::State(format!("run {id} is over: {}", run.status_name())));
         }
         if let Some(since) = run.paused_at {
             self.with_run(id, ctx, Run::resume);
@@ -108,7 +108,7 @@ impl State {
         if run.status == RunStatus::Cancelling || (by_people && !undoing) {
             return Err(Refusal::State(format!(
                 "run {id} is {} ({}): what was stopped with its run is not tried again, start a new run",
-                run.word(),
+                run.status_name(),
                 run.reason
             )));
         }
@@ -166,7 +166,7 @@ impl State {
             return Err(Refusal::State(format!(
                 "run {}, which run {id} began, is {}: try again when it is over, so that nothing is done twice",
                 child.id,
-                child.word()
+                child.status_name()
             )));
         }
         if run.status.is_end() {
@@ -275,7 +275,7 @@ fn run_step_name(runs: &super::runs::Runs, id: RunId, step: u16) -> String {
 
 impl Run {
     /// The run's status, for display.
-    pub fn word(&self) -> &'static str {
+    pub fn status_name(&self) -> &'static str {
         match self.status {
             RunStatus::Running | RunStatus::RollingBack if self.paused_at.is_some() => "paused",
             status => status.as_str(),
@@ -464,7 +464,7 @@ impl Run {
             }
             self.stop_timer(*step, ctx);
             let state = &mut self.steps[usize::from(*step)];
-            state.go_on();
+            state.reopen();
             state.retried_at = Some(ctx.now);
             if matches!(self.declared(*step).over, FanOut::ForEach { .. }) {
                 // The step's list may have changed since the step stopped.
@@ -495,7 +495,7 @@ impl Run {
             {
                 state.begin_again();
             } else if cut_short {
-                state.go_on();
+                state.reopen();
             }
         }
         let main = 0..steps as u16;

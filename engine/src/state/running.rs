@@ -12,7 +12,7 @@ use crate::limits::{
     ACTIVE_RUNS_MAX, CUSTODY_RECORDS_MAX, HANDED_IN_TEXT_BYTES_MAX, MESSAGE_BYTES_MAX, RUN_TARGETS_MAX,
     STEPS_MAX,
 };
-use crate::plan_hash::Frozen;
+use crate::plan_hash::PlanContent;
 use crate::state::approvals::ApprovalStatus;
 use crate::state::children::{Cascade, Parent};
 use crate::state::enrolment::{not_found, within};
@@ -206,7 +206,7 @@ impl State {
                 "what is foretold is not of the manifest's steps".into(),
             ));
         }
-        let frozen = Frozen {
+        let frozen = PlanContent {
             manifest: &start.manifest,
             manifest_hash: start.manifest_hash,
             inputs: &start.inputs,
@@ -300,7 +300,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    pub(super) fn take_handed_in(
+    pub(super) fn take_submitted(
         &mut self,
         handed_in: &SubmittedEvidence,
         ctx: &mut ApplyContext<'_>,
@@ -319,7 +319,7 @@ impl State {
             }
         }
         within("custody records", self.evidence.len() + 1, CUSTODY_RECORDS_MAX)?;
-        if self.evidence.take_handed_in(handed_in) {
+        if self.evidence.take_submitted(handed_in) {
             let detail = json!({
                 "sha256": handed_in.sha256, "size_bytes": handed_in.size_bytes, "operator": handed_in.operator,
                 "media": handed_in.media, "file": handed_in.file, "nodes": handed_in.nodes,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::state::access::Oversight;
+use crate::state::access::TwoPersonState;
 use crate::state::call_retries::CallRetry;
 use crate::state::probes::Probes;
 use crate::state::tasks::{Task, TaskCounts, TaskStatus};
@@ -107,8 +107,8 @@ pub struct StepState {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub gate_problem: String,
     /// What the cluster's policy has decided about its tasks.
-    #[serde(default, skip_serializing_if = "Oversight::is_unused")]
-    pub oversight: Oversight,
+    #[serde(default, skip_serializing_if = "TwoPersonState::is_unused")]
+    pub oversight: TwoPersonState,
     /// The tasks, indexed by item.
     pub tasks: Vec<Task>,
     /// The probe state of tasks whose effect was ever in doubt, by item.
@@ -157,7 +157,7 @@ impl StepState {
             output: None,
             shared: None,
             gate_problem: String::new(),
-            oversight: Oversight::default(),
+            oversight: TwoPersonState::default(),
             tasks: Vec::new(),
             probes: BTreeMap::new(),
             call_retries: BTreeMap::new(),
@@ -215,7 +215,7 @@ impl StepState {
     }
 
     /// Reopens a step that has ended or was stopped.
-    pub(crate) fn go_on(&mut self) {
+    pub(crate) fn reopen(&mut self) {
         self.status = StepStatus::Running;
         self.ended_at = None;
         self.reason.clear();

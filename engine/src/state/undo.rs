@@ -104,7 +104,7 @@ impl State {
         if !run.status.is_end() {
             return Err(Refusal::State(format!(
                 "run {id} is {}: only what is over is rolled back, `run cancel --rollback` does both",
-                run.word()
+                run.status_name()
             )));
         }
         if run.revision != revision {
@@ -208,7 +208,7 @@ impl Run {
         self.undo.steps.get(behind)
     }
 
-    /// The number of the step with this name, those that undo others included.
+    /// Looks up a step's number by its name, including undo steps.
     pub fn step_number(&self, name: &str) -> Option<u16> {
         self.manifest().step_number(name).or_else(|| {
             let mut undo = self.undo.steps.iter();
@@ -224,7 +224,7 @@ impl Run {
             .unwrap_or(&self.requester)
     }
 
-    /// The items of a step's tasks that did something, or may have, and that nothing undoes yet.
+    /// The items whose tasks may have had an effect, and have no undo task yet.
     pub(crate) fn to_undo(&self, of: u16) -> Vec<u32> {
         let taken: BTreeSet<u32> = self
             .covered_by_undo()
@@ -277,7 +277,7 @@ impl Run {
         false
     }
 
-    /// Whether a resent call found its work done, and cannot tell by whom.
+    /// Whether a repeated call found the change already made, possibly by someone else.
     pub(crate) fn may_have_found_others_work(&self, step: u16, item: u32) -> bool {
         let error = self.task(step, item).error.as_ref();
         error.is_some_and(|error| error.code == crate::command::FOUND_DONE)

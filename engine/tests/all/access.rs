@@ -237,7 +237,7 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
             let step = run(name).step_number(step).expect("a step");
             joined(run(name).tasks(step, 0).map(|task| task.status()), " ")
         }
-        ["status", name] => run(name).word().to_owned(),
+        ["status", name] => run(name).status_name().to_owned(),
         ["keys-used", name] => joined(state.calls(&run(name).id).iter().map(|call| call.keys_used), " "),
         ["documents", kind] => {
             let all = state.documents(kind.parse().expect("a kind"));

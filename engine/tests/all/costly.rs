@@ -67,7 +67,7 @@ fn what_would_take_for_ever_is_refused_with_the_reason() {
     let mut world = world(600, 5_000);
     world.line("run r costly empty=1");
     let run = world.state.run(&engine::id::RunId(uuid("r"))).expect("the run");
-    assert_eq!(run.word(), "failed");
+    assert_eq!(run.status_name(), "failed");
     let reason = &run.steps[0].reason;
     assert!(
         reason.contains("steps for each of 5000 tasks") && reason.contains("work out once"),

@@ -73,7 +73,7 @@ fn each_task_is_judged_when_its_own_list_is_loaded() {
     fleet.load_last();
     assert_eq!(fleet.run().steps[0].counts.succeeded, 1);
     fleet.fail_last();
-    assert_eq!(fleet.run().word(), "failed");
+    assert_eq!(fleet.run().status_name(), "failed");
     fleet.check_log();
 }
 
@@ -90,7 +90,7 @@ outputs: {files: '${steps.count.output.files}'}";
         fleet.why()
     );
     fleet.fail_last();
-    assert_eq!(fleet.run().word(), "failed");
+    assert_eq!(fleet.run().status_name(), "failed");
     assert!(
         fleet.why().contains("no coordinator delivered"),
         "{}",
@@ -243,7 +243,7 @@ fn values_too_large_for_the_log_are_refused_by_the_name_of_the_limit() {
         fleet.find("r/find/a0", 10_000);
         fleet.load_all();
         let reason = &fleet.run().reason;
-        assert_eq!(fleet.run().word(), "failed", "{limit}");
+        assert_eq!(fleet.run().status_name(), "failed", "{limit}");
         assert!(reason.contains(limit) && reason.contains("take("), "{reason}");
         fleet.check_log();
     }
@@ -270,9 +270,11 @@ fn the_library_acts_on_a_host_with_thousands_of_processes() {
     let mut fleet = Fleet::start_playbook(1, text, &inputs);
     let process = |pid| json!({"pid": pid, "ppid": 1, "name": "x", "exe": "/tmp/x", "cmdline": [], "uid": 0, "start_ticks": 1, "started_at_ms": 1});
     let processes: Vec<_> = (2..5_000).map(process).collect();
-    let list = fleet.store("r/look/a0", &processes, None);
+    let list = fleet.store("r/list_processes/a0", &processes, None);
     let output = json!({"processes": [], "truncated": true, "whole_list": list});
-    fleet.world.line(&format!("ended r/look/a0 succeeded {output}"));
+    fleet
+        .world
+        .line(&format!("ended r/list_processes/a0 succeeded {output}"));
     fleet.load_all();
     fleet.world.line("ended r/evidence/a0 failed");
     for (step, count) in [("evidence", 1_000), ("kill", 256)] {
@@ -307,7 +309,7 @@ fn outputs_that_outgrow_the_log_are_cut_and_say_so() {
         let mut fleet = Fleet::start(hosts, &format!("{COUNT}{ALL_FILES}"));
         (0..hosts).for_each(|host| fleet.find(&format!("r/find/a{host}"), 10_000));
         fleet.load_all();
-        assert_eq!(fleet.run().word(), "succeeded");
+        assert_eq!(fleet.run().status_name(), "succeeded");
         let expected = json!({
             "_truncated": ["all", "cut"], "all": vec![files(SHOWN); hosts].concat(),
             "cut": vec![true; hosts], "files": vec![10_000; hosts],
@@ -324,7 +326,7 @@ fn outputs_that_cannot_be_cut_fail_the_run() {
     let mut fleet = Fleet::start(1, &format!("\noutputs: {{all: '${{[{list}, {list}[999]]}}'}}"));
     fleet.find("r/find/a0", 10_000);
     fleet.load_all();
-    assert_eq!(fleet.run().word(), "failed");
+    assert_eq!(fleet.run().status_name(), "failed");
     assert!(fleet.run().reason.contains("the outputs of a run"));
 }
 

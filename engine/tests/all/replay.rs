@@ -53,7 +53,7 @@ fn lived() -> World {
         world.line(line);
     }
     let run = world.state.run(&run_of(&world)).expect("the run");
-    assert!(run.status.is_end(), "it is over: {}", run.word());
+    assert!(run.status.is_end(), "it is over: {}", run.status_name());
     world
 }
 
@@ -62,7 +62,7 @@ fn every_decision_comes_out_the_same() {
     let world = lived();
     let found = again(&world, &log(&world)).expect("the same");
     assert!(found.decisions > 8, "{found:?}");
-    assert!(found.drafted > 5, "{found:?}");
+    assert!(found.passes > 5, "{found:?}");
     assert_eq!(found.last, world.state.applied_index());
 }
 

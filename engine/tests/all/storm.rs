@@ -182,13 +182,13 @@ fn who_asks_may_stop_and_what_was_seen_meanwhile_is_not_taken_again() {
         .expect("all are asked");
     // Another node takes the first meanwhile.
     send(&mut world, &events[..1]);
-    let weighed = asked.drop_duplicates(&world.state, Timestamp(world.now));
-    let matched: Vec<_> = weighed
+    let matched_events = asked.drop_duplicates(&world.state, Timestamp(world.now));
+    let matched: Vec<_> = matched_events
         .matched
         .iter()
         .map(|matched| (matched.triggers, matched.deduplicated))
         .collect();
     assert_eq!(matched, [(1, 1), (2, 0)]);
-    let taken = weighed.command.expect("one is new");
+    let taken = matched_events.command.expect("one is new");
     assert_eq!((taken.events.len(), taken.deduplicated.len()), (1, 1));
 }

@@ -168,11 +168,11 @@ fn an_event_in_another_spelling_is_a_duplicate() {
             None,
         )
         .unwrap();
-        let weighed = match_triggers(&world.state, Timestamp(world.now), &[event]);
-        assert_eq!(weighed.matched[0].deduplicated, duplicates, "{ip}");
+        let matched_events = match_triggers(&world.state, Timestamp(world.now), &[event]);
+        assert_eq!(matched_events.matched[0].deduplicated, duplicates, "{ip}");
         world.apply(
             Actor::Operator("siem".into()),
-            Command::Events(Box::new(weighed.command.unwrap())),
+            Command::Events(Box::new(matched_events.command.unwrap())),
         );
     }
 }
@@ -188,7 +188,7 @@ fn armed(trigger: &str) -> World {
         "app.prod.example",
         "app.stg.example",
     ] {
-        world.line(&format!("enroll t key={host} host={host}"));
+        world.line(&format!("enroll t key={host} host={host} own=yes"));
     }
     world.lead(true);
     let trigger = format!("| triggers: [{trigger}]");

@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 use url::{Position, Url};
 
 use super::Failure;
-use crate::definition::{Body, Exchange, Named, Pages};
+use crate::definition::{Body, Exchange, NamedTemplates, Pages};
 
 /// A request to send. The driver adds the connection's own credentials, and follows no redirect.
 #[derive(Clone, PartialEq, Eq)]
@@ -225,7 +225,7 @@ fn render_json(template: &Template, scope: &Scope<'_>) -> Result<Value, Failure>
     }
 }
 
-fn render_named(named: &Named, scope: &Scope<'_>) -> Result<Map<String, Value>, Failure> {
+fn render_named(named: &NamedTemplates, scope: &Scope<'_>) -> Result<Map<String, Value>, Failure> {
     named
         .iter()
         .map(|(name, template)| Ok((name.clone(), scope.render(template)?)))

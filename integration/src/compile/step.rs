@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::Compiler;
 use crate::contract::{count, object, text};
 use crate::definition::{
-    Body, DeclaredFailure, Exchange, ForEach, Named, Pages, Poll, Repeat, Rule, Step, Work,
+    Body, DeclaredFailure, Exchange, ForEach, NamedTemplates, Pages, Poll, Repeat, Rule, Step, Work,
 };
 
 /// The pages of one request.
@@ -223,11 +223,11 @@ impl Compiler {
         None
     }
 
-    pub(super) fn headers(&mut self, fields: &Fields<'_>, variables: &Variables) -> Named {
+    pub(super) fn headers(&mut self, fields: &Fields<'_>, variables: &Variables) -> NamedTemplates {
         if let Some(node) = fields.get("headers") {
             self.reader.refuse_secrets(node, SECRET_HINT);
         }
-        let mut headers = Named::new();
+        let mut headers = NamedTemplates::new();
         for (key, node) in self.entries(fields, "headers") {
             let name = key.name.to_ascii_lowercase();
             let is_token = !name.is_empty()
@@ -351,7 +351,7 @@ impl Compiler {
         })
     }
 
-    fn named(&mut self, fields: &Fields<'_>, name: &str, variables: &Variables) -> Named {
+    fn named(&mut self, fields: &Fields<'_>, name: &str, variables: &Variables) -> NamedTemplates {
         let entries = self.entries(fields, name).iter();
         entries
             .filter_map(|(key, node)| Some((key.name.clone(), self.reader.template(node, variables)?)))

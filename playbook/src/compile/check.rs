@@ -39,7 +39,7 @@ impl Compiler {
         if manifest.step_count() as usize > usize::from(u16::MAX) - 1 {
             return;
         }
-        let has_circle = self.circles(steps);
+        let has_circle = self.cycles(steps);
         let order = Order::of(steps, has_circle);
         let steps = Steps::new(steps, finally, self.written.clone(), order, &self.uses);
         for placed in steps.steps.iter().chain(steps.finally) {

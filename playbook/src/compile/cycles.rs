@@ -5,9 +5,9 @@ use super::step::Placed;
 
 impl Compiler {
     /// Reports each circle. Returns whether there is one.
-    pub(super) fn circles(&mut self, steps: &[Placed]) -> bool {
-        let circles = circles(&edges(steps));
-        for circle in &circles {
+    pub(super) fn cycles(&mut self, steps: &[Placed]) -> bool {
+        let cycles = cycles(&edges(steps));
+        for circle in &cycles {
             let names: Vec<&str> = circle.iter().map(|&at| steps[at].step.name.as_str()).collect();
             let names = self.written.steps(&names);
             let message = match names.as_slice() {
@@ -20,7 +20,7 @@ impl Compiler {
             let hint = "remove one `needs` to break the cycle";
             self.problem("E0301", steps[circle[0]].place, message, hint);
         }
-        !circles.is_empty()
+        !cycles.is_empty()
     }
 }
 
@@ -43,7 +43,7 @@ fn edges(steps: &[Placed]) -> Vec<Vec<usize>> {
 
 /// The strongly connected components that contain a cycle, each sorted, ordered by their first node. Kosaraju's
 /// algorithm runs without recursion here, because a playbook may chain thousands of steps.
-fn circles(needs: &[Vec<usize>]) -> Vec<Vec<usize>> {
+fn cycles(needs: &[Vec<usize>]) -> Vec<Vec<usize>> {
     let mut needed_by = vec![Vec::new(); needs.len()];
     for (at, needs) in needs.iter().enumerate() {
         needs.iter().for_each(|&need| needed_by[need].push(at));
@@ -54,17 +54,17 @@ fn circles(needs: &[Vec<usize>]) -> Vec<Vec<usize>> {
         walk(first, needs, &mut is_seen, &mut left);
     }
     is_seen.fill(false);
-    let mut circles = Vec::new();
+    let mut cycles = Vec::new();
     for &first in left.iter().rev() {
         let mut part = Vec::new();
         walk(first, &needed_by, &mut is_seen, &mut part);
         part.sort_unstable();
         if part.len() > 1 || part.iter().any(|&at| needs[at].contains(&at)) {
-            circles.push(part);
+            cycles.push(part);
         }
     }
-    circles.sort();
-    circles
+    cycles.sort();
+    cycles
 }
 
 /// Visits all unseen reachable nodes depth first, and records them in post-order.
@@ -91,7 +91,7 @@ fn walk(first: usize, edges: &[Vec<usize>], is_seen: &mut [bool], left: &mut Vec
 
 #[cfg(test)]
 mod tests {
-    use super::circles;
+    use super::cycles;
 
     #[test]
     fn each_circle_is_one_and_what_waits_behind_it_is_none() {
@@ -106,8 +106,8 @@ mod tests {
             vec![1, 2, 3],
             vec![],
         ];
-        assert_eq!(circles(&needs), [vec![0, 1], vec![2], vec![3, 4, 5]]);
+        assert_eq!(cycles(&needs), [vec![0, 1], vec![2], vec![3, 4, 5]]);
         let long: Vec<Vec<usize>> = (0..60_000).map(|at| vec![(at + 1) % 60_000]).collect();
-        assert_eq!(circles(&long)[0].len(), 60_000);
+        assert_eq!(cycles(&long)[0].len(), 60_000);
     }
 }

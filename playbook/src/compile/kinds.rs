@@ -322,7 +322,7 @@ impl Compiler {
         })
     }
 
-    /// `KIND:ADDRESS`, each; the kind is literal, so that it is known before anything runs.
+    /// Compiles `KIND:ADDRESS` recipients. The kind must be a literal, so that plans know it.
     pub(super) fn recipients(
         &mut self,
         node: Option<&Node>,

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::Compiler;
 use super::template::{Context, ExpectedType, Use, short};
 use super::view::View;
-use crate::eval::{self, Mistake, Read, in_words, missing, types};
+use crate::eval::{self, Read, TypeError, in_words, missing, types};
 use crate::manifest::{Expression, Kind, Template};
 
 /// The fields of a task.
@@ -91,13 +91,13 @@ impl Compiler {
         }
     }
 
-    pub(super) fn report_mistakes(&mut self, used: &Use, mistakes: Vec<Mistake>) {
+    pub(super) fn report_mistakes(&mut self, used: &Use, mistakes: Vec<TypeError>) {
         for mistake in mistakes {
             let (code, message, hint) = match mistake {
-                Mistake::Field { message, hint } => ("E0313", message, hint),
-                Mistake::Comparison { message, hint } => ("E0316", message, hint),
-                Mistake::Operand { message, hint } => ("E0318", message, hint),
-                Mistake::Share { message, hint } => ("E0317", message, hint),
+                TypeError::Field { message, hint } => ("E0313", message, hint),
+                TypeError::Comparison { message, hint } => ("E0316", message, hint),
+                TypeError::Operand { message, hint } => ("E0318", message, hint),
+                TypeError::Share { message, hint } => ("E0317", message, hint),
             };
             self.problem(code, used.place, message, hint);
         }

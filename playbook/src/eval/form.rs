@@ -24,7 +24,7 @@ pub(crate) enum Read<'a> {
 
 /// A type error: the expression is wrong for all values.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Mistake {
+pub(crate) enum TypeError {
     /// A field that is not there.
     Field { message: String, hint: String },
     /// A comparison that always fails, or always comes out the same.
@@ -39,7 +39,7 @@ pub(crate) enum Mistake {
 pub(crate) fn form_of<'s>(
     parsed: &Parsed,
     read: &dyn Fn(&[String]) -> Schema<'s>,
-) -> (Schema<'s>, Vec<Mistake>) {
+) -> (Schema<'s>, Vec<TypeError>) {
     let mut form = Form {
         read,
         bound: Vec::new(),
@@ -170,12 +170,12 @@ struct Form<'a, 's> {
     read: &'a dyn Fn(&[String]) -> Schema<'s>,
     /// The variables of the enclosing comprehensions.
     bound: Vec<(String, Schema<'s>)>,
-    mistakes: Vec<Mistake>,
+    mistakes: Vec<TypeError>,
 }
 
 impl<'s> Form<'_, 's> {
     /// Records a mistake only once, because a node can be visited twice.
-    fn report(&mut self, mistake: Option<Mistake>) {
+    fn report(&mut self, mistake: Option<TypeError>) {
         let new = mistake.filter(|mistake| !self.mistakes.contains(mistake));
         self.mistakes.extend(new);
     }
@@ -233,7 +233,7 @@ impl<'s> Form<'_, 's> {
             Read::Known(schema) => schema,
             Read::Missing(at, fields) => {
                 let (message, hint) = missing(path, at, &fields);
-                self.report(Some(Mistake::Field { message, hint }));
+                self.report(Some(TypeError::Field { message, hint }));
                 None
             }
         }
@@ -368,11 +368,11 @@ impl<'s> Form<'_, 's> {
 
     /// Reports operands that can never be equal, or that cannot be ordered.
     fn compare(&mut self, left: TypedOperand<'_>, right: TypedOperand<'_>, has_order: bool) {
-        let is_reported = matches!(self.mistakes.last(), Some(Mistake::Share { .. }));
+        let is_reported = matches!(self.mistakes.last(), Some(TypeError::Share { .. }));
         let is_share =
             |one: TypedOperand<'_>, other: TypedOperand<'_>| is_fraction(one.0) && is_quotient(other);
         if !is_reported && (is_share(left, right) || is_share(right, left)) {
-            self.mistakes.push(Mistake::Share {
+            self.mistakes.push(TypeError::Share {
                 message:
                     "a whole number divided by another gives a whole number, and is compared with a fraction"
                         .to_owned(),
@@ -403,7 +403,7 @@ impl<'s> Form<'_, 's> {
         let hint = convert((left.0, &one), (right.0, &other))
             .or_else(|| convert((right.0, &other), (left.0, &one)))
             .unwrap_or_else(|| "compare two values of one type".to_owned());
-        self.report(Some(Mistake::Comparison { message, hint }));
+        self.report(Some(TypeError::Comparison { message, hint }));
     }
 
     /// Reports a string literal that the other operand can never equal.
@@ -422,7 +422,7 @@ impl<'s> Form<'_, 's> {
                     continue;
                 }
                 let value = name_of(node).map_or("this".to_owned(), |name| format!("`{name}`"));
-                self.report(Some(Mistake::Comparison {
+                self.report(Some(TypeError::Comparison {
                     message: format!("{value} is never \"{written}\""),
                     hint,
                 }));
@@ -438,7 +438,7 @@ impl<'s> Form<'_, 's> {
                 self.compare(item, (element, of.as_deref()), false);
             }
             // An extra word in the list is harmless, unless it is a typo.
-            let is_harmless = |mistake: &Mistake| matches!(mistake, Mistake::Comparison { hint, .. } if hint.starts_with(nearest::LISTED));
+            let is_harmless = |mistake: &TypeError| matches!(mistake, TypeError::Comparison { hint, .. } if hint.starts_with(nearest::LISTED));
             if self.mistakes.len() - before < list.elements.len() {
                 let reported = self.mistakes.split_off(before);
                 self.mistakes
@@ -446,7 +446,7 @@ impl<'s> Form<'_, 's> {
             }
             if has_mixed_literals(&list.elements) {
                 for mistake in &mut self.mistakes[before..] {
-                    if let Mistake::Comparison { message, .. } = mistake {
+                    if let TypeError::Comparison { message, .. } = mistake {
                         message.insert_str(0, "`in` does not take a list of mixed types: ");
                     }
                 }
@@ -460,7 +460,7 @@ impl<'s> Form<'_, 's> {
             .iter()
             .any(|of| matches!(of.as_str(), "array" | "object" | "null"))
         {
-            self.mistakes.push(Mistake::Comparison {
+            self.mistakes.push(TypeError::Comparison {
                 message: format!(
                     "{}: `in` looks into a list or a map",
                     described(container.0, &types)
@@ -477,7 +477,7 @@ impl<'s> Form<'_, 's> {
             && (self.read)(&["total".to_owned()]).is_some();
         if is_whole && is_count(part) {
             let part = name_of(part).unwrap_or_else(|| "(failed + unknown)".to_owned());
-            self.mistakes.push(Mistake::Share {
+            self.mistakes.push(TypeError::Share {
                 message: format!(
                     "`{part} / total` is a whole number: it is 0 until the count reaches the total"
                 ),
@@ -540,12 +540,12 @@ pub(super) fn describe_operand(node: &IdedExpr, types: &BTreeSet<String>) -> Str
 }
 
 /// Finds a duration or timestamp that is ordered as text, where "5m" is greater than "30m".
-fn lexical_order_mistake((node, of): TypedOperand<'_>, other: TypedOperand<'_>) -> Option<Mistake> {
+fn lexical_order_mistake((node, of): TypedOperand<'_>, other: TypedOperand<'_>) -> Option<TypeError> {
     let of = of.filter(|of| of.get("ordered").is_none())?;
     let by = of.get("format")?.as_str()?;
     let name = |node| name_of(node).unwrap_or_else(|| "...".to_owned());
     let (one, other) = (name(node), name(other.0));
-    Some(Mistake::Comparison {
+    Some(TypeError::Comparison {
         message: format!("`{one}` is a {by} as text, so it is compared alphabetically"),
         hint: format!("compare `{by}({one})` with `{by}({other})`"),
     })

@@ -50,7 +50,7 @@ pub use condition::{Condition, FieldTest, Requirement};
 pub use convert::url_encode;
 pub(crate) use facts::{Fact, Facts, STATUSES, follows, implied, left_over, reads};
 pub use fields::{FieldsRead, whole_fields};
-pub(crate) use form::{Mistake, Read, Schema, follow, form_of, in_words, list_of, missing, name_of, types};
+pub(crate) use form::{Read, Schema, TypeError, follow, form_of, in_words, list_of, missing, name_of, types};
 pub(crate) use functions::argument_error;
 pub(crate) use here::PREFIX as HERE_PREFIX;
 pub use here::{as_written, here_variables};

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use cel::common::ast::{IdedExpr, operators};
 use serde_json::Value;
 
-use super::form::{Mistake, TypedOperand, convert, describe_operand, described, in_words, name_of, types};
+use super::form::{TypeError, TypedOperand, convert, describe_operand, described, in_words, name_of, types};
 use super::{signatures, time};
 
 type Types = BTreeSet<String>;
 
 /// Checks that a condition is a bool.
-pub(super) fn condition((node, of): TypedOperand<'_>) -> Option<Mistake> {
+pub(super) fn condition((node, of): TypedOperand<'_>) -> Option<TypeError> {
     let types = of.and_then(types)?;
     if types.contains("boolean") {
         return None;
@@ -22,7 +22,7 @@ pub(super) fn condition((node, of): TypedOperand<'_>) -> Option<Mistake> {
         "integer" | "number" => format!("compare it with something, as in `{name} > 0`"),
         _ => format!("compare it with something, as in `size({name}) > 0`"),
     };
-    Some(Mistake::Operand {
+    Some(TypeError::Operand {
         message: format!(
             "a condition is true or false, and {}",
             describe_operand(node, &types)
@@ -32,9 +32,9 @@ pub(super) fn condition((node, of): TypedOperand<'_>) -> Option<Mistake> {
 }
 
 /// Checks that a comprehension goes over a list. E0305 reports maps.
-pub(super) fn range((node, of): TypedOperand<'_>) -> Option<Mistake> {
+pub(super) fn range((node, of): TypedOperand<'_>) -> Option<TypeError> {
     let types = of.and_then(types)?;
-    (!types.contains("array") && !types.contains("object")).then(|| Mistake::Operand {
+    (!types.contains("array") && !types.contains("object")).then(|| TypeError::Operand {
         message: format!(
             "only a list can be gone through, and {}",
             describe_operand(node, &types)
@@ -45,7 +45,7 @@ pub(super) fn range((node, of): TypedOperand<'_>) -> Option<Mistake> {
 }
 
 /// Checks the operands of an operator or a function.
-pub(super) fn mistake(name: &str, given: &[TypedOperand<'_>]) -> Option<Mistake> {
+pub(super) fn mistake(name: &str, given: &[TypedOperand<'_>]) -> Option<TypeError> {
     match (name, given) {
         (operators::LOGICAL_AND | operators::LOGICAL_OR | operators::LOGICAL_NOT, _) => {
             given.iter().find_map(|side| condition(*side))
@@ -56,7 +56,7 @@ pub(super) fn mistake(name: &str, given: &[TypedOperand<'_>]) -> Option<Mistake>
             let holds = ["integer", "number", "duration"]
                 .iter()
                 .any(|of| types.contains(*of));
-            (!holds).then(|| Mistake::Operand {
+            (!holds).then(|| TypeError::Operand {
                 message: format!("`-` cannot take {}", described(node, &types)),
                 hint: "give it a number".to_owned(),
             })
@@ -95,7 +95,7 @@ fn of_pair(operator: &str, left: &str, right: &str) -> Option<&'static str> {
     }
 }
 
-fn of_two(operator: &str, left: TypedOperand<'_>, right: TypedOperand<'_>) -> Option<Mistake> {
+fn of_two(operator: &str, left: TypedOperand<'_>, right: TypedOperand<'_>) -> Option<TypeError> {
     let is_checked = [
         operators::ADD,
         operators::SUBSTRACT,
@@ -110,7 +110,7 @@ fn of_two(operator: &str, left: TypedOperand<'_>, right: TypedOperand<'_>) -> Op
         return None;
     }
     if operator == operators::INDEX && one.iter().eq(["object"]) {
-        return Some(Mistake::Operand {
+        return Some(TypeError::Operand {
             message: format!(
                 "the keys of a map must be text, and {}",
                 describe_operand(right.0, &other)
@@ -128,7 +128,7 @@ fn of_two(operator: &str, left: TypedOperand<'_>, right: TypedOperand<'_>) -> Op
         operators::ADD => added(one, other).or_else(|| added(other, one)),
         _ => None,
     };
-    Some(Mistake::Operand {
+    Some(TypeError::Operand {
         message: format!(
             "`{}` cannot take {} and {}",
             match operator {
@@ -168,7 +168,7 @@ fn is_plain(types: &Types) -> bool {
     types.iter().all(|of| plain.contains(&of.as_str()))
 }
 
-fn of_function(name: &str, given: &[TypedOperand<'_>]) -> Option<Mistake> {
+fn of_function(name: &str, given: &[TypedOperand<'_>]) -> Option<TypeError> {
     let takes = signatures::takes(name);
     // Timestamps and durations are distinct, although both are text.
     let moments = ["timestamp", "duration"];
@@ -177,7 +177,7 @@ fn of_function(name: &str, given: &[TypedOperand<'_>]) -> Option<Mistake> {
         && let Some(by) = format(of).filter(|by| by != name && moments.contains(&by.as_str()))
     {
         let read = name_of(node).unwrap_or_else(|| "...".to_owned());
-        return Some(Mistake::Operand {
+        return Some(TypeError::Operand {
             message: format!("`{name}({read})` is given a {by}"),
             hint: format!("write `{by}({read})`"),
         });
@@ -185,7 +185,7 @@ fn of_function(name: &str, given: &[TypedOperand<'_>]) -> Option<Mistake> {
     for (&(node, of), wanted) in given.iter().zip(takes) {
         let Some(types) = of.and_then(types) else { continue };
         if !wanted.iter().any(|wanted| types.contains(*wanted)) {
-            return Some(Mistake::Operand {
+            return Some(TypeError::Operand {
                 message: format!(
                     "`{}` cannot take {}",
                     signatures::usage(name),
@@ -204,7 +204,7 @@ fn of_function(name: &str, given: &[TypedOperand<'_>]) -> Option<Mistake> {
     let (list, of) = given.first().filter(|_| name == "join")?;
     let items = types((*of)?.get("items")?)?;
     let list = name_of(list)?;
-    (!items.contains("string")).then(|| Mistake::Operand {
+    (!items.contains("string")).then(|| TypeError::Operand {
         message: format!(
             "`join` is for texts, and an item of `{list}` is {}",
             in_words(&items)

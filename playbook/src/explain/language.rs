@@ -1,10 +1,10 @@
 //! The codes of the language.
 
 use super::Frame::{Steps, Top, Whole};
-use super::{Explanation, plain, shown};
+use super::{Explanation, plain, with_example};
 
 pub(super) const ALL: &[Explanation] = &[
-    shown(
+    with_example(
         "E0001",
         "The text is not valid playbook YAML",
         "A playbook is one YAML document: a map with unique text keys, indented by spaces, of bounded size and depth. \
@@ -25,7 +25,7 @@ pub(super) const ALL: &[Explanation] = &[
         "A run has at most 1,000 steps, each round of a loop counted, and a table at most 1,000 rules. Use `targets` \
          or `foreach` to cover many hosts or items in one step, and a cluster constant for a long list of values.",
     ),
-    shown(
+    with_example(
         "E0101",
         "A map was expected",
         "This part of a playbook is made of `name: value` lines, and something else stands there: a list, a text or \
@@ -34,7 +34,7 @@ pub(super) const ALL: &[Explanation] = &[
         "inputs: [hosts]",
         "inputs: {hosts: {type: list<host>}}",
     ),
-    shown(
+    with_example(
         "E0102",
         "There is no such field",
         "Unknown fields are refused: otherwise a misspelt `timeout` would have no effect. The \
@@ -43,7 +43,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, timeuot: {attempt: 30s}}",
         "look: {do: host.info, targets: all, timeout: {attempt: 30s}}",
     ),
-    shown(
+    with_example(
         "E0104",
         "The value has the wrong kind",
         "A text, a number or a flag was expected, or a number within bounds. YAML reads `yes` as true and `1.10` as a \
@@ -52,7 +52,7 @@ pub(super) const ALL: &[Explanation] = &[
         "limits: {max_targets: many}",
         "limits: {max_targets: 100}",
     ),
-    shown(
+    with_example(
         "E0105",
         "The playbook has no steps",
         "A playbook without steps would succeed and do nothing, which nobody wants to read in a report.",
@@ -60,7 +60,7 @@ pub(super) const ALL: &[Explanation] = &[
         "playbook: p\nversion: 1\nsteps: {}\n",
         "playbook: p\nversion: 1\ntargets: {all: {select: \"true\"}}\nsteps:\n  look: {do: host.info, targets: all}\n",
     ),
-    shown(
+    with_example(
         "E0106",
         "The duration cannot be used",
         "Durations are numbers with units, the greatest first: ms, s, m, h, d. A bare number has no unit, and a \
@@ -69,7 +69,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, delay: 30}",
         "look: {do: host.info, targets: all, delay: 30s}",
     ),
-    shown(
+    with_example(
         "E0107",
         "The name cannot be used",
         "Names of steps, inputs, outputs and target sets are used within expressions, so they are 1 to 63 of a-z, 0-9 and _, \
@@ -78,7 +78,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look-around: {do: host.info, targets: all}",
         "look_around: {do: host.info, targets: all}",
     ),
-    shown(
+    with_example(
         "E0108",
         "The playbook has no name, or one that cannot be used",
         "The name identifies the playbook in runs, audit records and file names: 1 to 63 of a-z, 0-9 and -.",
@@ -86,7 +86,7 @@ pub(super) const ALL: &[Explanation] = &[
         "playbook: Contain It\nversion: 1\ntargets: {all: {select: \"true\"}}\nsteps:\n  look: {do: host.info, targets: all}\n",
         "playbook: contain-it\nversion: 1\ntargets: {all: {select: \"true\"}}\nsteps:\n  look: {do: host.info, targets: all}\n",
     ),
-    shown(
+    with_example(
         "E0109",
         "The playbook has no version",
         "The version is a whole number that you count up with each change, so that people can say which one ran.",
@@ -94,7 +94,7 @@ pub(super) const ALL: &[Explanation] = &[
         "playbook: p\ntargets: {all: {select: \"true\"}}\nsteps:\n  look: {do: host.info, targets: all}\n",
         "playbook: p\nversion: 1\ntargets: {all: {select: \"true\"}}\nsteps:\n  look: {do: host.info, targets: all}\n",
     ),
-    shown(
+    with_example(
         "E0110",
         "The input has no type, or one that does not exist",
         "Inputs are checked before anything runs, so each has a type: string, int, float, bool, timestamp, duration, size, ip, cidr, \
@@ -103,7 +103,7 @@ pub(super) const ALL: &[Explanation] = &[
         "inputs: {hosts: {type: list<server>}}",
         "inputs: {hosts: {type: list<host>}}",
     ),
-    shown(
+    with_example(
         "E0111",
         "The pattern is not a valid regular expression",
         "`pattern` is a regular expression that the whole text of the input must match. Look-around and back-references are \
@@ -112,7 +112,7 @@ pub(super) const ALL: &[Explanation] = &[
         "inputs: {ticket: {type: string, pattern: \"INC-(\"}}",
         "inputs: {ticket: {type: string, pattern: \"INC-[0-9]+\"}}",
     ),
-    shown(
+    with_example(
         "E0112",
         "The default does not fit its own input",
         "A default is checked like a value that is given: by type, `min`, `max` and `pattern`.",
@@ -120,7 +120,7 @@ pub(super) const ALL: &[Explanation] = &[
         "inputs: {hash: {type: sha256, default: none}}",
         "inputs: {hash: {type: sha256}}",
     ),
-    shown(
+    with_example(
         "E0113",
         "The target set needs exactly one source",
         "A set is either a list of agents by id (`hosts`) or all agents for which a condition holds (`select`).",
@@ -128,7 +128,7 @@ pub(super) const ALL: &[Explanation] = &[
         "targets: {web: {max: 10}}",
         "targets: {web: {select: \"agent.labels.role == 'web'\", max: 10}}",
     ),
-    shown(
+    with_example(
         "E0114",
         "Two steps have the same name",
         "Results are read by name, so a name is unique over `steps` and `finally` together.",
@@ -138,7 +138,7 @@ pub(super) const ALL: &[Explanation] = &[
         "playbook: p\nversion: 1\ntargets: {all: {select: \"true\"}}\nsteps:\n  look: {do: host.info, targets: all}\nfinally:\n  \
          look_again: {do: host.info, targets: all}\n",
     ),
-    shown(
+    with_example(
         "E0115",
         "`needs` is a list",
         "A step may need several others; even one is written as a list.",
@@ -146,7 +146,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: a}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a]}",
     ),
-    shown(
+    with_example(
         "E0116",
         "The need is not understood",
         "`a` waits until step a has succeeded, `a.done` until it has ended in whatever way, `a.failed` until it has failed.",
@@ -154,7 +154,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a.ok]}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a]}",
     ),
-    shown(
+    with_example(
         "E0117",
         "A step is needed twice",
         "Two needs of the same step are either redundant or contradictory.",
@@ -162,7 +162,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a, a.done]}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a.done]}",
     ),
-    shown(
+    with_example(
         "E0118",
         "A step is needed that does not exist",
         "Needs name steps of the same playbook. A step of `finally` cannot be needed: it runs when all else has ended.",
@@ -170,7 +170,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [aa]}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a]}",
     ),
-    shown(
+    with_example(
         "E0119",
         "The retry has no bound",
         "A retry says how often (`max`), and its pauses grow by a `factor` from 1 to 10.",
@@ -178,7 +178,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, retry: {initial: 5s}}",
         "look: {do: host.info, targets: all, retry: {max: 3, initial: 5s}}",
     ),
-    shown(
+    with_example(
         "E0120",
         "A `decide` happens once",
         "Rules decide for the whole run. To decide per host, use a `when` on the step that acts. Only a `do` runs on \
@@ -187,7 +187,7 @@ pub(super) const ALL: &[Explanation] = &[
         "d: {decide: [{else: {go: true}}], targets: all}",
         "d: {decide: [{else: {go: true}}]}",
     ),
-    shown(
+    with_example(
         "E0121",
         "A step of `finally` needs nothing",
         "The steps of `finally` run one after another when no other step is left, in whatever way the others ended.",
@@ -195,7 +195,7 @@ pub(super) const ALL: &[Explanation] = &[
         "targets: {all: {select: \"true\"}}\nfinally:\n  tidy: {do: host.info, targets: all, needs: [look]}",
         "targets: {all: {select: \"true\"}}\nfinally:\n  tidy: {do: host.info, targets: all}",
     ),
-    shown(
+    with_example(
         "E0122",
         "A `decide` has no parameters",
         "`with` belongs to an action. Rules read inputs and results by themselves.",
@@ -203,7 +203,7 @@ pub(super) const ALL: &[Explanation] = &[
         "d: {decide: [{else: {go: true}}], with: {a: 1}}",
         "d: {decide: [{else: {go: true}}]}",
     ),
-    shown(
+    with_example(
         "E0123",
         "A step does not do exactly one thing",
         "A step is one of `do` (an action of the catalogue), `decide` and `score` (rules), `ask` (people fill in a form), `notify`, \
@@ -212,7 +212,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {targets: all}",
         "look: {do: host.info, targets: all}",
     ),
-    shown(
+    with_example(
         "E0124",
         "The rules are not understood",
         "`decide` is a list. Each rule has `when` (a condition) and `set` (what it decides); the last has `else` only.",
@@ -220,7 +220,7 @@ pub(super) const ALL: &[Explanation] = &[
         "d: {decide: [{when: \"true\"}, {else: {go: false}}]}",
         "d: {decide: [{when: \"true\", set: {go: true}}, {else: {go: false}}]}",
     ),
-    shown(
+    with_example(
         "E0125",
         "`else` is not the last rule",
         "The first rule that holds wins, and `else` always holds, so rules after it would never be evaluated.",
@@ -228,7 +228,7 @@ pub(super) const ALL: &[Explanation] = &[
         "d: {decide: [{else: {go: false}}, {when: \"true\", set: {go: true}}, {else: {go: false}}]}",
         "d: {decide: [{when: \"true\", set: {go: true}}, {else: {go: false}}]}",
     ),
-    shown(
+    with_example(
         "E0126",
         "The `decide` has no `else`",
         "Without it there are cases in which nothing is decided, and the steps that read the decision would fail.",
@@ -236,7 +236,7 @@ pub(super) const ALL: &[Explanation] = &[
         "d: {decide: [{when: \"true\", set: {go: true}}]}",
         "d: {decide: [{when: \"true\", set: {go: true}}, {else: {go: false}}]}",
     ),
-    shown(
+    with_example(
         "E0127",
         "The `foreach` is not complete",
         "`in` is an expression that gives a list, `as` the name under which each item is read.",
@@ -244,7 +244,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, foreach: {in: inputs.hosts, host: h}}",
         "look: {do: host.info, targets: all, foreach: {in: inputs.hosts, as: h, host: h}}",
     ),
-    shown(
+    with_example(
         "E0128",
         "The item's name means something else already",
         "An item called `inputs` or `target` would hide the built-in variable of that name.",
@@ -252,7 +252,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, foreach: {in: inputs.hosts, as: target, host: target}}",
         "look: {do: host.info, targets: all, foreach: {in: inputs.hosts, as: h, host: h}}",
     ),
-    shown(
+    with_example(
         "E0129",
         "`foreach.host` and `targets` go together",
         "An item that runs on a host names it with `host`, and `targets` names the frozen set that must hold it, so that \
@@ -261,7 +261,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, foreach: {in: inputs.hosts, as: h, host: h}}",
         "look: {do: host.info, targets: all, foreach: {in: inputs.hosts, as: h, host: h}}",
     ),
-    shown(
+    with_example(
         "E0130",
         "There is no such action",
         "`cordon action list` shows the catalogue.",
@@ -269,7 +269,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.inof, targets: all}",
         "look: {do: host.info, targets: all}",
     ),
-    shown(
+    with_example(
         "E0131",
         "The action has no such parameter",
         "`cordon action describe NAME` shows which there are.",
@@ -277,7 +277,7 @@ pub(super) const ALL: &[Explanation] = &[
         "cut: {do: host.isolate, targets: all, with: {mod: network, ttl: 1h}}",
         "cut: {do: host.isolate, targets: all, with: {mode: network, ttl: 1h}}",
     ),
-    shown(
+    with_example(
         "E0132",
         "A parameter is missing",
         "The action cannot be done without it. `cordon action describe NAME` shows what it means.",
@@ -285,7 +285,7 @@ pub(super) const ALL: &[Explanation] = &[
         "find: {do: file.find, targets: all}",
         "find: {do: file.find, targets: all, with: {roots: [/srv]}}",
     ),
-    shown(
+    with_example(
         "E0133",
         "A parameter does not fit",
         "Parameters that are written out are checked against the action's schema before anything runs.",
@@ -293,7 +293,7 @@ pub(super) const ALL: &[Explanation] = &[
         "find: {do: file.find, targets: all, with: {roots: 7}}",
         "find: {do: file.find, targets: all, with: {roots: [/srv]}}",
     ),
-    shown(
+    with_example(
         "E0134",
         "`on_failure` is not understood",
         "`fail` ends the run when the step fails, `continue` lets it go on.",
@@ -301,7 +301,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, on_failure: ignore}",
         "look: {do: host.info, targets: all, on_failure: continue}",
     ),
-    shown(
+    with_example(
         "E0135",
         "The `score` is not complete",
         "Each rule adds a whole number when its condition holds. Which rules fired is kept, so give those that people read a \
@@ -310,7 +310,7 @@ pub(super) const ALL: &[Explanation] = &[
         "s: {score: [{when: \"true\"}]}",
         "s: {score: [{add: 10, when: \"true\", note: always}]}",
     ),
-    shown(
+    with_example(
         "E0136",
         "The `ask` is not complete",
         "A question says who may answer it (`roles`), how long it stands (`expires`) and what is asked for (`form`).",
@@ -318,7 +318,7 @@ pub(super) const ALL: &[Explanation] = &[
         "q: {ask: {roles: [soc], form: {why: {type: string}}}}",
         "q: {ask: {roles: [soc], expires: 1h, form: {why: {type: string}}}}",
     ),
-    shown(
+    with_example(
         "E0137",
         "The `notify` has no valid recipient or text",
         "A message has a `text`, and goes to a list of `KIND:ADDRESS`: log, webhook, email, slack, pagerduty or teams.",
@@ -326,7 +326,7 @@ pub(super) const ALL: &[Explanation] = &[
         "t: {notify: {to: [\"fax:soc\"], text: hello}}",
         "t: {notify: {to: [\"log:soc\"], text: hello}}",
     ),
-    shown(
+    with_example(
         "E0138",
         "The gate is not complete",
         "A gate says who may approve (`roles`), how many must (`quorum`), how long it waits (`expires`) and what happens then: \
@@ -335,7 +335,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, gate: {approve: {roles: [soc-lead]}}}",
         "look: {do: host.info, targets: all, gate: {approve: {roles: [soc-lead], expires: 30m}}}",
     ),
-    shown(
+    with_example(
         "E0139",
         "The `compensate` is not complete",
         "`compensate` names the action that undoes this step, and its parameters. It runs for each task that took \
@@ -344,7 +344,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, compensate: {with: {}}}",
         "look: {do: host.info, targets: all, compensate: {do: host.info}}",
     ),
-    shown(
+    with_example(
         "E0140",
         "The trigger is not complete",
         "A trigger has one of `event`, `threshold`, `schedule`, `submission` and `webhook`. A threshold says what counts, by \
@@ -353,7 +353,7 @@ pub(super) const ALL: &[Explanation] = &[
         "triggers: [{threshold: {event: authentication, at_least: 10, within: 5m}}]",
         "triggers: [{threshold: {event: authentication, by: event.src_endpoint.ip, at_least: 10, within: 5m}}]",
     ),
-    shown(
+    with_example(
         "E0141",
         "The schedule cannot be read",
         "It has the five fields of cron, and a time zone by its IANA name; without one it is UTC.",
@@ -361,7 +361,7 @@ pub(super) const ALL: &[Explanation] = &[
         "triggers: [{schedule: \"0 25 * * *\"}]",
         "triggers: [{schedule: \"0 6 * * 1-5\", time_zone: Europe/Zurich}]",
     ),
-    shown(
+    with_example(
         "E0142",
         "The waves cannot be read",
         "A wave is a number of tasks or a share of them. Those that are left make the last one.",
@@ -369,7 +369,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, strategy: {waves: [0, 200%]}}",
         "look: {do: host.info, targets: all, strategy: {waves: [1, 10%], soak: 5m}}",
     ),
-    shown(
+    with_example(
         "E0143",
         "The loop cannot be unrolled",
         "A loop has `while`, `max` and a `body` of steps. It is unrolled when the playbook is compiled, so its rounds are bounded \
@@ -378,7 +378,7 @@ pub(super) const ALL: &[Explanation] = &[
         "poll: {loop: {while: \"true\", body: {look: {do: host.info, targets: all}}}}",
         "poll: {loop: {while: round.index < 2, max: 3, body: {look: {do: host.info, targets: all}}}}",
     ),
-    shown(
+    with_example(
         "E0144",
         "The sub-playbook has no name",
         "A step with `playbook` names a published playbook. Without a version it is the newest when the step begins.",
@@ -386,7 +386,7 @@ pub(super) const ALL: &[Explanation] = &[
         "more: {playbook: {version: 1}}",
         "more: {playbook: {name: ioc-sweep, version: 1}}",
     ),
-    shown(
+    with_example(
         "E0145",
         "Which events?",
         "An event is named by its OCSF class, such as `authentication` or `detection_finding`, and a step that waits \
@@ -395,7 +395,7 @@ pub(super) const ALL: &[Explanation] = &[
         "w: {wait_event: {event: detection_finding}}",
         "w: {wait_event: {event: detection_finding, expires: 1h}}",
     ),
-    shown(
+    with_example(
         "E0146",
         "The limit is not complete",
         "`concurrency` says how many runs of this playbook there may be at once (`max`), and `lock` names the keys \
@@ -404,7 +404,7 @@ pub(super) const ALL: &[Explanation] = &[
         "limits: {concurrency: {key: x}}",
         "limits: {concurrency: {key: x, max: 1}}",
     ),
-    shown(
+    with_example(
         "E0147",
         "The `probe` is not complete",
         "A probe checks whether a task with an unknown outcome took effect. It needs an action (`do`), and a \
@@ -413,7 +413,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, probe: {do: host.info}}",
         "look: {do: host.info, targets: all, probe: {do: host.info, expect: \"output.hostname != ''\"}}",
     ),
-    shown(
+    with_example(
         "E0148",
         "A probe must be read-only",
         "A probe runs when a task's outcome is unknown, and another change would add to the doubt. Use an action \
@@ -439,7 +439,7 @@ pub(super) const ALL: &[Explanation] = &[
         "The document breaks a rule of its kind",
         "Integrations, mappings and sources have rules beyond those of YAML and of expressions. The message names the rule.",
     ),
-    shown(
+    with_example(
         "E0201",
         "An expression is text",
         "A condition is a text in the expression language, or true or false.",
@@ -447,7 +447,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, when: 7}",
         "look: {do: host.info, targets: all, when: size(inputs.hosts) > 7}",
     ),
-    shown(
+    with_example(
         "E0202",
         "This field is an expression already",
         "`when`, `select`, `in`, `host`, `expect` and `fail_when` are expressions by nature; `${...}` is for values.",
@@ -455,7 +455,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, when: \"${size(inputs.hosts) > 0}\"}",
         "look: {do: host.info, targets: all, when: size(inputs.hosts) > 0}",
     ),
-    shown(
+    with_example(
         "E0203",
         "`${` is not closed",
         "An expression within a value stands between `${` and `}`. A literal `${` is written `$${`.",
@@ -463,7 +463,7 @@ pub(super) const ALL: &[Explanation] = &[
         "find: {do: file.find, targets: all, with: {roots: [\"/srv/${inputs.name\"]}}",
         "find: {do: file.find, targets: all, with: {roots: [\"/srv/${inputs.name}\"]}}",
     ),
-    shown(
+    with_example(
         "E0204",
         "The expression is not understood",
         "Expressions are CEL within bounds: no side effects, no loops that do not end, no functions but those that \
@@ -472,7 +472,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, when: \"size(inputs.hosts) >\"}",
         "look: {do: host.info, targets: all, when: \"size(inputs.hosts) > 0\"}",
     ),
-    shown(
+    with_example(
         "E0205",
         "The name is reserved",
         "Names that begin with `here_` are used internally; a result of the same host is `steps.NAME.here`.",
@@ -480,7 +480,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a], when: here_a.status == \"succeeded\"}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a], when: steps.a.here.status == \"succeeded\"}",
     ),
-    shown(
+    with_example(
         "E0206",
         "The text is spelt like a reference, and reads nothing",
         "In a value, only the part inside `${...}` is an expression; the rest is literal text. If you mean the \
@@ -489,7 +489,7 @@ pub(super) const ALL: &[Explanation] = &[
         "tell: {notify: {to: [\"log:x\"], text: inputs.name}}",
         "tell: {notify: {to: [\"log:x\"], text: \"${inputs.name}\"}}",
     ),
-    shown(
+    with_example(
         "E0301",
         "Steps wait for each other",
         "Each of these steps needs another of them, so none can ever start.",
@@ -497,7 +497,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {do: host.info, targets: all, needs: [b]}\nb: {do: host.info, targets: all, needs: [a]}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a]}",
     ),
-    shown(
+    with_example(
         "E0302",
         "There is no such target set",
         "Sets are declared under `targets` at the top, where they are counted and frozen before anything runs.",
@@ -505,7 +505,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: al}",
         "look: {do: host.info, targets: all}",
     ),
-    shown(
+    with_example(
         "E0303",
         "The step has no place to run, or the wrong one",
         "An action of an agent runs on a host: name a set with `targets`, or give each item of a `foreach` its \
@@ -516,7 +516,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info}",
         "look: {do: host.info, targets: all}",
     ),
-    shown(
+    with_example(
         "E0304",
         "There is no such input",
         "Declare each input of the run under `inputs`.",
@@ -524,7 +524,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, when: size(inputs.host) > 0}",
         "look: {do: host.info, targets: all, when: size(inputs.hosts) > 0}",
     ),
-    shown(
+    with_example(
         "E0305",
         "A map has no order to go through",
         "The order of a map's keys means nothing and may differ, and a decision must come out the same each time. Go over a \
@@ -533,7 +533,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, when: \"inputs.all(name, name != 'x')\"}",
         "look: {do: host.info, targets: all, when: \"inputs.hosts.all(host, host != 'x')\"}",
     ),
-    shown(
+    with_example(
         "E0306",
         "The name is not in scope",
         "`target` is there in a step over hosts, `output` in `expect`, `error` in `retry.when`, the counts in `fail_when`, \
@@ -542,7 +542,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, when: \"output.cpus > 1\"}",
         "look: {do: host.info, targets: all, expect: \"output.cpus > 1\"}",
     ),
-    shown(
+    with_example(
         "E0307",
         "There is no such step",
         "Results are read as `steps.NAME`, of a step of the same playbook. The name must be a literal, so that a \
@@ -551,7 +551,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a], when: size(steps.aa.ok) > 0}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a], when: size(steps.a.ok) > 0}",
     ),
-    shown(
+    with_example(
         "E0308",
         "A step has no such field",
         "A step offers `status`, `output`, `items`, `ok`, `failed`, `unknown` and `here`.",
@@ -559,7 +559,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a], when: size(steps.a.good) > 0}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a], when: size(steps.a.ok) > 0}",
     ),
-    shown(
+    with_example(
         "E0309",
         "`here` has no host",
         "`steps.NAME.here` is the result of the same host, so both steps go over the same `targets`, and it is read where \
@@ -568,7 +568,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {do: host.info, targets: some}\nb: {do: host.info, targets: all, needs: [a], when: steps.a.here.status == \"succeeded\"}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a], when: steps.a.here.status == \"succeeded\"}",
     ),
-    shown(
+    with_example(
         "E0310",
         "The step reads a result that may not be there yet",
         "Steps run side by side unless one needs the other, so a step reads only what it needs, directly or through others.",
@@ -576,7 +576,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, when: size(steps.a.ok) > 0}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a.done], when: size(steps.a.ok) > 0}",
     ),
-    shown(
+    with_example(
         "E0311",
         "The step reads an output that may be missing",
         "A step that was skipped has no output, nor has one that failed and let the run go on (`on_failure: \
@@ -591,7 +591,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {decide: [{else: {go: true}}], when: size(inputs.hosts) > 0}\n\
          b: {do: host.info, targets: all, needs: [a], when: steps.a.output.go}",
     ),
-    shown(
+    with_example(
         "E0312",
         "The step has no output of its own",
         "A step over hosts or items has one output for each: `ok`, `failed`, `unknown` and `items` list them, and `here` is \
@@ -600,7 +600,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {do: host.info, targets: all}\nb: {decide: [{else: {cpus: \"${steps.a.output.cpus}\"}}], needs: [a]}",
         "a: {do: host.info, targets: all}\nb: {decide: [{else: {cpus: \"${steps.a.ok.map(i, i.output.cpus)}\"}}], needs: [a]}",
     ),
-    shown(
+    with_example(
         "E0313",
         "There is no such field",
         "A step's output fields are known in advance: from the catalogue for an action (`cordon action describe \
@@ -610,7 +610,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {decide: [{else: {level: 1}}]}\nb: {decide: [{else: {x: \"${steps.a.output.leval}\"}}], needs: [a]}",
         "a: {decide: [{else: {level: 1}}]}\nb: {decide: [{else: {x: \"${steps.a.output.level}\"}}], needs: [a]}",
     ),
-    shown(
+    with_example(
         "E0314",
         "The value has another type than the parameter",
         "A value that is wholly one expression keeps its type, and longer text is text. Types are checked before the \
@@ -619,7 +619,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: file.find, targets: all, with: {roots: \"/srv/${run.id}\"}}",
         "look: {do: file.find, targets: all, with: {roots: [\"/srv/${run.id}\"]}}",
     ),
-    shown(
+    with_example(
         "E0315",
         "The expression has the wrong type for its field",
         "A condition (`when`, `expect`, `fail_when`, `while`, `retry.when`, the `when` of a rule) is true or false, \
@@ -629,7 +629,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, strategy: {fail_when: failed}}",
         "look: {do: host.info, targets: all, strategy: {fail_when: failed > 0}}",
     ),
-    shown(
+    with_example(
         "E0316",
         "The comparison can never hold, or always fails",
         "Values of different types are never equal and have no order, and a status or an `enum` never equals a text \
@@ -639,7 +639,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a.done], when: steps.a.status == \"success\"}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a.done], when: steps.a.status == \"succeeded\"}",
     ),
-    shown(
+    with_example(
         "E0317",
         "Integer division loses the fraction",
         "Whole numbers divide to a whole number, so `failed / total` is 0 until all have failed. Multiply the part instead.",
@@ -647,7 +647,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, strategy: {fail_when: failed / total > 0.1}}",
         "look: {do: host.info, targets: all, strategy: {fail_when: failed * 10 > total}}",
     ),
-    shown(
+    with_example(
         "E0318",
         "An operator or a function cannot take the value",
         "Each takes values of certain types, as docs/playbook-reference.md lists them: conditions are joined by `&&` \
@@ -656,7 +656,7 @@ pub(super) const ALL: &[Explanation] = &[
         "a: {ask: {roles: [lead], expires: 1h, form: {n: {type: int}}}}\nb: {needs: [a], decide: [{else: {x: \"${'n is ' + steps.a.output.n}\"}}]}",
         "a: {ask: {roles: [lead], expires: 1h, form: {n: {type: int}}}}\nb: {needs: [a], decide: [{else: {x: \"${'n is ' + string(steps.a.output.n)}\"}}]}",
     ),
-    shown(
+    with_example(
         "E0319",
         "Hosts would choose what is done to them",
         "A host reports its own facts, peers and version, and a compromised host can lie. For actions above \
@@ -665,7 +665,7 @@ pub(super) const ALL: &[Explanation] = &[
         "targets: {all: {select: \"agent.facts.os == 'linux'\"}}\nfinally:\n  cut: {do: host.isolate, with: {mode: network, ttl: 1h}, targets: all}",
         "targets: {all: {select: \"agent.labels.os == 'linux'\"}}\nfinally:\n  cut: {do: host.isolate, with: {mode: network, ttl: 1h}, targets: all}",
     ),
-    shown(
+    with_example(
         "E0320",
         "The literal is not a value of its type",
         "It can never equal the hash, address or other typed value that it is compared with, or a function such as `duration` \
@@ -675,7 +675,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, when: \"duration('5 parsecs') > duration('1m')\"}",
         "look: {do: host.info, targets: all, when: \"duration('5m') > duration('1m')\"}",
     ),
-    shown(
+    with_example(
         "W0401",
         "The action cannot be undone",
         "A warning: the action changes the host and the catalogue knows no inverse of it. Have the step reviewed by a second \
@@ -684,7 +684,7 @@ pub(super) const ALL: &[Explanation] = &[
         "kill: {do: process.kill, targets: all, with: {processes: [{pid: 7, start_ticks: 1, exe: /tmp/evil}], signal: KILL}}",
         "cut: {do: host.isolate, targets: all, with: {mode: network, ttl: 1h}}",
     ),
-    shown(
+    with_example(
         "W0402",
         "The step needs a failure that ends the run",
         "A warning: a failed step fails the run unless it has `on_failure: continue`, and a failed run starts only \
@@ -693,7 +693,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all}\ntell: {needs: [look.failed], notify: {to: [\"log:x\"], text: it failed}}",
         "look: {do: host.info, targets: all, on_failure: continue}\ntell: {needs: [look.failed], notify: {to: [\"log:x\"], text: it failed}}",
     ),
-    shown(
+    with_example(
         "W0403",
         "A secret could reach a log",
         "A warning: a playbook's text is published, and a run's inputs appear in the log, in the audit and on every \
@@ -703,7 +703,7 @@ pub(super) const ALL: &[Explanation] = &[
         "tell: {notify: {to: [\"log:x\"], text: AKIA0123456789ABCDEF}}",
         "tell: {notify: {to: [\"log:x\"], text: the key was changed}}",
     ),
-    shown(
+    with_example(
         "W0404",
         "The step never begins",
         "A warning: every run skips this step. Its condition reads nothing and is false, it needs a step that never \
@@ -716,7 +716,7 @@ pub(super) const ALL: &[Explanation] = &[
          bad: {needs: [a.failed], notify: {to: [\"log:x\"], text: badly}}\n\
          last: {needs: [good.done, bad.done], notify: {to: [\"log:x\"], text: the end}}",
     ),
-    shown(
+    with_example(
         "W0405",
         "An output may not be there when things have gone wrong",
         "A warning: `finally` runs after a failure too, when some steps never ran, and `compensate` also where no \
@@ -727,7 +727,7 @@ pub(super) const ALL: &[Explanation] = &[
         "playbook: p\nversion: 1\nsteps:\n  a: {decide: [{else: {x: 1}}]}\nfinally:\n  \
          tell: {when: steps.a.status == \"succeeded\", notify: {to: [\"log:x\"], text: \"x is ${steps.a.output.x}\"}}",
     ),
-    shown(
+    with_example(
         "W0406",
         "Nothing undoes the step",
         "A warning: `on_failure` asks to undo a step that changes nothing, or that has no `compensate` and no \
@@ -738,7 +738,7 @@ pub(super) const ALL: &[Explanation] = &[
         "cut: {do: host.isolate, targets: all, with: {mode: network, ttl: 1h}}\n\
          look: {do: host.info, targets: all, needs: [cut], on_failure: {compensate: [cut]}}",
     ),
-    shown(
+    with_example(
         "W0407",
         "The field of the output is optional",
         "A warning: the action leaves the field out in some cases, and the expression then fails. For example, a zombie process \
@@ -747,7 +747,7 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: process.list, targets: all, expect: \"output.unseen == 0\"}",
         "look: {do: process.list, targets: all, expect: \"!has(output.unseen) || output.unseen == 0\"}",
     ),
-    shown(
+    with_example(
         "W0408",
         "The list can be too long for the parameter",
         "A warning: an earlier step may find more entries than the parameter takes. The task then fails and acts on none of \
@@ -758,7 +758,7 @@ pub(super) const ALL: &[Explanation] = &[
         "find: {do: file.find, targets: all, with: {roots: [/srv], max_matches: 1000}}\n\
          hash: {do: file.hash, targets: all, needs: [find], with: {paths: \"${steps.find.here.output.matches.map(m, m.path)}\"}}",
     ),
-    shown(
+    with_example(
         "W0409",
         "The message has no text",
         "A warning: YAML reads an empty value as null, and people would get the word `null`. Text that begins with `#` is a \
@@ -767,7 +767,7 @@ pub(super) const ALL: &[Explanation] = &[
         "warn: {notify: {to: [\"log:soc\"], text: }}",
         "warn: {notify: {to: [\"log:soc\"], text: a host was isolated}}",
     ),
-    shown(
+    with_example(
         "W0410",
         "A defanged value is refanged",
         "A warning: a typed default, parameter or literal is written as reports write indicators. The run uses the \

@@ -57,7 +57,7 @@ pub(crate) const fn plain(code: &'static str, title: &'static str, reason: &'sta
     }
 }
 
-const fn shown(
+const fn with_example(
     code: &'static str,
     title: &'static str,
     reason: &'static str,

@@ -230,12 +230,12 @@ fn nodes(
             .iter()
             .find(|(name, _, _)| status.as_deref() == Some(*name))
             .map_or(PLAIN, |&(_, fill, ink)| (fill, ink));
-        let reported = status.map_or(String::new(), |status| format!(": {status}"));
+        let status_suffix = status.map_or(String::new(), |status| format!(": {status}"));
         writeln!(
             out,
             "<g><title>{}{}</title>",
             escaped(&step.name),
-            escaped(&reported)
+            escaped(&status_suffix)
         )?;
         shape(
             out,

@@ -13,7 +13,7 @@ const COMMAS_MAX: usize = 16;
 /// Reports all split texts as one problem.
 pub(super) fn check(root: &Spanned<Raw>, text: &str) -> Result<(), Box<Problem>> {
     let mut found = Vec::new();
-    look(root, text, &mut found);
+    collect(root, text, &mut found);
     let Some(&(place, _)) = found.first() else {
         return Ok(());
     };
@@ -30,12 +30,12 @@ pub(super) fn check(root: &Spanned<Raw>, text: &str) -> Result<(), Box<Problem>>
     }))
 }
 
-fn look<'t>(raw: &Spanned<Raw>, text: &'t str, found: &mut Vec<(Place, &'t str)>) {
+fn collect<'t>(raw: &Spanned<Raw>, text: &'t str, found: &mut Vec<(Place, &'t str)>) {
     match &raw.value {
-        Raw::List(items) => items.iter().for_each(|item| look(item, text, found)),
+        Raw::List(items) => items.iter().for_each(|item| collect(item, text, found)),
         Raw::Map(entries) => {
             for (at, (_, value)) in entries.iter().enumerate() {
-                look(value, text, found);
+                collect(value, text, found);
                 found.extend(whole(&entries[at..], text).map(|whole| (place_of(value), whole)));
             }
         }

@@ -9,7 +9,7 @@ const SHOWN_MAX: usize = 8;
 /// Reports all ambiguous values as one problem.
 pub(super) fn check(root: &Spanned<Raw>, text: &str) -> Result<(), Box<Problem>> {
     let mut found = Vec::new();
-    look(root, text, &mut found);
+    collect(root, text, &mut found);
     let Some(&(place, first)) = found.first() else {
         return Ok(());
     };
@@ -35,7 +35,7 @@ pub(super) fn check(root: &Spanned<Raw>, text: &str) -> Result<(), Box<Problem>>
     }))
 }
 
-fn look<'t>(raw: &Spanned<Raw>, text: &'t str, found: &mut Vec<(Place, &'t str)>) {
+fn collect<'t>(raw: &Spanned<Raw>, text: &'t str, found: &mut Vec<(Place, &'t str)>) {
     let written = || {
         let at = usize::try_from(raw.defined.span().byte_offset()?).ok()?;
         let rest = text.get(at..)?;
@@ -43,8 +43,8 @@ fn look<'t>(raw: &Spanned<Raw>, text: &'t str, found: &mut Vec<(Place, &'t str)>
         Some(&rest[..end.unwrap_or(rest.len())])
     };
     let unclear = match &raw.value {
-        Raw::List(items) => return items.iter().for_each(|item| look(item, text, found)),
-        Raw::Map(entries) => return entries.iter().for_each(|(_, value)| look(value, text, found)),
+        Raw::List(items) => return items.iter().for_each(|item| collect(item, text, found)),
+        Raw::Map(entries) => return entries.iter().for_each(|(_, value)| collect(value, text, found)),
         Raw::Int(_) | Raw::Float(_) => written().filter(|number| has_zeros_before(number)),
         // A quoted value differs from its source text, and is skipped.
         Raw::Text(value) if is_switch(value) => written().filter(|written| written == value),

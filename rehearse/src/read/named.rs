@@ -14,7 +14,7 @@ const NOTIFY: &str = "notify-";
 const PROBE: &str = "probe-";
 
 /// A step that a test names.
-pub(super) struct Named<'a> {
+pub(super) struct NamedStep<'a> {
     /// Its own name.
     pub name: String,
     /// The playbook's step that it is, or that it is about.
@@ -33,7 +33,7 @@ pub(super) fn step_of<'a>(
     manifest: &'a Manifest,
     name: &str,
     place: Place,
-) -> Option<Named<'a>> {
+) -> Option<NamedStep<'a>> {
     let found = find(manifest, name);
     if found.is_none() {
         let (message, hint) = unknown(manifest, name);
@@ -59,12 +59,12 @@ pub(super) fn actions(manifest: &Manifest) -> Vec<&'static str> {
     names
 }
 
-fn find<'a>(manifest: &'a Manifest, name: &str) -> Option<Named<'a>> {
+fn find<'a>(manifest: &'a Manifest, name: &str) -> Option<NamedStep<'a>> {
     if let Some(step) = manifest
         .step_number(name)
         .and_then(|number| manifest.step(number))
     {
-        return Some(Named {
+        return Some(NamedStep {
             name: name.to_owned(),
             step,
             action: action_of(step),
@@ -75,7 +75,7 @@ fn find<'a>(manifest: &'a Manifest, name: &str) -> Option<Named<'a>> {
     let of = |prefix: &str| Some(without_number(name.strip_prefix(prefix)?));
     let added = |of: &str, action, tells| {
         let mut steps = manifest.steps.iter().chain(&manifest.finally);
-        steps.find(|step| step.name == of).map(|step| Named {
+        steps.find(|step| step.name == of).map(|step| NamedStep {
             name: name.to_owned(),
             step,
             action,
@@ -87,12 +87,12 @@ fn find<'a>(manifest: &'a Manifest, name: &str) -> Option<Named<'a>> {
         let found = added(of, None, false)?;
         let action = undone_by(found.step);
         let runs = matches!(found.step.kind, Kind::Playbook { .. });
-        return (action.is_some() || runs).then_some(Named { action, ..found });
+        return (action.is_some() || runs).then_some(NamedStep { action, ..found });
     }
     if let Some(of) = name.strip_prefix(PROBE) {
         let found = added(of, None, false)?;
         let action = probed_by(found.step);
-        return action.is_some().then_some(Named { action, ..found });
+        return action.is_some().then_some(NamedStep { action, ..found });
     }
     added(of(NOTIFY)?, None, true).filter(|found| tells_of_failure(found.step))
 }

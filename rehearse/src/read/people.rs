@@ -6,7 +6,7 @@ use playbook::manifest::{Kind, Manifest};
 use playbook::yaml::Node;
 
 use super::fields::Reader;
-use super::named::{Named, step_of};
+use super::named::{NamedStep, step_of};
 use crate::suite::{AFTER_MS, AnswerKind, FakeAnswer};
 
 const SAYS: &[&str] = &[
@@ -44,7 +44,7 @@ pub(super) fn people(
 }
 
 /// The roles that may answer for a step, with those of an escalation last. An undo asks the same roles as its step.
-fn roles<'a>(named: &Named<'a>) -> Vec<&'a str> {
+fn roles<'a>(named: &NamedStep<'a>) -> Vec<&'a str> {
     let step = named.step;
     let asked: &[String] = match &step.kind {
         Kind::Ask { roles, .. } => roles,
@@ -58,7 +58,7 @@ fn roles<'a>(named: &Named<'a>) -> Vec<&'a str> {
     asked.iter().chain(gate).map(String::as_str).collect()
 }
 
-fn one(reader: &mut Reader, step: &Named<'_>, roles: &[&str], node: &Node) -> Option<FakeAnswer> {
+fn one(reader: &mut Reader, step: &NamedStep<'_>, roles: &[&str], node: &Node) -> Option<FakeAnswer> {
     let node = reader.fields(node, "what a person says", SAYS)?;
     let Some(by) = node.get("by") else {
         let hint = "write `by: NAME`";

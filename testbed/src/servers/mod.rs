@@ -95,7 +95,7 @@ pub async fn start_on(
     }
 
     let mut arguments = vec!["--ipc"];
-    if !world.reality().is_real() {
+    if !world.isolation_support().is_real() {
         // A machine on the loopback has no mount and PID namespaces of its own.
         arguments.extend(["--pid", "--kill-child", "--mount-proc"]);
     }

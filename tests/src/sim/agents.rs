@@ -29,7 +29,7 @@ const REPEATED_PERCENT: u64 = 5;
 /// A message from an agent to a node.
 #[derive(Clone, Debug)]
 pub(super) enum Up {
-    Said(Box<v1::AgentMessage>),
+    Message(Box<v1::AgentMessage>),
     Closed,
 }
 
@@ -343,7 +343,7 @@ impl World {
                     };
                     if link.connection == connection {
                         let message = self.agents[number].on_the_wire(message);
-                        link.up_at = self.send_up(number, &link, Up::Said(Box::new(message)));
+                        link.up_at = self.send_up(number, &link, Up::Message(Box::new(message)));
                     }
                     self.agents[number].link = Some(link);
                 }

@@ -183,13 +183,13 @@ impl World {
             }
             self.fingerprint = (self.fingerprint ^ at ^ event.kind()).wrapping_mul(0x0100_0000_01b3);
             if let Event::Look = event {
-                if let Some(summary) = self.look()? {
+                if let Some(summary) = self.check_at_rest()? {
                     return Ok(summary);
                 }
                 continue;
             }
             self.happen(event)?;
-            self.judge()?;
+            self.check_states()?;
         }
         Err(("termination", "nothing happens any more".to_owned()))
     }
@@ -205,7 +205,7 @@ impl World {
     }
 
     /// Checks the state of each node that advanced against the recorded history. It runs after every step.
-    fn judge(&mut self) -> Check {
+    fn check_states(&mut self) -> Check {
         for node in self.nodes.values_mut() {
             let Some((index, hash)) = node.moved() else {
                 continue;
@@ -257,7 +257,7 @@ impl World {
             Event::LeaderDiskFails => self.fail_leader_disk(),
             Event::LeaderReplaced { ill } => {
                 self.leader_was_replaced = true;
-                self.invariants.service.judge(ill, self.serving())
+                self.invariants.service.check(ill, self.serving())
             }
             Event::AgentWake { agent, life } => {
                 self.agent_input(agent, life, agent::session::event::Input::Wake);
@@ -374,7 +374,7 @@ impl World {
     }
 
     /// Runs the final checks if the world has come to rest.
-    fn look(&mut self) -> Result<Option<Summary>, (&'static str, String)> {
+    fn check_at_rest(&mut self) -> Result<Option<Summary>, (&'static str, String)> {
         let late = self.now_us > self.faults_end_us.saturating_add(REST_US_MAX);
         let mut open: Vec<String> = Vec::new();
         for (at, client) in self.clients.iter().enumerate() {

@@ -145,10 +145,10 @@ fn each_child_is_started_once_though_the_leader_dies() {
         }
         let shown = cordon(&["run", "show", &id])?;
         assert!(shown.contains(&run.children[0].run_id), "{shown}");
-        let reported = cordon(&["run", "timeline", &id])?;
+        let output = cordon(&["run", "timeline", &id])?;
         assert!(
-            reported.contains(&format!("began run {}", run.children[0].run_id)),
-            "{reported}"
+            output.contains(&format!("began run {}", run.children[0].run_id)),
+            "{output}"
         );
         same_state_everywhere(cluster).await?;
         deployment.end().await

@@ -100,7 +100,11 @@ fn an_isolation_that_cuts_off_the_coordinators_is_taken_back() {
 
         // The session stands; from now on the coordinator takes no new connection, as behind a firewall that
         // only knows what is established.
-        let nft = world.reality().nft().expect("a real world has nft").to_owned();
+        let nft = world
+            .isolation_support()
+            .nft()
+            .expect("a real world has nft")
+            .to_owned();
         let firewall = "add table inet closed; \
             add chain inet closed input { type filter hook input priority 0; }; \
             add rule inet closed input tcp dport { 7401, 7403 } tcp flags & (syn | ack) == syn drop";

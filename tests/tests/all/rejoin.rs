@@ -317,9 +317,9 @@ fn a_member_whose_data_folder_was_emptied_is_replaced_as_it_is_told() {
         let unasked = unasked.expect_err("there is nobody to ask").to_string();
         assert!(unasked.contains("add --confirm to proceed"), "{unasked}");
         cordon(&["cluster", "remove", &old_id.to_string(), "--confirm"])?;
-        let birth = cluster.init_folder().to_str().expect("a plain path").to_owned();
-        let reported = cordon(&["coordinator", "issue", &birth, "--replace", &name])?;
-        let add = reported
+        let init_folder = cluster.init_folder().to_str().expect("a plain path").to_owned();
+        let output = cordon(&["coordinator", "issue", &init_folder, "--replace", &name])?;
+        let add = output
             .lines()
             .find_map(|line| line.split_once("cordon cluster add "))
             .expect("it says how to add the new member")

@@ -65,12 +65,12 @@ fn a_cluster_starts_from_released_data_and_shows_all_of_it() {
 impl Release {
     /// Issues new certificates, because the old ones have expired, and starts all coordinators.
     async fn start(&self) -> anyhow::Result<()> {
-        let birth = self.folder.join("cluster");
-        let cluster = certs::init::load(&birth)?;
-        certs::init::issue_operator(&birth, &cluster, "alice")?;
+        let init_folder = self.folder.join("cluster");
+        let cluster = certs::init::load(&init_folder)?;
+        certs::init::issue_operator(&init_folder, &cluster, "alice")?;
         for member in &cluster.members {
-            certs::init::renew_coordinator(&birth, &cluster, &member.name)?;
-            let config = birth
+            certs::init::renew_coordinator(&init_folder, &cluster, &member.name)?;
+            let config = init_folder
                 .join("coordinators")
                 .join(&member.name)
                 .join("coordinator.toml");

@@ -93,12 +93,12 @@ fn a_mail_is_kept_on_two_nodes_and_read_once() {
             let runs: Value = serde_json::from_str(&cordon(&["run", "list", "-o", "json"])?)?;
             Ok(runs.as_array().cloned().unwrap_or_default())
         };
-        let reported = |error: anyhow::Error| WorldError::Machine {
+        let to_world_error = |error: anyhow::Error| WorldError::Machine {
             machine: "the operator's".to_owned(),
             what: error.to_string(),
         };
         level("its run", LEVEL_MAX, async || {
-            let count = runs().map_err(reported)?.len();
+            let count = runs().map_err(to_world_error)?.len();
             Ok(match count {
                 1 => Ok(()),
                 count => Err(format!("{count} runs")),

@@ -63,7 +63,7 @@ fn send(config: &str, events: &str) -> anyhow::Result<(Value, Option<i32>)> {
 }
 
 /// What the operator's command could not do, as a level tells it.
-fn told(error: anyhow::Error) -> WorldError {
+fn to_world_error(error: anyhow::Error) -> WorldError {
     WorldError::Machine {
         machine: "the operator's".to_owned(),
         what: error.to_string(),
@@ -97,7 +97,7 @@ fn what_was_found_is_looked_at_once_though_the_leader_dies() {
         );
         cordon(&["playbook", "publish", &file])?;
         level("the calendar's next time", LEVEL_MAX, async || {
-            let shown = trigger("look-closer/2").map_err(told)?;
+            let shown = trigger("look-closer/2").map_err(to_world_error)?;
             Ok(match shown["next_at_ms"].as_u64() {
                 Some(_) => Ok(()),
                 None => Err(shown.to_string()),
@@ -141,7 +141,7 @@ fn what_was_found_is_looked_at_once_though_the_leader_dies() {
             Ok(runs.as_array().cloned().unwrap_or_default())
         };
         level("a run for each host", LEVEL_MAX, async || {
-            let runs = runs().map_err(told)?;
+            let runs = runs().map_err(to_world_error)?;
             let waits = runs.iter().filter(|run| {
                 let steps = run["steps"].as_array().into_iter().flatten();
                 steps
@@ -202,7 +202,7 @@ fn what_was_found_is_looked_at_once_though_the_leader_dies() {
         let (said, _) = send(&config, &finding("host-9", 5))?;
         assert_eq!(said["fired"], 1, "{said}");
         level("the reason why there is no run", LEVEL_MAX, async || {
-            let shown = trigger("look-closer/1").map_err(told)?;
+            let shown = trigger("look-closer/1").map_err(to_world_error)?;
             let problem = shown["problem"].as_str().unwrap_or_default();
             Ok(match problem.contains("host-9") {
                 true => Ok(()),

@@ -6,7 +6,7 @@ use std::future::Future;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use testbed::{AgentProcess, Cluster, OperatorClient, Reality, World, all_online, namespace};
+use testbed::{AgentProcess, Cluster, IsolationSupport, OperatorClient, World, all_online, namespace};
 
 /// How long a run of a test's small playbook may take on a busy machine.
 pub const RUN_MAX: Duration = Duration::from_secs(120);
@@ -32,7 +32,7 @@ where
     F: Future<Output = anyhow::Result<()>>,
 {
     match namespace::survey_with(&executable(), false) {
-        Reality::Loopback { why, .. } => eprintln!("SKIPPED: needs root, namespaces and nft: {why}"),
+        IsolationSupport::Loopback { why, .. } => eprintln!("SKIPPED: needs root, namespaces and nft: {why}"),
         reality => run(true, reality, test),
     }
 }
@@ -44,14 +44,14 @@ where
     F: Future<Output = anyhow::Result<()>>,
 {
     let offered = namespace::survey_with(&executable(), false);
-    let reality = Reality::Loopback {
+    let reality = IsolationSupport::Loopback {
         why: "the test asked for the loopback".to_owned(),
         nft: offered.nft().map(PathBuf::from),
     };
     run(offered.is_real(), reality, test);
 }
 
-fn run<F>(private_network: bool, reality: Reality, test: impl FnOnce(World) -> F + Send + 'static)
+fn run<F>(private_network: bool, reality: IsolationSupport, test: impl FnOnce(World) -> F + Send + 'static)
 where
     F: Future<Output = anyhow::Result<()>>,
 {

@@ -18,7 +18,7 @@ use super::queue::Subject;
 use crate::actions::ActionError;
 use crate::actions::confined_open::{Fence, Refusal, code_of_io};
 use crate::actions::output::ExactPath;
-use crate::actions::process::{self, Chosen, Process};
+use crate::actions::process::{self, Process, ProcessFilter};
 use crate::threads::FILES;
 
 /// One process may take this long.
@@ -69,7 +69,7 @@ impl Processes<'_> {
                 chosen.entry(pid).or_insert(wanted);
                 continue;
             }
-            let globs = Chosen::new(wanted.name.as_ref(), wanted.exe.as_ref())?;
+            let globs = ProcessFilter::new(wanted.name.as_ref(), wanted.exe.as_ref())?;
             for pid in process::pids().map_err(|error| ActionError::io("listing /proc", &error))? {
                 let Some(process) = process::read(pid).filter(|process| !process.kernel_thread) else {
                     continue;

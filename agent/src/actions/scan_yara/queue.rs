@@ -50,7 +50,7 @@ pub type Sink<'a> = &'a mut dyn FnMut(Subject, Verdict) -> ControlFlow<()>;
 
 /// The subjects without a result, and the child that has them.
 pub struct Queue<'a> {
-    order: Order<'a>,
+    order: ScanSettings<'a>,
     worker: Worker,
     waiting: VecDeque<Waiting>,
     /// How many subjects the current child has received.
@@ -69,20 +69,20 @@ struct Waiting {
 }
 
 /// The settings shared by all children of a scan.
-pub struct Order<'a> {
+pub struct ScanSettings<'a> {
     /// Limits.
     pub request: Request,
     /// The text of the rules.
     pub rules: &'a str,
     /// Tracks the current child, for cancellation.
-    pub victim: &'a ChildKiller,
+    pub killer: &'a ChildKiller,
     /// Ends the scan.
     pub cancel: &'a CancellationToken,
 }
 
-impl Order<'_> {
+impl ScanSettings<'_> {
     fn start_worker(&self) -> Result<Worker, ActionError> {
-        Worker::start(&self.request, self.rules, self.victim).map_err(|error| {
+        Worker::start(&self.request, self.rules, self.killer).map_err(|error| {
             let exceeded = match &error {
                 StartError::Spawn(error) => return ActionError::io("starting the scanner's process", error),
                 StartError::Died(..) if self.cancel.is_cancelled() => return ActionError::cancelled(),
@@ -103,7 +103,7 @@ impl<'a> Queue<'a> {
     ///
     /// # Errors
     /// As [`Worker::start`].
-    pub fn start(order: Order<'a>) -> Result<Self, ActionError> {
+    pub fn start(order: ScanSettings<'a>) -> Result<Self, ActionError> {
         Ok(Queue {
             worker: order.start_worker()?,
             order,

@@ -31,7 +31,7 @@ pub async fn text(context: &Context, rules: String) -> Result<String, ActionErro
             let (key, cancel) = (context.key.clone(), context.cancel.clone());
             let evidence = &context.environment.evidence;
             let content = evidence.get(key, sha256.to_owned(), BYTES_MAX, cancel).await?;
-            keep(folder, kept, content.clone()).await;
+            cache(folder, kept, content.clone()).await;
             content
         }
     };
@@ -64,7 +64,7 @@ async fn read(path: PathBuf, sha256: String) -> Option<Vec<u8>> {
 }
 
 /// Caches the rules. A failure, such as a full disk, does not stop the scan.
-async fn keep(folder: PathBuf, path: PathBuf, content: Vec<u8>) {
+async fn cache(folder: PathBuf, path: PathBuf, content: Vec<u8>) {
     let kept = tokio::task::spawn_blocking(move || {
         std::fs::create_dir_all(&folder)?;
         make_room(&folder)?;

@@ -39,7 +39,7 @@ const PROBLEM: &str = "blocks_not_in_force";
 
 /// One run's block of one network.
 #[derive(Clone, Serialize, Deserialize)]
-struct Order {
+struct BlockRequest {
     run_id: String,
     address: Peer,
     lease: Lease,
@@ -84,7 +84,7 @@ pub(crate) async fn block(
         return Err(ActionError::new("limit", message));
     }
     let ttl = Duration::from_secs(seconds(ttl));
-    orders.push(Order {
+    orders.push(BlockRequest {
         run_id: run_id.to_owned(),
         address: Peer {
             net: network,
@@ -153,7 +153,7 @@ async fn restore(state_dir: &Path) -> Result<(), ActionError> {
         return Ok(());
     }
     let ledger = Ledger::open(state_dir, LEDGER).await?;
-    let saved: Vec<Order> = ledger.read()?;
+    let saved: Vec<BlockRequest> = ledger.read()?;
     // Without orders the table is checked too, because a reload of saved rules can bring an ended block back.
     let is_stale = saved
         .first()
@@ -172,7 +172,11 @@ async fn restore(state_dir: &Path) -> Result<(), ActionError> {
 }
 
 /// Records the orders, loads them, and reads them back.
-async fn change(ledger: &Ledger, before: &[Order], orders: &[Order]) -> Result<(), ActionError> {
+async fn change(
+    ledger: &Ledger,
+    before: &[BlockRequest],
+    orders: &[BlockRequest],
+) -> Result<(), ActionError> {
     let nft = Nft::find()?;
     ledger.write(&orders)?;
     let timeouts = timeouts(orders);
@@ -221,7 +225,7 @@ async fn refuse_protected(environment: &Environment, network: IpNet) -> Result<(
 }
 
 /// The orders that have not ended, with leases that count from now.
-fn running(mut orders: Vec<Order>) -> Result<Vec<Order>, ActionError> {
+fn running(mut orders: Vec<BlockRequest>) -> Result<Vec<BlockRequest>, ActionError> {
     orders.retain(|order| !order.lease.left().is_zero());
     for order in &mut orders {
         order.lease = lease(order.lease.left())?;
@@ -233,20 +237,20 @@ fn lease(left: Duration) -> Result<Lease, ActionError> {
     Lease::new(left).map_err(|error| ActionError::io("reading the boot id", &error))
 }
 
-fn covering(orders: &[Order], network: IpNet) -> impl Iterator<Item = &Order> {
+fn covering(orders: &[BlockRequest], network: IpNet) -> impl Iterator<Item = &BlockRequest> {
     orders
         .iter()
         .filter(move |order| order.address.net.contains(&network))
 }
 
-fn blocked_for(orders: &[Order], network: IpNet) -> Duration {
+fn blocked_for(orders: &[BlockRequest], network: IpNet) -> Duration {
     covering(orders, network)
         .map(|order| order.lease.left())
         .max()
         .unwrap_or_default()
 }
 
-fn timeouts(orders: &[Order]) -> Timeouts {
+fn timeouts(orders: &[BlockRequest]) -> Timeouts {
     let mut timeouts = Timeouts::new();
     for order in orders {
         let longest = timeouts.entry(order.address.net).or_default();

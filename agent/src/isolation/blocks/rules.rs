@@ -9,7 +9,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 use serde_json::Value;
 
-use crate::isolation::document::{Builder, Document, INET};
+use crate::isolation::document::{Builder, INET, NftTransaction};
 use crate::isolation::seconds;
 
 pub(super) const TABLE: &str = "cordon_block";
@@ -32,7 +32,7 @@ const EXCEPTIONS: usize = 4;
 pub(super) type Timeouts = BTreeMap<IpNet, Duration>;
 
 /// Replaces the table in one transaction. The rules are stateless, so they also stop established connections.
-pub(super) fn document(timeouts: &Timeouts) -> Document {
+pub(super) fn document(timeouts: &Timeouts) -> NftTransaction {
     let mut table = Builder::of_table(INET, TABLE);
     if timeouts.is_empty() {
         return table.removal();

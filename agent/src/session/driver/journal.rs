@@ -97,7 +97,7 @@ impl Driver {
             return;
         }
         let (state_dir, status) = (self.environment.state_dir.clone(), self.status.clone());
-        self.looking = Some(writer.run(move || disk_reserve::look(&state_dir, &status)));
+        self.looking = Some(writer.run(move || disk_reserve::replenish(&state_dir, &status)));
     }
 
     pub(super) fn recall(&mut self) -> Result<(), AgentError> {

@@ -16,7 +16,7 @@ use std::fmt::Debug;
 use anyhow::{Result, bail};
 use serde::Serialize;
 use testbed::servers::Recipe;
-use testbed::{Reality, World};
+use testbed::{IsolationSupport, World};
 
 use super::story::Story;
 use super::{Args, Outcome};
@@ -51,8 +51,13 @@ impl Name {
 }
 
 /// Plays a story to its end, or to its first failure.
-pub(super) async fn run(name: Name, args: &Args, story: &Story, reality: Reality) -> Result<Outcome> {
-    if let Reality::Loopback { why, .. } = reality {
+pub(super) async fn run(
+    name: Name,
+    args: &Args,
+    story: &Story,
+    reality: IsolationSupport,
+) -> Result<Outcome> {
+    if let IsolationSupport::Loopback { why, .. } = reality {
         bail!("this story needs Linux namespaces and nftables: {why}. Plain `cordon demo` runs without them");
     }
     let mut world = World::new(reality, std::env::current_exe()?).await?;
@@ -73,7 +78,7 @@ pub(super) async fn run(name: Name, args: &Args, story: &Story, reality: Reality
         Name::Phishing => Box::pin(phishing::play(&mut world, &checks)).await,
         Name::Ransomware => Box::pin(ransomware::play(&mut world, &checks)).await,
     };
-    let document = Document {
+    let document = DemoReport {
         ok: result.is_ok(),
         story: name,
         checks: checks.passed.take(),
@@ -98,7 +103,7 @@ pub(super) async fn run(name: Name, args: &Args, story: &Story, reality: Reality
 
 /// The output of `--json`.
 #[derive(Serialize)]
-struct Document {
+struct DemoReport {
     ok: bool,
     story: Name,
     /// The checks that held.

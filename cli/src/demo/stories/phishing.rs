@@ -60,7 +60,7 @@ pub(super) async fn play(world: &mut World, checks: &Checks<'_>) -> Result<()> {
     ));
     deliver(world, &servers).await?;
     let run = stage.run(0).await?;
-    judge(&stage, &servers, &run).await?;
+    check_verdict(&stage, &servers, &run).await?;
     Box::pin(purge(&stage, &servers, &run)).await?;
     roll_back(&stage, &servers, &run).await?;
 
@@ -125,7 +125,7 @@ async fn deliver(world: &mut World, servers: &Servers) -> Result<()> {
     Ok(())
 }
 
-async fn judge(stage: &Stage<'_>, servers: &Servers, run: &Run<'_>) -> Result<()> {
+async fn check_verdict(stage: &Stage<'_>, servers: &Servers, run: &Run<'_>) -> Result<()> {
     #[derive(Deserialize)]
     struct Score {
         fired: Vec<Rule>,

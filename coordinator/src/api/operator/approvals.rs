@@ -230,12 +230,12 @@ impl Watch {
                 Ok(_) | Err(RecvError::Lagged(_)) => {}
                 Err(RecvError::Closed) => return None,
             }
-            self.look();
+            self.queue_changes();
         }
     }
 
     /// Queues the approvals that appeared, changed or ended since the last scan.
-    fn look(&mut self) {
+    fn queue_changes(&mut self) {
         let sent = &mut self.sent;
         let queue = &mut self.queue;
         let now = self.control.raft().now();

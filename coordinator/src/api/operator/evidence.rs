@@ -45,7 +45,7 @@ impl Operators {
                 let collected = wanted.map(|record| convert::evidence(state, record));
                 // Submitted files belong to no run or host.
                 let all = run.is_none() && agent.is_none();
-                let handed_in = state.handed_in().filter(|file| all && view.has_handed_in(file));
+                let handed_in = state.handed_in().filter(|file| all && view.has_submitted(file));
                 let handed_in = handed_in.map(|record| convert::handed_in(state, record));
                 handed_in.chain(collected).take(RECORDS_MAX).collect()
             })

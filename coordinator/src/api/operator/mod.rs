@@ -77,11 +77,11 @@ pub(crate) struct Operators {
     authorizer: Authorizer,
     about: NodeMetadata,
     /// Limits concurrent planning, which takes seconds of CPU on a large fleet.
-    drawing: Arc<Semaphore>,
+    planning: Arc<Semaphore>,
     /// Published playbooks are checked one at a time, apart from plans.
     publishing: Arc<Semaphore>,
     /// Limits the submitted mails that are read at once.
-    weighing: Arc<Semaphore>,
+    reading_mails: Arc<Semaphore>,
     /// Sets of YARA rules that were checked before.
     rules: rules::Checked,
     /// A replay takes a second copy of the state: one at a time.
@@ -122,9 +122,9 @@ impl Operators {
             hooks,
             authorizer,
             about,
-            drawing: Arc::new(Semaphore::new(CONCURRENT_PLANS_MAX)),
+            planning: Arc::new(Semaphore::new(CONCURRENT_PLANS_MAX)),
             publishing: Arc::new(Semaphore::new(1)),
-            weighing: Arc::new(Semaphore::new(CONCURRENT_EVALUATIONS_MAX)),
+            reading_mails: Arc::new(Semaphore::new(CONCURRENT_EVALUATIONS_MAX)),
             rules: rules::Checked::default(),
             replaying: Arc::new(Semaphore::new(1)),
             reporting: Semaphore::new(1),

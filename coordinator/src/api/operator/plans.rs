@@ -51,7 +51,7 @@ impl Operators {
         inputs_json: String,
         request: Option<RequestId>,
     ) -> Result<PlanWithWarnings, ApiError> {
-        let permit = CpuPermit::acquire(&self.drawing).await?;
+        let permit = CpuPermit::acquire(&self.planning).await?;
         let config = self.control.query(engine::State::config).await?;
         let playbook_yaml: Arc<str> = playbook_yaml.into();
         let text = playbook_yaml.clone();

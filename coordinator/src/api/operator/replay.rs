@@ -53,7 +53,7 @@ fn answer(found: Result<Replayed, ReplayError>) -> Result<v1::ReplayRunReply, Ap
         Ok(found) => Ok(v1::ReplayRunReply {
             first_index: found.first,
             last_index: found.last,
-            drawn: found.drafted as u64,
+            drawn: found.passes as u64,
             decisions: found.decisions as u64,
             difference: String::new(),
         }),

@@ -36,7 +36,7 @@ impl Operators {
         };
         self.submit(operator, &asked.request_id, command).await?;
         Ok(v1::CancelRunReply {
-            status: self.word(run).await?,
+            status: self.status_name(run).await?,
         })
     }
 
@@ -124,13 +124,13 @@ impl Operators {
     ) -> Result<v1::ControlRunReply, ApiError> {
         self.submit(operator, request_id, command).await?;
         Ok(v1::ControlRunReply {
-            status: self.word(run).await?,
+            status: self.status_name(run).await?,
         })
     }
 
     /// The run's status, as people read it.
-    async fn word(&self, run: RunId) -> Result<String, ApiError> {
-        let word = |state: &engine::State| state.run(&run).map(|run| run.word().to_owned());
+    async fn status_name(&self, run: RunId) -> Result<String, ApiError> {
+        let word = |state: &engine::State| state.run(&run).map(|run| run.status_name().to_owned());
         self.control
             .query(word)
             .await?

@@ -74,7 +74,7 @@ impl Operators {
         }
         let handed = handing.finish().await.map_err(ApiError::from)?;
         // An upload can take long, and the role may be gone by its end.
-        let event = event_of(&mut header, fields, &handed, &self.weighing).await;
+        let event = event_of(&mut header, fields, &handed, &self.reading_mails).await;
         let (event, notes) = match check_role().and(event) {
             Ok(event) => event,
             Err(error) => {

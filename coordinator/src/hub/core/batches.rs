@@ -11,7 +11,7 @@ use crate::control::SubmitError;
 
 /// The actions to take after the reply to a batch.
 #[derive(Debug)]
-pub struct Settled<S, B> {
+pub struct BatchOutcome<S, B> {
     /// The updates to deliver to sessions.
     pub updates: Vec<(S, Update)>,
     /// Follow-up batches to commit in order, before any later batch.
@@ -24,7 +24,11 @@ pub trait Batch<S>: Sized {
     fn command(&self, node: NodeId) -> Command;
 
     /// Handles the reply. `has_ended` returns whether a session's stream has closed.
-    fn settle(self, answer: Result<Reply, SubmitError>, has_ended: impl Fn(&S) -> bool) -> Settled<S, Self>;
+    fn settle(
+        self,
+        answer: Result<Reply, SubmitError>,
+        has_ended: impl Fn(&S) -> bool,
+    ) -> BatchOutcome<S, Self>;
 
     /// Wraps the command with the node as actor. The command is idempotent, so it needs no request id.
     fn envelope(&self, node: NodeId) -> Envelope {
@@ -95,9 +99,9 @@ impl<S> Reports<S> {
         Reports { items }
     }
 
-    fn refused(self, reason: &str) -> Settled<S, Self> {
+    fn refused(self, reason: &str) -> BatchOutcome<S, Self> {
         let answer = |item: SessionReport<S>| item.answer(Some(reason.to_owned()));
-        Settled {
+        BatchOutcome {
             updates: self.items.into_iter().map(answer).collect(),
             next: Vec::new(),
         }
@@ -112,7 +116,7 @@ impl<S> Batch<S> for Reports<S> {
         }
     }
 
-    fn settle(mut self, answer: Result<Reply, SubmitError>, _: impl Fn(&S) -> bool) -> Settled<S, Self> {
+    fn settle(mut self, answer: Result<Reply, SubmitError>, _: impl Fn(&S) -> bool) -> BatchOutcome<S, Self> {
         let next = match answer {
             Ok(Reply::Reports(verdicts)) => {
                 let mut updates = Vec::new();
@@ -130,7 +134,7 @@ impl<S> Batch<S> for Reports<S> {
                         }
                     }
                 }
-                return Settled {
+                return BatchOutcome {
                     updates,
                     next: (!late.is_empty())
                         .then(|| Reports::new(late))
@@ -158,7 +162,7 @@ impl<S> Batch<S> for Reports<S> {
                 | SubmitError::DiskFull { .. },
             ) => vec![self],
         };
-        Settled {
+        BatchOutcome {
             updates: Vec::new(),
             next,
         }
@@ -225,9 +229,9 @@ impl<S> Presence<S> {
         batch
     }
 
-    fn close_all(self, close: &Close) -> Settled<S, Self> {
+    fn close_all(self, close: &Close) -> BatchOutcome<S, Self> {
         let sessions = self.sessions.into_iter();
-        Settled {
+        BatchOutcome {
             updates: sessions
                 .map(|(session, _)| (session, Update::Close(close.clone())))
                 .collect(),
@@ -262,15 +266,15 @@ impl<S> Batch<S> for Presence<S> {
         mut self,
         answer: Result<Reply, SubmitError>,
         has_ended: impl Fn(&S) -> bool,
-    ) -> Settled<S, Self> {
+    ) -> BatchOutcome<S, Self> {
         match answer {
             Ok(Reply::Sessions(verdicts)) => {
-                let reported = self.sessions.into_iter().zip(verdicts);
-                let updates = reported.map(|((session, mark), refused)| match refused {
+                let session_verdicts = self.sessions.into_iter().zip(verdicts);
+                let updates = session_verdicts.map(|((session, mark), refused)| match refused {
                     Some(reason) => (session, Update::Close(Close::here(reason))),
                     None => (session, Update::Answer(Answer::Recorded { mark })),
                 });
-                Settled {
+                BatchOutcome {
                     updates: updates.collect(),
                     next: Vec::new(),
                 }
@@ -290,7 +294,7 @@ impl<S> Batch<S> for Presence<S> {
                 | SubmitError::DiskFull { .. },
             ) => {
                 self.forget_ended(has_ended);
-                Settled {
+                BatchOutcome {
                     updates: Vec::new(),
                     next: vec![self],
                 }

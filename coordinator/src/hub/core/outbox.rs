@@ -24,7 +24,7 @@ struct Sent {
 
 /// An instruction for the agent.
 #[derive(Debug, PartialEq)]
-pub enum Order {
+pub enum Instruction {
     /// Start an attempt.
     Assign(Assignment),
     /// Stop an attempt and report its outcome.
@@ -61,12 +61,12 @@ impl Outbox {
     /// Each attempt is assigned and cancelled at most once per session. An attempt cancelled before this session sent
     /// it gets only the cancel: the agent knows it from an earlier session, or reports that it never started. A running
     /// attempt that is no longer assigned is cancelled too. Actions above `observe` are withheld unless `may_act`.
-    pub fn orders(&mut self, assignments: Vec<Assignment>, may_act: bool) -> Vec<Order> {
+    pub fn orders(&mut self, assignments: Vec<Assignment>, may_act: bool) -> Vec<Instruction> {
         let mut orders = Vec::new();
         self.sent.retain(|sent| {
             let is_assigned = assignments.iter().any(|assignment| assignment.key == sent.key);
             if !is_assigned && !sent.ended && !sent.cancelled {
-                orders.push(Order::Cancel {
+                orders.push(Instruction::Cancel {
                     key: sent.key,
                     step: sent.step.clone(),
                     reason: "the cluster has ended this attempt".into(),
@@ -81,17 +81,17 @@ impl Outbox {
             match (sent, cancel) {
                 (Some(sent), Some(reason)) if !sent.cancelled && !sent.ended => {
                     sent.cancelled = true;
-                    orders.push(Order::Cancel { key, step, reason });
+                    orders.push(Instruction::Cancel { key, step, reason });
                 }
                 (Some(_), _) => {}
                 (None, Some(reason)) => {
                     self.note_running(key, step.clone());
                     self.sent.last_mut().expect("just pushed").cancelled = true;
-                    orders.push(Order::Cancel { key, step, reason });
+                    orders.push(Instruction::Cancel { key, step, reason });
                 }
                 (None, None) if may_act || assignment.impact == Impact::Observe => {
                     self.note_running(key, step);
-                    orders.push(Order::Assign(assignment));
+                    orders.push(Instruction::Assign(assignment));
                 }
                 // Without a lease, the task may have been reassigned unnoticed. With a cloned machine, it is unknown
                 // which copy this session belongs to.
@@ -103,10 +103,10 @@ impl Outbox {
 
     /// Asks once about each attempt that ended `unknown` without a report. A cancel is the question: the agent answers with
     /// the outcome in its journal, or records that the attempt never began and never will.
-    pub(crate) fn status_queries(&mut self, unanswered: Vec<(AttemptKey, String)>) -> Vec<Order> {
+    pub(crate) fn status_queries(&mut self, unanswered: Vec<(AttemptKey, String)>) -> Vec<Instruction> {
         let asked = std::mem::replace(&mut self.asked, unanswered.iter().map(|(key, _)| *key).collect());
         let new = unanswered.into_iter().filter(|(key, _)| !asked.contains(key));
-        new.map(|(key, step)| Order::Cancel {
+        new.map(|(key, step)| Instruction::Cancel {
             key,
             step,
             reason: "it was handed out, and its host never began it".into(),
@@ -158,10 +158,10 @@ mod tests {
         }
     }
 
-    fn names(orders: &[Order]) -> Vec<String> {
-        let name = |order: &Order| match order {
-            Order::Assign(assignment) => format!("assign {}", assignment.key.task.item),
-            Order::Cancel { key, reason, .. } => format!("cancel {} {reason}", key.task.item),
+    fn names(orders: &[Instruction]) -> Vec<String> {
+        let name = |order: &Instruction| match order {
+            Instruction::Assign(assignment) => format!("assign {}", assignment.key.task.item),
+            Instruction::Cancel { key, reason, .. } => format!("cancel {} {reason}", key.task.item),
         };
         orders.iter().map(name).collect()
     }

@@ -12,12 +12,12 @@ use engine::State;
 use engine::command::{HostStatus, ReportBody, SessionOpened, ShownMachine};
 use engine::id::{AgentId, AttemptKey, Digest};
 use proto::v1;
-use proto::v1::agent_message::Body as Said;
+use proto::v1::agent_message::Body as AgentBody;
 use proto::v1::coordinator_message::Body;
 
 use super::Node;
 use super::hello::{self, invalid};
-use super::outbox::{Order, Outbox};
+use super::outbox::{Instruction, Outbox};
 use super::report::{self, CheckedReport};
 use super::updates::{Answer, Close, Updates};
 use crate::control::QueryError;
@@ -158,7 +158,7 @@ impl Session {
     }
 
     /// The agent has ended the stream.
-    pub fn gone(&mut self) {
+    pub fn handle_stream_end(&mut self) {
         self.end(None);
     }
 
@@ -221,7 +221,7 @@ impl Session {
 
     /// Handles the first message, which must be Hello.
     fn begin(&mut self, node: &impl Node, message: v1::AgentMessage) -> Result<(), ApiError> {
-        let Some(Said::Hello(hello)) = message.body else {
+        let Some(AgentBody::Hello(hello)) = message.body else {
             return Err(invalid("hello", "the first message of a session is Hello".into()));
         };
         hello::check(&hello, &self.caller.agent, &self.caller.trust_domain)?;
@@ -323,7 +323,7 @@ impl Session {
         }
         self.renew_lease(node);
         match message.body {
-            Some(Said::Heartbeat(heartbeat)) => {
+            Some(AgentBody::Heartbeat(heartbeat)) => {
                 self.outputs.push_back(Output::Send(wire::heartbeat_reply()));
                 if !heartbeat.facts_json.is_empty() {
                     hello::check_facts(&heartbeat.facts_json)?;
@@ -333,20 +333,20 @@ impl Session {
                     self.outputs.push_back(Output::Status(wire::host_status(status)));
                 }
             }
-            Some(Said::Reports(reports)) => {
+            Some(AgentBody::Reports(reports)) => {
                 self.reports.extend(reports.reports);
                 self.take_reports(node, false);
             }
-            Some(Said::Renew(renew)) if !self.is_renewing => {
+            Some(AgentBody::Renew(renew)) if !self.is_renewing => {
                 self.is_renewing = true;
                 self.outputs.push_back(Output::Renew {
                     current: self.caller.key,
                     csr_der: renew.csr_der.into(),
                 });
             }
-            Some(Said::Hello(_)) => return Err(invalid("hello", "Hello is said once a session".into())),
+            Some(AgentBody::Hello(_)) => return Err(invalid("hello", "Hello is said once a session".into())),
             // Ignore a renewal while one is in progress, and unknown messages from newer agents.
-            Some(Said::Renew(_)) | None => {}
+            Some(AgentBody::Renew(_)) | None => {}
         }
         Ok(())
     }
@@ -403,8 +403,8 @@ impl Session {
         }
         for order in orders {
             self.outputs.push_back(Output::Send(match order {
-                Order::Assign(assignment) => wire::assign(&assignment, now),
-                Order::Cancel { key, step, reason } => wire::cancel(&key, &step, reason),
+                Instruction::Assign(assignment) => wire::assign(&assignment, now),
+                Instruction::Cancel { key, step, reason } => wire::cancel(&key, &step, reason),
             }));
         }
     }

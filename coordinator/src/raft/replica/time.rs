@@ -8,7 +8,7 @@ use raft::eraftpb::MessageType;
 use super::Replica;
 use crate::raft::io::{Output, ProposalId};
 use crate::raft::message::PeerMessage;
-use crate::raft::time::Reading;
+use crate::raft::time::ClockReading;
 
 impl Replica {
     /// The cluster's time as of the last [`Input::Clock`](crate::raft::Input::Clock).
@@ -42,7 +42,7 @@ impl Replica {
         self.set_back.take_if(is_over);
     }
 
-    pub(super) fn read_clock(&mut self, reading: Reading) {
+    pub(super) fn read_clock(&mut self, reading: ClockReading) {
         let applied = self.state.read().now();
         let voters = self.is_leader().then_some(&self.node.store().conf().voters[..]);
         self.time.read(reading, applied, voters);

@@ -141,7 +141,7 @@ impl View<'_> {
     }
 
     /// A submitted file belongs to no host, so people with a scope see only their own.
-    pub fn has_handed_in(&self, file: &SubmittedEvidence) -> bool {
+    pub fn has_submitted(&self, file: &SubmittedEvidence) -> bool {
         self.is_whole_fleet() || file.operator == self.operator
     }
 
@@ -179,7 +179,7 @@ impl View<'_> {
                 || self
                     .state
                     .handed_in()
-                    .any(|file| file.sha256 == *sha256 && self.has_handed_in(file))
+                    .any(|file| file.sha256 == *sha256 && self.has_submitted(file))
         };
         self.require(is_within, || format!("evidence {sha256}"))
     }

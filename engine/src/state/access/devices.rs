@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::hash::digest_of;
 use crate::id::{AgentId, RunId};
-use crate::names::{Named, Names, NoHost};
+use crate::names::{HostNames, Names, NoHost};
 use crate::sources::parsed;
 use crate::state::agents::Agents;
 use crate::state::{Assignment, Run, State};
@@ -80,7 +80,7 @@ fn device_parameter(action: &str) -> Option<&'static str> {
 }
 
 fn names_of(agents: &Agents) -> Names<'_> {
-    Names::new(agents.iter().map(Named::of))
+    Names::new(agents.iter().map(HostNames::of))
 }
 
 fn derived_id(name: &str) -> AgentId {

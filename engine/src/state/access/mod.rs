@@ -40,7 +40,7 @@ pub use changes::{Change, ChangeRequest};
 pub use check::View;
 pub use revocations::Revoked;
 pub use stop::EmergencyStop;
-pub use two_person_hold::Oversight;
+pub use two_person_hold::TwoPersonState;
 pub(crate) use usage::total_with;
 
 /// Everything about access, except who holds which role ([`crate::state::Roles`]).

@@ -25,7 +25,7 @@ use crate::two_people::is_critical;
 
 /// What the policy has decided about the tasks of a step.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Oversight {
+pub struct TwoPersonState {
     /// Items that only the policy holds back, and not the step's own gate.
     pub(in crate::state) held: BTreeSet<u32>,
     /// Why the last of them were held.
@@ -36,10 +36,10 @@ pub struct Oversight {
     pub(in crate::state) approvers: BTreeSet<String>,
 }
 
-impl Oversight {
+impl TwoPersonState {
     /// For serde.
     pub(crate) fn is_unused(&self) -> bool {
-        *self == Oversight::default()
+        *self == TwoPersonState::default()
     }
 
     pub(in crate::state) fn agree(&mut self, item: u32, now: Timestamp) {

@@ -89,7 +89,7 @@ impl Incident {
         if self.closure.is_some() { "closed" } else { "open" }
     }
 
-    /// Whether a ticket system is still to get some of the timeline.
+    /// Whether timeline entries still need copying to the ticket.
     pub fn is_ticket_behind(&self) -> bool {
         let is_behind = |ticket: &Ticket| ticket.entries < self.timeline.len();
         self.mirror
@@ -97,7 +97,7 @@ impl Incident {
             .is_some_and(|mirror| mirror.ticket.as_ref().is_none_or(is_behind))
     }
 
-    /// Runs join only the first half, so that those that have joined can still update it.
+    /// Whether another run may join. Half of the capacity is reserved for updates.
     pub(super) fn has_room_to_join(&self) -> bool {
         self.runs.len() < INCIDENT_RUNS_MAX / 2 && self.size_bytes() < INCIDENT_BYTES_MAX / 2
     }

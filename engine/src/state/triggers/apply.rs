@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::keys::{DedupKeys, Windows};
 use super::{Cause, Disabled, Firing, NotStarted, Trigger};
-use crate::command::{Fired, Hit, NewEvent, Publish, Schedule, StartRun, TakeEvents};
+use crate::command::{FiringOrigin, Hit, NewEvent, Publish, Schedule, StartRun, TakeEvents};
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::hash::digest_of;
@@ -320,7 +320,7 @@ impl State {
     pub(in crate::state) fn start_fired(
         &mut self,
         start: &StartRun,
-        fired: &Fired,
+        fired: &FiringOrigin,
         ctx: &mut ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
         let Some(firing) = self.triggers.firing(fired.firing).cloned() else {

@@ -127,7 +127,7 @@ impl World {
             "undone" => {
                 let run = self.state.run(&RunId(uuid(plain[0]))).expect("a run");
                 let (word, left) = (run.rollback_status(), run.not_undone().join(" "));
-                let _ = writeln!(self.out, "  {} rollback={word} left=[{left}]", run.word());
+                let _ = writeln!(self.out, "  {} rollback={word} left=[{left}]", run.status_name());
                 for number in run.manifest().step_count()..run.steps.len() as u16 {
                     let step = &run.steps[usize::from(number)];
                     let (name, status) = (&run.declared(number).name, step.status.as_str());

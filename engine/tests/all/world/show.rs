@@ -13,7 +13,7 @@ impl World {
                         self.out,
                         "  {} {} {} outputs {}",
                         short(run.id),
-                        run.word(),
+                        run.status_name(),
                         run.reason,
                         run.outputs
                             .as_ref()
@@ -69,7 +69,7 @@ impl World {
                         short(run.id),
                         run.manifest().playbook,
                         run.manifest().version,
-                        run.word(),
+                        run.status_name(),
                         run.requester
                     );
                 }

@@ -38,13 +38,13 @@ impl World {
                 }
             }
         }
-        let weighed = match_triggers(&self.state, Timestamp(self.now), &events);
-        for (number, matched) in weighed.matched.iter().enumerate() {
+        let matched_events = match_triggers(&self.state, Timestamp(self.now), &events);
+        for (number, matched) in matched_events.matched.iter().enumerate() {
             for problem in &matched.problems {
                 let _ = writeln!(self.out, "  event {number}: {problem}");
             }
         }
-        let Some(mut command) = weighed.command else {
+        let Some(mut command) = matched_events.command else {
             let _ = writeln!(self.out, "  nothing listens");
             return;
         };

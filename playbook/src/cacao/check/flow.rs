@@ -19,7 +19,7 @@ impl<'a> Checker<'a> {
         for (id, step) in &steps {
             self.edges(id, step, &steps);
         }
-        if self.circles(&steps) {
+        if self.cycles(&steps) {
             return;
         }
         self.branches(&steps);
@@ -152,7 +152,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Steps that lead back to themselves. Only a `while` repeats.
-    fn circles(&mut self, steps: &BTreeMap<&'a str, &'a Map<String, Value>>) -> bool {
+    fn cycles(&mut self, steps: &BTreeMap<&'a str, &'a Map<String, Value>>) -> bool {
         // Kahn's algorithm: removes steps without incoming edges until there is none.
         let layout = self.layout;
         let next = |id: &str| {

@@ -58,7 +58,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// Every use is of a variable that is declared where it stands.
+    /// Checks that each variable is in scope where it is used.
     pub(super) fn variables(&mut self) {
         let root = self.root;
         let global: Names<'_> = names_of(root, "playbook_variables");

@@ -138,7 +138,7 @@ impl<'a> Variables<'a> {
         filled
     }
 
-    /// The inputs that something reads: name, fields, and what each is for.
+    /// The inputs in use, with their names, fields and purposes.
     pub fn inputs(&self) -> Vec<(String, Yaml, String)> {
         let read = self.read.borrow();
         let read = read.iter().map(|key| self.variable(*key));

@@ -11,7 +11,7 @@ pub struct Service {}
 
 impl Service {
     /// `serving`: the nodes that lead and could serve; `ill`: the one whose disk failed while it led.
-    pub fn judge(&self, ill: u64, serving: Vec<u64>) -> Check {
+    pub fn check(&self, ill: u64, serving: Vec<u64>) -> Check {
         if serving.iter().any(|node| *node != ill) {
             return Ok(());
         }
@@ -36,8 +36,8 @@ mod tests {
     #[test]
     fn somebody_else_must_lead() {
         let judge = Service::default();
-        assert_eq!(judge.judge(1, vec![2]), Ok(()));
-        assert!(judge.judge(1, vec![1]).is_err());
-        assert!(judge.judge(1, Vec::new()).is_err());
+        assert_eq!(judge.check(1, vec![2]), Ok(()));
+        assert!(judge.check(1, vec![1]).is_err());
+        assert!(judge.check(1, Vec::new()).is_err());
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use coordinator::raft::Reading;
+use coordinator::raft::ClockReading;
 use engine::Timestamp;
 
 use super::super::world::EPOCH_MS;
@@ -32,10 +32,10 @@ impl SimClock {
         }
     }
 
-    pub fn read(&self, now_us: u64) -> Reading {
+    pub fn read(&self, now_us: u64) -> ClockReading {
         let monotonic = Duration::from_micros(self.monotonic_us(now_us));
         let wall_ms = self.wall_ms + monotonic.as_millis() as i64;
-        Reading {
+        ClockReading {
             monotonic,
             wall: Timestamp(wall_ms as u64),
         }

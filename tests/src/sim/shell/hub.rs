@@ -8,7 +8,7 @@ use coordinator::config;
 use coordinator::control::{QueryError, SubmitError};
 use coordinator::hub::core::Node;
 use coordinator::hub::core::batches::{
-    Batch, Change, Presence, Reports, SessionReport, Settled, refused_session,
+    Batch, BatchOutcome, Change, Presence, Reports, SessionReport, refused_session,
 };
 use coordinator::hub::core::session::{Caller, Output, Session};
 use coordinator::hub::core::updates::{Update, Updates};
@@ -154,7 +154,7 @@ impl World {
         }
         let key = (agent, connection);
         let heard = match up {
-            Up::Said(message) => {
+            Up::Message(message) => {
                 self.accept(id, key);
                 Some(*message)
             }
@@ -225,7 +225,7 @@ impl World {
             {
                 match heard {
                     Some(message) => stream.session.handle_message(&view, message),
-                    None => stream.session.gone(),
+                    None => stream.session.handle_stream_end(),
                 }
             } else {
                 return Ok(());
@@ -243,8 +243,8 @@ impl World {
             Output::Send(message) => return self.send_to_agent(id, key, message),
             Output::Open(mut opened, mark) => {
                 let mut number = 0;
-                let begin = |drafted| {
-                    number = drafted;
+                let begin = |session_number| {
+                    number = session_number;
                     key
                 };
                 let (_, replaced) = node.sessions.attach(&host, now_ms, begin);
@@ -484,7 +484,7 @@ impl World {
         id: u64,
         batch: B,
         answer: Result<Reply, SubmitError>,
-    ) -> Settled<Key, B> {
+    ) -> BatchOutcome<Key, B> {
         let streams = &self.nodes[&id].streams;
         batch.settle(answer, |key| streams.get(key).is_none_or(|stream| stream.is_over))
     }

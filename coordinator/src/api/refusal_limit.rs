@@ -23,7 +23,7 @@ pub(crate) struct Refusals {
 
 impl Refusals {
     /// Whether the address is within its limit.
-    pub fn is_heard(&self, addr: IpAddr, now: Instant) -> bool {
+    pub fn is_within_limit(&self, addr: IpAddr, now: Instant) -> bool {
         let until = self.until.lock().get(&key(addr)).copied();
         until.is_none_or(|until| until.saturating_duration_since(now) < BURST * REFILL)
     }
@@ -60,15 +60,15 @@ mod tests {
         let addr: IpAddr = "2001:db8::1".parse().unwrap();
         let start = Instant::now();
         for _ in 0..BURST {
-            assert!(refusals.is_heard(addr, start));
+            assert!(refusals.is_within_limit(addr, start));
             refusals.charge(addr, start);
         }
-        assert!(!refusals.is_heard(addr, start));
+        assert!(!refusals.is_within_limit(addr, start));
         assert!(
-            !refusals.is_heard("2001:db8::2".parse().unwrap(), start),
+            !refusals.is_within_limit("2001:db8::2".parse().unwrap(), start),
             "the same /64"
         );
-        assert!(refusals.is_heard("2001:db8:1::1".parse().unwrap(), start));
-        assert!(refusals.is_heard(addr, start + REFILL));
+        assert!(refusals.is_within_limit("2001:db8:1::1".parse().unwrap(), start));
+        assert!(refusals.is_within_limit(addr, start + REFILL));
     }
 }
