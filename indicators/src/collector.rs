@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use crate::read::classify::{Candidate, Hint, UNRECOGNISED, classify, is_deliberate};
-use crate::read::suspects::{self, Scrutiny};
+use crate::read::suspects::{self, SuspicionLevel};
 use crate::read::{names, spaced, words};
 use crate::{Kind, LeftOut, List, Report};
 
@@ -42,6 +42,22 @@ impl<'a> Collector<'a> {
     /// Whether the file has given no indicator so far.
     pub(crate) fn is_empty(&self) -> bool {
         self.taken() == 0
+    }
+
+    /// Whether an indicator with this end has expired. Otherwise the report records the end.
+    pub(crate) fn has_expired(&mut self, valid_until: Option<&str>) -> Result<bool, String> {
+        let (Some(now), Some(until)) = (self.list.valid_at, valid_until) else {
+            return Ok(false);
+        };
+        let until = values::parse(values::Kind::Timestamp, until).map_err(|error| error.to_string())?;
+        let until: jiff::Timestamp = until
+            .text
+            .parse()
+            .map_err(|error: jiff::Error| error.to_string())?;
+        if until > now {
+            self.report.expires_at = Some(self.report.expires_at.map_or(until, |first| first.min(until)));
+        }
+        Ok(until <= now)
     }
 
     /// Completes the report. A value that was taken in another place is not unread.
@@ -85,7 +101,7 @@ impl<'a> Collector<'a> {
             // Words such as `pending` fill empty cells.
             let is_words = text.chars().all(|c| c.is_alphabetic() || c == ' ');
             if is_words || is_deliberate(reason) || (hint == Hint::Any && reason == UNRECOGNISED) {
-                return self.skip(place, text, Scrutiny::Prose, reason);
+                return self.skip(place, text, SuspicionLevel::Prose, reason);
             }
             return self.mark_unread(place, text, reason);
         }
@@ -94,8 +110,8 @@ impl<'a> Collector<'a> {
             is_sentence |= part.is_err();
             match part {
                 Ok(candidate) if !is_sentence || candidate.is_unmistakable() => self.add(place, candidate),
-                Ok(_) => self.skip(place, word, Scrutiny::Prose, suspects::MAYBE_REFERENCE),
-                Err(reason) => self.skip(place, word, Scrutiny::Prose, reason),
+                Ok(_) => self.skip(place, word, SuspicionLevel::Prose, suspects::MAYBE_REFERENCE),
+                Err(reason) => self.skip(place, word, SuspicionLevel::Prose, reason),
             }
         }
     }
@@ -143,8 +159,14 @@ impl<'a> Collector<'a> {
     }
 
     /// Leaves out a text if it is harmless. Otherwise its suspects are unread.
-    pub(crate) fn skip(&mut self, place: &dyn Display, text: &str, scrutiny: Scrutiny, reason: impl Display) {
-        if !self.inspect(place, text, scrutiny, &reason) {
+    pub(crate) fn skip(
+        &mut self,
+        place: &dyn Display,
+        text: &str,
+        suspicion: SuspicionLevel,
+        reason: impl Display,
+    ) {
+        if !self.inspect(place, text, suspicion, &reason) {
             self.leave_out(place, text, reason);
         }
     }
@@ -154,10 +176,10 @@ impl<'a> Collector<'a> {
         &mut self,
         place: &dyn Display,
         text: &str,
-        scrutiny: Scrutiny,
+        suspicion: SuspicionLevel,
         reason: impl Display,
     ) -> bool {
-        let found = suspects::find(text, scrutiny);
+        let found = suspects::find(text, suspicion);
         for (word, value) in &found {
             match value {
                 Ok(candidate) => self.insert_unread(&candidate.value, self.entry(place, word, &reason)),
@@ -170,7 +192,7 @@ impl<'a> Collector<'a> {
     /// Inspects the value of a column or field that is not read.
     pub(crate) fn inspect_field(&mut self, place: &dyn Display, name: &str, text: &str) {
         if suspects::is_possible(text) {
-            self.inspect_field_with(place, name, text, names::scrutiny(name));
+            self.inspect_field_with(place, name, text, names::suspicion(name));
         }
     }
 
@@ -179,10 +201,10 @@ impl<'a> Collector<'a> {
         place: &dyn Display,
         name: &str,
         text: &str,
-        scrutiny: Scrutiny,
+        suspicion: SuspicionLevel,
     ) {
         let reason = format_args!("the column `{name}` is not read; `--column` chooses the columns");
-        self.inspect(place, text, scrutiny, reason);
+        self.inspect(place, text, suspicion, reason);
     }
 
     /// Records that an entry should be searched for, and is not.

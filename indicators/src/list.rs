@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::Timestamp;
+
 use crate::collector::Collector;
 use crate::{INDICATORS_MAX, Kind, SET_BYTES_MAX, UNPACKED_BYTES_MAX, read, set};
 
@@ -14,6 +16,8 @@ pub struct List {
     pub(crate) values: [BTreeSet<String>; Kind::ALL.len()],
     /// Unread values, in canonical form if they have one. A later file may still add them to the list.
     pub(crate) unread: BTreeSet<String>,
+    /// STIX indicators that ended by this time are left out. A hunt looks into the past, and has none.
+    pub(crate) valid_at: Option<Timestamp>,
 }
 
 /// The result of reading one file.
@@ -38,6 +42,8 @@ pub struct Report {
     pub ignored_columns: BTreeSet<String>,
     /// Interpretations that the reader should know of, and how often each was made.
     pub notes: BTreeMap<&'static str, usize>,
+    /// When the first indicator expires, in a list from [`List::valid_at`].
+    pub expires_at: Option<Timestamp>,
 }
 
 /// An entry that did not become an indicator.
@@ -69,6 +75,14 @@ pub enum ReadError {
 }
 
 impl List {
+    /// An empty list that takes only STIX indicators which are still valid at this time.
+    pub fn valid_at(now: Timestamp) -> List {
+        List {
+            valid_at: Some(now),
+            ..List::default()
+        }
+    }
+
     /// Adds the indicators of a file, whose format is recognised by its content. `columns` are the names or numbers of
     /// the columns to read; without any, they are found by their headers and values.
     ///

@@ -119,7 +119,8 @@ fn sheets_have_titles_and_comments() {
         "sep=;\nIOC list;;\nContact;soc@corp.example;\n;;\nType;Indicator;Comment\nSHA-256;$A;\"two\nlines; 192.0.2.9\"\nJA3;$M;\nFile name;kworkerd;see\nDomain;evil[.]example;ref.example\n",
         "sha256=$A domain=evil.example filename=kworkerd",
     );
-    assert_eq!(places(&report), ["line 1", "line 2", "line 3", "line 8"]);
+    assert_eq!(places(&report), ["line 2", "line 3", "line 8"]);
+    assert_eq!(report.comments, 1, "`sep=` is no entry");
     check(
         "DstIP\tPort\tSource\n192.0.2.1\t80\tref.example\n",
         "ip=192.0.2.1",

@@ -463,3 +463,49 @@ fn whoever_reports_is_no_indicator() {
         ("sam.lee  [10:44 AM]\nevil.example 10:45", "evil.example"),
     ]);
 }
+
+#[test]
+fn flags_count_in_any_usual_spelling() {
+    check(&[
+        (
+            "type,value,to_ids\nip-dst,192.0.2.1,1.0\nip-dst,192.0.2.2,0.0\nip-dst,192.0.2.3,No\n",
+            "192.0.2.1",
+        ),
+        (
+            "value,revoked\n192.0.2.1,0\n192.0.2.2,1.0\n192.0.2.3,yes\n",
+            "192.0.2.1",
+        ),
+        (
+            r#"{"Attribute": [{"type": " IP-DST", "value": "192.0.2.1", "to_ids": 1, "deleted": "no"},
+                {"type": "ip-dst", "value": "192.0.2.2", "to_ids": 0.0}]}"#,
+            "192.0.2.1",
+        ),
+    ]);
+    let report = List::default()
+        .read(b"value,revoked\n192.0.2.1,maybe\n", &[])
+        .unwrap();
+    assert!(
+        report
+            .notes
+            .keys()
+            .any(|note| note.contains("neither true nor false"))
+    );
+}
+
+#[test]
+fn lines_that_programs_put_around_a_list_change_nothing() {
+    let rows = "192.0.2.1,evil.example.com\n192.0.2.2,bad.example.net\n";
+    let expected = read(rows.as_bytes());
+    assert!(expected.contains("evil.example.com"));
+    for first in ["```csv", "Weekly report", "sep=,"] {
+        assert_eq!(read(format!("{first}\n{rows}").as_bytes()), expected, "{first}");
+    }
+    check(&[(
+        "SHA256 hash of dropper.exe:\n$A\nCertUtil: -hashfile command completed successfully.\n",
+        "$A",
+    )]);
+    let empty = List::default()
+        .read(b"time,dst_ip\n", &["dst_ip".to_owned()])
+        .unwrap();
+    assert!(empty.counts.is_empty());
+}

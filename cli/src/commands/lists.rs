@@ -36,6 +36,11 @@ pub(super) fn add(
     columns: &[String],
     notes: &mut Vec<String>,
 ) -> Result<Value> {
+    if content.trim_ascii().is_empty() {
+        return Err(
+            CliError::invalid(format!("{name} is empty")).with_hint("check the export or the download")
+        );
+    }
     let report = list
         .read_with(content, columns, |file| {
             mail::parts(file).map_err(|error| error.to_string())

@@ -2,7 +2,6 @@
 
 use indicators::{Indicator, Kind, Set};
 use jiff::Timestamp;
-use serde_json::Value;
 
 use crate::intel::Question;
 use crate::{CallError, codes};
@@ -32,11 +31,8 @@ impl Content {
         if start.starts_with('<') {
             return Err(garbled("it is a web page or XML"));
         }
-        let (unexpired, expires_at) = revoke_expired(body, now).unzip();
-        let mut list = indicators::List::default();
-        let report = list
-            .read(unexpired.as_deref().unwrap_or(body), columns)
-            .map_err(garbled)?;
+        let mut list = indicators::List::valid_at(now);
+        let report = list.read(body, columns).map_err(garbled)?;
         let is_structured = matches!(report.format, "stix" | "misp");
         let is_only_comments = report.comments > 0 && report.left_out_total + report.unread_total == 0;
         if list.is_empty() && !is_structured && !is_only_comments {
@@ -72,7 +68,7 @@ impl Content {
                 .filter(|_| list.unread() > 0)
                 .map(|entry| entry.place.clone()),
             title: None,
-            expires_at: expires_at.flatten(),
+            expires_at: report.expires_at,
             is_json: is_structured || report.format == "json",
         })
     }
@@ -118,27 +114,6 @@ impl Content {
         };
         itself.or_else(|| find_host(host?))
     }
-}
-
-/// A STIX bundle with the objects revoked whose `valid_until` has passed, and the next such time. None for other files.
-fn revoke_expired(body: &[u8], now: Timestamp) -> Option<(Vec<u8>, Option<Timestamp>)> {
-    let text = Some(values::text::decode_lossy(body)).filter(|text| text.contains("\"valid_until\""))?;
-    let mut bundle: Value = serde_json::from_str(values::text::skip_bom(&text)).ok()?;
-    let mut future = Vec::new();
-    for object in bundle.get_mut("objects")?.as_array_mut()? {
-        match object["valid_until"]
-            .as_str()
-            .and_then(|until| until.parse::<Timestamp>().ok())
-        {
-            Some(until) if until <= now => {
-                // Under its own id, the revocation would also end a later version that is still valid.
-                object["id"] = "indicator--expired".into();
-                object["revoked"] = true.into();
-            }
-            until => future.extend(until),
-        }
-    }
-    Some((bundle.to_string().into_bytes(), future.into_iter().min()))
 }
 
 pub(super) fn garbled(why: impl ToString) -> CallError {
@@ -236,6 +211,8 @@ mod tests {
             [find(&stix, "ip", "192.0.2.1"), find(&stix, "ip", "192.0.2.2")],
             ["", "192.0.2.2"]
         );
+        let commented = read(&format!("// a feed\n{}", json!(objects))).unwrap();
+        assert_eq!((commented.indicators, commented.expires_at), (1, stix.expires_at));
         let text = format!("\u{feff}{}", json!({"type": "bundle", "objects": objects}));
         let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         assert_eq!(Content::read(&utf16, &[], Timestamp::MAX).unwrap().indicators, 0);

@@ -11,6 +11,7 @@ use indicators::INDICATORS_MAX;
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
+use values::text::decode_lossy;
 
 use super::blocking;
 use super::content::{Content, garbled};
@@ -162,7 +163,7 @@ fn read_manifest(body: &[u8]) -> Result<BTreeMap<String, Listing>, CallError> {
     // The names become paths.
     let is_uuid =
         |name: &String| name.len() == 36 && name.bytes().all(|byte| byte == b'-' || byte.is_ascii_hexdigit());
-    match serde_json::from_slice::<BTreeMap<String, Listing>>(body) {
+    match serde_json::from_str::<BTreeMap<String, Listing>>(&decode_lossy(body)) {
         Ok(listed) if listed.len() > FEED_EVENTS_MAX => Err(CallError::failed(
             codes::TOO_LARGE,
             format!("the feed has more than {FEED_EVENTS_MAX} events"),
@@ -188,7 +189,7 @@ async fn load_event(source: &Source, uuid: &str) -> Result<Content, CallError> {
     }
     let download = source.fetch(Some(&format!("{uuid}.json")), None).await?;
     let body = download.map(|download| download.body).unwrap_or_default();
-    blocking(move || match serde_json::from_slice(&body) {
+    blocking(move || match serde_json::from_str(&decode_lossy(&body)) {
         Ok(File { event }) if event.attribute.is_empty() && event.object.is_empty() => Ok(Content::default()),
         Ok(_) => Content::read(&body, &[], Timestamp::now()),
         Err(_) => Err(garbled("it is not a MISP event")),

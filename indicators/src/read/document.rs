@@ -7,7 +7,7 @@ use super::Part;
 use super::archive::Budget;
 use super::cells::write_row;
 use super::markup::{Token, attribute, tokens};
-use super::suspects::{self, Scrutiny};
+use super::suspects::{self, SuspicionLevel};
 use crate::ReadError;
 
 /// Elements that end a line.
@@ -30,7 +30,9 @@ pub(super) fn parts(markup: &str, budget: &mut Budget) -> Result<Vec<Part>, Read
     for token in tokens(markup) {
         let (name, attributes) = match token {
             Token::Text(_) if is_hidden => continue,
-            Token::Text(text) if is_frame && suspects::find(&text, Scrutiny::Unmistakable).is_empty() => {
+            Token::Text(text)
+                if is_frame && suspects::find(&text, SuspicionLevel::Unmistakable).is_empty() =>
+            {
                 continue;
             }
             Token::Text(text) => {

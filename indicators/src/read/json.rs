@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 use super::classify::{Hint, classify};
 use super::names::{self, Role};
 use super::record::{Layout, exclusion};
-use super::suspects::{MAYBE_REFERENCE, Scrutiny};
+use super::suspects::{MAYBE_REFERENCE, SuspicionLevel};
 use super::{Line, comment, misp, stix};
 use crate::collector::Collector;
 use crate::{Kind, ReadError};
@@ -117,9 +117,9 @@ fn read_details(place: &str, name: &str, value: &Value, out: &mut Collector<'_>)
                 read_details(&format!("{place}[{index}]"), name, item, out);
             }
         }
-        Value::Object(fields) if names::scrutiny(name) != Scrutiny::Exempt => {
+        Value::Object(fields) if names::suspicion(name) != SuspicionLevel::Exempt => {
             for (name, value) in fields {
-                out.inspect(&place, name, Scrutiny::Unmistakable, "the name of a field");
+                out.inspect(&place, name, SuspicionLevel::Unmistakable, "the name of a field");
                 read_details(&format!("{place}.{name}"), name, value, out);
             }
         }
@@ -194,7 +194,7 @@ impl Reader<'_> {
                 if key.is_unmistakable() {
                     out.add(&place, key);
                 } else if names::role(name) == Role::Unknown {
-                    out.inspect(&place, name, Scrutiny::Field, MAYBE_REFERENCE);
+                    out.inspect(&place, name, SuspicionLevel::Field, MAYBE_REFERENCE);
                 }
             }
             if value.is_array() || value.is_object() {
@@ -212,7 +212,7 @@ impl Reader<'_> {
         // Sentinel and OpenCTI keep a STIX pattern in records of their own.
         let pattern = fields.get("pattern").and_then(Value::as_str);
         if let Some(pattern) = pattern.filter(|pattern| is_automatic && pattern.starts_with('[')) {
-            return match exclusion(&names, &cells) {
+            return match exclusion(&names, &cells, out) {
                 Some(reason) => out.leave_out(&place, pattern, reason),
                 None => stix::read_pattern(place, pattern, out),
             };

@@ -3,7 +3,7 @@
 use super::classify::{Candidate, Hint, UNRECOGNISED, WINDOWS_PATH, before_remark, classify, is_deliberate};
 use super::names::{self, Role};
 use super::record::{UNSUPPORTED, take_typed};
-use super::suspects::{self, MAYBE_NAME, MAYBE_REFERENCE, Scrutiny};
+use super::suspects::{self, MAYBE_NAME, MAYBE_REFERENCE, SuspicionLevel};
 use super::words::{joined, words};
 use super::{Line, NAME_BESIDE_HASH, comment, spaced, tools};
 use crate::Kind;
@@ -50,7 +50,7 @@ impl Reader {
             out.report.comments += 1;
             if may_be_content(line.trim_start()) {
                 let reason = "the line is read as a comment; remove its mark, or begin it with `# `";
-                out.inspect(&place, text, Scrutiny::Unmistakable, reason);
+                out.inspect(&place, text, SuspicionLevel::Unmistakable, reason);
             }
             // A single `#` begins a comment, which says nothing of the next lines. More begin a heading in Markdown.
             return self.heading(text.strip_prefix('#').unwrap_or_default());
@@ -61,7 +61,10 @@ impl Reader {
         if let Some(item) = line.strip_prefix("- ") {
             self.item_type = item.strip_prefix("type: ").map(str::to_owned);
         }
-        if tools::read_blocklist_rule(place, line, out) || tools::read_clamav_verdict(place, line, out) {
+        if tools::read_blocklist_rule(place, line, out)
+            || tools::read_clamav_verdict(place, line, out)
+            || tools::skip_certutil_text(line, out)
+        {
             return;
         }
         let line = joined(without_comment(line));
@@ -78,7 +81,9 @@ impl Reader {
         }
         let line = before_remark(line)
             .filter(|name| {
-                !name.contains(' ') && is_bare_name(name) && suspects::find(line, Scrutiny::Prose).is_empty()
+                !name.contains(' ')
+                    && is_bare_name(name)
+                    && suspects::find(line, SuspicionLevel::Prose).is_empty()
             })
             .unwrap_or(line);
         if is_chat_header(line) {
@@ -86,7 +91,12 @@ impl Reader {
         }
         let (label, text) = split_label(line);
         if is_mail_header(label, text) {
-            return out.skip(&place, line, Scrutiny::Unmistakable, "a header of a quoted mail");
+            return out.skip(
+                &place,
+                line,
+                SuspicionLevel::Unmistakable,
+                "a header of a quoted mail",
+            );
         }
         if let Some(kind) = self.item_type.take_if(|_| matches!(label, "value" | "indicator")) {
             return take_typed(&place, &kind, text.trim_matches(['"', '\'']), out);
@@ -100,11 +110,14 @@ impl Reader {
         match role {
             Role::Context | Role::Unsupported => {
                 // More words may follow the value of the label.
-                let (rest, scrutiny) = match names::scrutiny(label) {
-                    Scrutiny::Exempt => (text.split_once(' ').unwrap_or_default().1, Scrutiny::Unmistakable),
-                    scrutiny => (text, scrutiny),
+                let (rest, suspicion) = match names::suspicion(label) {
+                    SuspicionLevel::Exempt => (
+                        text.split_once(' ').unwrap_or_default().1,
+                        SuspicionLevel::Unmistakable,
+                    ),
+                    suspicion => (text, suspicion),
                 };
-                if !suspects::find(rest, scrutiny).is_empty() {
+                if !suspects::find(rest, suspicion).is_empty() {
                     let words: Vec<_> = ["-"].into_iter().chain(words(rest)).collect();
                     return self.read_words(place, line, &words, out);
                 }
@@ -175,7 +188,7 @@ impl Reader {
         }
         let classified: Vec<_> = words.iter().map(|word| classify(word, Hint::Any)).collect();
         if classified.iter().all(|word| matches!(word, Err(UNRECOGNISED)))
-            && suspects::find(line, Scrutiny::Prose).is_empty()
+            && suspects::find(line, SuspicionLevel::Prose).is_empty()
         {
             if words.len() <= LABEL_WORDS_MAX {
                 self.heading(line);
@@ -214,7 +227,8 @@ impl Reader {
                 .filter(|word| !word.contains('.'));
             let (written, previous) = (words[index], previous.unwrap_or_default());
             let role = names::role(previous);
-            let is_fingerprint = role == Role::Unsupported && names::scrutiny(previous) == Scrutiny::Exempt;
+            let is_fingerprint =
+                role == Role::Unsupported && names::suspicion(previous) == SuspicionLevel::Exempt;
             let is_in_sentence =
                 !previous.is_empty() && previous.chars().all(char::is_lowercase) && !is_checksum_line(line);
             match word {
@@ -224,7 +238,7 @@ impl Reader {
                 _ if is_fingerprint && !written.contains('.') => out.leave_out(&place, written, UNSUPPORTED),
                 Err(WINDOWS_PATH) if has_hash => out.note(NAME_BESIDE_HASH),
                 Err(reason) if is_deliberate(reason) => {
-                    out.skip(&place, written, Scrutiny::Unmistakable, reason);
+                    out.skip(&place, written, SuspicionLevel::Unmistakable, reason);
                 }
                 Err(reason) => read_within(place, written, reason, words.len() == 1, out),
                 Ok(word) if has_hash && word.may_name_file() && !is_in_sentence => out.note(NAME_BESIDE_HASH),
@@ -240,14 +254,14 @@ impl Reader {
                         || (is_enumeration && word.kind != Kind::Url)
                         || only_urls
                         || (index == 1 && matches!(role, Role::Value(_)));
-                    if let Some((reason, scrutiny)) = self.exclusion(&word) {
-                        out.skip(&place, written, scrutiny, reason);
+                    if let Some((reason, suspicion)) = self.exclusion(&word) {
+                        out.skip(&place, written, suspicion, reason);
                     } else if word.is_unmistakable() || is_listed || is_announced {
                         out.add(&place, word);
                     } else if suspects::is_cited(previous, written) {
                         out.leave_out(&place, written, REFERENCE);
                     } else {
-                        out.skip(&place, written, Scrutiny::Prose, MAYBE_REFERENCE);
+                        out.skip(&place, written, SuspicionLevel::Prose, MAYBE_REFERENCE);
                     }
                 }
             }
@@ -255,13 +269,15 @@ impl Reader {
     }
 
     /// Why the present section excludes a value, and which values are unread all the same.
-    fn exclusion(&self, word: &Candidate) -> Option<(&'static str, Scrutiny)> {
+    fn exclusion(&self, word: &Candidate) -> Option<(&'static str, SuspicionLevel)> {
         match self.excluded {
-            Some(UNSUPPORTED) if word.kind == Kind::Sha256 => Some((UNSUPPORTED, Scrutiny::Unmistakable)),
-            Some(UNSUPPORTED) if word.kind.is_hash() => Some((UNSUPPORTED, Scrutiny::Exempt)),
+            Some(UNSUPPORTED) if word.kind == Kind::Sha256 => {
+                Some((UNSUPPORTED, SuspicionLevel::Unmistakable))
+            }
+            Some(UNSUPPORTED) if word.kind.is_hash() => Some((UNSUPPORTED, SuspicionLevel::Exempt)),
             _ if word.is_unmistakable() => None,
-            _ if self.is_signature => Some(("the signature of a mail", Scrutiny::Exempt)),
-            Some(REFERENCE) => Some(("it stands under a heading of references", Scrutiny::Remark)),
+            _ if self.is_signature => Some(("the signature of a mail", SuspicionLevel::Exempt)),
+            Some(REFERENCE) => Some(("it stands under a heading of references", SuspicionLevel::Remark)),
             _ => None,
         }
     }
@@ -292,7 +308,7 @@ impl Reader {
 
 /// Reads a word such as `dst=192.0.2.1`, which is no indicator for `reason`.
 fn read_within(place: Line, word: &str, reason: &str, is_alone: bool, out: &mut Collector<'_>) {
-    let found = suspects::find(word, Scrutiny::Prose);
+    let found = suspects::find(word, SuspicionLevel::Prose);
     if found.is_empty() && reason != UNRECOGNISED {
         return match is_alone {
             true => out.mark_unread(&place, word, reason),
@@ -303,7 +319,7 @@ fn read_within(place: Line, word: &str, reason: &str, is_alone: bool, out: &mut 
         match value {
             // The host of an invalid URL may be harmless.
             Ok(value) if value.is_unmistakable() && reason == UNRECOGNISED => out.add(&place, value),
-            _ => out.skip(&place, piece, Scrutiny::Prose, MAYBE_REFERENCE),
+            _ => out.skip(&place, piece, SuspicionLevel::Prose, MAYBE_REFERENCE),
         }
     }
 }

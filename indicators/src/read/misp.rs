@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::NAME_BESIDE_HASH;
 use super::classify::{Hint, PORT_IGNORED};
+use super::flag;
 use super::record::skip_type;
 use crate::collector::Collector;
 
@@ -26,18 +27,17 @@ pub(super) fn read(place: &str, value: &Value, out: &mut Collector<'_>) {
 }
 
 fn visit(place: &str, value: &Value, is_deleted: bool, out: &mut Collector<'_>) {
-    let is_deleted = is_deleted || flag(&value["deleted"]) == Some(true);
+    let is_deleted = is_deleted || flag::of_json(&value["deleted"], out) == Some(true);
+    let to_ids = flag::of_json(&value["to_ids"], out);
     match (value["type"].as_str(), value["value"].as_str()) {
         (Some(_), Some(text)) if is_deleted => out.leave_out(&place, text, "deleted"),
-        (Some(_), Some(text)) if out.obeys_to_ids && flag(&value["to_ids"]) == Some(false) => {
+        (Some(_), Some(text)) if out.obeys_to_ids && to_ids == Some(false) => {
             out.leave_out_unflagged(&place, text);
         }
-        (Some("url"), Some(text))
-            if value["category"] == "External analysis" && flag(&value["to_ids"]) != Some(true) =>
-        {
+        (Some("url"), Some(text)) if value["category"] == "External analysis" && to_ids != Some(true) => {
             out.leave_out(&place, text, "a reference");
         }
-        (Some(kind), Some(text)) => take(&place, kind, text, out),
+        (Some(kind), Some(text)) => take(&place, &kind.trim().to_lowercase(), text, out),
         _ if !is_misp(value) => {
             if !is_deleted && !value["value"].is_null() {
                 out.mark_unread(
@@ -99,14 +99,4 @@ pub(super) fn take(place: &dyn Display, kind: &str, text: &str, out: &mut Collec
 
 fn is_attribute(value: &Value) -> bool {
     value["type"].is_string() && value["value"].is_string()
-}
-
-/// MISP writes flags as booleans, numbers or texts.
-fn flag(value: &Value) -> Option<bool> {
-    match value {
-        Value::Bool(flag) => Some(*flag),
-        Value::Number(number) => Some(number.as_u64() != Some(0)),
-        Value::String(text) => Some(!matches!(text.to_lowercase().as_str(), "" | "0" | "false")),
-        _ => None,
-    }
 }

@@ -5,6 +5,7 @@ mod cells;
 pub(crate) mod classify;
 mod decode;
 mod document;
+mod flag;
 mod json;
 mod lines;
 mod markup;
@@ -70,6 +71,14 @@ fn comment(line: &str) -> Option<&str> {
     let errors = ["N/A", "NV", "REF!", "VALUE!", "NAME?", "DIV/0!", "NUM!", "NULL!"];
     if first.is_some_and(|first| errors.contains(&first) || first.parse::<u32>().is_ok()) {
         return None;
+    }
+    // Excel's line that names the delimiter.
+    if line
+        .trim()
+        .strip_prefix("sep=")
+        .is_some_and(|delimiter| delimiter.len() <= 1)
+    {
+        return Some("");
     }
     ["#", "//", ";", "!"]
         .iter()

@@ -1,7 +1,7 @@
 //! What the names of columns, fields, labels and types mean.
 
 use super::classify::Hint;
-use super::suspects::Scrutiny;
+use super::suspects::SuspicionLevel;
 
 /// Words for information about an indicator.
 #[rustfmt::skip]
@@ -143,27 +143,27 @@ pub(super) fn hint(name: &str) -> Option<Hint> {
 }
 
 /// Which values are suspects in a field of this name that is not read.
-pub(crate) fn scrutiny(name: &str) -> Scrutiny {
+pub(crate) fn suspicion(name: &str) -> SuspicionLevel {
     let words = words(name);
     let has = |known: &[&str]| has_any(&words, known);
     let is_identifier = words
         .last()
         .is_some_and(|last| has_any(std::slice::from_ref(last), IDENTIFIERS));
     match role(name) {
-        _ if is_identifier && !has(&["sample", "dropped"]) => Scrutiny::Exempt,
-        _ if is_local_address(&words) => Scrutiny::Exempt,
+        _ if is_identifier && !has(&["sample", "dropped"]) => SuspicionLevel::Exempt,
+        _ if is_local_address(&words) => SuspicionLevel::Exempt,
         Role::Unsupported
             if has(AMBIGUOUS) && !has(&["user", "fingerprint", "serial", "thumbprint"]) && !has(HASH) =>
         {
-            Scrutiny::Unmistakable
+            SuspicionLevel::Unmistakable
         }
-        Role::Unsupported => Scrutiny::Exempt,
+        Role::Unsupported => SuspicionLevel::Exempt,
         // Samples are often named after a hash.
-        Role::Value(Hint::File) if hint(name) == Some(Hint::File) => Scrutiny::Exempt,
-        Role::Value(_) => Scrutiny::Remark,
-        Role::Context if has(REMARKS) || has(NETWORK) => Scrutiny::Remark,
-        Role::Unknown if !has(PROPER_NAMES) => Scrutiny::Field,
-        _ => Scrutiny::Unmistakable,
+        Role::Value(Hint::File) if hint(name) == Some(Hint::File) => SuspicionLevel::Exempt,
+        Role::Value(_) => SuspicionLevel::Remark,
+        Role::Context if has(REMARKS) || has(NETWORK) => SuspicionLevel::Remark,
+        Role::Unknown if !has(PROPER_NAMES) => SuspicionLevel::Field,
+        _ => SuspicionLevel::Unmistakable,
     }
 }
 

@@ -4,9 +4,9 @@ use std::cell::OnceCell;
 use std::fmt::Display;
 
 use super::classify::Hint;
-use super::misp;
 use super::names::{self, Role};
-use super::suspects::{self, Scrutiny};
+use super::suspects::{self, SuspicionLevel};
+use super::{flag, misp};
 use crate::collector::Collector;
 
 pub(super) const UNSUPPORTED: &str = "this type of indicator cannot be searched for";
@@ -20,16 +20,16 @@ pub(super) struct Layout {
     /// The user chose no columns, so none is excluded on purpose.
     is_automatic: bool,
     /// For each field that is not read. It is worked out once, at the first possible suspect.
-    scrutinies: Vec<OnceCell<Scrutiny>>,
+    suspicions: Vec<OnceCell<SuspicionLevel>>,
 }
 
 impl Layout {
     /// `columns` are the names or numbers that the user chose, if any.
     pub(super) fn new(names: Vec<String>, columns: &[String]) -> Layout {
         let mut roles: Vec<Role> = names.iter().map(|name| names::role(name)).collect();
-        let mut scrutinies = vec![OnceCell::new(); names.len()];
+        let mut suspicions = vec![OnceCell::new(); names.len()];
         if let Some(index) = reporting_host(&names) {
-            (roles[index], scrutinies[index]) = (Role::Context, Scrutiny::Exempt.into());
+            (roles[index], suspicions[index]) = (Role::Context, SuspicionLevel::Exempt.into());
         }
         let has_generic = roles.contains(&Role::Value(Hint::Any));
         let has_hash = roles.contains(&Role::Value(Hint::Hash));
@@ -51,7 +51,7 @@ impl Layout {
         }
         groups.retain(|group| !group.is_empty());
         Layout {
-            scrutinies,
+            suspicions,
             names,
             roles,
             groups,
@@ -80,10 +80,12 @@ impl Layout {
         else {
             return false;
         };
-        let is_off =
-            with_role(Role::ToIds).is_some_and(|flag| flag == "0" || flag.eq_ignore_ascii_case("false"));
-        let is_off = is_off && out.obeys_to_ids;
-        let exclusion = exclusion(&self.names, cells).filter(|_| self.is_automatic);
+        let to_ids = with_role(Role::ToIds).and_then(|text| flag::of_text(text, out));
+        let is_off = to_ids == Some(false) && out.obeys_to_ids;
+        let exclusion = self
+            .is_automatic
+            .then(|| exclusion(&self.names, cells, out))
+            .flatten();
         // A hash or an `indicator` stands for the row's file. An address does not.
         let is_network_only = || {
             group
@@ -104,7 +106,7 @@ impl Layout {
                         continue;
                     }
                     if self.roles[index] == Role::Value(Hint::File) && is_network_only() {
-                        out.inspect_field_with(place, name, text, Scrutiny::Prose);
+                        out.inspect_field_with(place, name, text, SuspicionLevel::Prose);
                     } else if self.has_suspect(index, text) {
                         out.inspect_field(place, name, text);
                     }
@@ -126,19 +128,19 @@ impl Layout {
         text: &str,
         out: &mut Collector<'_>,
     ) {
-        let scrutiny = match self.scrutiny(index) {
-            Scrutiny::Field => Scrutiny::Prose,
+        let suspicion = match self.suspicion(index) {
+            SuspicionLevel::Field => SuspicionLevel::Prose,
             other => other,
         };
-        out.inspect_field_with(place, &self.names[index], text, scrutiny);
+        out.inspect_field_with(place, &self.names[index], text, suspicion);
     }
 
     pub(super) fn has_suspect(&self, index: usize, text: &str) -> bool {
-        suspects::is_possible(text) && !suspects::find(text, self.scrutiny(index)).is_empty()
+        suspects::is_possible(text) && !suspects::find(text, self.suspicion(index)).is_empty()
     }
 
-    fn scrutiny(&self, index: usize) -> Scrutiny {
-        *self.scrutinies[index].get_or_init(|| names::scrutiny(&self.names[index]))
+    fn suspicion(&self, index: usize) -> SuspicionLevel {
+        *self.suspicions[index].get_or_init(|| names::suspicion(&self.names[index]))
     }
 }
 
@@ -156,7 +158,11 @@ pub(super) fn is_column(column: &str, index: usize, name: &str) -> bool {
 }
 
 /// Why a record says of itself that it is no indicator.
-pub(super) fn exclusion(names: &[String], cells: &[impl AsRef<str>]) -> Option<&'static str> {
+pub(super) fn exclusion(
+    names: &[String],
+    cells: &[impl AsRef<str>],
+    out: &mut Collector<'_>,
+) -> Option<&'static str> {
     let field = |wanted: &str| {
         let index = names.iter().position(|name| name.eq_ignore_ascii_case(wanted))?;
         Some(cells.get(index)?.as_ref().to_ascii_lowercase())
@@ -185,7 +191,7 @@ pub(super) fn exclusion(names: &[String], cells: &[impl AsRef<str>]) -> Option<&
     }
     ["revoked", "deleted", "negated"]
         .into_iter()
-        .find(|flag| field(flag).is_some_and(|value| value == "true"))
+        .find(|name| field(name).and_then(|text| flag::of_text(&text, out)) == Some(true))
 }
 
 pub(super) fn take_typed(place: &dyn Display, kind: &str, text: &str, out: &mut Collector<'_>) {
@@ -207,14 +213,14 @@ pub(super) fn take_typed(place: &dyn Display, kind: &str, text: &str, out: &mut 
 /// Skips a value of a type that cannot be searched for.
 pub(super) fn skip_type(place: &dyn Display, kind: &str, text: &str, out: &mut Collector<'_>) {
     // A hash such as SHA-512 names a file that a host may have. A description links to the report.
-    let scrutiny = match kind.to_lowercase().starts_with("sha") || kind.eq_ignore_ascii_case("description") {
-        true => Scrutiny::Unmistakable,
-        false => names::scrutiny(kind).min(Scrutiny::Remark),
+    let suspicion = match kind.to_lowercase().starts_with("sha") || kind.eq_ignore_ascii_case("description") {
+        true => SuspicionLevel::Unmistakable,
+        false => names::suspicion(kind).min(SuspicionLevel::Remark),
     };
     out.skip(
         place,
         text,
-        scrutiny,
+        suspicion,
         format_args!("the type `{kind}` cannot be searched for"),
     );
 }

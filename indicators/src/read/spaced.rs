@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use super::Line;
 use super::classify::{Hint, classify};
-use super::suspects::{self, MAYBE_REFERENCE, Scrutiny};
+use super::suspects::{self, MAYBE_REFERENCE, SuspicionLevel};
 use crate::Kind;
 use crate::collector::Collector;
 
@@ -129,7 +129,7 @@ pub(crate) fn mark_unquoted(place: &dyn Display, text: &str, out: &mut Collector
     let Some((start, last)) = text.rsplit_once(' ') else {
         return false;
     };
-    let is_name = is_only_a_name(text) && suspects::find(start, Scrutiny::Prose).is_empty();
+    let is_name = is_only_a_name(text) && suspects::find(start, SuspicionLevel::Prose).is_empty();
     if is_name {
         let reason = "put the file's name on a line of its own, in quotes if it has spaces";
         out.mark_unread_within(place, last, text, reason);
@@ -141,7 +141,7 @@ pub(crate) fn mark_unquoted(place: &dyn Display, text: &str, out: &mut Collector
 fn is_only_a_name(text: &str) -> bool {
     (text.starts_with('/') || ends_in_filename(text))
         && text.split(' ').count() <= NAME_WORDS_MAX
-        && suspects::find(text, Scrutiny::Unmistakable).is_empty()
+        && suspects::find(text, SuspicionLevel::Unmistakable).is_empty()
 }
 
 fn quoted(text: &str) -> Option<&str> {

@@ -8,8 +8,9 @@ use serde_json::Value;
 
 use super::NAME_BESIDE_HASH;
 use super::classify::Hint;
+use super::flag;
 use super::record::UNSUPPORTED;
-use super::suspects::Scrutiny;
+use super::suspects::SuspicionLevel;
 use crate::collector::Collector;
 
 const NETWORK_TYPES: &[&str] = &[
@@ -49,17 +50,24 @@ pub(super) fn is_object(value: &Value) -> bool {
 pub(super) fn read(place: &str, objects: &[Value], out: &mut Collector<'_>) {
     out.report.format = "stix";
     // A bundle may hold several versions of an object, and revocation is final.
-    let revoked: BTreeSet<&str> = objects
+    let flags: Vec<_> = objects
         .iter()
-        .filter(|object| object["revoked"] == true)
-        .filter_map(|object| object["id"].as_str())
+        .map(|object| flag::of_json(&object["revoked"], out) == Some(true))
         .collect();
+    let flagged = objects.iter().zip(&flags).filter(|(_, is_revoked)| **is_revoked);
+    let revoked: BTreeSet<&str> = flagged.filter_map(|(object, _)| object["id"].as_str()).collect();
     for (index, object) in objects.iter().enumerate() {
         let place = format!("{place}[{index}]");
         let id = object["id"].as_str().unwrap_or_default();
-        match object["revoked"] == true || revoked.contains(id) {
-            true => out.leave_out(&place, object["pattern"].as_str().unwrap_or(id), "revoked"),
-            false => read_object(&place, object, out),
+        let text = object["pattern"].as_str().unwrap_or(id);
+        if flags[index] || revoked.contains(id) {
+            out.leave_out(&place, text, "revoked");
+            continue;
+        }
+        match out.has_expired(object["valid_until"].as_str()) {
+            Ok(false) => read_object(&place, object, out),
+            Ok(true) => out.leave_out(&place, text, "expired"),
+            Err(error) => out.mark_unread(&place, text, format_args!("`valid_until`: {error}")),
         }
     }
 }
@@ -76,7 +84,7 @@ fn read_object(place: &str, object: &Value, out: &mut Collector<'_>) {
         out.inspect(
             &place,
             text(field),
-            Scrutiny::Unmistakable,
+            SuspicionLevel::Unmistakable,
             format_args!("the `{field}` of an object is not read"),
         );
     }
@@ -125,7 +133,7 @@ fn read_object(place: &str, object: &Value, out: &mut Collector<'_>) {
                 format_args!("`{kind}` is not a type of STIX"),
             );
         }
-        _ if !text("value").is_empty() => out.skip(&place, text("value"), Scrutiny::Field, UNSUPPORTED),
+        _ if !text("value").is_empty() => out.skip(&place, text("value"), SuspicionLevel::Field, UNSUPPORTED),
         _ => out.note("an object such as a report or a relationship holds no indicator"),
     }
 }
@@ -175,7 +183,7 @@ pub(super) fn read_pattern(place: &str, pattern: &str, out: &mut Collector<'_>) 
                         out.leave_out(&place, &text, UNSUPPORTED);
                     }
                     None if path.starts_with("process:") => out.mark_unread(&place, &text, UNSUPPORTED),
-                    None => out.skip(&place, &text, Scrutiny::Unmistakable, UNSUPPORTED),
+                    None => out.skip(&place, &text, SuspicionLevel::Unmistakable, UNSUPPORTED),
                 }
             }
         }

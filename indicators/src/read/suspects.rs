@@ -34,7 +34,7 @@ const SEPARATORS: &[fn(char) -> bool] = &[
 
 /// Which values are suspects. Each level includes those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Scrutiny {
+pub(crate) enum SuspicionLevel {
     /// None: ids, versions and fingerprints only resemble indicators.
     Exempt,
     /// Hashes, addresses and defanged values.
@@ -50,21 +50,21 @@ pub(crate) enum Scrutiny {
 /// A word, and its indicator or its damage.
 pub(crate) type Suspect<'a> = (&'a str, Result<Candidate, &'static str>);
 
-pub(crate) fn find(text: &str, scrutiny: Scrutiny) -> Vec<Suspect<'_>> {
+pub(crate) fn find(text: &str, suspicion: SuspicionLevel) -> Vec<Suspect<'_>> {
     let mut found = Vec::new();
-    if scrutiny == Scrutiny::Exempt {
+    if suspicion == SuspicionLevel::Exempt {
         return found;
     }
-    let is_link = scrutiny == Scrutiny::Remark && text.starts_with("http") && !text.contains(' ');
+    let is_link = suspicion == SuspicionLevel::Remark && text.starts_with("http") && !text.contains(' ');
     let mut previous = "";
     for word in words(text) {
         if !previous.eq_ignore_ascii_case("version") {
-            let scrutiny = if is_link || is_cited(previous, word) {
-                Scrutiny::Unmistakable
+            let suspicion = if is_link || is_cited(previous, word) {
+                SuspicionLevel::Unmistakable
             } else {
-                scrutiny
+                suspicion
             };
-            search(word, SEPARATORS, scrutiny, &mut found);
+            search(word, SEPARATORS, suspicion, &mut found);
         }
         previous = word;
     }
@@ -157,7 +157,7 @@ pub(super) fn is_plausible_site(word: &str, candidate: &Candidate) -> bool {
 fn search<'a>(
     word: &'a str,
     separators: &[fn(char) -> bool],
-    scrutiny: Scrutiny,
+    suspicion: SuspicionLevel,
     found: &mut Vec<Suspect<'a>>,
 ) {
     // Browsers have versions such as `Chrome/120.0.0.0`.
@@ -165,33 +165,38 @@ fn search<'a>(
         return;
     }
     match classify(word, Hint::Any) {
-        Ok(candidate) if least_scrutiny(word, &candidate).is_some_and(|least| scrutiny >= least) => {
+        Ok(candidate) if least_scrutiny(word, &candidate).is_some_and(|least| suspicion >= least) => {
             found.push((word, Ok(candidate)));
         }
         Ok(candidate) if candidate.kind == Kind::Url => {}
         Err(reason) if is_damaged(reason) => found.push((word, Err(reason))),
         other => {
-            let scrutiny = if other.is_ok() || word.contains('\\') {
-                Scrutiny::Unmistakable
+            let suspicion = if other.is_ok() || word.contains('\\') {
+                SuspicionLevel::Unmistakable
             } else {
-                scrutiny
+                suspicion
             };
             if let Some(at) = separators.iter().position(|separator| word.contains(*separator)) {
                 for piece in word.split(separators[at]) {
-                    search(without_punctuation(piece), &separators[at + 1..], scrutiny, found);
+                    search(
+                        without_punctuation(piece),
+                        &separators[at + 1..],
+                        suspicion,
+                        found,
+                    );
                 }
             }
         }
     }
 }
 
-fn least_scrutiny(word: &str, candidate: &Candidate) -> Option<Scrutiny> {
+fn least_scrutiny(word: &str, candidate: &Candidate) -> Option<SuspicionLevel> {
     match candidate.kind {
-        _ if candidate.is_unmistakable() => Some(Scrutiny::Unmistakable),
-        Kind::Domain if candidate.may_name_file() => Some(Scrutiny::Prose),
-        Kind::Domain | Kind::Url if is_plausible_site(word, candidate) => Some(Scrutiny::Remark),
-        Kind::Email | Kind::Filename => Some(Scrutiny::Prose),
-        Kind::Path if candidate.value.matches('/').count() > 1 => Some(Scrutiny::Prose),
+        _ if candidate.is_unmistakable() => Some(SuspicionLevel::Unmistakable),
+        Kind::Domain if candidate.may_name_file() => Some(SuspicionLevel::Prose),
+        Kind::Domain | Kind::Url if is_plausible_site(word, candidate) => Some(SuspicionLevel::Remark),
+        Kind::Email | Kind::Filename => Some(SuspicionLevel::Prose),
+        Kind::Path if candidate.value.matches('/').count() > 1 => Some(SuspicionLevel::Prose),
         _ => None,
     }
 }

@@ -8,7 +8,7 @@ use super::classify::{Hint, classify};
 use super::lines;
 use super::names::{self, Role};
 use super::record::{Layout, is_column};
-use super::suspects::{self, Scrutiny};
+use super::suspects::{self, SuspicionLevel};
 use crate::collector::Collector;
 use crate::{Kind, ReadError};
 
@@ -28,12 +28,16 @@ pub(super) fn delimiter(text: &str, columns: &[String]) -> Option<char> {
             .filter(|row| row.cells.len() == width && has_indicator(row))
             .count();
         // Hosts files may have tabs, and plain enumerations have commas.
-        let has_other_cells = data().flat_map(|row| &row.cells).any(|cell| {
-            !cell.is_empty()
-                && classify(cell, Hint::Any)
-                    .ok()
-                    .is_none_or(|value| value.kind == Kind::Url)
-        });
+        // A title above them changes nothing.
+        let has_other_cells = data()
+            .filter(|row| row.cells.len() > 1)
+            .flat_map(|row| &row.cells)
+            .any(|cell| {
+                !cell.is_empty()
+                    && classify(cell, Hint::Any)
+                        .ok()
+                        .is_none_or(|value| value.kind == Kind::Url)
+            });
         let is_hosts_file = data().any(|row| {
             ["0.0.0.0\t", "127.0.0.1\t"]
                 .iter()
@@ -60,10 +64,10 @@ pub(super) fn read(
     let header = header(&sample, columns);
     let mut layout = first_layout(&sample, header, columns)?;
     let mut prose = lines::Reader::default();
-    let scrutiny = if columns.is_empty() {
-        Scrutiny::Field
+    let suspicion = if columns.is_empty() {
+        SuspicionLevel::Field
     } else {
-        Scrutiny::Exempt
+        SuspicionLevel::Exempt
     };
     // Tables with these delimiters also stand within reports.
     let is_in_report = matches!(delimiter, '\t' | '|');
@@ -87,22 +91,22 @@ pub(super) fn read(
         let is_prose =
             row.cells.len() == 1 && columns.is_empty() && (is_in_report || !is_title || has_indicator(&row));
         if header == Some(index) {
-            out.inspect(&row.line, row.text, scrutiny, "it is in the header of the table");
+            out.inspect(&row.line, row.text, suspicion, "it is in the header of the table");
         } else if row.is_comment || is_prose {
             prose.read(row.line, row.text, out);
         } else if is_title {
             let is_labelled = is_name(&row.cells[0]) && names::role(&row.cells[0]) == Role::Context;
-            let scrutiny = if is_labelled {
-                scrutiny.min(Scrutiny::Unmistakable)
+            let suspicion = if is_labelled {
+                suspicion.min(SuspicionLevel::Unmistakable)
             } else {
-                scrutiny
+                suspicion
             };
-            out.skip(&row.line, row.text, scrutiny, "above the header of the table");
+            out.skip(&row.line, row.text, suspicion, "above the header of the table");
         } else if index == 0 && header.is_none() && is_unknown_header(&row) {
             out.skip(
                 &row.line,
                 row.text,
-                scrutiny,
+                suspicion,
                 "it is taken for the header of the table",
             );
         } else if is_further_header(&row, &layout, columns) {
@@ -124,7 +128,7 @@ pub(super) fn read(
                 out.skip(
                     &row.line,
                     cell,
-                    Scrutiny::Prose,
+                    SuspicionLevel::Prose,
                     "the row has more cells than the header",
                 );
             }
@@ -175,10 +179,14 @@ fn header(sample: &[Row<'_>], columns: &[String]) -> Option<usize> {
             }
             continue;
         }
+        let is_chosen = |cell: &str| columns.iter().any(|column| column.eq_ignore_ascii_case(cell));
         let Some(next) = sample[index + 1..].iter().find(|next| !next.is_comment) else {
+            // An export without results has only its header.
+            if best.is_none() && row.cells.iter().any(|cell| is_chosen(cell)) {
+                return Some(index);
+            }
             break;
         };
-        let is_chosen = |cell: &str| columns.iter().any(|column| column.eq_ignore_ascii_case(cell));
         let known = row
             .cells
             .iter()
@@ -205,7 +213,7 @@ fn header(sample: &[Row<'_>], columns: &[String]) -> Option<usize> {
             .filter(|cell| is_name(cell) || !cell.contains(' '))
             .count()
             <= row.cells.len()
-            || !suspects::find(row.text, Scrutiny::Unmistakable).is_empty();
+            || !suspects::find(row.text, SuspicionLevel::Unmistakable).is_empty();
         if fits
             && !is_sentence
             && is_header

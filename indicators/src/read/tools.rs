@@ -1,8 +1,8 @@
-//! Lines in the formats of other programs: blocklists and virus scanners.
+//! Lines in the formats of other programs: blocklists, virus scanners and `certutil`.
 
-use super::Line;
 use super::classify::Hint;
-use super::suspects::Scrutiny;
+use super::suspects::SuspicionLevel;
+use super::{Line, NAME_BESIDE_HASH};
 use crate::collector::Collector;
 
 /// Reads the rules of dnsmasq, Adblock and DNS zones that do not begin with a blocked name. False: it is another line.
@@ -24,7 +24,12 @@ pub(super) fn read_blocklist_rule(place: Line, line: &str, out: &mut Collector<'
         let octets: Vec<_> = address.rsplit('.').collect();
         out.take(&place, &format!("{}/{length}", octets.join(".")), Hint::Network);
     } else if is_zone_header {
-        out.skip(&place, line, Scrutiny::Unmistakable, "the header of a DNS zone");
+        out.skip(
+            &place,
+            line,
+            SuspicionLevel::Unmistakable,
+            "the header of a DNS zone",
+        );
     } else {
         return false;
     }
@@ -50,4 +55,17 @@ pub(super) fn read_clamav_verdict(place: Line, line: &str, out: &mut Collector<'
         return false;
     }
     true
+}
+
+/// Skips the lines that `certutil -hashfile` writes around a hash. False: it is another line.
+pub(super) fn skip_certutil_text(line: &str, out: &mut Collector<'_>) -> bool {
+    let is_heading = |algorithm: &&str| {
+        line.strip_prefix(algorithm)
+            .is_some_and(|rest| rest.starts_with(" hash of "))
+    };
+    if ["MD5", "SHA1", "SHA256"].iter().any(is_heading) && line.ends_with(':') {
+        out.note(NAME_BESIDE_HASH);
+        return true;
+    }
+    line == "CertUtil: -hashfile command completed successfully."
 }
