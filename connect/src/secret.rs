@@ -17,7 +17,7 @@ impl SecretFile {
         Ok(file)
     }
 
-    /// The secret without its line end. Spaces stay, because they may be part of a password.
+    /// The secret without its line end and blank lines. Spaces stay, because they may be part of a password.
     pub fn read(&self) -> Result<String, CallError> {
         let bytes = certs::files::read_secret(&self.path)
             .map_err(|error| CallError::failed(codes::NO_SECRET, error.to_string()))?;
@@ -27,7 +27,7 @@ impl SecretFile {
         if text.trim().is_empty() {
             return Err(self.error("is empty"));
         }
-        Ok(text.trim_end_matches(['\r', '\n']).to_owned())
+        Ok(values::text::trim_blank_lines(&text).to_owned())
     }
 
     /// The secret as one line without surrounding spaces and invisible marks, for a header or a URL.

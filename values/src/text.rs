@@ -65,6 +65,26 @@ pub fn skip_bom(text: &str) -> &str {
     text.trim_start_matches('\u{feff}')
 }
 
+/// The text without the blank lines before and after it. Spaces within its first and last line stay.
+pub fn trim_blank_lines(text: &str) -> &str {
+    let end = text.trim_end_matches(is_blank).len();
+    let end = text[end..].find(['\r', '\n']).map_or(text.len(), |at| end + at);
+    let start = end - text[..end].trim_start_matches(is_blank).len();
+    let start = text[..start].rfind(['\r', '\n']).map_or(0, |at| at + 1);
+    &text[start..end]
+}
+
+/// The text with its code fences and its `#` and `//` comment lines made empty, so that line numbers stay.
+pub fn blank_out_comments(text: &str) -> String {
+    let is_comment = |line: &str| {
+        ["```", "#", "//"]
+            .iter()
+            .any(|mark| line.trim_start().starts_with(mark))
+    };
+    let lines = text.lines().map(|line| if is_comment(line) { "" } else { line });
+    lines.collect::<Vec<_>>().join("\n")
+}
+
 /// Whether a character is white space, or an invisible mark that comes along when text is copied.
 pub fn is_blank(c: char) -> bool {
     c.is_whitespace() || matches!(c, '\u{feff}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202c}')

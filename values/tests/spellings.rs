@@ -245,3 +245,15 @@ fn typed_labels_get_their_canonical_spelling() {
         assert_eq!(values::canonical_label(text), text);
     }
 }
+
+#[test]
+fn blank_lines_are_no_part_of_a_secret() {
+    for (file, secret) in [
+        ("pw\r\n \n", "pw"),
+        (" \n p w \n", " p w "),
+        ("a\nb", "a\nb"),
+        ("\n", ""),
+    ] {
+        assert_eq!(values::text::trim_blank_lines(file), secret, "{file:?}");
+    }
+}

@@ -114,7 +114,13 @@ fn spelling_warning(value: &Value) -> Option<String> {
             let error = values::json::parse(text).err()?;
             Some(format!("{text:?} is stored as text, because it is not JSON: {error}"))
         }
-        None => None,
+        None if values::text::blank_out_comments(text).trim_start().starts_with(['[', '{']) => Some(format!(
+            "{text:?} is stored as text: for JSON, remove its comments and its code fence"
+        )),
+        None => {
+            let file = text.strip_prefix('@').filter(|file| std::path::Path::new(file).is_file())?;
+            Some(format!("{text:?} is stored as text; for the file's content, write \"$(cat {file})\""))
+        }
     }
 }
 

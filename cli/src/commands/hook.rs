@@ -37,7 +37,7 @@ pub async fn run(out: Output, client: &mut Client, command: Hook) -> Result<u8> 
                 .transpose()?;
             let lines = text
                 .iter()
-                .flat_map(|text| text.lines())
+                .flat_map(|text| text.split(['\r', '\n']))
                 .filter(|line| !line.trim().is_empty());
             let request = v1::TestEventsRequest {
                 hook: name,
@@ -202,9 +202,8 @@ impl Credential {
                 name: args.client_name.unwrap_or_default(),
             });
         } else if let Some(file) = args.secret_file {
-            credential.secret = CliError::read("read", &file)?
-                .trim_end_matches(['\r', '\n'])
-                .to_owned();
+            let text = CliError::read("read", &file)?;
+            credential.secret = values::text::trim_blank_lines(&text).to_owned();
         } else {
             // The prefix lets secret scanners recognise it.
             credential.secret = format!("cordon_hook_{}", hex::encode(rand::random::<[u8; 24]>()));

@@ -365,15 +365,39 @@ fn read_items(
     Ok(items)
 }
 
+/// The items of a file that is one JSON array, also behind comments or in a code fence. None: it has an item on each line.
+fn json_array(text: &str, item: &Type) -> serde_json::Result<Option<Vec<Value>>> {
+    let text = values::text::blank_out_comments(text);
+    let Some(inner) = text.trim_start().strip_prefix('[') else {
+        return Ok(None);
+    };
+    // A line may also begin with `[2001:db8::1]`, or be an array itself.
+    let is_meant = match item {
+        Type::List(_) | Type::Json => text.lines().any(|line| line.trim() == "["),
+        Type::Int | Type::Float | Type::Bool => true,
+        _ => inner.trim_start().starts_with(['"', '\'', '{']),
+    };
+    match values::json::parse(&text) {
+        Ok(Value::Array(items)) => Ok(Some(items)),
+        Err(error) if is_meant || error.is_data() => Err(error),
+        _ => Ok(None),
+    }
+}
+
 fn read_lines(name: &str, item: &Type, file: &str, notes: &mut Vec<String>) -> Result<Vec<Value>> {
     let text = read_text(file)?;
     let lines = text
         .split(['\n', '\r'])
         .map(str::trim)
-        .filter(|line| !line.is_empty() && !line.starts_with('#'));
-    let items = match typed(name, None, &text)? {
-        Value::Array(items) => items,
-        _ => {
+        .filter(|line| !line.is_empty() && !line.starts_with('#') && !line.starts_with("```"));
+    let array = json_array(&text, item).map_err(|error| {
+        CliError::invalid(format!(
+            "input `{name}`: the JSON in {file} is not valid: {error}"
+        ))
+    })?;
+    let items = match array {
+        Some(items) => items,
+        None => {
             let is_row = |line: &&str| line.contains([',', ';', '\t', '"']) || line.contains(" #");
             if let Some(line) = lines
                 .clone()
@@ -419,5 +443,32 @@ fn file_and_column(text: &str) -> (&str, Vec<String>) {
     match text.rsplit_once('#') {
         Some((path, column)) if !Path::new(text).exists() => (path, vec![column.to_owned()]),
         _ => (text, Vec::new()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_file_that_is_almost_an_array_is_not_split_into_lines() {
+        let read = |text| json_array(text, &Type::String).map_err(|error| error.to_string());
+        assert_eq!(
+            read("```json\n// staff\n[\n\"ann\"\n]\n```"),
+            Ok(Some(vec![json!("ann")]))
+        );
+        assert_eq!(read("[staff]\nann"), Ok(None));
+        assert!(
+            read("# staff\n[\"ann\",]")
+                .unwrap_err()
+                .contains("trailing comma at line 2")
+        );
+    }
+
+    #[test]
+    fn a_bool_may_have_capitals() {
+        assert_eq!(typed("a", Some(&Type::Bool), "True").ok(), Some(json!(true)));
     }
 }

@@ -43,6 +43,12 @@ impl Sealer {
         secret: &str,
         is_hmac_key: bool,
     ) -> Result<HookCredential, String> {
+        // A header cannot carry spaces around a token. Those of a key are signed with it.
+        let secret = if is_hmac_key {
+            secret
+        } else {
+            secret.trim_matches(values::text::is_blank)
+        };
         if !HOOK_SECRET_BYTES.contains(&secret.len()) {
             return Err(format!(
                 "it must have {} to {} bytes",

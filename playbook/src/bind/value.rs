@@ -131,7 +131,12 @@ pub fn canonical_value(kind: &Type, value: &Value) -> Result<Value, String> {
         | (Type::String, Value::String(_))
         | (Type::Bool, Value::Bool(_))
         | (Type::Float, Value::Number(_)) => Some(value.clone()),
-        (Type::Int, _) => value.as_i64().map(Value::from),
+        (Type::Int, _) => {
+            // Spreadsheets and data frames write `1500.0`.
+            let mut number = value.clone();
+            crate::ocsf::restore_integers(&mut number);
+            number.as_i64().map(Value::from)
+        }
         (Type::Size, _) => Some(
             catalogue::parse_size(value)
                 .map_err(|error| error.to_string())?

@@ -33,7 +33,7 @@ pub(super) struct Snapshot {
 impl<'a> Restic<'a> {
     pub fn new(repository: &'a Repository, cancel: &'a CancellationToken) -> Result<Self, ActionError> {
         let mut variables = match &repository.environment_file {
-            Some(file) => parse_variables(&read_secret(file)?),
+            Some(file) => parse_variables(&read_text(file)?).map_err(|why| unusable(file, &why))?,
             None => Vec::new(),
         };
         let location = repository
@@ -129,30 +129,65 @@ impl<'a> Restic<'a> {
     }
 }
 
-fn read_secret(file: &Path) -> Result<String, ActionError> {
-    let unusable = |why: &str| ActionError::new("no_secret", format!("{}: {why}", file.display()));
-    let metadata = file.metadata().map_err(|error| unusable(&error.to_string()))?;
-    if metadata.mode() & 0o027 != 0 {
-        return Err(unusable("others can read or change it: run `chmod 600` on it"));
-    }
-    let bytes = certs::files::read_public(file).map_err(|error| unusable(&error.to_string()))?;
-    let text = values::text::decode(&bytes).map_err(|_| unusable("it is not text"))?;
-    Ok(text.trim().to_owned())
+fn unusable(file: &Path, why: &str) -> ActionError {
+    ActionError::new("no_secret", format!("{}: {why}", file.display()))
 }
 
-/// Reads a file as it is written for systemd's `EnvironmentFile=` or for a shell.
-fn parse_variables(text: &str) -> Vec<(String, String)> {
-    let lines = text.lines().map(str::trim).filter(|line| !line.starts_with('#'));
+fn read_text(file: &Path) -> Result<String, ActionError> {
+    let metadata = file
+        .metadata()
+        .map_err(|error| unusable(file, &error.to_string()))?;
+    if metadata.mode() & 0o027 != 0 {
+        return Err(unusable(
+            file,
+            "others can read or change it: run `chmod 600` on it",
+        ));
+    }
+    let bytes = certs::files::read_public(file).map_err(|error| unusable(file, &error.to_string()))?;
+    let text = values::text::decode(&bytes).map_err(|error| unusable(file, &error.to_string()))?;
+    Ok(text.into_owned())
+}
+
+fn read_secret(file: &Path) -> Result<String, ActionError> {
+    match read_text(file)?.trim() {
+        "" => Err(unusable(file, "it is empty")),
+        secret => Ok(secret.to_owned()),
+    }
+}
+
+/// Reads a file as it is written for systemd's `EnvironmentFile=` or for a shell. Errors never quote a value.
+fn parse_variables(text: &str) -> Result<Vec<(String, String)>, String> {
+    let text = text.replace("\r\n", "\n");
+    let lines = (1..).zip(text.split(['\n', '\r']).map(str::trim));
     lines
-        .filter_map(|line| line.trim_start_matches("export ").split_once('='))
-        .map(|(name, value)| {
-            let value = value.trim();
-            let unquoted = ['"', '\'']
-                .into_iter()
-                .find_map(|quote| value.strip_prefix(quote)?.strip_suffix(quote));
-            (name.trim().to_owned(), unquoted.unwrap_or(value).to_owned())
-        })
+        .filter(|(_, line)| !line.is_empty() && !line.starts_with(['#', ';']))
+        .map(|(number, line)| parse_variable(line).map_err(|why| format!("line {number} {why}")))
         .collect()
+}
+
+fn parse_variable(line: &str) -> Result<(String, String), &'static str> {
+    let is_name =
+        |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    let (name, value) = line
+        .trim_start_matches("export ")
+        .split_once('=')
+        .map(|(name, value)| (name.trim(), value.trim()))
+        .filter(|(name, _)| is_name(name))
+        .ok_or("is not NAME=VALUE")?;
+    let unquoted = ['"', '\''].into_iter().find_map(|quote| {
+        let inner = value.strip_prefix(quote)?;
+        let before_comment = inner
+            .split_once(quote)
+            .filter(|(_, rest)| rest.trim_start().starts_with('#'));
+        before_comment
+            .map(|(value, _)| value)
+            .or(inner.strip_suffix(quote))
+    });
+    if unquoted.is_none() && (value.contains(" #") || value.contains("\t#")) {
+        // A shell sees a comment there, and systemd a part of the value.
+        return Err("has a `#` behind its value: give the comment its own line, or put the value in quotes");
+    }
+    Ok((name.to_owned(), unquoted.unwrap_or(value).to_owned()))
 }
 
 fn redact(text: String, variables: &[(String, String)]) -> String {
@@ -187,10 +222,23 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_line_is_read_or_named() {
+        let read = parse_variables("A='x #1' # checked\rB=y#2\r").unwrap();
+        assert_eq!(read, [("A".into(), "x #1".into()), ("B".into(), "y#2".into())]);
+        for (text, error) in [
+            ("\r\nA=x # checked", "line 2 has a `#`"),
+            ("A: x", "line 1 is not NAME=VALUE"),
+        ] {
+            assert!(parse_variables(text).unwrap_err().starts_with(error), "{text}");
+        }
+    }
+
+    #[test]
     fn no_value_of_the_environment_reaches_a_message() {
         let variables = parse_variables(
             "# a=b\r\nexport KEY=\"k3y=\"\r\nEMPTY=\nURL = rest:https://ann:hunter2@backup/a\n",
-        );
+        )
+        .unwrap();
         let message = "Head https://ann:hunter2@backup/a/config: bad key k3y=".to_owned();
         assert_eq!(
             redact(message, &variables),
