@@ -139,8 +139,13 @@ impl Identity {
 }
 
 pub(crate) fn private_key_from_pem(text: &[u8], path: &Path) -> Result<PrivateKey, FileError> {
-    let block = pem::parse(crate::text::pem_text(text).as_bytes())
-        .map_err(|error| FileError::content(path, format!("is not PEM: {error}")))?;
+    let block = pem::parse(crate::text::pem_text(text).as_bytes()).map_err(|error| match error {
+        pem::PemError::MalformedFraming => FileError::content(
+            path,
+            "is not PEM: it has no block between `-----BEGIN` and `-----END` lines",
+        ),
+        error => FileError::content(path, format!("is not PEM: {error}")),
+    })?;
     if block.tag() != "PRIVATE KEY" {
         let problem = format!(
             "holds a `{}`, not a PKCS#8 `PRIVATE KEY`",

@@ -199,6 +199,7 @@ impl From<certs::init::InitError> for CliError {
             _ => exit_codes::INVALID,
         };
         let hint = match error {
+            InitError::File(certs::files::FileError::Content { .. }) => None,
             InitError::File(_) => Some("name the folder that `cordon init` made, as the user who owns it"),
             _ => None,
         };

@@ -19,6 +19,12 @@ pub enum MapError {
     /// The record is not a line of syslog.
     #[error("it is neither a syslog line (time, host, program, message) nor a journal entry in JSON")]
     NotSyslog,
+    /// The record is JSON, but not as `journalctl` writes it.
+    #[error("it is not a journal entry as `journalctl -o json` writes them, one on each line: {0}")]
+    NotJournal(String),
+    /// The header of a line has a character that only looks like a space.
+    #[error("it is not a syslog line: it has a no-break space, as text from a web page often has")]
+    NoBreakSpace,
     /// Every second byte at the start of the record is zero.
     #[error("it is UTF-16: let the program write its log in UTF-8")]
     Utf16,
@@ -110,7 +116,7 @@ impl Mapping {
                 {
                     return Err(MapError::CarriageReturns);
                 }
-                let mut entry = syslog::parse(line, received).ok_or(MapError::NotSyslog)?;
+                let mut entry = syslog::parse(line, received).ok_or_else(|| syslog::why_not(line))?;
                 let repeats = entry.unfold().clamp(1, LINE_EVENTS_MAX);
                 Ok((json!(entry), repeats))
             }

@@ -8,7 +8,7 @@ use jiff::tz::Offset;
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 
-use crate::Received;
+use crate::{MapError, Received};
 
 /// How far a host's clock may be ahead before a time without a year is taken for last year's.
 const AHEAD_MS_MAX: i64 = 2 * 86_400_000;
@@ -60,7 +60,7 @@ struct JournalEntry {
 
 /// The journal writes a text with unprintable bytes as a list of numbers.
 #[derive(Deserialize)]
-#[serde(untagged)]
+#[serde(untagged, expecting = "MESSAGE is neither text nor a list of bytes")]
 enum JournalText {
     Text(String),
     Bytes(Vec<u8>),
@@ -89,6 +89,21 @@ pub(crate) fn parse(line: &str, received: Received) -> Option<Entry> {
             .trim_end_matches("#015")
             .to_owned(),
     })
+}
+
+/// Why [`parse`] gives nothing for a line.
+pub(crate) fn why_not(line: &str) -> MapError {
+    if line.trim_start().starts_with(['{', '"']) || line.trim() == "[" || line.starts_with("[{") {
+        let error = serde_json::from_str::<JournalEntry>(line).err();
+        let cause = error.map_or("it is indented, or its time is no number".to_owned(), |error| {
+            error.to_string()
+        });
+        return MapError::NotJournal(cause);
+    }
+    match line.contains(['\u{a0}', '\u{202f}']) {
+        true => MapError::NoBreakSpace,
+        false => MapError::NotSyslog,
+    }
 }
 
 fn from_journal(entry: JournalEntry, received: Received) -> Option<Entry> {
@@ -149,6 +164,17 @@ impl Entry {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_refused_line_has_its_cause() {
+        for (line, cause) in [
+            (r#"{"MESSAGE": "a",}"#, "trailing comma"),
+            (r#"{"_PID": "1"}"#, "missing field `MESSAGE`"),
+            ("Jan\u{a0}1 00:00:00 a b: c", "no-break space"),
+        ] {
+            assert!(why_not(line).to_string().contains(cause), "{line}");
+        }
+    }
 
     #[test]
     fn a_time_without_year_or_zone_is_near_the_time_of_receipt() {

@@ -86,7 +86,11 @@ impl Problem {
     /// The problem in one line, without its severity.
     pub fn in_line(&self) -> String {
         let (Place { line, column }, message) = (self.place, clean(&self.message));
-        format!("{message} (line {line}, column {column}; {})", self.code)
+        let place = format!("{message} (line {line}, column {column}; {})", self.code);
+        match self.hint.is_empty() {
+            true => place,
+            false => format!("{place}: {}", clean(&self.hint)),
+        }
     }
 
     fn level(&self) -> &'static str {

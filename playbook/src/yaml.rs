@@ -68,7 +68,10 @@ pub fn read(text: &str) -> Result<Node, Box<Problem>> {
 }
 
 /// Like [`read`]. `what` is the kind of document, with its article.
-pub(crate) fn read_as(text: &str, what: &str) -> Result<Node, Box<Problem>> {
+///
+/// # Errors
+/// As for [`read`].
+pub fn read_as(text: &str, what: &str) -> Result<Node, Box<Problem>> {
     let raw = parse(text).map_err(|error| {
         let place = error.location().map_or(Place { line: 1, column: 1 }, |at| Place {
             line: u32::try_from(at.line()).unwrap_or(0),
@@ -121,7 +124,7 @@ fn in_words(error: &serde_saphyr::Error) -> (String, Option<&'static str>) {
         Error::Budget { breach, .. } => match breach {
             BudgetBreach::Documents { .. } => (
                 "a second document begins here".to_owned(),
-                "one playbook a file: split it at `---`",
+                "a file holds one document: split it at `---`",
             ),
             BudgetBreach::Depth { .. } => (
                 format!("it is nested deeper than {DEPTH_MAX}"),

@@ -139,6 +139,15 @@ fn locate(error: &AddRuleError, text: &str) -> CompileError {
     for label in diagnostic.labels.iter().filter(|label| !label.message.is_empty()) {
         message = format!("{message}: {}", label.message);
     }
+    let line = text
+        .split('\n')
+        .nth(before.matches('\n').count())
+        .unwrap_or_default();
+    if line.contains(['\u{a0}', '\u{202f}']) {
+        message += "; the line has a no-break space, as text from a web page often has: replace it with an ordinary space";
+    } else if line.contains(['“', '”', '„']) {
+        message += "; the line has curly quotes, as text from a report often has: replace them with `\"`";
+    }
     // The text is bounded far below 4 GiB.
     CompileError::Invalid {
         line: before.matches('\n').count() as u32 + 1,
@@ -150,6 +159,17 @@ fn locate(error: &AddRuleError, text: &str) -> CompileError {
 #[cfg(test)]
 mod tests {
     use super::{CompileError, compile};
+
+    #[test]
+    fn characters_of_typeset_text_are_named() {
+        for (text, cause) in [
+            ("rule a {\u{a0}condition: true }", "no-break space"),
+            ("rule a { strings: $a = “x” condition: $a }", "curly quotes"),
+        ] {
+            let error = compile(text).unwrap_err();
+            assert!(error.to_string().contains(cause), "{error}");
+        }
+    }
 
     #[test]
     fn an_error_has_its_place() {

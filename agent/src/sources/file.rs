@@ -233,8 +233,14 @@ impl FileLog {
             }
             cursor.modified_ns = rotated.modified_ns;
         }
-        if let Some(live) = live {
-            self.enter(live, Position::default(), cursor, lines_max, batch)?;
+        let Some(mut live) = live else { return Ok(()) };
+        let is_cr_only = has_only_cr_line_ends(&live.read(0, SOURCE_BATCH_BYTES_MAX)?);
+        let has_moved = self.enter(live, Position::default(), cursor, lines_max, batch)?;
+        // No line of such a file ever ends, so it would pass for a quiet log.
+        if is_cr_only && !has_moved && batch.loss.is_none() {
+            return Err(io::Error::other(
+                "its lines end in CR alone: let the program write LF or CRLF",
+            ));
         }
         Ok(())
     }
@@ -261,6 +267,11 @@ impl FileLog {
         }
         Ok(has_moved)
     }
+}
+
+fn has_only_cr_line_ends(start: &[u8]) -> bool {
+    // A CR at the very end may still get its LF.
+    !start.contains(&b'\n') && start.trim_ascii_end().contains(&b'\r')
 }
 
 /// The first of `positions` that is in the file, or else its beginning.

@@ -5,7 +5,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use proptest::prelude::*;
 use proto::v1;
-use proto::v1::host_source::Log as Wanted;
+use proto::v1::host_source::Log as WantedLog;
 
 use super::Log;
 use super::file::FileLog;
@@ -214,14 +214,14 @@ fn links_and_parent_folders_are_refused() {
 fn the_policy_allows_only_what_it_names() {
     let policy: SourcePolicy = toml::from_str("files = ['/var/log/*.log']\njournal = ['sshd']").unwrap();
     let journal = |names: &[&str]| {
-        Wanted::Journal(v1::JournalLog {
+        WantedLog::Journal(v1::JournalLog {
             identifiers: names.iter().map(ToString::to_string).collect(),
             ..Default::default()
         })
     };
     for (log, is_allowed) in [
-        (Wanted::File("/var/log/auth.log".into()), true),
-        (Wanted::File("/var/log/audit/audit.log".into()), false),
+        (WantedLog::File("/var/log/auth.log".into()), true),
+        (WantedLog::File("/var/log/audit/audit.log".into()), false),
         (journal(&["sshd"]), true),
         (journal(&["sshd", "sudo"]), false),
         (journal(&[]), false),
@@ -269,4 +269,13 @@ fn a_file_that_looks_newer_than_its_successor_does_not_hide_it() {
         host.write("log", "third\n");
         host.check(&[late, &["second", "third"]].concat(), 0);
     }
+}
+
+#[test]
+fn lines_that_end_in_cr_alone_are_a_problem_until_one_ends() {
+    let mut host = Host::new("");
+    host.write("log", "one\rtwo\r");
+    assert!(host.read().unwrap_err().contains("CR alone"));
+    host.write("log", "\n");
+    host.check(&["one\rtwo"], 0);
 }

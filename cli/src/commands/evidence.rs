@@ -132,13 +132,18 @@ async fn get(out: Output, client: &mut Client, sha256: &str, to: &Path, zip: boo
     let mut sink = Sink::open(to)?;
     let received = download(client, sha256, zip, &mut sink).await;
     match received {
-        Ok(size_bytes) => {
+        Ok(Downloaded {
+            size_bytes,
+            is_sparse,
+        }) => {
             if sink.finish(sha256)? {
-                let note = if zip {
-                    format!(" The archive's password is `{PASSWORD}`.")
-                } else {
-                    String::new()
-                };
+                let mut note = String::new();
+                if zip {
+                    note += &format!(" The archive's password is `{PASSWORD}`.");
+                }
+                if is_sparse {
+                    note += " It is a sparse file in a tar archive: `tar -xf` restores it.";
+                }
                 let text = format!(
                     "Wrote {} to {}, hash verified.{note}\n",
                     size(size_bytes),
@@ -156,11 +161,28 @@ async fn get(out: Output, client: &mut Client, sha256: &str, to: &Path, zip: boo
     }
 }
 
-async fn download(client: &mut Client, sha256: &str, into_archive: bool, sink: &mut Sink) -> Result<u64> {
+struct Downloaded {
+    size_bytes: u64,
+    is_sparse: bool,
+}
+
+/// Whether the data begins with the header of a sparse file in GNU's tar format, as agents send such files.
+fn is_sparse_archive(data: &[u8]) -> bool {
+    data.get(156) == Some(&b'S') && data.get(257..265) == Some(b"ustar  \0")
+}
+
+async fn download(
+    client: &mut Client,
+    sha256: &str,
+    into_archive: bool,
+    sink: &mut Sink,
+) -> Result<Downloaded> {
+    let mut is_sparse = None;
     // The archive begins with the first data, so that a refusal writes nothing.
     let mut archive = into_archive.then(|| Zip::begin(sha256));
     let write = |data: &[u8]| {
         sink.hash.update(data);
+        is_sparse.get_or_insert_with(|| is_sparse_archive(data));
         match &mut archive {
             Some((zip, start)) => sink.write(&[std::mem::take(start), zip.add(data)?].concat()),
             None => sink.write(data),
@@ -170,7 +192,10 @@ async fn download(client: &mut Client, sha256: &str, into_archive: bool, sink: &
     if let Some((zip, start)) = archive {
         sink.write(&[start, zip.end()].concat())?;
     }
-    Ok(size_bytes)
+    Ok(Downloaded {
+        size_bytes,
+        is_sparse: is_sparse == Some(true),
+    })
 }
 
 /// Reads the evidence of a long list into memory. The coordinator checks its hash.

@@ -33,7 +33,7 @@ pub async fn run(out: Output, client: &mut Client, command: LogSource) -> Result
 async fn publish(out: Output, client: &mut Client, file: &Path) -> Result<u8> {
     let text = CliError::read("read", file)?;
     let invalid = |problem: &str| CliError::invalid(format!("{}: {problem}", file.display()));
-    let root = yaml::read(&text).map_err(|problem| invalid(&problem.in_line()))?;
+    let root = yaml::read_as(&text, "a log source").map_err(|problem| invalid(&problem.in_line()))?;
     let Some(Data::Text(name)) = root.get(KIND).map(|node| &node.data) else {
         return Err(
             invalid("it names no source").with_hint("begin it with `source: NAME`; see docs/events.md")

@@ -125,7 +125,10 @@ impl Definition {
 
 impl Keys {
     fn of(text: &str) -> Result<Keys, String> {
-        let Data::Map(entries) = yaml::read(text).map_err(|problem| problem.in_line())?.data else {
+        let Data::Map(entries) = yaml::read_as(text, "a log source")
+            .map_err(|problem| problem.in_line())?
+            .data
+        else {
             return Err("a source is a map that begins with `source: NAME`".to_owned());
         };
         let checked = entries

@@ -154,7 +154,10 @@ impl Compiler {
                 "E0104",
                 node.place,
                 format!("{what} must be an integer from {least} to {most}"),
-                "",
+                match &node.data {
+                    Data::Text(text) if text.trim().parse::<u32>().is_ok() => "write it without quotes",
+                    _ => "",
+                },
             );
         }
         number

@@ -15,6 +15,9 @@ const GENERAL: &str = "keys are unique, indentation is by spaces, one document a
 
 /// A suggested fix for a parser error.
 pub(super) fn hint(text: &str, error: &Error) -> String {
+    if text.trim_start().starts_with("```") {
+        return "remove the code fence: the lines that begin with three backticks".to_owned();
+    }
     let at = error.location().map_or(0, |at| at.line() as usize);
     let Some(line) = at.checked_sub(1).and_then(|above| text.lines().nth(above)) else {
         return GENERAL.to_owned();

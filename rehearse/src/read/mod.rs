@@ -48,7 +48,7 @@ pub(crate) fn suite(compiled: &Compiled, playbook: &str, text: &str) -> Result<S
             hint: "split the playbook and its tests".to_owned(),
         }));
     }
-    let root = yaml::read(text).map_err(|problem| one(*problem))?;
+    let root = yaml::read_as(text, "a test file").map_err(|problem| one(*problem))?;
     let mut reader = Reader::default();
     let cases = file(&mut reader, &compiled.manifest, &root).unwrap_or_default();
     if reader.found.is_empty() {

@@ -89,12 +89,7 @@ impl Operators {
         let hook = self.control.local(|state| Hook::find(state, &asked.hook, now));
         let hook = hook.ok_or_else(|| not_found("hook", &asked.hook))?;
         if !asked.headers.is_empty() {
-            let headers = parse_headers(&asked.headers).ok_or_else(|| {
-                invalid(
-                    "headers",
-                    format!("give at most {HEADERS_MAX} lines like `Name: value`"),
-                )
-            })?;
+            let headers = parse_headers(&asked.headers).map_err(|why| invalid("headers", why))?;
             let proof = Proof {
                 headers: &headers,
                 chain: &[],
@@ -107,7 +102,10 @@ impl Operators {
     }
 }
 
-fn parse_headers(lines: &[String]) -> Option<HeaderMap> {
+fn parse_headers(lines: &[String]) -> Result<HeaderMap, String> {
+    if lines.len() > HEADERS_MAX {
+        return Err(format!("there are {}; give at most {HEADERS_MAX}", lines.len()));
+    }
     let header = |line: &String| {
         let (name, value) = line.split_once(':')?;
         Some((
@@ -115,7 +113,10 @@ fn parse_headers(lines: &[String]) -> Option<HeaderMap> {
             value.trim().parse().ok()?,
         ))
     };
-    (lines.len() <= HEADERS_MAX).then(|| lines.iter().map(header).collect())?
+    let numbered = (1..).zip(lines);
+    numbered
+        .map(|(number, line)| header(line).ok_or_else(|| format!("header {number} is not `Name: value`")))
+        .collect()
 }
 
 fn tested(preview: &mut Preview, (line, entry): Line) -> Result<v1::TestedEvent, ApiError> {
