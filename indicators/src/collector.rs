@@ -125,6 +125,12 @@ impl<'a> Collector<'a> {
             );
             self.insert_unread(&format!("the original of {}", candidate.value), entry);
         }
+        if candidate.kind == Kind::Url
+            && let Some(hash) = suspects::linked_sample(&candidate.value)
+        {
+            let reason = "it links to a sample; to search for the file, put its hash on a line of its own";
+            self.mark_unread_within(place, &hash, &candidate.value, reason);
+        }
         self.report.refanged += usize::from(candidate.was_defanged);
         if let Some(note) = candidate.note {
             self.note(note);

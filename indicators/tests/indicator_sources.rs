@@ -509,3 +509,35 @@ fn lines_that_programs_put_around_a_list_change_nothing() {
         .unwrap();
     assert!(empty.counts.is_empty());
 }
+
+#[test]
+fn no_hash_of_a_file_is_dropped_in_silence() {
+    check(&[
+        (
+            "Registry dropper SHA256: $A\nFake certificate installer: $B\n",
+            "$A $B",
+        ),
+        (
+            "SHA256: $A\nCertificate SHA256: $B\nCertificate serial number: $H\n",
+            "$A",
+        ),
+        ("- 'SHA256=$A'\n- 'IMPHASH=$H'\n", "$A"),
+        (
+            "$A\nhttps://virustotal.com/gui/file/$B\n",
+            "$A https://virustotal.com/gui/file/$B !line 2",
+        ),
+        (
+            "https://virustotal.com/gui/file/$A\n$A\n",
+            "$A https://virustotal.com/gui/file/$A",
+        ),
+    ]);
+    for text in ["$A # drops $B\n", "$A\n# $B\n"] {
+        let report = List::default().read(expand(text).as_bytes(), &[]).unwrap();
+        assert!(
+            report
+                .notes
+                .contains_key("a hash in a comment is not searched for"),
+            "{text}"
+        );
+    }
+}

@@ -48,6 +48,7 @@ impl Reader {
         }
         if let Some(text) = comment(line) {
             out.report.comments += 1;
+            note_hash_in_comment(text, out);
             if may_be_content(line.trim_start()) {
                 let reason = "the line is read as a comment; remove its mark, or begin it with `# `";
                 out.inspect(&place, text, SuspicionLevel::Unmistakable, reason);
@@ -67,7 +68,9 @@ impl Reader {
         {
             return;
         }
-        let line = joined(without_comment(line));
+        let content = without_comment(line);
+        note_hash_in_comment(&line[content.len()..], out);
+        let line = joined(content);
         let line = without_bullet(&line);
         if !line.contains(char::is_alphanumeric) {
             return;
@@ -306,6 +309,13 @@ impl Reader {
     }
 }
 
+/// A `#` also begins the items of numbered lists in tickets.
+fn note_hash_in_comment(comment: &str, out: &mut Collector<'_>) {
+    if suspects::first_hash(comment).is_some() {
+        out.note("a hash in a comment is not searched for");
+    }
+}
+
 /// Reads a word such as `dst=192.0.2.1`, which is no indicator for `reason`.
 fn read_within(place: Line, word: &str, reason: &str, is_alone: bool, out: &mut Collector<'_>) {
     let found = suspects::find(word, SuspicionLevel::Prose);
@@ -316,7 +326,15 @@ fn read_within(place: Line, word: &str, reason: &str, is_alone: bool, out: &mut 
         };
     }
     for (piece, value) in found {
+        // Sysmon writes `SHA256=...,IMPHASH=...`.
+        let label = word
+            .split_once(&format!("={piece}"))
+            .and_then(|(before, _)| before.rsplit([',', '=']).next());
+        let is_fingerprint = label.is_some_and(|label| {
+            names::role(label) == Role::Unsupported && names::suspicion(label) == SuspicionLevel::Exempt
+        });
         match value {
+            _ if is_fingerprint => out.leave_out(&place, piece, UNSUPPORTED),
             // The host of an invalid URL may be harmless.
             Ok(value) if value.is_unmistakable() && reason == UNRECOGNISED => out.add(&place, value),
             _ => out.skip(&place, piece, SuspicionLevel::Prose, MAYBE_REFERENCE),

@@ -22,6 +22,11 @@ const UNSUPPORTED: &[&str] = &[
 ];
 /// Unsupported kinds whose names also occur in other labels, as in `Agent Tesla` or `CERT-EU`.
 const AMBIGUOUS: &[&str] = &["agent", "cert", "cve", "rich", "subject", "yara"];
+/// Words that leave an unsupported kind what it is, as in `Registry key`.
+#[rustfmt::skip]
+const QUALIFIERS: &[&str] = &[
+    "header", "hex", "id", "key", "name", "no", "number", "path", "pe", "string", "value",
+];
 /// Fields whose values only resemble indicators.
 const IDENTIFIERS: &[&str] = &[
     "by",
@@ -157,6 +162,7 @@ pub(crate) fn suspicion(name: &str) -> SuspicionLevel {
         {
             SuspicionLevel::Unmistakable
         }
+        Role::Unsupported if !ends_with_unsupported_kind(&words) => SuspicionLevel::Unmistakable,
         Role::Unsupported => SuspicionLevel::Exempt,
         // Samples are often named after a hash.
         Role::Value(Hint::File) if hint(name) == Some(Hint::File) => SuspicionLevel::Exempt,
@@ -165,6 +171,16 @@ pub(crate) fn suspicion(name: &str) -> SuspicionLevel {
         Role::Unknown if !has(PROPER_NAMES) => SuspicionLevel::Field,
         _ => SuspicionLevel::Unmistakable,
     }
+}
+
+/// True for `Certificate SHA256`, and false for `Fake certificate installer`, which names a file.
+fn ends_with_unsupported_kind(words: &[String]) -> bool {
+    let is_qualifier = |word: &&String| {
+        let word = std::slice::from_ref(*word);
+        has_any(word, QUALIFIERS) || has_any(word, HASH) || word[0].parse::<u32>().is_ok()
+    };
+    let last = words.iter().rfind(|word| !is_qualifier(word));
+    last.is_some_and(|word| has_any(std::slice::from_ref(word), UNSUPPORTED))
 }
 
 /// Whether a field has the reporting host's end of a connection.

@@ -142,16 +142,30 @@ pub(crate) fn host_of(value: &str) -> &str {
 pub(super) fn is_plausible_site(word: &str, candidate: &Candidate) -> bool {
     let host = host_of(&candidate.value);
     let top = host.rsplit('.').next().unwrap_or_default();
-    let is_source = REFERENCE_SITES
-        .iter()
-        .filter_map(|site| host.strip_suffix(site))
-        .any(|rest| rest.is_empty() || rest.ends_with('.'));
     let has_top_level = TOP_LEVEL_DOMAINS.contains(&top)
         || top.starts_with("xn--")
         || top.parse::<u8>().is_ok()
         // `Trojan.Agent.AB` has capitals.
         || (top.len() == 2 && top != "ip" && word.contains(&format!(".{top}")));
-    !is_source && (word.contains("://") || has_top_level)
+    !is_reference_site(host) && (word.contains("://") || has_top_level)
+}
+
+fn is_reference_site(host: &str) -> bool {
+    let mut before = REFERENCE_SITES.iter().filter_map(|site| host.strip_suffix(site));
+    before.any(|rest| rest.is_empty() || rest.ends_with('.'))
+}
+
+/// The hash of the sample that a link to a site such as VirusTotal is about.
+pub(crate) fn linked_sample(url: &str) -> Option<String> {
+    is_reference_site(host_of(url)).then(|| first_hash(url))?
+}
+
+/// The first MD5, SHA-1 or SHA-256 in a text, in lower case.
+pub(super) fn first_hash(text: &str) -> Option<String> {
+    let is_hash =
+        |word: &&str| [32, 40, 64].contains(&word.len()) && word.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let mut words = text.split(|c: char| !c.is_ascii_alphanumeric());
+    words.find(is_hash).map(str::to_ascii_lowercase)
 }
 
 fn search<'a>(
@@ -165,7 +179,7 @@ fn search<'a>(
         return;
     }
     match classify(word, Hint::Any) {
-        Ok(candidate) if least_scrutiny(word, &candidate).is_some_and(|least| suspicion >= least) => {
+        Ok(candidate) if least_suspicion(word, &candidate).is_some_and(|least| suspicion >= least) => {
             found.push((word, Ok(candidate)));
         }
         Ok(candidate) if candidate.kind == Kind::Url => {}
@@ -190,7 +204,7 @@ fn search<'a>(
     }
 }
 
-fn least_scrutiny(word: &str, candidate: &Candidate) -> Option<SuspicionLevel> {
+fn least_suspicion(word: &str, candidate: &Candidate) -> Option<SuspicionLevel> {
     match candidate.kind {
         _ if candidate.is_unmistakable() => Some(SuspicionLevel::Unmistakable),
         Kind::Domain if candidate.may_name_file() => Some(SuspicionLevel::Prose),
