@@ -5,9 +5,6 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use mail_parser::parsers::MessageStream;
 
-/// Each word in these charsets starts in a state of its own, so their bytes cannot be joined.
-const STATEFUL_CHARSETS: [&str; 4] = ["2022", "utf-7", "utf-16", "hz-"];
-
 /// An encoded word within a text.
 struct Word<'a> {
     charset: &'a str,
@@ -30,7 +27,8 @@ pub(crate) fn join(headers: &str) -> String {
         };
         let first = &rest[..rest.len() - run.rest.len()];
         let mut is_single = true;
-        while let Some(next) = word(run.rest.trim_ascii_start())
+        while !is_stateful(run.charset)
+            && let Some(next) = word(run.rest.trim_ascii_start())
             && next.charset.eq_ignore_ascii_case(run.charset)
         {
             run.bytes.extend(next.bytes);
@@ -40,20 +38,27 @@ pub(crate) fn join(headers: &str) -> String {
             true => joined.push_str(first),
             false => joined.push_str(&format!("=?{}?B?{}?=", run.charset, STANDARD.encode(run.bytes))),
         }
-        rest = run.rest;
+        // Space between words is no part of the text, but the parser keeps it in parameters.
+        rest = Some(run.rest.trim_ascii_start())
+            .filter(|rest| word(rest).is_some())
+            .unwrap_or(run.rest);
     }
     joined + rest
 }
 
-/// The word with which the text begins, if it can be joined to another.
+/// Whether each word in a charset starts in a state of its own, so that the bytes of words cannot be joined.
+fn is_stateful(charset: &str) -> bool {
+    let name = charset.to_ascii_lowercase();
+    name.contains("2022") || name.starts_with("hz-") || name == "utf-7" || name == "utf-16"
+}
+
+/// The word with which the text begins.
 fn word(text: &str) -> Option<Word<'_>> {
     let (charset, after) = text.strip_prefix("=?")?.split_once('?')?;
     let (encoding, after) = after.split_once('?')?;
     let (data, rest) = after.split_once('?')?;
     let rest = rest.strip_prefix('=')?;
-    let lower_case = charset.to_ascii_lowercase();
-    let is_stateful = STATEFUL_CHARSETS.iter().any(|name| lower_case.contains(name));
-    if is_stateful || charset.contains(char::is_whitespace) || data.contains('\n') {
+    if charset.contains(char::is_whitespace) || data.contains('\n') {
         return None;
     }
     let mut stream = MessageStream::new(&after.as_bytes()[..data.len() + "?=".len()]);

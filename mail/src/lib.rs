@@ -8,6 +8,7 @@ mod date;
 mod delivery;
 mod encoded_words;
 mod examine;
+mod file_name;
 mod html;
 mod links;
 mod mbox;

@@ -10,7 +10,7 @@ use mail_parser::{MessageParser, MimeHeaders as _};
 
 use crate::html::Page;
 use crate::tree::{Body, Budget, Mail};
-use crate::{HEADERS_BYTES_MAX, encoded_words, lines, rfc822};
+use crate::{HEADERS_BYTES_MAX, file_name, lines, rfc822};
 
 /// What the headers of a part say about its content.
 #[derive(Default)]
@@ -64,6 +64,13 @@ pub(crate) fn read_part(part: &[u8], mail: &mut Mail, depth: usize, budget: &mut
     // Mail programs show a multipart without parts as text.
     let is_text = is_multipart || matches!(content.media.as_str(), "" | "text/plain" | "text/html");
     if !is_text || content.is_attachment || content.name.is_some() {
+        if content
+            .name
+            .as_ref()
+            .is_some_and(|name| name.contains('\u{fffd}'))
+        {
+            budget.omit("the name of an attachment has characters that cannot be decoded");
+        }
         mail.attach(content.name, content.media, bytes, depth, budget);
         return true;
     }
@@ -125,8 +132,6 @@ fn announces_encoding(line: &str) -> bool {
 impl Content {
     fn of(head: &[u8]) -> Option<Content> {
         let head = [rfc822::header_block(head), b"\n\n"].concat();
-        let head =
-            str::from_utf8(&head).map_or_else(|_| head.clone(), |text| encoded_words::join(text).into());
         let headers = MessageParser::new().parse_headers(&head)?;
         let headers = headers.parts.first()?;
         let attribute = |name| Some(headers.content_type()?.attribute(name)?.to_owned());
@@ -142,7 +147,9 @@ impl Content {
                 .unwrap_or_default()
                 .trim_matches(['"', ' ', ';'])
                 .to_ascii_lowercase(),
-            name: headers.attachment_name().map(str::to_owned),
+            name: headers
+                .attachment_name()
+                .map(|plain| file_name::of(&head).unwrap_or_else(|| plain.to_owned())),
             is_attachment: headers
                 .content_disposition()
                 .is_some_and(|disposition| disposition.is_attachment()),
