@@ -160,34 +160,61 @@ fn parse_variables(text: &str) -> Result<Vec<(String, String)>, String> {
     let text = text.replace("\r\n", "\n");
     let lines = (1..).zip(text.split(['\n', '\r']).map(str::trim));
     lines
-        .filter(|(_, line)| !line.is_empty() && !line.starts_with(['#', ';']))
+        .filter(|(_, line)| !line.is_empty() && !line.starts_with(['#', ';']) && !only_exports(line))
         .map(|(number, line)| parse_variable(line).map_err(|why| format!("line {number} {why}")))
         .collect()
 }
 
+/// Whether a line only tells a shell to pass variables on.
+fn only_exports(line: &str) -> bool {
+    matches!(line, "set -a" | "set +a") || (line.starts_with("export ") && !line.contains('='))
+}
+
+fn is_name(text: &str) -> bool {
+    !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+}
+
+/// Refuses what a shell and systemd read differently, and what only a shell can compute.
 fn parse_variable(line: &str) -> Result<(String, String), &'static str> {
-    let is_name =
-        |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-    let (name, value) = line
-        .trim_start_matches("export ")
+    let assignment = line
+        .strip_prefix("export")
+        .filter(|rest| rest.starts_with([' ', '\t']))
+        .unwrap_or(line);
+    let (name, written) = assignment
         .split_once('=')
-        .map(|(name, value)| (name.trim(), value.trim()))
-        .filter(|(name, _)| is_name(name))
+        .filter(|(name, _)| is_name(name.trim()))
         .ok_or("is not NAME=VALUE")?;
-    let unquoted = ['"', '\''].into_iter().find_map(|quote| {
-        let inner = value.strip_prefix(quote)?;
-        let before_comment = inner
-            .split_once(quote)
-            .filter(|(_, rest)| rest.trim_start().starts_with('#'));
-        before_comment
-            .map(|(value, _)| value)
-            .or(inner.strip_suffix(quote))
-    });
-    if unquoted.is_none() && (value.contains(" #") || value.contains("\t#")) {
-        // A shell sees a comment there, and systemd a part of the value.
-        return Err("has a `#` behind its value: give the comment its own line, or put the value in quotes");
+    let quote = written
+        .trim()
+        .chars()
+        .next()
+        .filter(|first| ['"', '\''].contains(first));
+    let value = match quote {
+        Some(quote) => {
+            let (value, rest) = written.trim()[1..]
+                .split_once(quote)
+                .ok_or("has a quote that is not closed")?;
+            if !rest.is_empty() && !rest.trim_start().starts_with('#') {
+                return Err("has text behind its closing quote: write one NAME='VALUE' on each line");
+            }
+            value
+        }
+        None if written.contains(" #") || written.contains("\t#") => {
+            return Err(
+                "has a `#` behind its value: give the comment its own line, or put the value in quotes",
+            );
+        }
+        None if written.trim().contains([' ', '\t', '"', '\'']) => {
+            return Err("has a space or a quote in its value: write one NAME='VALUE' on each line");
+        }
+        None => written.trim(),
+    };
+    if quote != Some('\'') && ["\\", "${", "$(", "`"].iter().any(|sign| value.contains(sign)) {
+        return Err(
+            "has an escape or a substitution, which is not evaluated: write the value itself, in single quotes",
+        );
     }
-    Ok((name.to_owned(), unquoted.unwrap_or(value).to_owned()))
+    Ok((name.trim().to_owned(), value.to_owned()))
 }
 
 fn redact(text: String, variables: &[(String, String)]) -> String {
@@ -223,11 +250,17 @@ mod tests {
 
     #[test]
     fn a_line_is_read_or_named() {
-        let read = parse_variables("A='x #1' # checked\rB=y#2\r").unwrap();
+        let read = parse_variables("set -a\rA='x #1' # checked\rexport\tB=y#2\rexport A").unwrap();
         assert_eq!(read, [("A".into(), "x #1".into()), ("B".into(), "y#2".into())]);
         for (text, error) in [
             ("\r\nA=x # checked", "line 2 has a `#`"),
             ("A: x", "line 1 is not NAME=VALUE"),
+            ("A= # none", "line 1 has a `#`"),
+            ("A=\"x", "line 1 has a quote"),
+            ("A=\"x\" B=\"y\"", "line 1 has text behind"),
+            ("export A=x B=y", "line 1 has a space"),
+            ("A=\"${B}/x\"", "line 1 has an escape"),
+            ("A=x\\\ny=", "line 1 has an escape"),
         ] {
             assert!(parse_variables(text).unwrap_err().starts_with(error), "{text}");
         }
