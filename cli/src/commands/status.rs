@@ -37,6 +37,11 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
         "" => "none known".to_owned(),
         leader => format!("{leader} (term {})", status.term),
     };
+    let age = if status.leader_id.is_empty() {
+        ", when there last was a leader"
+    } else {
+        ""
+    };
     let stopped = status.stop.as_ref().map(|stop| {
         format!(
             "{}; `cordon stop --lift` lets the runs go on",
@@ -63,7 +68,7 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
         ("applied index", status.applied_index.to_string()),
         (
             "agents",
-            format!("{} online of {}", status.agents_online, status.agents_total),
+            format!("{} online of {}{age}", status.agents_online, status.agents_total),
         ),
         ("active runs", status.runs_active.to_string()),
         ("you are", status.operator_id.clone()),

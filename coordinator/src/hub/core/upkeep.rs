@@ -8,6 +8,8 @@ use super::updates::{Close, Update};
 
 /// The interval between comparisons of recorded and live sessions.
 const RECONCILE_EVERY_MS: u64 = 10_000;
+/// The first interval is short, because a node that has just started may still be applying its log.
+const RECONCILE_FIRST_MS: u64 = 500;
 
 /// Without the lease, a node dispatches nothing above `observe` (each session checks this), and eventually redirects
 /// its agents to other nodes.
@@ -15,6 +17,7 @@ const RECONCILE_EVERY_MS: u64 = 10_000;
 pub struct Upkeep {
     lease_lost_at_ms: Option<u64>,
     reconcile_at_ms: u64,
+    reconcile_every_ms: u64,
 }
 
 /// What one round of upkeep asks for.
@@ -34,6 +37,7 @@ impl Upkeep {
         Upkeep {
             lease_lost_at_ms: Some(now_ms),
             reconcile_at_ms: now_ms,
+            reconcile_every_ms: RECONCILE_FIRST_MS,
         }
     }
 
@@ -51,12 +55,20 @@ impl Upkeep {
             updates: Vec::new(),
             gone: Vec::new(),
         };
-        if has_lease && self.reconcile_at_ms <= now_ms {
-            self.reconcile_at_ms = now_ms + RECONCILE_EVERY_MS;
+        if has_lease && self.take_reconcile_turn(now_ms) {
             let differences = node.local(|state| sessions.reconcile(state, now_ms));
             (chores.gone, chores.updates) = (differences.gone, differences.unknown);
         }
         chores
+    }
+
+    fn take_reconcile_turn(&mut self, now_ms: u64) -> bool {
+        let is_due = self.reconcile_at_ms <= now_ms;
+        if is_due {
+            self.reconcile_at_ms = now_ms + self.reconcile_every_ms;
+            self.reconcile_every_ms = RECONCILE_EVERY_MS.min(2 * self.reconcile_every_ms);
+        }
+        is_due
     }
 
     fn follow_lease(&mut self, has_lease: bool, patience_ms: u64, now_ms: u64) -> Option<Update> {
@@ -80,6 +92,18 @@ impl Upkeep {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn sessions_are_reconciled_often_after_a_start() {
+        let mut upkeep = Upkeep::new(0);
+        let turns = (0..26_000)
+            .step_by(50)
+            .filter(|now_ms| upkeep.take_reconcile_turn(*now_ms));
+        assert_eq!(
+            Vec::from_iter(turns),
+            [0, 500, 1_500, 3_500, 7_500, 15_500, 25_500]
+        );
+    }
 
     #[test]
     fn agents_are_sent_elsewhere_once_a_leader_is_missed_for_long() {
