@@ -49,7 +49,12 @@ pub struct Setup<'a> {
 impl Setup<'_> {
     /// The secret that `key` names. It is read once now, so that a missing one is reported at startup.
     pub fn secret(&self, key: &str, file: &Path) -> Result<SecretFile, ConfigError> {
-        SecretFile::open(self.home.join(file)).map_err(|error| ConfigError::new(key, error.message))
+        let secret =
+            SecretFile::open(self.home.join(file)).map_err(|error| ConfigError::new(key, error.message))?;
+        if key.ends_with("password_file") && secret.has_outer_spaces() {
+            tracing::warn!(key, file = %file.display(), "the password begins or ends with a space, which is sent with it");
+        }
+        Ok(secret)
     }
 
     /// The TLS client, with the connection's authorities and certificate.

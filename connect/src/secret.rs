@@ -39,6 +39,11 @@ impl SecretFile {
         Ok(token)
     }
 
+    pub(crate) fn has_outer_spaces(&self) -> bool {
+        self.read()
+            .is_ok_and(|secret| secret.trim_matches(values::text::is_blank) != secret)
+    }
+
     fn error(&self, problem: &str) -> CallError {
         CallError::failed(codes::NO_SECRET, format!("{} {problem}", self.path.display()))
     }

@@ -105,7 +105,7 @@ impl Driver {
     async fn drive(&self, session: &mut Session<'_>, call: &Call<'_>) -> Result<Value, CallError> {
         let mut secrets = BTreeMap::new();
         for (name, file) in &self.account.secrets {
-            let secret = file.read()?;
+            let secret = file.read()?.trim_matches(values::text::is_blank).to_owned();
             session.redactor.add(&secret);
             secrets.insert(name.clone(), secret);
         }
