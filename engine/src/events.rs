@@ -21,6 +21,7 @@ use crate::command::{Hit, NewEvent, TakeEvents};
 use crate::hash::digest_of;
 use crate::id::{Digest, RunId, TriggerId};
 use crate::limits::{EVENT_KEY_BYTES_MAX, MESSAGE_BYTES_MAX};
+use crate::names::agent_called;
 use crate::planner::wait_scope;
 use crate::state::State;
 use crate::time::Timestamp;
@@ -234,10 +235,12 @@ impl Listeners {
         let keyed = events
             .iter()
             .filter(|event| by_source[&event.source].keys_read_names());
+        let mut key_fields = KeyFields::default();
+        key_fields.resolve(keyed.map(|event| &event.value), |name| agent_called(state, name));
         Listeners {
             revision: state.triggers().revision(),
             config: state.config(),
-            key_fields: KeyFields::of(state, keyed.map(|event| &event.value)),
+            key_fields,
             by_source,
         }
     }

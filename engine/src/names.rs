@@ -120,8 +120,8 @@ struct Reported {
     addresses: Vec<String>,
 }
 
-/// The one agent whose id matches a host name. Unlike [`Names`], it does not read the whole fleet, so it knows neither
-/// labels nor names that hosts only report.
+/// The one agent that certainly has this host name. Unlike [`Names`], it takes no domain that the host is not known to
+/// have. It does not read the whole fleet, so it ignores labels and names that do not match an id.
 pub(crate) fn agent_called<'a>(state: &'a State, name: &str) -> Option<&'a AgentId> {
     let name = normal(name);
     let with_id = |id: &str| {
@@ -147,7 +147,7 @@ pub(crate) fn agent_called<'a>(state: &'a State, name: &str) -> Option<&'a Agent
         candidates = Vec::from_iter(with_id(&id_from_hostname(&name)));
     }
     candidates.extend(with_id(&short));
-    candidates.retain(|agent| agent.revoked.is_none() && HostNames::of(agent).is_called(&name));
+    candidates.retain(|agent| agent.revoked.is_none() && HostNames::of(agent).is_certainly_called(&name));
     match candidates[..] {
         [only] => Some(&only.id),
         _ => None,
@@ -176,6 +176,11 @@ impl HostNames<'_> {
     fn reported(&self) -> Reported {
         // Unparsable facts yield no names.
         serde_json::from_str(self.facts).unwrap_or_default()
+    }
+
+    fn is_certainly_called(&self, name: &str) -> bool {
+        let is_own = || normal(self.enrolled_as) == name || normal(&self.reported().hostname) == name;
+        self.is_called(name) && (!name.contains('.') || is_own())
     }
 
     /// Whether the name matches the host's id, or a host name from which the id derives.

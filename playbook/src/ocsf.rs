@@ -234,12 +234,23 @@ pub fn drop_display_names(event: &mut Value) {
     });
 }
 
-/// The address in `Name <address>`. None: the text has another form.
-pub(crate) fn bare_address(text: &str) -> Option<String> {
-    let parsed = text
-        .contains('<')
-        .then(|| values::parse(Kind::Email, text).ok())??;
+/// The address in `Name <address>` or `address (Name)`. None: the text has another form.
+pub fn bare_address(text: &str) -> Option<String> {
+    if !has_display_name(text) {
+        return None;
+    }
+    // Mail programs take all that precedes the brackets for a name. Forged senders put another address there.
+    let bracketed = text
+        .rfind('<')
+        .filter(|at| !text[..*at].contains([',', ';', '>']));
+    let parse = |text| values::parse(Kind::Email, text).ok();
+    let parsed = parse(text).or_else(|| parse(&text[bracketed?..]))?;
     is_plainly(Kind::Email, &parsed.text, &parsed.text).then_some(parsed.text)
+}
+
+/// Whether a mail address may have a name before or behind it.
+pub(crate) fn has_display_name(text: &str) -> bool {
+    text.trim_start().find('<').is_some_and(|at| at > 0) || text.contains(" (")
 }
 
 /// Calls `visit` for each text in a typed field, with the types that it may have.
@@ -291,9 +302,22 @@ fn other_spelling(kinds: &[Kind], text: &str) -> Option<values::Parsed> {
     if kinds == [Kind::Ip] && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.')) {
         return None;
     }
+    if kinds == [Kind::Email] && has_display_name(text) {
+        return with_refanged_address(text);
+    }
     let parse = |&kind: &Kind| Some((kind, values::parse(kind, text).ok()?));
     let (kind, parsed) = kinds.iter().find_map(parse)?;
     (parsed.text != text && is_plainly(kind, text, &parsed.text)).then_some(parsed)
+}
+
+/// `Name <address>` with its address refanged, if that is defanged.
+fn with_refanged_address(text: &str) -> Option<values::Parsed> {
+    let (name, address) = text.strip_suffix('>')?.rsplit_once('<')?;
+    let parsed = values::parse(Kind::Email, address)
+        .ok()
+        .filter(|parsed| parsed.was_defanged)?;
+    let text = format!("{name}<{}>", parsed.text);
+    Some(values::Parsed { text, ..parsed })
 }
 
 /// Whether a field's text is plainly of the type that it parses as. Outside OCSF, the name may mean something else.
@@ -303,10 +327,9 @@ pub(crate) fn is_plainly(kind: Kind, text: &str, canonical: &str) -> bool {
         Kind::Cidr => text.contains('/'),
         Kind::Email => {
             // A display name would be lost, and rules against phishing read it.
-            let has_display_name = text.trim_start().find('<').is_some_and(|at| at > 0);
             let is_path_or_url = canonical.contains(['/', '\\', ':']);
             let has_domain = |(_, domain)| values::parse(Kind::Domain, domain).is_ok();
-            !has_display_name && !is_path_or_url && canonical.rsplit_once('@').is_some_and(has_domain)
+            !has_display_name(text) && !is_path_or_url && canonical.rsplit_once('@').is_some_and(has_domain)
         }
         _ => true,
     }

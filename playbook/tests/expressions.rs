@@ -55,7 +55,7 @@ fn eval(source: &str) -> Result<Value, String> {
         },
         "here_ps": {"output": {"processes": [{"name": "zombie"}, {"name": "sh", "exe_sha256": lower}]}},
         "event": {
-            "device": {"hostname": "dc-1"}, "user": {"name": "ann"}, "to": ["ann@example.org"],
+            "device": {"hostname": "dc-1"}, "user": {"name": "ann"}, "to": ["ann@example.org"], "cc": ["Ann <ANN@example.org>"],
             "from": "CEO <eve@evil.example>", "hashes": [{"value": lower}],
         },
         "config": {"senders": ["Eve@Evil.example"], "owners": {"DC-1": "ann"}, "users": ["Ann"], "hosts": ["WEB-1"]},
@@ -140,6 +140,17 @@ fn stored_expressions_match_events_constants_and_labels() {
             true,
         ),
         ("{'eve@evil.example': true}[event.from]", true),
+        (
+            "event.from.endsWith('@Evil.example') && event.from.matches('^eve@') && event.from.startsWith('CEO')",
+            true,
+        ),
+        ("event.from.endsWith('@example.org')", false),
+        ("coalesce(event.from, '') == 'eve@evil.example'", true),
+        (
+            "event.cc == ['ann@example.org'] && 'ann@example.org' in event.cc + event.cc",
+            true,
+        ),
+        ("(event.cc + event.to).distinct() == ['ann@example.org']", true),
         ("event.from in ['ceo@evil.example', 'CEO']", false),
     ] {
         assert_eq!(eval(source), Ok(json!(holds)), "{source}");

@@ -216,6 +216,11 @@ pub fn canonical_label(value: &str) -> String {
         .into_iter()
         .filter(|_| !value.contains(char::is_whitespace))
         .find_map(|kind| parse(kind, value).ok())
+        .or_else(|| {
+            parse(Kind::Domain, value)
+                .ok()
+                .filter(|parsed| parsed.was_defanged)
+        })
         .map_or_else(|| value.to_owned(), |parsed| parsed.text)
 }
 

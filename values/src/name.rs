@@ -30,8 +30,18 @@ pub(crate) fn host(text: &str) -> Result<String, Cause> {
 }
 
 pub(crate) fn email(text: &str) -> Result<String, Cause> {
+    // RFC 5322 allows a comment behind an address, and any text in a quoted display name.
+    let before_comment = text.strip_suffix(')').and_then(|text| text.rsplit_once(" ("));
+    let text = before_comment
+        .filter(|(address, comment)| address.contains('@') && !comment.contains('@'))
+        .map_or(text, |(address, _)| address.trim_end());
+    let is_quoted = |name: &str| {
+        between(name.trim(), '"', '"').is_some_and(|name| !name.replace("\\\"", "").contains('"'))
+    };
     let mut text = match text.strip_suffix('>').and_then(|text| text.rsplit_once('<')) {
-        Some((name, address)) if !name.contains('@') || trim(name).eq_ignore_ascii_case(address) => {
+        Some((name, address))
+            if !name.contains('@') || is_quoted(name) || trim(name).eq_ignore_ascii_case(address) =>
+        {
             trim(address)
         }
         Some(_) => return Err("it has several addresses; give one".into()),

@@ -240,6 +240,7 @@ proptest! {
 #[test]
 fn typed_labels_get_their_canonical_spelling() {
     assert_eq!(values::canonical_label("[2001:DB8:0::1]"), "2001:db8::1");
+    assert_eq!(values::canonical_label("evil[.]example"), "evil.example");
     assert_eq!(values::canonical_label("soc@Example.ORG"), "soc@example.org");
     for text in ["Production", "v1.2", "EU.West", "90min", "SOC <soc@example.org>"] {
         assert_eq!(values::canonical_label(text), text);
@@ -255,5 +256,22 @@ fn blank_lines_are_no_part_of_a_secret() {
         ("\n", ""),
     ] {
         assert_eq!(values::text::trim_blank_lines(file), secret, "{file:?}");
+    }
+}
+
+#[test]
+fn a_mail_address_may_have_a_quoted_name_and_a_comment() {
+    for text in [
+        "\"boss@example.com\" <eve@example.org>",
+        "eve@example.org (Eve)",
+        "Eve <eve@example.org> (x)",
+    ] {
+        assert_eq!(parse(Email, text).unwrap().text, "eve@example.org", "{text}");
+    }
+    for text in [
+        "a@example.org (b@example.org)",
+        "\"A\" <a@example.org>, \"B\" <b@example.org>",
+    ] {
+        assert!(parse(Email, text).is_err(), "{text}");
     }
 }

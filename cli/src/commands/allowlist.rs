@@ -21,6 +21,9 @@ pub async fn run(out: Output, client: &mut Client, command: Allowlist) -> Result
 }
 
 async fn set(out: Output, client: &mut Client, values: Vec<String>, reason: Option<String>) -> Result<()> {
+    for value in &values {
+        super::warn_refanged("a value", &value.as_str().into(), &values::refang(value).into());
+    }
     let request = SetAllowedRequest {
         values,
         remove: reason.is_none(),

@@ -106,7 +106,8 @@ fn spelling_warning(value: &Value) -> Option<String> {
         other => other.as_str()?,
     };
     let parsed = |kind: Kind| Some((kind.name(), values::parse(kind, text).ok()?.text));
-    match RECOGNISABLE.into_iter().find_map(parsed) {
+    let defanged_host = || parsed(Kind::Host).filter(|_| values::refang(text) != text);
+    match RECOGNISABLE.into_iter().find_map(parsed).or_else(defanged_host) {
         Some((kind, canonical)) => (canonical != *text).then(|| {
             format!("{text:?} is stored as written; `--type {kind}` or `--type 'list<{kind}>'` stores it as {canonical}")
         }),

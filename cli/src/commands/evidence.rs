@@ -166,9 +166,20 @@ struct Downloaded {
     is_sparse: bool,
 }
 
-/// Whether the data begins with the header of a sparse file in GNU's tar format, as agents send such files.
-fn is_sparse_archive(data: &[u8]) -> bool {
-    data.get(156) == Some(&b'S') && data.get(257..265) == Some(b"ustar  \0")
+/// Enough of a tar archive to hold an entry with a long name, and the header behind it.
+const TAR_START_BYTES: usize = 3 * TAR_BLOCK_BYTES;
+const TAR_BLOCK_BYTES: usize = 512;
+
+/// Whether the data begins with a sparse file in GNU's tar format, as agents send such files.
+fn is_sparse_archive(start: &[u8]) -> bool {
+    let entry_type = |block: usize| {
+        let header = start.get(block * TAR_BLOCK_BYTES..)?;
+        (header.get(257..265)? == b"ustar  \0").then(|| header[156])
+    };
+    matches!(
+        (entry_type(0), entry_type(2)),
+        (Some(b'S'), _) | (Some(b'L'), Some(b'S'))
+    )
 }
 
 async fn download(
@@ -177,12 +188,12 @@ async fn download(
     into_archive: bool,
     sink: &mut Sink,
 ) -> Result<Downloaded> {
-    let mut is_sparse = None;
+    let mut first_bytes = Vec::new();
     // The archive begins with the first data, so that a refusal writes nothing.
     let mut archive = into_archive.then(|| Zip::begin(sha256));
     let write = |data: &[u8]| {
         sink.hash.update(data);
-        is_sparse.get_or_insert_with(|| is_sparse_archive(data));
+        first_bytes.extend(data.iter().take(TAR_START_BYTES - first_bytes.len()));
         match &mut archive {
             Some((zip, start)) => sink.write(&[std::mem::take(start), zip.add(data)?].concat()),
             None => sink.write(data),
@@ -194,7 +205,7 @@ async fn download(
     }
     Ok(Downloaded {
         size_bytes,
-        is_sparse: is_sparse == Some(true),
+        is_sparse: is_sparse_archive(&first_bytes),
     })
 }
 

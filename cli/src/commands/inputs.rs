@@ -375,7 +375,7 @@ fn json_array(text: &str, item: &Type) -> serde_json::Result<Option<Vec<Value>>>
     let is_meant = match item {
         Type::List(_) | Type::Json => text.lines().any(|line| line.trim() == "["),
         Type::Int | Type::Float | Type::Bool => true,
-        _ => inner.trim_start().starts_with(['"', '\'', '{']),
+        _ => inner.starts_with('\n') || inner.trim_start().starts_with(['"', '\'', '{']),
     };
     match values::json::parse(&text) {
         Ok(Value::Array(items)) => Ok(Some(items)),

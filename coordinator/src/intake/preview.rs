@@ -84,7 +84,18 @@ impl Preview {
             };
             outcomes.insert(run.trigger.clone(), outcome(run.reason.clone()));
         }
-        Ok((matched_events.matched.pop().unwrap_or_default(), outcomes))
+        let mut matched = matched_events.matched.pop().unwrap_or_default();
+        for outcome in outcomes.values() {
+            if let Outcome::Runs(start) = outcome
+                && let Ok(given) =
+                    playbook::inputs_of_event(&start.manifest, &start.event, &start.group, &start.config)
+            {
+                matched
+                    .problems
+                    .extend(playbook::refanged_inputs(&start.manifest, &given.into()));
+            }
+        }
+        Ok((matched, outcomes))
     }
 
     fn listening(&self, event: &Event) -> impl Iterator<Item = &Trigger> {

@@ -7,17 +7,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use playbook::canonical::canonical_json;
-use playbook::eval::Scope;
-use playbook::manifest::TriggerOn;
 use serde_json::Value;
 
+use super::firing_key::{FiringKey, events_of, restore_group_key};
 use super::{ClusterView, Draft, PlanError};
 use crate::command::{FiringOrigin, StartRun};
-use crate::events::by_key_only;
-use crate::events::keys::{KeyFields, reads_names};
-use crate::hash::digest_of;
+use crate::events::keys::KeyFields;
 use crate::id::{Digest, RunId};
+use crate::names::agent_called;
 use crate::sources::parsed;
 use crate::state::State;
 use crate::state::triggers::Firing;
@@ -29,8 +26,8 @@ pub struct FiringRequest {
     text: Arc<str>,
     published_by: String,
     config: Value,
-    /// Present if the dedupe key is made of host names or mail addresses in the group's events.
-    key_fields: Option<KeyFields>,
+    /// The agents of the hosts in its group.
+    key_fields: KeyFields,
 }
 
 /// A request with its playbook compiled and its inputs bound.
@@ -39,7 +36,9 @@ pub struct BoundFiringRequest {
     firing: u64,
     published_by: String,
     draft: Draft,
-    dedupe: Option<Digest>,
+    key: Option<FiringKey>,
+    /// The key that was recorded when the event arrived.
+    recorded_key: Option<Digest>,
 }
 
 impl FiringRequest {
@@ -81,56 +80,40 @@ impl FiringRequest {
             trigger,
             event,
             group,
+            dedupe: recorded_key,
             ..
         } = self.firing;
         let manifest = playbook::compile(&self.text).map_err(short)?.manifest;
         let value = |text: Option<Arc<str>>| text.map_or(Value::Null, |text| parsed(&text));
-        let (event, group) = (value(event), value(group));
+        let (event, mut group) = (value(event), value(group));
         let config = self.config;
-        let given = playbook::inputs_of_event(&manifest, &event, &group, &config).map_err(short)?;
-        let mut dedupe = None;
-        if let Some(declared) = manifest.triggers.get(usize::from(trigger.number))
-            && let (TriggerOn::Threshold { .. }, Some(key)) = (&declared.on, &declared.dedupe)
-            && !by_key_only(&key.key)
-        {
-            let mut scope = Scope::new();
-            let (mut event, mut group) = (event.clone(), group.clone());
-            if let Some(fields) = &self.key_fields {
-                let events = group
-                    .get_mut("events")
-                    .and_then(Value::as_array_mut)
-                    .into_iter()
-                    .flatten();
-                for event in events.chain([&mut event]) {
-                    *event = fields.respell(event);
-                }
-            }
-            scope.bind("event", &event);
-            scope.bind("group", &group);
-            scope.bind("config", &config);
-            let key = scope
-                .render(&key.key)
-                .map_err(|why| format!("dedupe.key: {why}"))?;
-            dedupe = Some(digest_of(&canonical_json(&key)));
+        let declared = manifest.triggers.get(usize::from(trigger.number));
+        let key = declared.and_then(|declared| FiringKey::new(declared, self.key_fields, &event, &group));
+        if let Some(declared) = declared {
+            restore_group_key(declared, &mut group, &config);
         }
+        let given = playbook::inputs_of_event(&manifest, &event, &group, &config).map_err(short)?;
         let draft = Draft::bind(manifest, &Value::Object(given), config).map_err(short)?;
         Ok(BoundFiringRequest {
             firing: id,
             published_by: self.published_by,
             draft: draft.with_event(event, group),
-            dedupe,
+            key,
+            recorded_key,
         })
     }
 }
 
-fn key_fields(state: &State, firing: &Firing) -> Option<KeyFields> {
-    let group = firing.group.as_ref()?;
-    let dedupe = state.triggers().get(&firing.trigger)?.declared.dedupe.as_ref()?;
-    if !reads_names(&dedupe.key.expressions()) {
-        return None;
+fn key_fields(state: &State, firing: &Firing) -> KeyFields {
+    let mut fields = KeyFields::default();
+    if let Some(group) = firing
+        .group
+        .as_ref()
+        .filter(|group| group.contains("\"hostname\""))
+    {
+        fields.resolve(events_of(&parsed(group)), |name| agent_called(state, name));
     }
-    let group = parsed(group);
-    Some(KeyFields::of(state, group["events"].as_array()?))
+    fields
 }
 
 impl BoundFiringRequest {
@@ -151,10 +134,15 @@ impl BoundFiringRequest {
                 PlanError::Targets(problems) => problems.in_short(),
                 other => other.to_string(),
             })?;
+        let key = self
+            .key
+            .map(|key| key.digest(&plan, cluster_view))
+            .transpose()?
+            .flatten();
         Ok(StartRun {
             fired: Some(FiringOrigin {
                 firing: self.firing,
-                dedupe: self.dedupe,
+                dedupe: key.filter(|key| Some(*key) != self.recorded_key),
             }),
             ..plan.start(run, None)
         })

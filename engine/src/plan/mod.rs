@@ -10,6 +10,7 @@ mod claims;
 mod cluster_view;
 mod draft;
 pub mod firing;
+mod firing_key;
 mod gate;
 mod left_out;
 mod policy;

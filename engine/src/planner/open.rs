@@ -359,8 +359,19 @@ impl RunPlanner<'_> {
         };
         let mut seen = BTreeSet::new();
         let mut items = Vec::with_capacity(values.len());
+        let are_mailboxes = distinct && playbook::eval::gives_mailboxes(list);
+        let identity = |value: &Value| {
+            let address = value
+                .as_str()
+                .filter(|_| are_mailboxes)
+                .and_then(playbook::ocsf::bare_address);
+            address.map_or_else(
+                || canonical_json(value),
+                |address| canonical_json(&address.into()),
+            )
+        };
         for value in values {
-            if distinct && !seen.insert(canonical_json(&value)) {
+            if distinct && !seen.insert(identity(&value)) {
                 continue;
             }
             let Some(host) = host else {

@@ -178,7 +178,7 @@ fn an_event_in_another_spelling_is_a_duplicate() {
 }
 
 /// A world with some hosts, and a playbook with this trigger.
-fn armed(trigger: &str) -> World {
+fn armed(trigger: &str, rest: &str) -> World {
     let mut world = World::new();
     world.line("bootstrap");
     world.line("token t uses=9 ttl=100000");
@@ -196,6 +196,7 @@ fn armed(trigger: &str) -> World {
         "| playbook: p",
         "| version: 1",
         &trigger,
+        &format!("| {rest}"),
         &format!("| {NO_WORK}"),
         "publish",
     ] {
@@ -220,34 +221,58 @@ fn runs_of(world: &mut World, texts: &[&str]) -> usize {
     world.state.runs_newest_first().count()
 }
 
+const ON_HOST: &str = "inputs: {host: {type: host, from: '${event.device}'}}";
+
 #[test]
 fn every_name_of_a_host_or_a_sender_gives_the_same_key() {
     let host = "${event.device.hostname}";
-    for (key, texts, runs) in [
-        (host, &["web-1", "WEB-1.corp.example"][..], 1),
-        (host, &["mail", "mail.corp.example", "mail-corp-example"], 1),
-        (host, &["mail", "mail.evil.example"], 2),
-        (host, &["app", "app.prod.example", "app.stg.example"], 3),
+    for (key, inputs, texts, runs) in [
         (
-            "${event.device.hostname + \"/x\"}",
-            &["web-1", "web-1.corp.example"],
+            host,
+            "",
+            &["mail", "MAIL.corp.example", "mail-corp-example"][..],
+            1,
+        ),
+        (
+            host,
+            "",
+            &["mail", "mail.evil.example", "mail.eu.corp.example"],
+            3,
+        ),
+        (host, "", &["app", "app.prod.example", "app.stg.example"], 3),
+        // The domain of web-1 is unknown. These are one host only for a run that takes them for it.
+        (host, "", &["web-1", "web-1.a.example", "web-1.b.example"], 3),
+        (host, ON_HOST, &["web-1", "web-1.corp.example", "web-1"], 1),
+        (host, ON_HOST, &["web-1.corp.example", "web-1", "mail"], 2),
+        (
+            "${event.device.hostname + string(event.class_uid > 1)}",
+            "",
+            &["mail", "mail.corp.example"],
             1,
         ),
         (
             "${event.device.hostname.split(\".\")[1]}",
-            &["web-1.a", "web-1.b", "web-2.b"],
+            "",
+            &["mail.corp.example", "web-2.corp", "web-2.b"],
             2,
         ),
         (
             "${event.email.from}",
-            &["Eve <EVE@evil.example>", "eve@evil.example"],
+            "",
+            &[
+                "Eve <EVE@evil.example>",
+                "eve@evil.example",
+                "boss@corp.example <eve@evil.example>",
+            ],
             1,
         ),
     ] {
-        let mut world = armed(&format!(
-            "{{event: detection_finding, dedupe: {{key: '{key}', window: 1h}}}}"
-        ));
-        assert_eq!(runs_of(&mut world, texts), runs, "{key}: {texts:?}");
+        let trigger = format!("{{event: detection_finding, dedupe: {{key: '{key}', window: 1h}}}}");
+        assert_eq!(
+            runs_of(&mut armed(&trigger, inputs), texts),
+            runs,
+            "{key}, {inputs}: {texts:?}"
+        );
     }
 }
 
@@ -255,13 +280,18 @@ fn every_name_of_a_host_or_a_sender_gives_the_same_key() {
 fn a_threshold_counts_every_name_of_a_host_together() {
     let threshold =
         "threshold: {event: detection_finding, by: event.device.hostname, at_least: 2, within: 1h}";
-    let names = ["web-1", "web-1.corp.example", "web-1.corp.example", "web-1"];
-    assert_eq!(runs_of(&mut armed(&format!("{{{threshold}}}")), &names[..2]), 1);
-    let dedupe = "dedupe: {key: '${group.events[0].device.hostname}', window: 1h}";
-    assert_eq!(
-        runs_of(&mut armed(&format!("{{{threshold}, {dedupe}}}")), &names),
-        1
+    let names = ["mail", "mail.corp.example", "mail.corp.example", "mail"];
+    let mut world = armed(
+        &format!("{{{threshold}}}"),
+        "inputs: {key: {type: string, from: '${group.key}'}}",
     );
+    assert_eq!(runs_of(&mut world, &names[..2]), 1);
+    let inputs = &world.state.runs_newest_first().next().unwrap().inputs;
+    assert_eq!(inputs["key"], "mail.corp.example");
+    for key in ["group.key", "group.events[0].device.hostname"] {
+        let trigger = format!("{{{threshold}, dedupe: {{key: '${{{key}}}', window: 1h}}}}");
+        assert_eq!(runs_of(&mut armed(&trigger, ""), &names), 1, "{key}");
+    }
 }
 
 #[test]
@@ -276,4 +306,19 @@ fn the_sender_of_a_defanged_event_is_told() {
         matched.into_notes(),
         ["defanged values were refanged to 192.0.2.1"]
     );
+}
+
+#[test]
+fn a_distinct_fan_out_has_one_task_for_each_mail_address() {
+    let steps = "finally: {tell: {foreach: {in: event.email.to, as: to, distinct: true}, notify: {to: ['log:x'], text: x}}}";
+    let mut world = armed("{webhook: mail}", steps);
+    let event = json!({"email": {"to": ["Ann <ANN@example.org>", "ann@example.org", "bob@example.org"]}});
+    let event = read_any(&event.to_string(), Source::Webhook("mail".into())).unwrap();
+    let command = match_triggers(&world.state, Timestamp(world.now), &[event])
+        .command
+        .unwrap();
+    world.apply(Actor::Operator("siem".into()), Command::Events(Box::new(command)));
+    world.line("tick 1");
+    let run = world.state.runs_newest_first().next().unwrap();
+    assert_eq!(run.tasks(run.step_number("tell").unwrap(), 0).count(), 2);
 }

@@ -10,6 +10,7 @@ use super::{flag, misp};
 use crate::collector::Collector;
 
 pub(super) const UNSUPPORTED: &str = "this type of indicator cannot be searched for";
+const EXCLUDING_FLAGS: [&str; 3] = ["revoked", "deleted", "negated"];
 
 /// The meaning of each field of a record.
 pub(super) struct Layout {
@@ -99,7 +100,9 @@ impl Layout {
                 with_role(Role::Type),
             ) {
                 (None, _) => {
-                    if !matches!(self.roles[index], Role::Type | Role::ToIds) {
+                    let is_flag = EXCLUDING_FLAGS.iter().any(|flag| name.eq_ignore_ascii_case(flag));
+                    let was_obeyed = self.is_automatic && is_flag;
+                    if !was_obeyed && !matches!(self.roles[index], Role::Type | Role::ToIds) {
                         out.ignore_column(name);
                     }
                     if !self.is_automatic || is_off || exclusion.is_some() {
@@ -189,7 +192,7 @@ pub(super) fn exclusion(
     {
         return Some("marked as harmless");
     }
-    ["revoked", "deleted", "negated"]
+    EXCLUDING_FLAGS
         .into_iter()
         .find(|name| field(name).and_then(|text| flag::of_text(&text, out)) == Some(true))
 }

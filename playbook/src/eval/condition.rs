@@ -245,11 +245,13 @@ impl FieldTest<'_> {
             .strip_prefix('"')
             .and_then(|rest| rest.strip_suffix('"'))
             .filter(|text| !text.contains('\\'));
+        // A mail address with a display name is also tested without it.
+        if text.is_some_and(|text| text.contains('@') && crate::ocsf::has_display_name(text)) {
+            return None;
+        }
         match &self.shortcut {
             Some(Shortcut::OneOf(values)) => {
-                // A mail address with a display name equals the bare address.
-                let is_exact = text.is_some_and(|text| !text.contains('<'));
-                (is_exact || json.parse::<u64>().is_ok()).then(|| values.contains(json))
+                (text.is_some() || json.parse::<u64>().is_ok()).then(|| values.contains(json))
             }
             Some(Shortcut::Contains(parts)) => {
                 let text = text?;

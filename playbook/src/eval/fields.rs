@@ -46,8 +46,17 @@ impl FieldsRead {
     }
 }
 
-/// The last names of the fields that an expression reads, if it only selects and joins them. None: it does more.
-pub fn whole_fields(expression: &Expression) -> Option<Vec<String>> {
+/// A field that an expression reads.
+#[derive(Debug)]
+pub struct FieldUse {
+    /// The last name of its path.
+    pub name: String,
+    /// It is only selected and joined with other values, not tested or taken apart.
+    pub is_whole: bool,
+}
+
+/// The fields that an expression reads. An invalid expression reads none.
+pub fn field_uses(expression: &Expression) -> Vec<FieldUse> {
     const JOINING: [&str; 7] = [
         operators::ADD,
         operators::CONDITIONAL,
@@ -57,31 +66,41 @@ pub fn whole_fields(expression: &Expression) -> Option<Vec<String>> {
         "lowerAscii",
         "string",
     ];
-    let parsed = cached(expression).ok()?;
-    let (mut fields, mut nodes) = (Vec::new(), vec![parsed.program.expression()]);
-    while let Some(node) = nodes.pop() {
+    let Ok(parsed) = cached(expression) else {
+        return Vec::new();
+    };
+    let (mut uses, mut nodes) = (Vec::new(), vec![(parsed.program.expression(), true)]);
+    while let Some((node, is_whole)) = nodes.pop() {
         match &node.expr {
-            Expr::Ident(_) | Expr::Literal(_) => {}
             Expr::Select(select) => {
-                fields.push(select.field.clone());
-                nodes.push(&select.operand);
+                let name = select.field.clone();
+                uses.push(FieldUse { name, is_whole });
+                nodes.push((&select.operand, is_whole));
             }
-            Expr::List(list) => nodes.extend(&list.elements),
-            // A constant that is looked up by the field may have the name as it is sent.
-            Expr::Call(call)
-                if call.func_name == operators::INDEX && !matches!(call.args[1].expr, Expr::Literal(_)) =>
-            {
-                return None;
-            }
-            Expr::Call(call) if JOINING.contains(&call.func_name.as_str()) => {
-                nodes.extend(call.target.as_deref().into_iter().chain(&call.args));
+            Expr::List(list) => nodes.extend(list.elements.iter().map(|item| (item, is_whole))),
+            Expr::Call(call) => {
+                let is_whole = is_whole && JOINING.contains(&call.func_name.as_str());
+                let operands = call.target.as_deref().into_iter().chain(&call.args);
+                // A constant that is looked up by a field may have the name as it is sent.
+                let is_index = |position| call.func_name == operators::INDEX && position == 1;
+                nodes.extend(
+                    operands
+                        .enumerate()
+                        .map(|(position, node)| (node, is_whole && !is_index(position))),
+                );
             }
             Expr::Map(map) => nodes.extend(map.entries.iter().filter_map(|entry| match &entry.expr {
-                EntryExpr::MapEntry(entry) => Some(&entry.value),
+                EntryExpr::MapEntry(entry) => Some((&entry.value, is_whole)),
                 EntryExpr::StructField(_) => None,
             })),
-            _ => return None,
+            Expr::Comprehension(each) => nodes.extend([(&each.iter_range, false), (&each.loop_step, false)]),
+            Expr::Ident(_) | Expr::Literal(_) | Expr::Struct(_) | Expr::Unspecified => {}
         }
     }
-    Some(fields)
+    uses
+}
+
+/// Whether an expression gives the mail addresses of an event, which may have display names.
+pub fn gives_mailboxes(expression: &Expression) -> bool {
+    cached(expression).is_ok_and(|parsed| super::typed::is_mailbox(parsed.program.expression(), &[]))
 }

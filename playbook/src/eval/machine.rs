@@ -311,7 +311,25 @@ impl<'p> Machine<'p, '_> {
         }
     }
 
+    /// Calls a function. A test that fails on `Name <address>` is repeated on the address, and `distinct` gives addresses.
     fn function(&mut self, id: u64, call: &CallExpr, mut arguments: Vec<Cel>) -> Result<Cel, Fault> {
+        let read = self.program.typed.get(&id).and_then(|[read, _]| *read);
+        let bare = arguments
+            .first()
+            .map(|first| respelled(first, read, &mut self.meter));
+        match bare.transpose()?.flatten() {
+            Some(Cel::Text(_))
+                if matches!(self.plain_function(id, call, arguments.clone())?, Cel::Bool(true)) =>
+            {
+                return Ok(Cel::Bool(true));
+            }
+            Some(bare) => arguments[0] = bare,
+            None => {}
+        }
+        self.plain_function(id, call, arguments)
+    }
+
+    fn plain_function(&mut self, id: u64, call: &CallExpr, mut arguments: Vec<Cel>) -> Result<Cel, Fault> {
         if let Some(pattern) = self.program.patterns.get(&id) {
             let text = arguments.first().unwrap_or(&Cel::Null);
             return match call.func_name.as_str() {
@@ -319,7 +337,7 @@ impl<'p> Machine<'p, '_> {
                 _ => functions::matches(text, pattern, &mut self.meter),
             };
         }
-        if self.program.typed.contains_key(&id)
+        if let Some([_, Some(_)]) = self.program.typed.get(&id)
             && let [Cel::Text(text), Cel::Text(part)] = arguments.as_slice()
             && part.bytes().any(|byte| byte.is_ascii_uppercase())
             && !text.bytes().any(|byte| byte.is_ascii_uppercase())
@@ -363,7 +381,10 @@ impl<'p> Machine<'p, '_> {
             new_left.as_ref().unwrap_or(left),
             new_right.as_ref().unwrap_or(right),
         );
-        Ok(matches!(sides, (Cel::Text(left), Cel::Text(right)) if left == right))
+        let mut steps = 0;
+        let is_equal = (new_left.is_some() || new_right.is_some()) && sides.0.equals(sides.1, &mut steps);
+        self.meter.steps(steps)?;
+        Ok(is_equal)
     }
 
     /// The entry of a map whose key is another spelling of `key`.

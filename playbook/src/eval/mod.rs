@@ -49,7 +49,7 @@ use crate::manifest::{Expression, Template, TextPart};
 pub use condition::{Condition, FieldTest, Requirement};
 pub use convert::url_encode;
 pub(crate) use facts::{Fact, Facts, STATUSES, follows, implied, left_over, reads};
-pub use fields::{FieldsRead, whole_fields};
+pub use fields::{FieldUse, FieldsRead, field_uses, gives_mailboxes};
 pub(crate) use form::{Read, Schema, TypeError, follow, form_of, in_words, list_of, missing, name_of, types};
 pub(crate) use functions::argument_error;
 pub(crate) use here::PREFIX as HERE_PREFIX;

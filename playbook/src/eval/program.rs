@@ -359,7 +359,7 @@ impl Walk {
             return self.refuse(format!("the pattern of `{name}` must be written out in quotes"));
         };
         match RegexBuilder::new(&super::from_re2(pattern.inner()))
-            .case_insensitive(self.typed.contains_key(&id))
+            .case_insensitive(matches!(self.typed.get(&id), Some([_, Some(_)])))
             .size_limit(PATTERN_BYTES_MAX)
             .build()
         {

@@ -79,37 +79,58 @@ pub(super) fn names_of(node: &IdedExpr, variables: &Variables) -> Vec<String> {
 
 /// How the operands of a call are read, if either may have another spelling.
 pub(super) fn operands(call: &CallExpr, variables: &Variables) -> Option<Operands> {
-    let mut names = call
-        .target
-        .as_deref()
-        .into_iter()
-        .chain(&call.args)
-        .map(|node| names_of(node, variables));
+    let nodes = || call.target.as_deref().into_iter().chain(&call.args);
+    let mut names = nodes().map(|node| names_of(node, variables));
+    let mailbox = |position| {
+        nodes()
+            .nth(position)
+            .filter(|node| is_mailbox(node, variables))
+            .map(|_| ReadAs::Mailbox)
+    };
     let operands = match call.func_name.as_str() {
         operators::EQUALS | operators::NOT_EQUALS | operators::IN | operators::INDEX => {
             let (left, right) = (names.next()?, names.next()?);
-            [(&left, &right), (&right, &left)].map(|(own, other)| {
+            [(&left, &right, 0), (&right, &left, 1)].map(|(own, other, position)| {
                 let may_differ = is_constant(own) || is_label(own) || is_label(other);
                 let host = (is_constant(own) && is_host_id(other)).then_some(ReadAs::Kind(Kind::Host));
-                let is_mailbox = type_of(own) == Some(ReadAs::Kind(Kind::Email));
                 type_of(other)
                     .or(host)
                     .or(may_differ.then_some(ReadAs::Evident))
-                    .or(is_mailbox.then_some(ReadAs::Mailbox))
+                    .or_else(|| mailbox(position))
             })
         }
         "contains" | "startsWith" | "endsWith" | "matches" => {
             let is_lower_case = |read: &ReadAs| !matches!(read, ReadAs::Kind(Kind::Url | Kind::Timestamp));
             // Case may count in the key of a group and in a `string` input. The compiler handles typed inputs.
             let text = names.next()?;
-            if text == ["group", "key"] || text.first()? == "inputs" {
+            if text == ["group", "key"] || text.first().is_some_and(|root| root == "inputs") {
                 return None;
             }
-            [None, type_of(&text).filter(is_lower_case)]
+            [mailbox(0), type_of(&text).filter(is_lower_case)]
         }
+        "distinct" => [mailbox(0), None],
         _ => return None,
     };
     (operands != [None, None]).then_some(operands)
+}
+
+/// Whether a node gives mail addresses of an event, one or a list of them.
+pub(super) fn is_mailbox(node: &IdedExpr, variables: &Variables) -> bool {
+    match &node.expr {
+        Expr::Call(call)
+            if matches!(
+                call.func_name.as_str(),
+                operators::ADD | "coalesce" | "distinct" | "sort"
+            ) =>
+        {
+            let mut operands = call.target.as_deref().into_iter().chain(&call.args);
+            operands.any(|operand| is_mailbox(operand, variables))
+        }
+        _ => matches!(
+            type_of(&names_of(node, variables)),
+            Some(ReadAs::Kind(Kind::Email) | ReadAs::Observable)
+        ),
+    }
 }
 
 fn type_of(names: &[String]) -> Option<ReadAs> {
@@ -163,10 +184,15 @@ fn respell(text: &str, read: ReadAs, meter: &mut Meter) -> Result<Option<String>
         .filter(|canonical| canonical != text))
 }
 
-/// The value in its canonical spelling, if it is text and that spelling differs.
+/// The value in its canonical spelling, if it is text and that spelling differs, or a list of mail addresses.
 pub(super) fn respelled(value: &Cel, read: Option<ReadAs>, meter: &mut Meter) -> Result<Option<Cel>, Fault> {
     match (value, read) {
         (Cel::Text(text), Some(read)) => Ok(respell(text, read, meter)?.map(Cel::text)),
+        (Cel::List(items), Some(ReadAs::Mailbox)) => {
+            let bare = |item: &Cel| Ok(respelled(item, read, meter)?.unwrap_or_else(|| item.clone()));
+            let items = items.iter().map(bare).collect::<Result<_, Fault>>()?;
+            meter.list(items).map(Some)
+        }
         _ => Ok(None),
     }
 }

@@ -50,6 +50,11 @@ fn an_odd_root_is_searched_scanned_and_collected() {
         assert_eq!(collected["files"][0]["path_base64"], note);
         assert_eq!(collected["files"][1]["unpacked_bytes"], hole_bytes + 5);
         assert_eq!(collected["files"][1]["changed_during_read"], false);
+        let home = deployment.cluster.operator_home();
+        let [config, to] = ["config.toml", "lastlog.tar"].map(|name| home.join(name).display().to_string());
+        let sha256 = collected["files"][1]["sha256"].as_str().unwrap();
+        let said = crate::support::cordon(&config, &["evidence", "get", sha256, "--to", &to])?;
+        assert!(said.contains("`tar -xf` restores it"), "{said}");
         deployment.end().await
     });
 }

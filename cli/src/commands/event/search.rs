@@ -49,6 +49,12 @@ pub async fn run(out: Output, client: &mut Client, args: SearchEvents) -> Result
         limit: args.limit,
         connections: args.connection,
     };
+    let refanged = values::refang(&request.condition);
+    if refanged != request.condition {
+        crate::commands::warn(&[format!(
+            "values that are compared with typed fields are refanged: {refanged}"
+        )]);
+    }
     let reply = client
         .call_within(SEARCH_TIMEOUT, async |mut api| {
             api.search_events(request.clone()).await

@@ -96,7 +96,7 @@ impl<'a> Walk<'_, 'a> {
             }
             (operators::INDEX, [_, key]) => self.compare(id, &key.origins, nodes[0], &Origins::default()),
             ("contains" | "startsWith" | "endsWith" | "matches", [text, _])
-                if !self.used.parsed.typed.contains_key(&id) =>
+                if !matches!(self.used.parsed.typed.get(&id), Some([_, Some(_)])) =>
             {
                 let is_lower_case = |kind| match kind {
                     Kind::Url | Kind::Timestamp => false,
