@@ -9,12 +9,27 @@ use crate::encoded_words;
 
 /// The name in a part's headers, which end with an empty line.
 pub(crate) fn of(head: &[u8]) -> Option<String> {
-    let text = values::text::decode_lossy(head);
-    // `filename` wins over the older `name`.
-    let has_filename = text.to_ascii_lowercase().contains("filename");
-    let value = join_sections(&text, if has_filename { "filename" } else { "name" });
-    let head = value.map(|value| format!("Content-Disposition: attachment; filename{value}\n\n"));
-    let head = encoded_words::join(head.as_deref().unwrap_or(&text));
+    let text = values::text::decode_lossy(head).replace("\r\n", "\n");
+    let text = text.replace("\n ", " ").replace("\n\t", " ");
+    let name = parse(&text)?;
+    if !name.contains('\u{fffd}') {
+        return Some(name);
+    }
+    // Joining may repair characters, but must not change what else the name says, such as its extension.
+    let ascii = |name: &str| name.replace(|c: char| !c.is_ascii_graphic(), "");
+    let mut joined = ["filename", "name"].into_iter().filter_map(|parameter| {
+        let value = join_sections(&text, parameter)?;
+        parse(&format!("Content-Disposition: attachment; filename{value}\n\n"))
+    });
+    Some(
+        joined
+            .find(|joined| ascii(joined) == ascii(&name))
+            .unwrap_or(name),
+    )
+}
+
+fn parse(head: &str) -> Option<String> {
+    let head = encoded_words::join(head);
     let parsed = MessageParser::new().parse_headers(&head)?;
     parsed.parts.first()?.attachment_name().map(str::to_owned)
 }
@@ -65,7 +80,7 @@ fn fields(head: &str) -> impl Iterator<Item = &str> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_character_may_be_cut_between_pieces() {
+    fn pieces_are_joined_and_hide_no_extension() {
         for (parameters, name) in [
             (
                 &b"filename*0*=utf-8''%D0%A1%D1;\r\n filename*1*=%87.exe"[..],
@@ -84,6 +99,13 @@ mod tests {
                 "日本",
             ),
             (b"filename*0=\"a.pdf\"; filename*1*=%2Eexe", "a.pdf.exe"),
+            (b"filename*0=\"a.pdf\"; filename*1=\r\n \".exe\"", "a.pdf.exe"),
+            (b"filename*0=\"a.pdf\"; (c) filename*1=\".exe\"", "a.pdf.exe"),
+            (b"filename=\"a.exe\"\nX-Scan: ok; filename*0=\"a.pdf\"", "a.exe"),
+            (
+                b"filename*=utf-8''%D0.exe\nX-Scan: ok; filename*0=\"a.pdf\"",
+                "\u{fffd}.exe",
+            ),
         ] {
             let head = [b"Content-Disposition: attachment; ", parameters, b"\n\n"].concat();
             assert_eq!(super::of(&head).as_deref(), Some(name));
