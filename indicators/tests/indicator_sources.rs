@@ -521,6 +521,10 @@ fn no_hash_of_a_file_is_dropped_in_silence() {
             "SHA256: $A\nCertificate SHA256: $B\nCertificate serial number: $H\n",
             "$A",
         ),
+        (
+            "Mythic agent SHA256: $A\nImphash of loader: $H\nMutex created: $H\n",
+            "$A",
+        ),
         ("- 'SHA256=$A'\n- 'IMPHASH=$H'\n", "$A"),
         (
             "$A\nhttps://virustotal.com/gui/file/$B\n",

@@ -22,10 +22,12 @@ const UNSUPPORTED: &[&str] = &[
 ];
 /// Unsupported kinds whose names also occur in other labels, as in `Agent Tesla` or `CERT-EU`.
 const AMBIGUOUS: &[&str] = &["agent", "cert", "cve", "rich", "subject", "yara"];
+/// Unsupported kinds whose names also describe programs, as in `Registry dropper`.
+const EVERYDAY: &[&str] = &["certificate", "mutex", "registry"];
 /// Words that leave an unsupported kind what it is, as in `Registry key`.
 #[rustfmt::skip]
 const QUALIFIERS: &[&str] = &[
-    "header", "hex", "id", "key", "name", "no", "number", "path", "pe", "string", "value",
+    "created", "header", "hex", "id", "issuer", "key", "name", "no", "number", "path", "pe", "string", "value",
 ];
 /// Fields whose values only resemble indicators.
 const IDENTIFIERS: &[&str] = &[
@@ -162,7 +164,7 @@ pub(crate) fn suspicion(name: &str) -> SuspicionLevel {
         {
             SuspicionLevel::Unmistakable
         }
-        Role::Unsupported if !ends_with_unsupported_kind(&words) => SuspicionLevel::Unmistakable,
+        Role::Unsupported if describes_a_file(&words) => SuspicionLevel::Unmistakable,
         Role::Unsupported => SuspicionLevel::Exempt,
         // Samples are often named after a hash.
         Role::Value(Hint::File) if hint(name) == Some(Hint::File) => SuspicionLevel::Exempt,
@@ -173,14 +175,20 @@ pub(crate) fn suspicion(name: &str) -> SuspicionLevel {
     }
 }
 
-/// True for `Certificate SHA256`, and false for `Fake certificate installer`, which names a file.
-fn ends_with_unsupported_kind(words: &[String]) -> bool {
-    let is_qualifier = |word: &&String| {
-        let word = std::slice::from_ref(*word);
-        has_any(word, QUALIFIERS) || has_any(word, HASH) || word[0].parse::<u32>().is_ok()
-    };
-    let last = words.iter().rfind(|word| !is_qualifier(word));
-    last.is_some_and(|word| has_any(std::slice::from_ref(word), UNSUPPORTED))
+/// True for `Fake certificate installer` and `Mythic agent SHA256`, false for `Certificate SHA256` and `JA3 (client)`.
+fn describes_a_file(words: &[String]) -> bool {
+    let is_any = |word: &String, known: &[&str]| has_any(std::slice::from_ref(word), known);
+    let is_qualifier =
+        |word: &&String| is_any(word, QUALIFIERS) || is_any(word, HASH) || word.parse::<u32>().is_ok();
+    let is_technical =
+        |word: &String| is_any(word, UNSUPPORTED) && !is_any(word, EVERYDAY) && !is_any(word, AMBIGUOUS);
+    let is_file =
+        |last: &String| !is_any(last, UNSUPPORTED) || (last == "agent" && !has_any(words, &["user"]));
+    !words.iter().any(is_technical)
+        && words
+            .iter()
+            .rfind(|word| !is_qualifier(word))
+            .is_some_and(is_file)
 }
 
 /// Whether a field has the reporting host's end of a connection.
