@@ -21,7 +21,6 @@ use crate::command::{Hit, NewEvent, TakeEvents};
 use crate::hash::digest_of;
 use crate::id::{Digest, RunId, TriggerId};
 use crate::limits::{EVENT_KEY_BYTES_MAX, MESSAGE_BYTES_MAX};
-use crate::names::agent_called;
 use crate::planner::wait_scope;
 use crate::state::State;
 use crate::time::Timestamp;
@@ -75,16 +74,14 @@ pub struct Matched {
     pub waits: u32,
     /// Evaluation errors of conditions and keys, each naming its listener.
     pub problems: Vec<String>,
-    /// The event's values that were sent defanged.
-    pub refanged: Vec<String>,
+    /// How the event was read, where its sender may expect something else.
+    pub remarks: Vec<String>,
 }
 
 impl Matched {
     /// The notes for the event's sender.
     pub fn into_notes(self) -> Vec<String> {
-        let refanged = values::summarize_refanged(&self.refanged);
-        let refanged = refanged.map(|summary| format!("defanged values were {summary}"));
-        self.problems.into_iter().chain(refanged).collect()
+        [self.problems, self.remarks].concat()
     }
 }
 
@@ -235,12 +232,10 @@ impl Listeners {
         let keyed = events
             .iter()
             .filter(|event| by_source[&event.source].keys_read_names());
-        let mut key_fields = KeyFields::default();
-        key_fields.resolve(keyed.map(|event| &event.value), |name| agent_called(state, name));
         Listeners {
             revision: state.triggers().revision(),
             config: state.config(),
-            key_fields,
+            key_fields: KeyFields::of(state, keyed.map(|event| &event.value)),
             by_source,
         }
     }
@@ -276,8 +271,11 @@ impl Listeners {
                 as_sent: &scope,
                 for_keys: &for_keys,
             };
-            let taken = asked.ask(event, &value, listening, scopes, &mut before_each)?;
-            asked.events.push(taken);
+            let (taken, mut matched) = asked.ask(event, &value, listening, scopes, &mut before_each)?;
+            if matched.triggers > 0 {
+                matched.remarks.extend(self.key_fields.ambiguity(&event.value));
+            }
+            asked.events.push((taken, matched));
         }
         Ok(asked)
     }
@@ -306,10 +304,11 @@ impl TriggerMatches {
         scopes: Scopes<'_>,
         mut before_each: impl FnMut(Listener<'a>) -> Result<(), E>,
     ) -> Result<(NewEvent, Matched), E> {
-        let mut matched = Matched {
-            refanged: event.refanged.clone(),
-            ..Matched::default()
-        };
+        let mut matched = Matched::default();
+        let refanged = values::summarize_refanged(&event.refanged);
+        matched
+            .remarks
+            .extend(refanged.map(|summary| format!("defanged values were {summary}")));
         let mut hits = Vec::new();
         matched.problems.extend(misses(&event.source, listening));
         let triggers = listening.iter().flat_map(|listening| &listening.triggers);

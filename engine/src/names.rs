@@ -120,9 +120,17 @@ struct Reported {
     addresses: Vec<String>,
 }
 
-/// The one agent that certainly has this host name. Unlike [`Names`], it takes no domain that the host is not known to
-/// have. It does not read the whole fleet, so it ignores labels and names that do not match an id.
-pub(crate) fn agent_called<'a>(state: &'a State, name: &str) -> Option<&'a AgentId> {
+/// The agent that a host name fits.
+#[derive(Clone, Debug)]
+pub(crate) enum Called {
+    Certainly(AgentId),
+    /// The name has a domain that the host is not known to have.
+    Maybe(AgentId),
+}
+
+/// The one agent whose id fits a host name. Unlike [`Names`], it does not read the whole fleet, so it ignores labels and
+/// names that hosts only report.
+pub(crate) fn agent_called(state: &State, name: &str) -> Option<Called> {
     let name = normal(name);
     let with_id = |id: &str| {
         state
@@ -130,7 +138,7 @@ pub(crate) fn agent_called<'a>(state: &'a State, name: &str) -> Option<&'a Agent
             .filter(|agent| agent.revoked.is_none())
     };
     if let Some(agent) = with_id(&name) {
-        return Some(&agent.id);
+        return Some(Called::Certainly(agent.id.clone()));
     }
     let short = id_from_hostname(stem(&name));
     let is_longer_id = |agent: &&Agent| {
@@ -147,9 +155,12 @@ pub(crate) fn agent_called<'a>(state: &'a State, name: &str) -> Option<&'a Agent
         candidates = Vec::from_iter(with_id(&id_from_hostname(&name)));
     }
     candidates.extend(with_id(&short));
-    candidates.retain(|agent| agent.revoked.is_none() && HostNames::of(agent).is_certainly_called(&name));
+    candidates.retain(|agent| agent.revoked.is_none() && HostNames::of(agent).is_called(&name));
     match candidates[..] {
-        [only] => Some(&only.id),
+        [only] if !name.contains('.') || HostNames::of(only).has_full_name(&name) => {
+            Some(Called::Certainly(only.id.clone()))
+        }
+        [only] => Some(Called::Maybe(only.id.clone())),
         _ => None,
     }
 }
@@ -178,9 +189,8 @@ impl HostNames<'_> {
         serde_json::from_str(self.facts).unwrap_or_default()
     }
 
-    fn is_certainly_called(&self, name: &str) -> bool {
-        let is_own = || normal(self.enrolled_as) == name || normal(&self.reported().hostname) == name;
-        self.is_called(name) && (!name.contains('.') || is_own())
+    fn has_full_name(&self, name: &str) -> bool {
+        normal(self.enrolled_as) == name || normal(&self.reported().hostname) == name
     }
 
     /// Whether the name matches the host's id, or a host name from which the id derives.

@@ -244,13 +244,18 @@ pub fn bare_address(text: &str) -> Option<String> {
         .rfind('<')
         .filter(|at| !text[..*at].contains([',', ';', '>']));
     let parse = |text| values::parse(Kind::Email, text).ok();
-    let parsed = parse(text).or_else(|| parse(&text[bracketed?..]))?;
+    let before_comment = text.strip_suffix(')').and_then(|text| text.split_once('('));
+    let parsed = parse(text)
+        .or_else(|| parse(&text[bracketed?..]))
+        .or_else(|| parse(before_comment?.0))?;
     is_plainly(Kind::Email, &parsed.text, &parsed.text).then_some(parsed.text)
 }
 
 /// Whether a mail address may have a name before or behind it.
 pub(crate) fn has_display_name(text: &str) -> bool {
-    text.trim_start().find('<').is_some_and(|at| at > 0) || text.contains(" (")
+    let text = text.trim();
+    let is_inside = |mark| text.find(mark).is_some_and(|at| at > 0);
+    is_inside('<') || (is_inside('(') && text.ends_with(')'))
 }
 
 /// Calls `visit` for each text in a typed field, with the types that it may have.

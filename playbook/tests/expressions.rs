@@ -56,6 +56,8 @@ fn eval(source: &str) -> Result<Value, String> {
         "here_ps": {"output": {"processes": [{"name": "zombie"}, {"name": "sh", "exe_sha256": lower}]}},
         "event": {
             "device": {"hostname": "dc-1"}, "user": {"name": "ann"}, "to": ["ann@example.org"], "cc": ["Ann <ANN@example.org>"],
+            "reply_to": "ceo@example.org <eve@evil.example>", "sender": "eve@evil.example(Eve (IT))",
+            "observables": [{"value": "cv@example.org (1)"}, {"value": "cv@example.org (2)"}],
             "from": "CEO <eve@evil.example>", "hashes": [{"value": lower}],
         },
         "config": {"senders": ["Eve@Evil.example"], "owners": {"DC-1": "ann"}, "users": ["Ann"], "hosts": ["WEB-1"]},
@@ -150,7 +152,16 @@ fn stored_expressions_match_events_constants_and_labels() {
             "event.cc == ['ann@example.org'] && 'ann@example.org' in event.cc + event.cc",
             true,
         ),
-        ("(event.cc + event.to).distinct() == ['ann@example.org']", true),
+        (
+            "(event.cc + event.to).distinct().join(',') == 'Ann <ANN@example.org>'",
+            true,
+        ),
+        (
+            "event.from == event.reply_to && event.sender == 'eve@evil.example'",
+            true,
+        ),
+        ("size([event.from, event.reply_to].distinct()) == 1", true),
+        ("size(event.observables.map(o, o.value).distinct()) == 2", true),
         ("event.from in ['ceo@evil.example', 'CEO']", false),
     ] {
         assert_eq!(eval(source), Ok(json!(holds)), "{source}");

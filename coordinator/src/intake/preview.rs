@@ -91,7 +91,7 @@ impl Preview {
                     playbook::inputs_of_event(&start.manifest, &start.event, &start.group, &start.config)
             {
                 matched
-                    .problems
+                    .remarks
                     .extend(playbook::refanged_inputs(&start.manifest, &given.into()));
             }
         }

@@ -10,7 +10,8 @@ use playbook::manifest::Expression;
 use playbook::ocsf::{drop_display_names, is_mail_field};
 use serde_json::Value;
 
-use crate::id::AgentId;
+use crate::names::{Called, agent_called};
+use crate::state::State;
 
 /// Other fields named `hostname` often hold the names of foreign servers.
 const DEVICE_HOSTNAME: &str = "/device/hostname";
@@ -24,26 +25,31 @@ pub(crate) fn reads_names(key: &[&Expression]) -> bool {
     !names.is_empty() && names.iter().all(|used| used.is_whole)
 }
 
+fn hostname(event: &Value) -> Option<&str> {
+    event["device"]["hostname"].as_str()
+}
+
 /// The agents of the devices in some events, by their host names.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct KeyFields(BTreeMap<String, AgentId>);
+pub(crate) struct KeyFields(BTreeMap<String, Called>);
 
 impl KeyFields {
-    /// Resolves the host names that have no agent yet.
-    pub fn resolve<'a, 'b>(
-        &mut self,
-        events: impl IntoIterator<Item = &'a Value>,
-        find: impl Fn(&str) -> Option<&'b AgentId>,
-    ) {
-        let names: BTreeSet<&str> = events
-            .into_iter()
-            .filter_map(|event| event["device"]["hostname"].as_str())
-            .collect();
-        for name in names {
-            if let Some(agent) = find(name) {
-                self.0.entry(name.to_owned()).or_insert_with(|| agent.clone());
-            }
-        }
+    pub fn of<'a>(state: &State, events: impl IntoIterator<Item = &'a Value>) -> KeyFields {
+        let names: BTreeSet<&str> = events.into_iter().filter_map(hostname).collect();
+        let resolve = |name: &str| Some((name.to_owned(), agent_called(state, name)?));
+        KeyFields(names.into_iter().filter_map(resolve).collect())
+    }
+
+    /// A note if the event's host may be an agent, and counts apart from it.
+    pub fn ambiguity(&self, event: &Value) -> Option<String> {
+        let name = hostname(event)?;
+        let Called::Maybe(agent) = self.0.get(name)? else {
+            return None;
+        };
+        Some(format!(
+            "{name} has another key than {agent}, because that agent is not known under this full name; \
+             `limits.lock` on a `host` input prevents two runs at once on one host"
+        ))
     }
 
     /// The event as keys read it: with its device's agent id, and with bare mail addresses.
@@ -51,7 +57,7 @@ impl KeyFields {
         let mut event = event.clone();
         drop_display_names(&mut event);
         if let Some(name) = event.pointer_mut(DEVICE_HOSTNAME)
-            && let Some(agent) = name.as_str().and_then(|name| self.0.get(name))
+            && let Some(Called::Certainly(agent)) = name.as_str().and_then(|name| self.0.get(name))
         {
             *name = agent.as_str().into();
         }

@@ -9,12 +9,11 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::firing_key::{FiringKey, events_of, restore_group_key};
+use super::firing_key::{dedupe_key, events_of, restore_group_key};
 use super::{ClusterView, Draft, PlanError};
 use crate::command::{FiringOrigin, StartRun};
 use crate::events::keys::KeyFields;
 use crate::id::{Digest, RunId};
-use crate::names::agent_called;
 use crate::sources::parsed;
 use crate::state::State;
 use crate::state::triggers::Firing;
@@ -36,9 +35,7 @@ pub struct BoundFiringRequest {
     firing: u64,
     published_by: String,
     draft: Draft,
-    key: Option<FiringKey>,
-    /// The key that was recorded when the event arrived.
-    recorded_key: Option<Digest>,
+    dedupe: Option<Digest>,
 }
 
 impl FiringRequest {
@@ -80,16 +77,15 @@ impl FiringRequest {
             trigger,
             event,
             group,
-            dedupe: recorded_key,
             ..
         } = self.firing;
         let manifest = playbook::compile(&self.text).map_err(short)?.manifest;
         let value = |text: Option<Arc<str>>| text.map_or(Value::Null, |text| parsed(&text));
         let (event, mut group) = (value(event), value(group));
         let config = self.config;
-        let declared = manifest.triggers.get(usize::from(trigger.number));
-        let key = declared.and_then(|declared| FiringKey::new(declared, self.key_fields, &event, &group));
-        if let Some(declared) = declared {
+        let mut dedupe = None;
+        if let Some(declared) = manifest.triggers.get(usize::from(trigger.number)) {
+            dedupe = dedupe_key(declared, &self.key_fields, &event, &group, &config)?;
             restore_group_key(declared, &mut group, &config);
         }
         let given = playbook::inputs_of_event(&manifest, &event, &group, &config).map_err(short)?;
@@ -98,22 +94,19 @@ impl FiringRequest {
             firing: id,
             published_by: self.published_by,
             draft: draft.with_event(event, group),
-            key,
-            recorded_key,
+            dedupe,
         })
     }
 }
 
 fn key_fields(state: &State, firing: &Firing) -> KeyFields {
-    let mut fields = KeyFields::default();
-    if let Some(group) = firing
+    let with_hosts = firing
         .group
         .as_ref()
-        .filter(|group| group.contains("\"hostname\""))
-    {
-        fields.resolve(events_of(&parsed(group)), |name| agent_called(state, name));
-    }
-    fields
+        .filter(|group| group.contains("\"hostname\""));
+    with_hosts.map_or_else(KeyFields::default, |group| {
+        KeyFields::of(state, events_of(&parsed(group)))
+    })
 }
 
 impl BoundFiringRequest {
@@ -134,15 +127,10 @@ impl BoundFiringRequest {
                 PlanError::Targets(problems) => problems.in_short(),
                 other => other.to_string(),
             })?;
-        let key = self
-            .key
-            .map(|key| key.digest(&plan, cluster_view))
-            .transpose()?
-            .flatten();
         Ok(StartRun {
             fired: Some(FiringOrigin {
                 firing: self.firing,
-                dedupe: key.filter(|key| Some(*key) != self.recorded_key),
+                dedupe: self.dedupe,
             }),
             ..plan.start(run, None)
         })

@@ -221,44 +221,27 @@ fn runs_of(world: &mut World, texts: &[&str]) -> usize {
     world.state.runs_newest_first().count()
 }
 
-const ON_HOST: &str = "inputs: {host: {type: host, from: '${event.device}'}}";
-
 #[test]
 fn every_name_of_a_host_or_a_sender_gives_the_same_key() {
     let host = "${event.device.hostname}";
-    for (key, inputs, texts, runs) in [
-        (
-            host,
-            "",
-            &["mail", "MAIL.corp.example", "mail-corp-example"][..],
-            1,
-        ),
-        (
-            host,
-            "",
-            &["mail", "mail.evil.example", "mail.eu.corp.example"],
-            3,
-        ),
-        (host, "", &["app", "app.prod.example", "app.stg.example"], 3),
-        // The domain of web-1 is unknown. These are one host only for a run that takes them for it.
-        (host, "", &["web-1", "web-1.a.example", "web-1.b.example"], 3),
-        (host, ON_HOST, &["web-1", "web-1.corp.example", "web-1"], 1),
-        (host, ON_HOST, &["web-1.corp.example", "web-1", "mail"], 2),
+    for (key, texts, runs) in [
+        (host, &["mail", "MAIL.corp.example", "mail-corp-example"][..], 1),
+        (host, &["mail", "mail.evil.example", "mail.eu.corp.example"], 3),
+        (host, &["app", "app.prod.example", "app.stg.example"], 3),
+        // The domain of web-1 is unknown. These may be three hosts.
+        (host, &["web-1", "web-1.a.example", "web-1.b.example"], 3),
         (
             "${event.device.hostname + string(event.class_uid > 1)}",
-            "",
             &["mail", "mail.corp.example"],
             1,
         ),
         (
             "${event.device.hostname.split(\".\")[1]}",
-            "",
             &["mail.corp.example", "web-2.corp", "web-2.b"],
             2,
         ),
         (
             "${event.email.from}",
-            "",
             &[
                 "Eve <EVE@evil.example>",
                 "eve@evil.example",
@@ -268,11 +251,7 @@ fn every_name_of_a_host_or_a_sender_gives_the_same_key() {
         ),
     ] {
         let trigger = format!("{{event: detection_finding, dedupe: {{key: '{key}', window: 1h}}}}");
-        assert_eq!(
-            runs_of(&mut armed(&trigger, inputs), texts),
-            runs,
-            "{key}, {inputs}: {texts:?}"
-        );
+        assert_eq!(runs_of(&mut armed(&trigger, ""), texts), runs, "{key}: {texts:?}");
     }
 }
 
@@ -321,4 +300,26 @@ fn a_distinct_fan_out_has_one_task_for_each_mail_address() {
     world.line("tick 1");
     let run = world.state.runs_newest_first().next().unwrap();
     assert_eq!(run.tasks(run.step_number("tell").unwrap(), 0).count(), 2);
+}
+
+#[test]
+fn the_sender_is_told_if_a_name_only_may_be_a_host() {
+    let world = armed(
+        "{event: detection_finding, dedupe: {key: '${event.device.hostname}', window: 1h}}",
+        "",
+    );
+    let notes = |name: &str| {
+        let event = read(
+            &json!({"class_uid": 2004, "device": {"hostname": name}}).to_string(),
+            None,
+        )
+        .unwrap();
+        match_triggers(&world.state, Timestamp(0), &[event])
+            .matched
+            .remove(0)
+            .into_notes()
+            .concat()
+    };
+    assert!(notes("web-1.corp.example").starts_with("web-1.corp.example has another key than web-1"));
+    assert_eq!(notes("mail.corp.example") + &notes("other.example"), "");
 }

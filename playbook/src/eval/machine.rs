@@ -1,7 +1,7 @@
 //! The evaluator: a walk over the syntax tree that meters every node and every byte.
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use cel::common::ast::{CallExpr, ComprehensionExpr, EntryExpr, Expr, IdedExpr, LiteralValue, operators};
@@ -311,7 +311,7 @@ impl<'p> Machine<'p, '_> {
         }
     }
 
-    /// Calls a function. A test that fails on `Name <address>` is repeated on the address, and `distinct` gives addresses.
+    /// Calls a function. A test that fails on `Name <address>` is repeated on the address, and `distinct` keeps one item for each address.
     fn function(&mut self, id: u64, call: &CallExpr, mut arguments: Vec<Cel>) -> Result<Cel, Fault> {
         let read = self.program.typed.get(&id).and_then(|[read, _]| *read);
         let bare = arguments
@@ -322,6 +322,12 @@ impl<'p> Machine<'p, '_> {
                 if matches!(self.plain_function(id, call, arguments.clone())?, Cel::Bool(true)) =>
             {
                 return Ok(Cel::Bool(true));
+            }
+            Some(Cel::List(addresses)) if let Cel::List(items) = &arguments[0] => {
+                let mut seen = BTreeSet::new();
+                let is_new = |(_, address): &(&Cel, &Cel)| !matches!(address, Cel::Text(text) if !seen.insert(text.clone()));
+                let kept = items.iter().zip(addresses.iter()).filter(is_new);
+                arguments[0] = self.meter.list(kept.map(|(item, _)| item.clone()).collect())?;
             }
             Some(bare) => arguments[0] = bare,
             None => {}

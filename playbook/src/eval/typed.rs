@@ -97,6 +97,7 @@ pub(super) fn operands(call: &CallExpr, variables: &Variables) -> Option<Operand
                     .or(host)
                     .or(may_differ.then_some(ReadAs::Evident))
                     .or_else(|| mailbox(position))
+                    .or((type_of(own) == Some(ReadAs::Observable)).then_some(ReadAs::Mailbox))
             })
         }
         "contains" | "startsWith" | "endsWith" | "matches" => {
@@ -126,10 +127,8 @@ pub(super) fn is_mailbox(node: &IdedExpr, variables: &Variables) -> bool {
             let mut operands = call.target.as_deref().into_iter().chain(&call.args);
             operands.any(|operand| is_mailbox(operand, variables))
         }
-        _ => matches!(
-            type_of(&names_of(node, variables)),
-            Some(ReadAs::Kind(Kind::Email) | ReadAs::Observable)
-        ),
+        Expr::List(list) => list.elements.iter().any(|item| is_mailbox(item, variables)),
+        _ => type_of(&names_of(node, variables)) == Some(ReadAs::Kind(Kind::Email)),
     }
 }
 
@@ -172,6 +171,9 @@ fn respell(text: &str, read: ReadAs, meter: &mut Meter) -> Result<Option<String>
     meter.steps(4 + text.len() as u64 / 16)?;
     let parse = |kind| values::parse(kind, text).ok();
     let parsed = match read {
+        ReadAs::Kind(Kind::Email) if let Some(address) = crate::ocsf::bare_address(text) => {
+            return Ok(Some(address));
+        }
         ReadAs::Kind(kind) => parse(kind),
         ReadAs::Mailbox => return Ok(crate::ocsf::bare_address(text)),
         // Words such as the label `Production` have no type.
