@@ -525,6 +525,7 @@ fn no_hash_of_a_file_is_dropped_in_silence() {
             "Mythic agent SHA256: $A\nImphash of loader: $H\nMutex created: $H\n",
             "$A",
         ),
+        ("imphash=$H,sha256=$A\nSHA256 (imphash match): $B\n", "$A $B"),
         ("- 'SHA256=$A'\n- 'IMPHASH=$H'\n", "$A"),
         (
             "$A\nhttps://virustotal.com/gui/file/$B\n",

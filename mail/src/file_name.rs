@@ -1,8 +1,6 @@
 //! The file name of a part. The parser decodes each piece of a long name alone, which breaks a character that is cut
 //! between two pieces. So the pieces are joined first.
 
-use std::collections::BTreeMap;
-
 use mail_parser::{MessageParser, MimeHeaders as _};
 
 use crate::encoded_words;
@@ -11,21 +9,22 @@ use crate::encoded_words;
 pub(crate) fn of(head: &[u8]) -> Option<String> {
     let text = values::text::decode_lossy(head).replace("\r\n", "\n");
     let text = text.replace("\n ", " ").replace("\n\t", " ");
-    let name = parse(&text)?;
-    if !name.contains('\u{fffd}') {
-        return Some(name);
+    let header = |name: &str| {
+        let mut values = text.lines().filter_map(|line| line.split_once(':'));
+        values
+            .rfind(|(found, _)| found.trim().eq_ignore_ascii_case(name))
+            .map_or("", |(_, value)| value)
+    };
+    // `filename` wins over the older `name`.
+    let disposition = header("Content-Disposition");
+    let value = match disposition.to_ascii_lowercase().contains("filename") {
+        true => join_sections(disposition, "filename"),
+        false => join_sections(header("Content-Type"), "name"),
+    };
+    match value {
+        Some(value) => parse(&format!("Content-Disposition: attachment; filename{value}\n\n")),
+        None => parse(&text),
     }
-    // Joining may repair characters, but must not change what else the name says, such as its extension.
-    let ascii = |name: &str| name.replace(|c: char| !c.is_ascii_graphic(), "");
-    let mut joined = ["filename", "name"].into_iter().filter_map(|parameter| {
-        let value = join_sections(&text, parameter)?;
-        parse(&format!("Content-Disposition: attachment; filename{value}\n\n"))
-    });
-    Some(
-        joined
-            .find(|joined| ascii(joined) == ascii(&name))
-            .unwrap_or(name),
-    )
 }
 
 fn parse(head: &str) -> Option<String> {
@@ -34,30 +33,34 @@ fn parse(head: &str) -> Option<String> {
     parsed.parts.first()?.attachment_name().map(str::to_owned)
 }
 
-/// Joins the numbered sections of a parameter (RFC 2231) into `*=VALUE` or `="VALUE"`. None: it has no sections, or only
-/// some are percent-encoded.
-fn join_sections(head: &str, parameter: &str) -> Option<String> {
-    let mut sections = BTreeMap::new();
-    for field in fields(head) {
-        let section = field.trim().split_once('=').and_then(|(name, value)| {
-            let (name, number) = name.trim().split_once('*')?;
-            let is_encoded = number.ends_with('*');
-            let number: u32 = number.trim_end_matches('*').parse().ok()?;
-            let value = value.trim();
-            let value = value
-                .strip_prefix('"')
-                .and_then(|value| value.strip_suffix('"'))
-                .unwrap_or(value);
-            name.eq_ignore_ascii_case(parameter)
-                .then_some((number, (is_encoded, value)))
-        });
-        sections.extend(section);
+/// Joins the numbered sections of a header's parameter (RFC 2231) into `*=VALUE` or `="VALUE"`. None: it has no
+/// sections, or anything irregular, where a wrong guess could hide an extension.
+fn join_sections(header: &str, parameter: &str) -> Option<String> {
+    let mut sections = Vec::new();
+    for field in fields(header).filter(|field| field.to_ascii_lowercase().contains(parameter)) {
+        let (name, value) = field.split_once('=')?;
+        let name = name.trim().to_ascii_lowercase();
+        let number = name.strip_prefix(parameter)?.strip_prefix('*')?;
+        let is_encoded = number.ends_with('*');
+        let number: usize = number.trim_end_matches('*').parse().ok()?;
+        let quoted = value
+            .trim()
+            .strip_prefix('"')
+            .and_then(|value| value.strip_suffix('"'));
+        let value = quoted.unwrap_or(value.trim());
+        let must_be_token = is_encoded || quoted.is_none();
+        if value.contains(['"', '\\']) || (must_be_token && value.contains([' ', '\t', ';', '('])) {
+            return None;
+        }
+        sections.push((number, is_encoded, value));
     }
-    let (is_encoded, _) = *sections.values().next()?;
-    if sections.values().any(|(other, _)| *other != is_encoded) {
+    sections.sort_unstable();
+    let (_, is_encoded, _) = *sections.first()?;
+    let mut numbered = sections.iter().enumerate();
+    if !numbered.all(|(position, section)| (section.0, section.1) == (position, is_encoded)) {
         return None;
     }
-    let value: String = sections.values().map(|(_, value)| *value).collect();
+    let value: String = sections.iter().map(|(_, _, value)| *value).collect();
     Some(if is_encoded {
         format!("*={value}")
     } else {
@@ -65,15 +68,13 @@ fn join_sections(head: &str, parameter: &str) -> Option<String> {
     })
 }
 
-/// The texts between the semicolons and line ends that stand outside quotes.
-fn fields(head: &str) -> impl Iterator<Item = &str> {
+/// The texts between the semicolons that stand outside quotes.
+fn fields(header: &str) -> impl Iterator<Item = &str> {
     let (mut is_quoted, mut is_escaped) = (false, false);
-    head.split(move |c| {
+    header.split(move |c| {
         is_quoted ^= c == '"' && !is_escaped;
         is_escaped = c == '\\' && !is_escaped;
-        // A stray quote must not hide the next lines.
-        is_quoted &= c != '\n';
-        !is_quoted && matches!(c, ';' | '\n')
+        !is_quoted && c == ';'
     })
 }
 
@@ -99,6 +100,12 @@ mod tests {
                 "日本",
             ),
             (b"filename*0=\"a.pdf\"; filename*1*=%2Eexe", "a.pdf.exe"),
+            (
+                b"filename*0*=utf-16be''%00a%00.%00e%00; filename*1*=x%00e",
+                "a.exe",
+            ),
+            (b"filename*1*=%65.exe; filename*0*=shift_jis''a%83", "aテ.exe"),
+            (b"filename=\"a.exe\"; filename*0=\"a.pdf\"", "a.exe"),
             (b"filename*0=\"a.pdf\"; filename*1=\r\n \".exe\"", "a.pdf.exe"),
             (b"filename*0=\"a.pdf\"; (c) filename*1=\".exe\"", "a.pdf.exe"),
             (b"filename=\"a.exe\"\nX-Scan: ok; filename*0=\"a.pdf\"", "a.exe"),

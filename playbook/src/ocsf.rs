@@ -211,8 +211,13 @@ pub struct Respelled {
 /// Text that does not parse stays: an alert must not be lost because its sender writes `-` for an unknown address.
 pub fn canonicalize(event: &mut Value) -> Respelled {
     let mut respelled = Respelled::default();
-    visit_typed_fields("", event, &mut |kinds, text| {
-        if let Some(parsed) = other_spelling(kinds, text) {
+    visit_typed_fields("", event, &mut |name, kinds, text| {
+        // An observable is only the address. Other mail fields keep their display names.
+        let parsed = match (name, kinds) {
+            ("value", [Kind::Email]) if has_display_name(text) => values::parse(Kind::Email, text).ok(),
+            _ => other_spelling(kinds, text),
+        };
+        if let Some(parsed) = parsed {
             respelled.is_changed = true;
             respelled
                 .refanged
@@ -225,7 +230,7 @@ pub fn canonicalize(event: &mut Value) -> Respelled {
 
 /// Drops the display names from the mail addresses of an event.
 pub fn drop_display_names(event: &mut Value) {
-    visit_typed_fields("", event, &mut |kinds, text| {
+    visit_typed_fields("", event, &mut |_, kinds, text| {
         if kinds == [Kind::Email]
             && let Some(address) = bare_address(text)
         {
@@ -244,11 +249,21 @@ pub fn bare_address(text: &str) -> Option<String> {
         .rfind('<')
         .filter(|at| !text[..*at].contains([',', ';', '>']));
     let parse = |text| values::parse(Kind::Email, text).ok();
-    let before_comment = text.strip_suffix(')').and_then(|text| text.split_once('('));
     let parsed = parse(text)
         .or_else(|| parse(&text[bracketed?..]))
-        .or_else(|| parse(before_comment?.0))?;
+        .or_else(|| parse(before_comment(text)?))?;
     is_plainly(Kind::Email, &parsed.text, &parsed.text).then_some(parsed.text)
+}
+
+/// The text before a comment in parentheses that reaches to its end. Comments may nest.
+fn before_comment(text: &str) -> Option<&str> {
+    let (before, comment) = text.trim_end().strip_suffix(')')?.split_once('(')?;
+    let depth = comment.chars().try_fold(0u32, |depth, c| match c {
+        '(' => Some(depth + 1),
+        ')' => depth.checked_sub(1),
+        _ => Some(depth),
+    });
+    (depth == Some(0)).then_some(before)
 }
 
 /// Whether a mail address may have a name before or behind it.
@@ -258,12 +273,12 @@ pub(crate) fn has_display_name(text: &str) -> bool {
     is_inside('<') || (is_inside('(') && text.ends_with(')'))
 }
 
-/// Calls `visit` for each text in a typed field, with the types that it may have.
-fn visit_typed_fields(name: &str, value: &mut Value, visit: &mut impl FnMut(&[Kind], &mut String)) {
+/// Calls `visit` for each text in a typed field, with its name and the types that it may have.
+fn visit_typed_fields(name: &str, value: &mut Value, visit: &mut impl FnMut(&str, &[Kind], &mut String)) {
     match value {
         Value::String(text) => {
             if let Some(kind) = kind_of_field(name) {
-                visit(&[kind], text);
+                visit(name, &[kind], text);
             }
         }
         Value::Array(items) => {
@@ -275,7 +290,7 @@ fn visit_typed_fields(name: &str, value: &mut Value, visit: &mut impl FnMut(&[Ki
             let value_kinds = kinds_of_value(name, fields);
             for (name, field) in fields {
                 match field {
-                    Value::String(text) if name == "value" => visit(value_kinds, text),
+                    Value::String(text) if name == "value" => visit(name, value_kinds, text),
                     _ => visit_typed_fields(name, field, visit),
                 }
             }
@@ -315,13 +330,16 @@ fn other_spelling(kinds: &[Kind], text: &str) -> Option<values::Parsed> {
     (parsed.text != text && is_plainly(kind, text, &parsed.text)).then_some(parsed)
 }
 
-/// `Name <address>` with its address refanged, if that is defanged.
+/// An address and its display name, with the address refanged if that is defanged.
 fn with_refanged_address(text: &str) -> Option<values::Parsed> {
-    let (name, address) = text.strip_suffix('>')?.rsplit_once('<')?;
+    let bracketed = text.strip_suffix('>').and_then(|text| text.rsplit_once('<'));
+    let address = bracketed
+        .map(|(_, address)| address)
+        .or_else(|| Some(text.split_once(" (")?.0))?;
     let parsed = values::parse(Kind::Email, address)
         .ok()
         .filter(|parsed| parsed.was_defanged)?;
-    let text = format!("{name}<{}>", parsed.text);
+    let text = text.replace(address, &parsed.text);
     Some(values::Parsed { text, ..parsed })
 }
 

@@ -162,6 +162,7 @@ fn stored_expressions_match_events_constants_and_labels() {
         ),
         ("size([event.from, event.reply_to].distinct()) == 1", true),
         ("size(event.observables.map(o, o.value).distinct()) == 2", true),
+        ("event.observables[0].value == event.observables[1].value", false),
         ("event.from in ['ceo@evil.example', 'CEO']", false),
     ] {
         assert_eq!(eval(source), Ok(json!(holds)), "{source}");
@@ -541,4 +542,25 @@ fn a_comment_in_a_template_may_have_quotes() {
         panic!("not a notify");
     };
     assert!(text.expressions()[0].0.ends_with("+ '}'"), "{text}");
+}
+
+#[test]
+fn only_a_single_address_loses_its_display_name() {
+    for text in [
+        "a@example.org (A), b@example.org (B)",
+        "a@example.org (x, y) <b@example.org> (z)",
+        "A <a@example.org>, B <b@example.org>",
+    ] {
+        assert_ne!(
+            playbook::ocsf::bare_address(text).as_deref(),
+            Some("a@example.org"),
+            "{text}"
+        );
+    }
+    let mut event = json!({"from": "eve[at]example.org (Eve)", "observables": [{"type_id": 5, "value": "Eve <EVE@example.org>"}]});
+    assert_eq!(playbook::ocsf::canonicalize(&mut event).refanged.len(), 1);
+    assert_eq!(
+        [&event["from"], &event["observables"][0]["value"]],
+        ["eve@example.org (Eve)", "eve@example.org"]
+    );
 }

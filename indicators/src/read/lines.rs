@@ -230,8 +230,10 @@ impl Reader {
                 .filter(|word| !word.contains('.'));
             let (written, previous) = (words[index], previous.unwrap_or_default());
             let role = names::role(previous);
-            let is_fingerprint =
-                role == Role::Unsupported && names::suspicion(previous) == SuspicionLevel::Exempt;
+            // In `imphash=... sha256=...`, the previous word has its own value.
+            let is_fingerprint = !previous.contains('=')
+                && role == Role::Unsupported
+                && names::suspicion(previous) == SuspicionLevel::Exempt;
             let is_in_sentence =
                 !previous.is_empty() && previous.chars().all(char::is_lowercase) && !is_checksum_line(line);
             match word {

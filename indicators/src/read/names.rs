@@ -27,7 +27,7 @@ const EVERYDAY: &[&str] = &["certificate", "mutex", "registry"];
 /// Words that leave an unsupported kind what it is, as in `Registry key`.
 #[rustfmt::skip]
 const QUALIFIERS: &[&str] = &[
-    "created", "header", "hex", "id", "issuer", "key", "name", "no", "number", "path", "pe", "string", "value",
+    "created", "data", "header", "hex", "id", "issuer", "key", "leaf", "name", "no", "number", "path", "pe", "string", "value",
 ];
 /// Fields whose values only resemble indicators.
 const IDENTIFIERS: &[&str] = &[
@@ -184,6 +184,9 @@ fn describes_a_file(words: &[String]) -> bool {
         |word: &String| is_any(word, UNSUPPORTED) && !is_any(word, EVERYDAY) && !is_any(word, AMBIGUOUS);
     let is_file =
         |last: &String| !is_any(last, UNSUPPORTED) || (last == "agent" && !has_any(words, &["user"]));
+    if has_any(words, &["match", "sample"]) {
+        return true;
+    }
     !words.iter().any(is_technical)
         && words
             .iter()

@@ -97,7 +97,6 @@ pub(super) fn operands(call: &CallExpr, variables: &Variables) -> Option<Operand
                     .or(host)
                     .or(may_differ.then_some(ReadAs::Evident))
                     .or_else(|| mailbox(position))
-                    .or((type_of(own) == Some(ReadAs::Observable)).then_some(ReadAs::Mailbox))
             })
         }
         "contains" | "startsWith" | "endsWith" | "matches" => {
@@ -179,6 +178,8 @@ fn respell(text: &str, read: ReadAs, meter: &mut Meter) -> Result<Option<String>
         // Words such as the label `Production` have no type.
         ReadAs::Evident if text.len() < 32 && !text.contains(['.', ':', '(', '[']) => None,
         ReadAs::Evident => EVIDENT.into_iter().find_map(parse),
+        // A command line may end like a mail address with a display name.
+        ReadAs::Observable if text.contains(' ') && crate::ocsf::has_display_name(text) => None,
         ReadAs::Observable => EVIDENT.into_iter().chain([Kind::Host]).find_map(parse),
     };
     Ok(parsed
