@@ -1,5 +1,9 @@
 //! The kind `smtp`: notifications by mail.
 
+mod stream;
+#[cfg(test)]
+mod tests;
+
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -8,20 +12,20 @@ use lettre::message::Mailbox;
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
 use lettre::transport::smtp::Error;
 use lettre::transport::smtp::authentication::{Credentials, Mechanism};
-use lettre::transport::smtp::client::{
-    AsyncSmtpConnection, Certificate, CertificateStore, Identity, TlsParameters,
-};
-use lettre::transport::smtp::commands::Mail;
-use lettre::transport::smtp::extension::ClientId;
+use lettre::transport::smtp::client::{AsyncSmtpConnection, AsyncTokioStream};
+use lettre::transport::smtp::commands::{Mail, Starttls};
+use lettre::transport::smtp::extension::{ClientId, Extension};
 use lettre::{Address, Message};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use tokio::time::timeout;
 
+use self::stream::Encrypted;
 use crate::mail_server::{Encryption, MailServer, Protocol};
 use crate::{
-    CONNECT_MAX, Call, CallError, ConfigError, Connector, ModuleConfig, SecretFile, Setup, Transport, codes,
+    CONNECT_MAX, Call, CallError, ConfigError, Connector, ModuleConfig, SecretFile, Setup, Tls, Transport,
+    codes, dial,
 };
 
 const SMTP: Protocol = Protocol {
@@ -42,7 +46,7 @@ pub(crate) struct Config {
 
 struct Smtp {
     server: MailServer,
-    tls: Option<TlsParameters>,
+    tls: Option<Tls>,
     from: Mailbox,
     login: Option<(String, SecretFile)>,
 }
@@ -84,7 +88,7 @@ impl ModuleConfig for Config {
             .map(|file| setup.secret("password_file", file));
         Ok(Arc::new(Smtp {
             tls: (server.encryption != Encryption::None)
-                .then(|| tls(setup, &server.host))
+                .then(|| setup.tls())
                 .transpose()?,
             server,
             from: self.sender()?,
@@ -163,35 +167,62 @@ impl Smtp {
             Some((user, password)) => Some(Credentials::new(user.clone(), password.read()?)),
             None => None,
         };
-        let hello = ClientId::Domain(self.from.email.domain().to_owned());
-        let tls_for = |encryption| self.tls.clone().filter(|_| self.server.encryption == encryption);
         let opening = Box::pin(async {
-            let address = (self.server.host.as_str(), self.server.port);
-            let mut connection = AsyncSmtpConnection::connect_tokio1(
-                address,
-                Some(CONNECT_MAX),
-                &hello,
-                tls_for(Encryption::Tls),
-                None,
-            )
-            .await?;
-            if let Some(tls) = tls_for(Encryption::StartTls) {
-                connection.starttls(tls, &hello).await?;
-            }
+            let mut connection = self.greet(self.connect().await?).await?;
             if let Some(credentials) = &credentials {
-                connection
+                let login = connection
                     .auth(&[Mechanism::Plain, Mechanism::Login], credentials)
-                    .await?;
+                    .await;
+                login.map_err(|error| self.failure(&error, true))?;
             }
             Ok(connection)
         });
         match timeout(2 * CONNECT_MAX, opening).await {
-            Ok(opened) => opened.map_err(|error| self.failure(&error, true)),
+            Ok(opened) => opened,
             Err(_) => Err(CallError::failed(
                 codes::UNREACHABLE,
                 format!("{} does not answer: check the scheme and the port", self.server),
             )),
         }
+    }
+
+    /// A stream on which the server's greeting comes next, encrypted as the URL says.
+    async fn connect(&self) -> Result<Box<dyn AsyncTokioStream>, CallError> {
+        let MailServer {
+            host,
+            port,
+            encryption,
+        } = &self.server;
+        let socket = dial(host, *port).await?;
+        let Some(tls) = &self.tls else {
+            return Ok(Box::new(socket));
+        };
+        if *encryption == Encryption::Tls {
+            return Ok(Encrypted::implicit(tls.connect(host, socket).await?));
+        }
+        let (plain, socket) = stream::duplicate(socket)
+            .map_err(|error| CallError::lost(format!("{}: {error}", self.server), true))?;
+        self.ask_for_tls(self.greet(Box::new(plain)).await?).await?;
+        Ok(Encrypted::after_starttls(tls.connect(host, socket).await?))
+    }
+
+    async fn greet(&self, stream: Box<dyn AsyncTokioStream>) -> Result<AsyncSmtpConnection, CallError> {
+        let hello = ClientId::Domain(self.from.email.domain().to_owned());
+        let greeted = AsyncSmtpConnection::connect_with_transport(stream, &hello).await;
+        greeted.map_err(|error| self.failure(&error, true))
+    }
+
+    /// Drops the plain session with all that it has buffered, which anyone on the way could have written.
+    async fn ask_for_tls(&self, mut plain: AsyncSmtpConnection) -> Result<(), CallError> {
+        if !plain.server_info().supports_feature(Extension::StartTls) {
+            let message = format!(
+                "{} does not offer STARTTLS: check the scheme and the port",
+                self.server
+            );
+            return Err(CallError::failed(codes::UNSUPPORTED, message));
+        }
+        let answer = plain.command(Starttls).await;
+        answer.map(drop).map_err(|error| self.failure(&error, true))
     }
 
     fn failure(&self, error: &Error, is_harmless: bool) -> CallError {
@@ -207,25 +238,4 @@ impl Smtp {
             None => CallError::lost(message, is_harmless),
         }
     }
-}
-
-/// `lettre` takes no ready configuration of rustls.
-fn tls(setup: &Setup<'_>, host: &str) -> Result<TlsParameters, ConfigError> {
-    let read = |key, file: &PathBuf| {
-        std::fs::read(setup.home.join(file))
-            .map_err(|error| ConfigError::new(key, format!("cannot read {}: {error}", file.display())))
-    };
-    let invalid = |key| move |error: Error| ConfigError::new(key, error.to_string());
-    let mut tls = TlsParameters::builder(host.to_owned());
-    if let Some(file) = &setup.transport.ca_file {
-        let authority = Certificate::from_pem(&read("ca_file", file)?).map_err(invalid("ca_file"))?;
-        tls = tls
-            .certificate_store(CertificateStore::None)
-            .add_root_certificate(authority);
-    }
-    if let (Some(certificate), Some(key)) = (&setup.transport.cert_file, &setup.transport.key_file) {
-        let identity = Identity::from_pem(&read("cert_file", certificate)?, &read("key_file", key)?);
-        tls = tls.identify_with(identity.map_err(invalid("cert_file"))?);
-    }
-    tls.build_rustls().map_err(invalid("ca_file"))
 }
