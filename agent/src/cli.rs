@@ -248,6 +248,12 @@ fn enroll(
     endpoint: String,
     hostname: Option<String>,
 ) -> Result<(), Failed> {
+    if token.trim().is_empty() {
+        return Err(Failed::new(
+            EXIT_USAGE,
+            "the token is empty: give the one that `cordon enroll-token create` printed",
+        ));
+    }
     let mut pin = [0; 32];
     hex::decode_to_slice(certs::text::hex_digits(ca_sha256), &mut pin).map_err(|_| {
         Failed::new(

@@ -103,7 +103,7 @@ pub(crate) fn certificates_from_pem(
     let blocks = pem::parse_many(crate::text::pem_text(text).as_bytes())
         .map_err(|error| FileError::content(path, format!("is not PEM: {error}")))?;
     if blocks.is_empty() {
-        return Err(FileError::content(path, "holds no certificate"));
+        return Err(FileError::content(path, "holds no certificate in PEM"));
     }
     blocks
         .into_iter()

@@ -103,9 +103,16 @@ impl CliError {
 
     /// The text of a file's bytes, without a byte-order mark.
     pub fn decode(verb: &str, path: &Path, bytes: &[u8]) -> Result<String> {
+        let invalid = |why: &dyn std::fmt::Display| {
+            CliError::invalid(format!("cannot {verb} {}: {why}", path.display()))
+        };
         values::text::decode(bytes)
             .map(String::from)
-            .map_err(|error| CliError::invalid(format!("cannot {verb} {}: {error}", path.display())))
+            .map_err(|error| match certs::text::der(bytes) {
+                Some(_) => invalid(&"it is a key or certificate in DER, not text")
+                    .with_hint("convert it to PEM; for a certificate, use `openssl x509 -inform der`"),
+                None => invalid(&error),
+            })
     }
 }
 

@@ -78,6 +78,11 @@ pub enum MailError {
     /// It is an mbox.
     #[error("it is an mbox with several mails: submit each by itself, as `cordon event send` does")]
     Several,
+    /// It was a compound file before a program treated it as text.
+    #[error(
+        "it is an Outlook mail that was damaged by a conversion of its encoding: copy the original again, as a binary file"
+    )]
+    Converted,
     /// It is a damaged compound file, or one of another program.
     #[error("it is no readable Outlook mail ({0}): save it again, or name what it is with --media")]
     Outlook(#[from] std::io::Error),
@@ -98,6 +103,8 @@ pub fn recognize(file: &[u8]) -> Option<&'static str> {
 pub fn headers(file: &[u8]) -> Result<Headers, MailError> {
     let headers = if file.starts_with(outlook::SIGNATURE) {
         outlook::headers(file)?
+    } else if outlook::was_converted(file) {
+        return Err(MailError::Converted);
     } else {
         let text = byte_text(file);
         if mbox::mails(&text).nth(1).is_some() {

@@ -16,6 +16,14 @@ pub(crate) use content::read;
 /// The first bytes of every compound file.
 pub(crate) const SIGNATURE: &[u8] = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1";
 
+/// Whether the file begins with the signature after it was read as Latin-1 or as damaged UTF-8, and saved as UTF-8.
+pub(crate) fn was_converted(file: &[u8]) -> bool {
+    let start = file.strip_prefix("\u{feff}".as_bytes()).unwrap_or(file);
+    let as_latin1: String = SIGNATURE.iter().copied().map(char::from).collect();
+    let as_utf8 = String::from_utf8_lossy(&SIGNATURE[..SIGNATURE.len() - 1]);
+    start.starts_with(as_latin1.as_bytes()) || start.starts_with(as_utf8.as_bytes())
+}
+
 /// The stream of the properties with a fixed size.
 const PROPERTIES: &str = "__properties_version1.0";
 const RECIPIENT_PREFIX: &str = "__recip_version1.0_";

@@ -222,3 +222,19 @@ fn parts_are_decoded_and_have_no_envelope() {
         assert_eq!(texts.join(", "), expected);
     }
 }
+
+#[test]
+fn an_outlook_file_that_was_converted_as_text_is_refused() {
+    let file = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1\0\0\nFrom: eve@evil.example\nSubject: x\n\n";
+    let latin1: String = file.iter().copied().map(char::from).collect();
+    for converted in [latin1, String::from_utf8_lossy(file).into_owned()] {
+        assert!(matches!(
+            mail::headers(converted.as_bytes()),
+            Err(mail::MailError::Converted)
+        ));
+        assert!(matches!(
+            mail::examine(converted.as_bytes(), false),
+            Err(mail::MailError::Converted)
+        ));
+    }
+}

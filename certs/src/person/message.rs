@@ -29,7 +29,7 @@ impl Request {
     pub fn parse(file: &[u8]) -> Result<Request, PersonError> {
         match file {
             // A DER sequence with a long length. No text begins like this.
-            [0x30, 0x81 | 0x82, ..] => Request::from_der(file.to_vec()),
+            [0x30, 0x81 | 0x82, ..] => Request::from_der(crate::text::der(file).unwrap_or(file).to_vec()),
             _ => Request::from_der(only(&blocks(file)?, REQUEST)?),
         }
     }

@@ -169,8 +169,11 @@ fn read_manifest(body: &[u8]) -> Result<BTreeMap<String, Listing>, CallError> {
             format!("the feed has more than {FEED_EVENTS_MAX} events"),
         )),
         Ok(listed) if !listed.is_empty() && listed.keys().all(is_uuid) => Ok(listed),
-        _ => Err(garbled(format!(
-            "{MANIFEST} does not list the events of a MISP feed"
+        Ok(_) => Err(garbled(format!(
+            "{MANIFEST} does not list the events of a MISP feed by their UUIDs"
+        ))),
+        Err(error) => Err(garbled(format!(
+            "{MANIFEST} does not list the events of a MISP feed: {error}"
         ))),
     }
 }
@@ -192,7 +195,7 @@ async fn load_event(source: &Source, uuid: &str) -> Result<Content, CallError> {
     blocking(move || match serde_json::from_str(&decode_lossy(&body)) {
         Ok(File { event }) if event.attribute.is_empty() && event.object.is_empty() => Ok(Content::default()),
         Ok(_) => Content::read(&body, &[], Timestamp::now()),
-        Err(_) => Err(garbled("it is not a MISP event")),
+        Err(error) => Err(garbled(format!("it is not a MISP event: {error}"))),
     })
     .await
 }

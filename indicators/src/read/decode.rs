@@ -10,8 +10,8 @@ const HASH_LENGTHS: [usize; 3] = [32, 40, 64];
 const OTHER_FORMATS: &[(&[u8], &str, &str)] = &[
     (
         b"\xd0\xcf\x11\xe0",
-        "an old or encrypted Office file",
-        "save it as .xlsx, .docx or CSV",
+        "an old or encrypted Office file, or a damaged Outlook mail",
+        "save it as .xlsx, .docx or CSV, or save the mail again",
     ),
     (
         b"%PDF",
