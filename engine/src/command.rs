@@ -31,7 +31,7 @@ pub use access::{AccessCommand, RefusedCall};
 pub use decision::{Decision, Gated, InitialOutcome, NewTask, NewTasks, NewUndo, Verdict};
 pub use documents::{DocumentKind, SetDocument};
 pub use event_log::{EventBlock, SourceProgress};
-pub use events::{Hit, NewEvent, Schedule, TakeEvents};
+pub use events::{Cause, Duplicates, Hit, NewEvent, Schedule, TakeEvents};
 pub use evidence::{Custody, QuarantineChange, SubmittedEvidence};
 pub use hooks::{ChangeHook, Delivery, HookChange, HookCredential, HookFormat, HookSettings, HookSignature};
 pub use hosts::{

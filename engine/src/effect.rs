@@ -47,6 +47,9 @@ pub enum Reply {
         fired: u32,
         /// Matches dropped as duplicates.
         deduplicated: u32,
+        /// The duplicates whose key belongs to a pending firing.
+        #[serde(default, skip_serializing_if = "is_zero")]
+        pending_duplicates: u32,
         /// Waiting steps that received their event.
         heard: u32,
     },
@@ -92,4 +95,8 @@ pub enum Effect {
     Presence,
     /// Something that a person should look at.
     Alarm(String),
+}
+
+fn is_zero(count: &u32) -> bool {
+    *count == 0
 }

@@ -7,20 +7,23 @@
 pub(crate) mod keys;
 mod ocsf;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::fmt;
 use std::sync::Arc;
 
 use playbook::canonical::canonical_json;
-use playbook::eval::{EvalError, FieldsRead, Scope, Shared};
+use playbook::eval::{
+    EvalError, FieldsRead, HostAliases, Scope, Shared, collect_device_names, compares_devices,
+};
 use playbook::manifest::{Expression, Kind, Template, Trigger as DeclaredTrigger, TriggerOn};
 use serde_json::{Value, json};
 
-use crate::command::{Hit, NewEvent, TakeEvents};
+use crate::command::{Cause, Duplicates, Hit, NewEvent, TakeEvents};
 use crate::hash::digest_of;
 use crate::id::{Digest, RunId, TriggerId};
 use crate::limits::{EVENT_KEY_BYTES_MAX, MESSAGE_BYTES_MAX};
+use crate::names::aliases_of;
 use crate::planner::wait_scope;
 use crate::state::State;
 use crate::time::Timestamp;
@@ -50,8 +53,8 @@ pub struct Event {
     pub sha256: Digest,
     /// The text, parsed.
     pub value: Value,
-    /// The values that were sent defanged, as expressions see them.
-    pub refanged: Vec<String>,
+    /// Notes for its sender, such as that a value was refanged.
+    pub remarks: Vec<String>,
 }
 
 /// The result of matching events, before it is proposed.
@@ -74,7 +77,7 @@ pub struct Matched {
     pub waits: u32,
     /// Evaluation errors of conditions and keys, each naming its listener.
     pub problems: Vec<String>,
-    /// How the event was read, where its sender may expect something else.
+    /// Other notes for the event's sender, such as that a value was refanged.
     pub remarks: Vec<String>,
 }
 
@@ -91,6 +94,8 @@ pub struct Listeners {
     revision: u64,
     config: Value,
     key_fields: KeyFields,
+    /// For each event, the names of its devices. No event may change how another one is matched.
+    aliases: Vec<Arc<HostAliases>>,
     by_source: BTreeMap<Source, Listening>,
 }
 
@@ -154,6 +159,11 @@ impl Listening {
 
     /// The fields of an event that conditions and keys read. Most of a typical event is never read.
     fn fields_read(&self) -> FieldsRead {
+        FieldsRead::of("event", &self.expressions())
+    }
+
+    /// The conditions and keys of all listeners.
+    fn expressions(&self) -> Vec<&Expression> {
         let conditions = self.waits.iter().filter_map(|waiting| waiting.when.as_ref());
         let mut expressions: Vec<&Expression> = conditions.map(|(when, _)| when).collect();
         for Armed { declared, .. } in &self.triggers {
@@ -161,7 +171,7 @@ impl Listening {
             expressions.extend(when.into_iter().chain(by));
             expressions.extend(declared.dedupe.iter().flat_map(|dedupe| dedupe.key.expressions()));
         }
-        FieldsRead::of("event", &expressions)
+        expressions
     }
 }
 
@@ -232,7 +242,24 @@ impl Listeners {
         let keyed = events
             .iter()
             .filter(|event| by_source[&event.source].keys_read_names());
+        let comparing: Vec<&Source> = by_source
+            .iter()
+            .filter(|(_, listening)| listening.expressions().into_iter().any(compares_devices))
+            .map(|(source, _)| source)
+            .collect();
+        let mut by_devices = BTreeMap::new();
+        let aliases = events.iter().map(|event| {
+            let mut devices = BTreeSet::new();
+            if comparing.contains(&&event.source) {
+                collect_device_names(&event.value, &mut devices);
+            }
+            let aliases = by_devices
+                .entry(devices)
+                .or_insert_with_key(|devices| aliases_of(state, devices.clone()));
+            Arc::clone(aliases)
+        });
         Listeners {
+            aliases: aliases.collect(),
             revision: state.triggers().revision(),
             config: state.config(),
             key_fields: KeyFields::of(state, keyed.map(|event| &event.value)),
@@ -252,16 +279,18 @@ impl Listeners {
             events: Vec::with_capacity(events.len()),
             broken: BTreeMap::new(),
         };
-        let mut scope = Scope::new();
-        scope.bind("config", &self.config);
-        scope.bind("group", &Value::Null);
+        let mut base = Scope::new();
+        base.bind("config", &self.config);
+        base.bind("group", &Value::Null);
         let mut fields_read = BTreeMap::new();
-        for event in events {
+        for (event, aliases) in events.iter().zip(&self.aliases) {
             let listening = self.by_source.get(&event.source);
             let fields = fields_read
                 .entry(&event.source)
                 .or_insert_with(|| listening.unwrap_or(&Listening::default()).fields_read());
             let value = fields.convert(&event.value);
+            let mut scope = base.child();
+            scope.add_aliases(aliases);
             scope.bind_shared("event", &value);
             let mut for_keys = scope.child();
             if listening.is_some_and(Listening::keys_read_names) {
@@ -270,10 +299,18 @@ impl Listeners {
             let scopes = Scopes {
                 as_sent: &scope,
                 for_keys: &for_keys,
+                aliases,
             };
             let (taken, mut matched) = asked.ask(event, &value, listening, scopes, &mut before_each)?;
             if matched.triggers > 0 {
                 matched.remarks.extend(self.key_fields.ambiguity(&event.value));
+            }
+            if let Some(name) = event.value["device"]["hostname"].as_str()
+                && let Some(agent) = aliases.assumed_agent(name)
+            {
+                matched.remarks.push(format!(
+                    "conditions take {name} for the agent {agent}, whose domain is not known"
+                ));
             }
             asked.events.push((taken, matched));
         }
@@ -287,6 +324,8 @@ struct Scopes<'a> {
     as_sent: &'a Scope<'a>,
     /// Its event has the spellings of [`KeyFields`].
     for_keys: &'a Scope<'a>,
+    /// For the steps that wait, which have scopes of their own.
+    aliases: &'a Arc<HostAliases>,
 }
 
 impl<'a> Scopes<'a> {
@@ -304,11 +343,10 @@ impl TriggerMatches {
         scopes: Scopes<'_>,
         mut before_each: impl FnMut(Listener<'a>) -> Result<(), E>,
     ) -> Result<(NewEvent, Matched), E> {
-        let mut matched = Matched::default();
-        let refanged = values::summarize_refanged(&event.refanged);
-        matched
-            .remarks
-            .extend(refanged.map(|summary| format!("defanged values were {summary}")));
+        let mut matched = Matched {
+            remarks: event.remarks.clone(),
+            ..Matched::default()
+        };
         let mut hits = Vec::new();
         matched.problems.extend(misses(&event.source, listening));
         let triggers = listening.iter().flat_map(|listening| &listening.triggers);
@@ -334,7 +372,7 @@ impl TriggerMatches {
         for waiting in listening.iter().flat_map(|listening| &listening.waits) {
             let (run, step) = (waiting.run, waiting.step);
             before_each(Listener::Wait(run, step))?;
-            match waiting.takes(value) {
+            match waiting.takes(value, scopes.aliases) {
                 Ok(false) => {}
                 Ok(true) => {
                     matched.waits += 1;
@@ -367,21 +405,28 @@ impl TriggerMatches {
             ..TakeEvents::default()
         };
         let mut all = Vec::with_capacity(self.events.len());
-        for (mut event, mut matched) in self.events {
+        let hashes: Vec<Digest> = self.events.iter().map(|(event, _)| event.sha256).collect();
+        let triggers = state.triggers();
+        for (position, (mut event, mut matched)) in self.events.into_iter().enumerate() {
             event.hits.retain(|hit| {
-                let seen = match hit {
-                    Hit::Trigger {
-                        of,
-                        dedupe: Some(key),
-                        ..
-                    } => state.triggers().get(of).filter(|of| of.has_seen(key, now)),
-                    _ => None,
+                let Hit::Trigger {
+                    of,
+                    dedupe: Some(key),
+                    ..
+                } = hit
+                else {
+                    return true;
                 };
-                if let Some(trigger) = seen {
-                    matched.deduplicated += 1;
-                    *deduplicated.entry(trigger.id.clone()).or_insert(0u32) += 1;
+                if !triggers.get(of).is_some_and(|trigger| trigger.has_seen(key, now)) {
+                    return true;
                 }
-                seen.is_none()
+                matched.deduplicated += 1;
+                *deduplicated.entry(of.clone()).or_insert(0u32) += 1;
+                if let Some(firing) = triggers.firing_with_key(of, key) {
+                    let cause = || Cause::after(hashes[..position].iter().copied(), hashes[position]);
+                    Duplicates::add(&mut taken.pending_duplicates, firing, cause);
+                }
+                false
             });
             if !event.hits.is_empty() {
                 taken.events.push(event);
@@ -398,11 +443,12 @@ impl TriggerMatches {
 }
 
 impl Waiting {
-    fn takes(&self, event: &Shared) -> Result<bool, EvalError> {
-        let Some((when, around)) = &self.when else {
+    fn takes(&self, event: &Shared, aliases: &Arc<HostAliases>) -> Result<bool, EvalError> {
+        let Some((when, of_run)) = &self.when else {
             return Ok(true);
         };
-        let mut scope = around.child();
+        let mut scope = of_run.child();
+        scope.add_aliases(aliases);
         scope.bind_shared("event", event);
         scope.test(when)
     }

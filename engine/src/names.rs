@@ -5,6 +5,8 @@
 //! addresses come last, and set [`ResolvedHost::is_reported`]: nothing above `collect` may rely on them. A host therefore
 //! cannot shadow another by claiming its name.
 
+mod aliases;
+
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -17,6 +19,9 @@ use serde_json::Value;
 use crate::id::{AgentId, id_from_hostname};
 use crate::state::State;
 use crate::state::agents::Agent;
+
+pub(crate) use aliases::aliases_of;
+pub use aliases::{add_aliases, aliases_of_devices};
 
 /// The label in which admins record a device's id in another system (OCSF's `device.uid`).
 pub(crate) const DEVICE_LABEL: &str = "device_uid";
@@ -132,37 +137,42 @@ pub(crate) enum Called {
 /// names that hosts only report.
 pub(crate) fn agent_called(state: &State, name: &str) -> Option<Called> {
     let name = normal(name);
-    let with_id = |id: &str| {
-        state
-            .agent(&id.parse().ok()?)
-            .filter(|agent| agent.revoked.is_none())
-    };
-    if let Some(agent) = with_id(&name) {
+    if let Some(agent) = active_agent(state, &name) {
         return Some(Called::Certainly(agent.id.clone()));
     }
-    let short = id_from_hostname(stem(&name));
-    let is_longer_id = |agent: &&Agent| {
-        agent
-            .id
-            .as_str()
-            .strip_prefix(&short)
-            .is_some_and(|rest| rest.starts_with('-'))
-    };
-    let first = short.parse().ok()?;
-    let longer = state.agents_after(&first).take_while(is_longer_id);
-    let mut candidates: Vec<&Agent> = longer.take(CANDIDATES_MAX + 1).collect();
-    if candidates.len() > CANDIDATES_MAX {
-        candidates = Vec::from_iter(with_id(&id_from_hostname(&name)));
-    }
-    candidates.extend(with_id(&short));
-    candidates.retain(|agent| agent.revoked.is_none() && HostNames::of(agent).is_called(&name));
-    match candidates[..] {
+    match agents_called(state, &name)[..] {
         [only] if !name.contains('.') || HostNames::of(only).has_full_name(&name) => {
             Some(Called::Certainly(only.id.clone()))
         }
         [only] => Some(Called::Maybe(only.id.clone())),
         _ => None,
     }
+}
+
+fn active_agent<'a>(state: &'a State, id: &str) -> Option<&'a Agent> {
+    let agent = state.agent(&id.parse().ok()?);
+    agent.filter(|agent| agent.revoked.is_none())
+}
+
+/// The agents whose ids fit a normalised host name.
+fn agents_called<'a>(state: &'a State, name: &str) -> Vec<&'a Agent> {
+    let short = id_from_hostname(stem(name));
+    let Ok(first) = short.parse() else {
+        return Vec::new();
+    };
+    let is_longer_id = |agent: &&Agent| {
+        let rest = agent.id.as_str().strip_prefix(&short);
+        rest.is_some_and(|rest| rest.starts_with('-'))
+    };
+    let longer = state.agents_after(&first).take_while(is_longer_id);
+    let mut candidates: Vec<&Agent> = longer.take(CANDIDATES_MAX + 1).collect();
+    if candidates.len() > CANDIDATES_MAX {
+        candidates = Vec::from_iter(active_agent(state, &id_from_hostname(name)));
+    }
+    candidates.extend(active_agent(state, &short));
+    candidates.retain(|agent| agent.revoked.is_none() && HostNames::of(agent).is_called(name));
+    candidates.dedup_by_key(|agent| &agent.id);
+    candidates
 }
 
 impl HostNames<'_> {

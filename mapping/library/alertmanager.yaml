@@ -10,6 +10,8 @@ rules:
         coalesce(item.labels.hostname, item.labels.host, item.labels.instance, '').extract('^(\\[[^\\]]+\\]|[^:/]+)(?::\\d+)?$')
       ip: "address == null ? null : canonical('ip', address.replace('[', '').replace(']', ''))"
       levels: "{'critical': 5, 'page': 5, 'error': 4, 'high': 4, 'warning': 3, 'medium': 3, 'low': 2, 'info': 1, 'none': 1}"
+      severity: coalesce(item.labels.severity, '')
+      level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
     techniques: coalesce(item.labels.technique, '').split(',')
     event:
@@ -17,7 +19,8 @@ rules:
       status_id: "${resolved ? 4 : 1}"
       time: "${unixMillis(resolved ? item.endsAt : item.startsAt)}"
       # The end of an alert must not start a response to it.
-      severity_id: "${resolved ? 1 : coalesce(levels[coalesce(item.labels.severity, '').lowerAscii()])}"
+      severity_id: "${resolved ? 1 : level}"
+      severity: "${level == null && severity != '' ? severity : null}"
       message: ${item.annotations.summary}
       finding_info:
         uid: "${coalesce(item.fingerprint, sha256(toJson(item.labels)))}/${item.startsAt}"

@@ -9,12 +9,15 @@ rules:
       levels: "{'high': 5, 'medium': 3, 'low': 2, 'informational': 1}"
       found: coalesce(item.devices, []) + coalesce(item.evidence, item.entities, [])
       hosts: "has(item.computerDnsName) ? [item.computerDnsName] : found.filter(e, has(e.deviceDnsName)).map(e, e.deviceDnsName).distinct()"
+      severity: item.severity
+      level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
     techniques: item.mitreTechniques
     event:
       activity_id: "${resolved ? 3 : 1}"
       time: "${unixMillis(coalesce(item.createdDateTime, item.alertCreationTime, item.creationTime))}"
-      severity_id: "${resolved ? 1 : coalesce(levels[item.severity.lowerAscii()])}"
+      severity_id: "${resolved ? 1 : level}"
+      severity: "${level == null && severity != '' ? severity : null}"
       finding_info:
         uid: "${coalesce(item.id, item.alertId)}"
         title: ${item.title}

@@ -10,6 +10,8 @@ rules:
       levels: "{'critical': 5, 'high': 4, 'medium': 3, 'low': 2}"
       # Any field can be a list. An alert about several hosts names no device.
       hosts: "[coalesce(item.host.name, item.host.hostname, [])].flatten()"
+      severity: coalesce(alert.severity, alert.rule.severity, '')
+      level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
     techniques: >-
       coalesce(alert.rule.threat, []).map(threat, coalesce(threat.technique, [])).flatten()
@@ -17,7 +19,8 @@ rules:
     event:
       activity_id: "${closed ? 3 : 1}"
       time: "${'@timestamp' in item ? unixMillis(item['@timestamp']) : null}"
-      severity_id: "${closed ? 1 : coalesce(levels[coalesce(alert.severity, alert.rule.severity, '').lowerAscii()])}"
+      severity_id: "${closed ? 1 : level}"
+      severity: "${level == null && severity != '' ? severity : null}"
       risk_score: ${alert.risk_score}
       message: ${alert.reason}
       finding_info:

@@ -5,12 +5,15 @@ rules:
     let:
       fields: record.output_fields
       levels: "{'emergency': 6, 'alert': 5, 'critical': 5, 'error': 4, 'warning': 3, 'notice': 2, 'informational': 1, 'info': 1, 'debug': 1}"
+      severity: record.priority
+      level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
     techniques: record.tags
     event:
       activity_id: 1
       time: "${has(record.time) ? unixMillis(record.time) : null}"
-      severity_id: ${coalesce(levels[record.priority.lowerAscii()])}
+      severity_id: ${level}
+      severity: "${level == null && severity != '' ? severity : null}"
       message: ${record.output}
       finding_info:
         uid: "${coalesce(record.uuid, sha256(toJson(record)))}"
@@ -49,3 +52,11 @@ examples:
         device: {hostname: node-3}
         finding_info: {title: Read sensitive file, attacks: [{technique: {uid: T1555}}]}
         evidences: [{process: {name: cat}, file: {path: /etc/shadow}, container: null}]
+  - name: a padded priority, a number as text, and a priority that is not known
+    origin: model-written
+    input: |
+      {"rule":"r","priority":" Warning ","output_fields":{"proc.pid":"4242"}}
+      {"rule":"r","priority":"Severe"}
+    events:
+      - {severity_id: 3, severity: null, evidences: [{process: {pid: 4242}}], unmapped: {output_fields: {proc.pid: "4242"}}}
+      - {severity_id: 0, severity: Severe}

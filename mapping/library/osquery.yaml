@@ -10,10 +10,12 @@ rules:
     let:
       identifier: coalesce(record.hostIdentifier, record.hostname, '')
       uuid: identifier.extract('^[0-9A-Fa-f]{8}-[0-9A-Fa-f-]{27}$')
+      # Log shippers may have turned the seconds into milliseconds.
+      time: int(coalesce(record.unixTime, 0))
     class: detection_finding
     event:
       activity_id: "${item.action == 'removed' ? 3 : 1}"
-      time: "${has(record.unixTime) ? int(record.unixTime) * 1000 : null}"
+      time: "${time == 0 ? null : time < 100000000000 ? time * 1000 : time}"
       # osquery does not rate its results. Triggers select by the query's name.
       severity_id: 1
       finding_info:
@@ -43,3 +45,7 @@ examples:
     origin: model-written after osquery's source
     input: {name: users, hostIdentifier: 0b0e5e1c-7a52-4c0f-9d55-3f1f6f0e2a11, hostname: web-1, action: added, columns: {uid: "0"}}
     events: [{device: {hostname: web-1}}]
+  - name: a time in milliseconds
+    origin: model-written
+    input: {name: users, unixTime: 1772442000250, action: added, columns: {uid: "0"}}
+    events: [{time: 1772442000250}]

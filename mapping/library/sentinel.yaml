@@ -3,7 +3,7 @@ summary: Incidents and alerts of Microsoft Sentinel, from a Logic App, its API o
 each: coalesce(record.value, record.records, [coalesce(record.object, record)])
 let:
   # `High` is the top of Microsoft's scale, and ransomware has it.
-  levels: "{'High': 5, 'Medium': 3, 'Low': 2, 'Informational': 1}"
+  levels: "{'high': 5, 'medium': 3, 'low': 2, 'informational': 1}"
   about: coalesce(item.properties, item)
   closed: coalesce(about.status, about.Status, '') in ['Closed', 'Resolved', 'Dismissed']
 rules:
@@ -18,12 +18,15 @@ rules:
         entities.filter(e, has(e.hostName) || has(e.HostName))
         .map(e, [coalesce(e.hostName, e.HostName), coalesce(e.dnsDomain, e.DnsDomain, '')].filter(part, part != '').join('.').lowerAscii()).distinct()
       created: canonical('timestamp', coalesce(about.createdTimeUtc, about.timeGenerated, about.TimeGenerated))
+      severity: coalesce(about.severity, about.AlertSeverity, about.Severity, '')
+      level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
     techniques: lists[1]
     event:
       activity_id: "${closed ? 3 : 1}"
       time: "${created == null ? null : unixMillis(created)}"
-      severity_id: "${closed ? 1 : coalesce(levels[coalesce(about.severity, about.AlertSeverity, about.Severity)])}"
+      severity_id: "${closed ? 1 : level}"
+      severity: "${level == null && severity != '' ? severity : null}"
       finding_info:
         uid: "${coalesce(about.systemAlertId, about.SystemAlertId, item.name)}"
         title: "${coalesce(about.title, about.alertDisplayName, about.AlertDisplayName, about.DisplayName, about.AlertName)}"

@@ -9,6 +9,9 @@ const MAPPED_BYTES_MAX: usize = 56 << 10;
 /// Deeper values are cut off. This is below the limit of events.
 pub(crate) const DEPTH_MAX: usize = 24;
 
+/// Integer fields of OCSF that products write as text.
+const NUMBERS: [&str; 4] = ["pid", "port", "risk_score", "tid"];
+
 /// `event` is an object.
 pub(crate) fn complete(
     mut event: Value,
@@ -17,6 +20,7 @@ pub(crate) fn complete(
     received_ms: i64,
 ) -> Value {
     prune(&mut event);
+    restore_numbers(&mut event);
     if let Some(ids) = techniques {
         set_default(&mut event, "finding_info", "attacks", attacks(&ids));
     }
@@ -54,6 +58,23 @@ fn prune(value: &mut Value) -> bool {
             true
         }
         other => !other.is_null(),
+    }
+}
+
+/// Turns `"22"` into `22` in the [`NUMBERS`], so that conditions can compare them. Other text stays.
+fn restore_numbers(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(restore_numbers),
+        Value::Object(fields) => {
+            for (name, field) in fields.iter_mut().filter(|(name, _)| *name != "unmapped") {
+                let text = field.as_str().filter(|_| NUMBERS.contains(&name.as_str()));
+                match text.and_then(|text| text.trim().parse::<i64>().ok()) {
+                    Some(number) => *field = number.into(),
+                    None => restore_numbers(field),
+                }
+            }
+        }
+        _ => {}
     }
 }
 

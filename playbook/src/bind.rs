@@ -7,9 +7,11 @@ mod value;
 
 use std::collections::BTreeMap;
 
+use std::sync::Arc;
+
 use serde_json::{Map, Value};
 
-use crate::eval::Scope;
+use crate::eval::{HostAliases, Scope};
 use crate::manifest::{Field, Input, Manifest};
 use crate::nearest;
 use crate::problem::{Place, Problem, Problems};
@@ -125,8 +127,10 @@ pub fn inputs_of_event(
     event: &Value,
     group: &Value,
     config: &Value,
+    aliases: &Arc<HostAliases>,
 ) -> Result<Map<String, Value>, Problems> {
     let mut scope = Scope::new();
+    scope.add_aliases(aliases);
     scope.bind("event", event);
     scope.bind("group", group);
     scope.bind("config", config);

@@ -175,7 +175,8 @@ fn a_mail_that_was_handed_in_becomes_the_input_of_the_phishing_response() {
             "reporter": "anna@example.org",
         });
         let given =
-            playbook::inputs_of_event(&playbook, &event, &Value::Null, &json!({})).expect("it is there");
+            playbook::inputs_of_event(&playbook, &event, &Value::Null, &json!({}), &Default::default())
+                .expect("it is there");
         playbook::bind_inputs(&playbook, &Value::Object(given)).map_err(|problems| problems.to_string())
     };
     let inputs = bound("message/rfc822", 50 << 20).expect("it fits");

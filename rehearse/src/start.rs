@@ -1,7 +1,7 @@
 //! Starts the run of a case, like a person or like a trigger.
 //!
-//! The engine decides whether a trigger takes an event: the playbook is published in a separate cluster, and the
-//! event is evaluated there.
+//! The engine decides whether a trigger takes an event: the playbook is published in a copy of the case's cluster,
+//! and the event is evaluated there.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use playbook::manifest::TriggerOn;
 use serde_json::{Value, json};
 
 use crate::suite::{CaseSetup, Suite};
-use crate::world::{CaseError, RUN, World, bootstrap, digest};
+use crate::world::{CaseError, RUN, World, digest};
 
 impl World<'_> {
     /// Starts the run.
@@ -31,9 +31,12 @@ impl World<'_> {
             playbook::ocsf::canonicalize(group);
         }
         if given.event.is_some() || group.is_some() {
-            self.triggers = self.taken_by(suite, &event, group.as_ref())?;
+            self.triggers = self.taken_by(suite, given, &event, group.as_ref())?;
             let group = group.as_ref().unwrap_or(&Value::Null);
-            inputs.extend(playbook::inputs_of_event(manifest, &event, group, &config).map_err(refused)?);
+            let aliases = engine::names::aliases_of_devices(&self.state, [&event, group]);
+            inputs.extend(
+                playbook::inputs_of_event(manifest, &event, group, &config, &aliases).map_err(refused)?,
+            );
         }
         inputs.extend(given.own_inputs.clone());
         let draft = Draft::bind(manifest.clone(), &Value::Object(inputs), config).map_err(refused)?;
@@ -57,6 +60,7 @@ impl World<'_> {
     fn taken_by(
         &self,
         suite: &Suite,
+        given: &CaseSetup,
         event: &Value,
         group: Option<&Value>,
     ) -> Result<BTreeSet<u16>, CaseError> {
@@ -64,7 +68,7 @@ impl World<'_> {
         if declared.is_empty() {
             return Ok(BTreeSet::new());
         }
-        let listening = listening(suite).map_err(CaseError::Broken)?;
+        let listening = listening(self.state.clone(), suite, given).map_err(CaseError::Broken)?;
         let (mut taken, mut why_not) = (BTreeSet::new(), Vec::new());
         for (number, trigger) in (0u16..).zip(declared) {
             let said = match group {
@@ -156,9 +160,8 @@ impl World<'_> {
     }
 }
 
-/// A separate cluster with only this playbook, which waits for its events.
-fn listening(suite: &Suite) -> Result<State, String> {
-    let mut state = State::default();
+/// A cluster with the case's constants, in which the playbook waits for its events.
+fn listening(mut state: State, suite: &Suite, given: &CaseSetup) -> Result<State, String> {
     let publish = Publish {
         name: suite.manifest.playbook.clone(),
         version: suite.manifest.version,
@@ -167,7 +170,12 @@ fn listening(suite: &Suite) -> Result<State, String> {
         note: String::new(),
         triggers: suite.manifest.triggers.clone(),
     };
-    for (index, command) in (1..).zip([bootstrap(), Command::Publish(Box::new(publish))]) {
+    let constants = given.config.iter().map(|(name, value)| Command::SetConstant {
+        name: name.clone(),
+        value: Some(value.to_string().into()),
+    });
+    let commands = constants.chain([Command::Publish(Box::new(publish))]);
+    for (index, command) in (state.applied_index() + 1..).zip(commands) {
         let envelope = Envelope {
             request: None,
             actor: Actor::Leader,

@@ -154,13 +154,14 @@ impl Sent {
             print_stderr(format_args!("note: the mapping ignored {ignored} of the records"));
         }
         self.refused.sort_by_key(|(line, _)| *line);
+        self.notes.extend_from_slice(self.runs.notes());
         let refused = self.refused.len() as u64 + self.refused_more;
         let text = format!(
             "{} events taken, {refused} refused: {} matched, {} to become runs, {} seen before, {} waiting steps went on\n{}",
             self.sent,
             self.matched,
             self.runs.remaining(self.fired),
-            self.deduplicated,
+            self.deduplicated + self.runs.deduplicated(),
             self.heard,
             self.runs.summary()
         );

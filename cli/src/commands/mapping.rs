@@ -6,7 +6,7 @@ use std::path::Path;
 
 use mapping::{Mapping, library};
 use proto::v1::Document;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::event::input;
 use super::{documents, online};
@@ -125,7 +125,7 @@ fn show(out: Output, name: &str, text: &str) -> Result<u8> {
 }
 
 fn test(out: Output, mapping: &Mapping) -> Result<u8> {
-    let results = mapping.test(&|value| admit(&value.to_string()));
+    let results = mapping.test(&|value| admit(&value.to_string()).map(|event| event.value));
     let failed = results.iter().filter(|result| result.failure.is_some()).count();
     let mut text = String::new();
     for result in &results {
@@ -155,7 +155,12 @@ fn apply(out: Output, mapping: &Mapping, file: &Path) -> Result<u8> {
     let (mut events, mut refused) = (Vec::new(), 0);
     let ignored = input::read(input::open(file)?, Some(mapping), &mut |(line, found)| {
         match found.and_then(|text| admit(&text)) {
-            Ok(event) => events.push(event),
+            Ok(event) => {
+                for remark in &event.remarks {
+                    print_stderr(format_args!("line {line}: {}", clean(remark)));
+                }
+                events.push(event.value);
+            }
             Err(problem) => {
                 refused += 1;
                 print_stderr(format_args!("line {line}: {}", clean(&problem)));
@@ -183,8 +188,6 @@ fn apply(out: Output, mapping: &Mapping, file: &Path) -> Result<u8> {
 }
 
 /// Checks an event as a cluster does.
-fn admit(text: &str) -> std::result::Result<Value, String> {
-    engine::events::read(text, None)
-        .map(|event| event.value)
-        .map_err(|problem| problem.to_string())
+fn admit(text: &str) -> std::result::Result<engine::events::Event, String> {
+    engine::events::read(text, None).map_err(|problem| problem.to_string())
 }

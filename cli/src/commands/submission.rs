@@ -127,13 +127,14 @@ async fn hand_in_one(
     (header.size_bytes, header.request_id) = (bytes.len() as u64, request_id());
     let reply = submit(client, &header, &bytes.into()).await?;
     let event = reply.event.unwrap_or_default();
-    let notes: Vec<String> = event.events.into_iter().flat_map(|event| event.notes).collect();
+    let mut notes: Vec<String> = event.events.into_iter().flat_map(|event| event.notes).collect();
     for note in &notes {
         print_stderr(clean(note));
     }
     let mut runs = Runs::default();
     runs.follow(header.request_id, event.runs, &[]);
     runs.finish(client, no_wait).await;
+    notes.extend_from_slice(runs.notes());
     Ok(Report {
         text: format!(
             "{} ({}) is evidence on {} coordinators: {} to become runs, {} seen before\n{}",

@@ -15,6 +15,8 @@ use super::time_ms;
 
 /// A comparison with more values is not passed on.
 const FILTER_VALUES_MAX: usize = 100;
+/// The same for host names. Each agent has up to five.
+const FILTER_HOST_NAMES_MAX: usize = 5 * FILTER_VALUES_MAX;
 /// The search reaches this far into the future, because the clock of an event's producer may be ahead.
 const CLOCK_SKEW_MS: u64 = 300_000;
 
@@ -130,9 +132,13 @@ pub(super) fn comparisons(requirement: Requirement<'_>) -> Vec<Comparison> {
     match requirement {
         Requirement::All(parts) => parts.into_iter().flat_map(comparisons).collect(),
         Requirement::Field(test) if test.path.iter().all(is_plain) => {
+            let values_max = match test.path == ["device", "hostname"] {
+                true => FILTER_HOST_NAMES_MAX,
+                false => FILTER_VALUES_MAX,
+            };
             let values = test
                 .values()
-                .filter(|values| (1..=FILTER_VALUES_MAX).contains(&values.len()));
+                .filter(|values| (1..=values_max).contains(&values.len()));
             Vec::from_iter(values.map(|values| Comparison {
                 field: test.path.join("."),
                 values,

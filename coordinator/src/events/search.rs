@@ -5,10 +5,11 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use connect::{CallError, Connections, codes};
-use engine::Timestamp;
 use engine::access::Scope;
+use engine::names::add_aliases;
+use engine::{State, Timestamp};
 use eventstore::{Filter, Head, Query};
-use playbook::eval::{Condition, Requirement};
+use playbook::eval::{Condition, HostAliases, Requirement};
 use serde::Serialize;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
@@ -18,6 +19,8 @@ use super::{Events, head_of, remote};
 /// Events in one result, and their bytes.
 pub(super) const FOUND_EVENTS_MAX: usize = 10_000;
 pub(super) const FOUND_BYTES_MAX: usize = 12 << 20;
+/// Host names that are looked up while the state is held.
+const NAMES_AT_ONCE: usize = 256;
 const CONNECTIONS_MAX: usize = 32;
 /// How long a search waits for peers to fill a gap.
 const REPAIR_WAIT: Duration = Duration::from_secs(10);
@@ -68,7 +71,11 @@ impl Events {
         search: Search,
         connections: &Connections,
     ) -> Result<Findings, CallError> {
-        let criteria = Arc::new(Criteria::of(&search, self.control.raft().now())?);
+        let mut criteria = Criteria::of(&search, self.control.raft().now())?;
+        criteria
+            .condition
+            .add_aliases(&self.aliases_for(&criteria.condition).into());
+        let criteria = Arc::new(criteria);
         let mut findings = if search.connections.is_empty() {
             self.search_store(&criteria, &search.scope).await?
         } else if search.scope.is_whole_fleet() {
@@ -87,6 +94,25 @@ impl Events {
         findings.incomplete = findings.incomplete.or(failure);
         findings.truncated |= findings.incomplete.is_some();
         Ok(findings)
+    }
+
+    /// The names of the agents that a condition may compare devices with.
+    fn aliases_for(&self, condition: &Condition) -> HostAliases {
+        let all_ids = |state: &State| state.agents().map(|agent| agent.id.to_string()).collect();
+        let names = Vec::from_iter(
+            condition
+                .host_names()
+                .unwrap_or_else(|| self.control.local(all_ids)),
+        );
+        let mut aliases = HostAliases::default();
+        for names in names.chunks(NAMES_AT_ONCE) {
+            self.control.local(|state| {
+                for name in names {
+                    add_aliases(&mut aliases, state, name);
+                }
+            });
+        }
+        aliases
     }
 
     async fn search_store(&self, criteria: &Arc<Criteria>, scope: &Scope) -> Result<Findings, CallError> {

@@ -1,5 +1,5 @@
 use eventstore::{Filter, Head, Query, Record, Store};
-use playbook::eval::Condition;
+use playbook::eval::{Condition, HostAliases, Requirement};
 use serde_json::json;
 
 use super::{filter_of, remote};
@@ -116,6 +116,47 @@ fn other_systems_get_only_comparisons_that_must_hold() {
     assert_eq!(
         json!(remote::comparisons(condition(source).unwrap().requirement())),
         json!([{"field": "a", "values": [1]}, {"field": "b.ip", "values": ["2001:DB8:0::1", "2001:db8::1"]}])
+    );
+}
+
+#[test]
+fn a_search_finds_a_host_under_each_of_its_names() {
+    assert_eq!(
+        condition("event.device.hostname == event.src_endpoint.hostname")
+            .unwrap()
+            .host_names(),
+        None
+    );
+    let mut condition = condition("event.device.hostname in ['mail', 'web-1']").unwrap();
+    assert_eq!(Vec::from_iter(condition.host_names().unwrap()), ["mail", "web-1"]);
+    let mut aliases = HostAliases::default();
+    for (name, id) in [
+        ("mail", "mail"),
+        ("mail.corp.example", "mail"),
+        ("web-1", "web-1"),
+    ] {
+        aliases.insert(name.into(), id);
+    }
+    aliases.allow_any_domain("web-1".into());
+    condition.add_aliases(&aliases.into());
+    let Requirement::Field(index) = condition.requirement() else {
+        panic!("the condition reads one field");
+    };
+    for (name, is_found) in [
+        ("mail.corp.example", true),
+        ("web-1.lab.example", true),
+        ("mail.lab.example", false),
+    ] {
+        let holds = condition.holds(&json!({"device": {"hostname": name}}));
+        assert_eq!(
+            (holds, index.may_hold(Some(&json!(name).to_string()))),
+            (Ok(is_found), is_found),
+            "{name}"
+        );
+    }
+    assert_eq!(
+        json!(remote::comparisons(condition.requirement())),
+        json!([{"field": "device.hostname", "values": ["mail", "mail.corp.example", "web-1"]}])
     );
 }
 

@@ -59,6 +59,8 @@ struct RunsReport {
     refused: u32,
     dropped: u32,
     waiting: u32,
+    duplicates_waiting: u32,
+    duplicates_refused: u32,
     #[serde(skip_serializing_if = "Option::is_none")]
     blocked: Option<&'static str>,
     not_started: Vec<NotStarted>,
@@ -71,6 +73,9 @@ struct NotStarted {
     trigger: String,
     reason: String,
     dropped: bool,
+    /// Set if the run is that of an earlier event: the number of its duplicates, from `line` on.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    duplicates: Option<u32>,
 }
 
 impl Hooks {
@@ -93,7 +98,7 @@ impl Hooks {
                 Entry::Refused(problem) => report.refuse(line, problem),
             }
         }
-        let (mut length_max, mut fired) = (EVENTS_MAX, Vec::new());
+        let (mut length_max, mut awaited) = (EVENTS_MAX, Vec::new());
         while !pending.is_empty() {
             let (position, length) = (
                 origins.len() - pending.len(),
@@ -113,9 +118,7 @@ impl Hooks {
                         .repeated
                         .unwrap_or(length)
                         .clamp(1, origins.len() - position);
-                    if taken.fired > 0 {
-                        fired.push((taken.request, taken.fired, position));
-                    }
+                    awaited.extend(taken.awaited().map(|runs| (runs, position)));
                     report.count(taken, done);
                     done
                 }
@@ -136,11 +139,8 @@ impl Hooks {
             );
         }
         let deadline = Instant::now() + RUNS_WAIT;
-        for (request, count, position) in fired {
-            report.runs.count(
-                self.intake.runs(request, count, deadline).await,
-                &origins[position..],
-            );
+        for (runs, position) in awaited {
+            report.count_runs(self.intake.runs(runs, deadline).await, &origins[position..]);
         }
         Ok(report)
     }
@@ -192,30 +192,48 @@ impl Report {
         self.runs.triggered += taken.fired;
         for matched in taken.matched.into_iter().take(events) {
             self.matched += usize::from(matched.triggers + matched.waits > 0);
-            for note in matched.into_notes() {
-                if self.notes.len() < NOTES_MAX && !self.notes.contains(&note) {
-                    self.notes.push(note);
-                }
+            self.add_notes(matched.into_notes());
+        }
+    }
+
+    fn add_notes(&mut self, notes: impl IntoIterator<Item = String>) {
+        for note in notes {
+            if self.notes.len() < NOTES_MAX && !self.notes.contains(&note) {
+                self.notes.push(note);
             }
         }
     }
-}
 
-impl RunsReport {
     /// `origins` has the line and the hash of each event, from the first of the part on.
-    fn count(&mut self, runs: Runs, origins: &[(u64, Digest)]) {
-        self.waiting += runs.waiting;
-        self.blocked = self.blocked.or(runs.blocked);
-        for (cause, run) in runs.not_started {
-            self.dropped += u32::from(run.is_dropped);
-            self.refused += u32::from(!run.is_dropped);
-            if self.not_started.len() < HOOK_LISTED_MAX {
+    fn count_runs(&mut self, Runs { outcome, blocked, .. }: Runs, origins: &[(u64, Digest)]) {
+        self.add_notes(outcome.notes.into_iter().map(|(_, note)| note));
+        self.deduplicated += outcome.deduplicated;
+        let runs = &mut self.runs;
+        runs.triggered -= outcome.deduplicated;
+        runs.waiting += outcome.waiting;
+        runs.duplicates_waiting += outcome.duplicates_waiting;
+        runs.blocked = runs.blocked.or(blocked);
+        let own = outcome
+            .not_started
+            .into_iter()
+            .map(|(cause, run)| (cause, None, run));
+        let duplicates = outcome.duplicates_not_started.into_iter();
+        let duplicates = duplicates.map(|(events, run)| (events.first, Some(events.count), run));
+        for (cause, duplicates, run) in own.chain(duplicates) {
+            match (duplicates, run.is_dropped) {
+                (None, true) => runs.dropped += 1,
+                (None, false) => runs.refused += 1,
+                (Some(_), true) => {}
+                (Some(events), false) => runs.duplicates_refused += events,
+            }
+            if runs.not_started.len() < HOOK_LISTED_MAX {
                 let mut identical = origins.iter().filter(|(_, sha256)| *sha256 == cause.sha256);
-                self.not_started.push(NotStarted {
+                runs.not_started.push(NotStarted {
                     line: identical.nth(cause.occurrence as usize).map(|(line, _)| *line),
                     trigger: run.trigger.to_string(),
                     reason: run.reason,
                     dropped: run.is_dropped,
+                    duplicates,
                 });
             }
         }

@@ -70,11 +70,13 @@ pub(crate) enum Sender {
 /// The result of a batch that is in the log of a majority.
 pub(crate) struct CommittedBatch {
     /// The id under which [`Intake::runs`] finds its runs.
-    pub(crate) request: RequestId,
+    request: RequestId,
     /// The matches of each event.
     pub(crate) matched: Vec<Matched>,
     pub(crate) fired: u32,
     pub(crate) deduplicated: u32,
+    /// The duplicates whose key belongs to a pending firing.
+    pending_duplicates: u32,
     pub(crate) heard: u32,
     /// Set if an earlier try was committed: the number of its events. The counts are those of that try.
     pub(crate) repeated: Option<usize>,
@@ -185,12 +187,13 @@ impl Intake {
             return Ok(Reply::Events {
                 fired: 0,
                 deduplicated: 0,
+                pending_duplicates: 0,
                 heard: 0,
             });
         }
         // Receipts and cursors make a repetition harmless. These batches need an id only to find their runs.
-        let needs_id =
-            command.progress.is_none() && (command.delivery.is_none() || !command.events.is_empty());
+        let has_runs = !command.events.is_empty() || !command.pending_duplicates.is_empty();
+        let needs_id = command.progress.is_none() && (command.delivery.is_none() || has_runs);
         let envelope = Envelope {
             request: needs_id.then_some(request),
             actor,
@@ -252,12 +255,14 @@ impl CommittedBatch {
             Reply::Events {
                 fired,
                 deduplicated,
+                pending_duplicates,
                 heard,
             } => Ok(CommittedBatch {
                 request,
                 matched,
                 fired,
                 deduplicated,
+                pending_duplicates,
                 heard,
                 repeated,
             }),

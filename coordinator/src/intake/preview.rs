@@ -70,31 +70,19 @@ impl Preview {
             outcomes.insert(firing.trigger, self.start(firing.id));
         }
         // Locks and limits of concurrency end a firing without refusing the command.
-        for (_, run) in self
-            .state
-            .triggers()
-            .outcome_of(&request)
-            .iter()
-            .flat_map(|outcome| &outcome.not_started)
-        {
+        let decided = self.state.triggers().outcome_of(&request).unwrap_or_default();
+        for (_, run) in decided.not_started {
             let outcome = if run.is_dropped {
                 Outcome::Dropped
             } else {
                 Outcome::Refused
             };
-            outcomes.insert(run.trigger.clone(), outcome(run.reason.clone()));
+            outcomes.insert(run.trigger, outcome(run.reason));
         }
         let mut matched = matched_events.matched.pop().unwrap_or_default();
-        for outcome in outcomes.values() {
-            if let Outcome::Runs(start) = outcome
-                && let Ok(given) =
-                    playbook::inputs_of_event(&start.manifest, &start.event, &start.group, &start.config)
-            {
-                matched
-                    .remarks
-                    .extend(playbook::refanged_inputs(&start.manifest, &given.into()));
-            }
-        }
+        matched
+            .remarks
+            .extend(decided.notes.into_iter().map(|(_, note)| note));
         Ok((matched, outcomes))
     }
 

@@ -1,37 +1,52 @@
-//! Tells the sender of events which of their runs did not start.
+//! Tells the sender of events what became of their runs.
 
 use std::time::Duration;
 
 use engine::State;
 use engine::id::RequestId;
 use engine::limits::{ACTIVE_RUNS_MAX, RUNS_FOR_PEOPLE};
-use engine::state::triggers::{Cause, NotStarted};
+use engine::state::triggers::RequestOutcome;
 use tokio::time::{Instant, sleep};
 
-use super::Intake;
+use super::{CommittedBatch, Intake};
 
 /// How often the state is read while runs are undecided.
 const POLL_EVERY: Duration = Duration::from_millis(4);
 
-/// The runs of a request that have not started.
-#[derive(Default)]
+/// The runs on which the sender of a batch depends.
+#[derive(Clone, Copy)]
+pub(crate) struct Awaited {
+    request: RequestId,
+    fired: u32,
+    pending_duplicates: u32,
+}
+
+/// What is known of those runs.
 pub(crate) struct Runs {
-    /// Those that the leader has yet to decide.
-    pub(crate) waiting: u32,
+    pub(crate) outcome: RequestOutcome,
     /// Why asking again soon will not help.
     pub(crate) blocked: Option<&'static str>,
-    pub(crate) not_started: Vec<(Cause, NotStarted)>,
+    /// Asking again will never help.
+    pub(crate) is_forgotten: bool,
+}
+
+impl CommittedBatch {
+    /// None if the batch triggered no run, and each of its duplicates has one already.
+    pub(crate) fn awaited(&self) -> Option<Awaited> {
+        (self.fired > 0 || self.pending_duplicates > 0).then_some(Awaited {
+            request: self.request,
+            fired: self.fired,
+            pending_duplicates: self.pending_duplicates,
+        })
+    }
 }
 
 impl Intake {
-    /// Waits until the leader has decided on the `fired` runs of a request, or the time is up.
-    pub(crate) async fn runs(&self, request: RequestId, fired: u32, deadline: Instant) -> Runs {
+    /// Waits until the leader has decided on the runs, or the time is up.
+    pub(crate) async fn runs(&self, awaited: Awaited, deadline: Instant) -> Runs {
         loop {
             let is_last = Instant::now() >= deadline;
-            if let Some(runs) = self
-                .control
-                .local(|state| settled(state, &request, fired, is_last))
-            {
+            if let Some(runs) = self.control.local(|state| settled(state, awaited, is_last)) {
                 return runs;
             }
             sleep(POLL_EVERY).await;
@@ -48,26 +63,27 @@ pub(super) fn blocked_reason(state: &State) -> Option<&'static str> {
 }
 
 /// None if waiting may give a better answer.
-fn settled(state: &State, request: &RequestId, fired: u32, is_last: bool) -> Option<Runs> {
-    let Some(outcome) = state.triggers().outcome_of(request) else {
+fn settled(state: &State, awaited: Awaited, is_last: bool) -> Option<Runs> {
+    let Some(outcome) = state.triggers().outcome_of(&awaited.request) else {
         // Without an answer, this follower has not applied the events yet.
-        let blocked = state
-            .answer_to(request)
-            .map(|_| "this coordinator no longer remembers them");
-        return (is_last || blocked.is_some()).then(|| Runs {
-            waiting: fired,
+        let is_forgotten = state.answer_to(&awaited.request).is_some();
+        let blocked = is_forgotten.then_some("this coordinator no longer remembers them");
+        let outcome = RequestOutcome {
+            waiting: awaited.fired,
+            duplicates_waiting: awaited.pending_duplicates,
+            ..RequestOutcome::default()
+        };
+        return (is_last || is_forgotten).then_some(Runs {
+            outcome,
             blocked,
-            ..Runs::default()
+            is_forgotten,
         });
     };
-    let blocked = blocked_reason(state).filter(|_| outcome.waiting > 0);
-    (is_last || blocked.is_some() || outcome.waiting == 0).then(|| Runs {
-        waiting: outcome.waiting as u32,
+    let is_decided = outcome.waiting == 0 && outcome.duplicates_waiting == 0;
+    let blocked = blocked_reason(state).filter(|_| !is_decided);
+    (is_last || blocked.is_some() || is_decided).then_some(Runs {
+        outcome,
         blocked,
-        not_started: outcome
-            .not_started
-            .iter()
-            .map(|&(cause, run)| (cause, run.clone()))
-            .collect(),
+        is_forgotten: false,
     })
 }

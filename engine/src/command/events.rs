@@ -18,6 +18,9 @@ pub struct TakeEvents {
     /// Per trigger, the number of matches dropped as duplicates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deduplicated: Vec<(TriggerId, u32)>,
+    /// The duplicates whose key belongs to a pending firing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pending_duplicates: Vec<Duplicates>,
     /// How many events had no key for a trigger, and why the last had none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub broken: Vec<(TriggerId, u32, String)>,
@@ -30,6 +33,52 @@ pub struct TakeEvents {
     /// The request to a hook that brought the events.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delivery: Option<super::Delivery>,
+}
+
+/// Identifies an event in its request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cause {
+    /// SHA-256 of the event as it came in.
+    pub sha256: Digest,
+    /// The number of identical events before it in the request.
+    pub occurrence: u32,
+}
+
+impl Cause {
+    /// The event with this hash, which follows the events with the hashes `before`.
+    pub(crate) fn after(before: impl Iterator<Item = Digest>, sha256: Digest) -> Cause {
+        let occurrence = before.filter(|other| *other == sha256).count() as u32;
+        Cause { sha256, occurrence }
+    }
+}
+
+/// The events of a request that have the deduplication key of a pending firing. If that starts no run, nothing acts on
+/// them, and their sender must be told.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Duplicates {
+    /// The firing's number.
+    pub firing: u64,
+    /// The first of the events.
+    pub first: Cause,
+    /// The number of the events.
+    pub count: u32,
+}
+
+impl Duplicates {
+    /// Counts an event in a list that is sorted by firing.
+    pub(crate) fn add(all: &mut Vec<Duplicates>, firing: u64, event: impl FnOnce() -> Cause) {
+        match all.binary_search_by_key(&firing, |duplicates| duplicates.firing) {
+            Ok(at) => all[at].count += 1,
+            Err(at) => all.insert(
+                at,
+                Duplicates {
+                    firing,
+                    first: event(),
+                    count: 1,
+                },
+            ),
+        }
+    }
 }
 
 /// An event that something listens to.

@@ -60,6 +60,9 @@ pub struct FiringOrigin {
     /// The hash of the deduplication key, if the key depends on the whole group of events.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dedupe: Option<Digest>,
+    /// Notes for the event's sender, such as that an input was refanged.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
 }
 
 /// A run that a step of another one begins.

@@ -148,13 +148,24 @@ fn finish(
     if text.len() > EVENT_BYTES_MAX {
         return Err(EventProblem::TooLong(text.len()));
     }
+    let refanged = values::summarize_refanged(&respelled.refanged)
+        .map(|summary| format!("defanged values were {summary}"));
     Ok(Event {
+        remarks: refanged.into_iter().chain(unknown_severity(&value)).collect(),
         source,
         sha256: Digest(sha2::Sha256::digest(sent.unwrap_or(&text)).into()),
         text,
         value,
-        refanged: respelled.refanged,
     })
+}
+
+/// A remark if the event has a word for its severity, but no number. Triggers on `severity_id` miss such an event.
+fn unknown_severity(event: &Value) -> Option<String> {
+    let word = event["severity"]
+        .as_str()
+        .filter(|word| !word.eq_ignore_ascii_case("unknown"))?;
+    let word: String = word.chars().take(60).collect();
+    (event["severity_id"] == 0).then(|| format!("the severity {word:?} is not known, so `severity_id` is 0"))
 }
 
 fn object(text: &str) -> Result<Map<String, Value>, EventProblem> {
@@ -244,6 +255,20 @@ fn kind_of(value: &Value) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_severity_without_a_number_gets_a_remark() {
+        let remarks = |word: &str| {
+            from_value(json!({"class_uid": 2004, "severity_id": 0, "severity": word}))
+                .unwrap()
+                .remarks
+        };
+        assert_eq!(
+            remarks("Severe"),
+            ["the severity \"Severe\" is not known, so `severity_id` is 0"]
+        );
+        assert!(remarks("Unknown").is_empty());
+    }
 
     #[test]
     fn an_event_is_taken_as_it_came() {

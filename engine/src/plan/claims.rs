@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use playbook::canonical::canonical_json;
-use playbook::eval::Scope;
+use playbook::eval::{EvalError, Scope};
 use playbook::manifest::{Manifest, OnLocked};
 use serde_json::Value;
 
@@ -25,20 +25,30 @@ pub(super) fn claims_of(
     let mut scope = Scope::new();
     scope.bind("inputs", inputs);
     scope.bind("config", config);
+    scope.add_aliases(&cluster_view.aliases);
     scope.bind("event", &cluster_view.event);
     scope.bind("group", &cluster_view.group);
-    let render = |what: &'static str, template| {
-        scope.render(template).map_err(|error| PlanError::Limits {
+    let invalid = |what: &'static str| {
+        move |error: EvalError| PlanError::Limits {
             what,
             problem: error.to_string(),
-        })
+        }
     };
     let concurrency = manifest.limits.concurrency.as_ref();
     let key = concurrency.and_then(|limit| limit.key.as_ref());
-    let key = key.map(|key| render("concurrency.key", key)).transpose()?;
+    let key = key
+        .map(|key| scope.render_key(key))
+        .transpose()
+        .map_err(invalid("concurrency.key"))?;
     let mut locked = BTreeSet::new();
     if let Some(lock) = &manifest.limits.lock {
-        match render("lock.each", &lock.each)? {
+        // A host is locked under its id too. `drop_item` could not find that id among the inputs.
+        if !drops(manifest)
+            && let Value::Array(values) = scope.render_key(&lock.each).map_err(invalid("lock.each"))?
+        {
+            locked.extend(values.iter().map(canonical_json));
+        }
+        match scope.render(&lock.each).map_err(invalid("lock.each"))? {
             Value::Array(values) => locked.extend(values.iter().map(canonical_json)),
             other => {
                 return Err(PlanError::Limits {

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use playbook::eval::Shared;
+use playbook::eval::{HostAliases, Shared};
 use playbook::manifest::{Kind, Manifest};
 use serde_json::{Map, Value};
 
 use crate::access::Scope;
 use crate::id::{AgentId, RunId};
-use crate::names::{HostNames, Names};
+use crate::names::{HostNames, Names, aliases_of_devices};
 use crate::plan::child::{Source, source};
 use crate::plan::policy::PolicyView;
 use crate::sources::parsed;
@@ -38,6 +38,8 @@ pub struct ClusterView {
     pub(super) event: Value,
     /// The triggering group of events, or null.
     pub(super) group: Value,
+    /// The agents of the devices in `event` and `group`.
+    pub(super) aliases: Arc<HostAliases>,
     /// Nobody looks at the plan before it is carried out.
     pub(super) unattended: bool,
 }
@@ -104,6 +106,7 @@ impl ClusterView {
             playbooks: BTreeMap::new(),
             event: Value::Null,
             group: Value::Null,
+            aliases: Arc::default(),
             unattended: false,
         }
     }
@@ -121,7 +124,8 @@ impl ClusterView {
     }
 
     /// Sets the triggering event or group of events.
-    pub fn with_event(mut self, event: Value, group: Value) -> ClusterView {
+    pub fn with_event(mut self, state: &State, event: Value, group: Value) -> ClusterView {
+        self.aliases = aliases_of_devices(state, [&event, &group]);
         self.unattended = !event.is_null() || !group.is_null();
         (self.event, self.group) = (event, group);
         self

@@ -65,6 +65,11 @@ impl Draft {
         &self.inputs
     }
 
+    /// A note for each input that was given defanged.
+    pub(super) fn refanged(&self) -> &[String] {
+        &self.refanged
+    }
+
     /// The cluster's named constants.
     pub fn config(&self) -> &Value {
         &self.config
@@ -79,7 +84,7 @@ impl Draft {
     pub fn cluster_view(&self, state: &State, excluded_runs: &BTreeSet<RunId>) -> ClusterView {
         ClusterView::of(state, self.named.as_ref(), excluded_runs)
             .with_playbooks(state, &self.manifest)
-            .with_event(self.event.clone(), self.group.clone())
+            .with_event(state, self.event.clone(), self.group.clone())
     }
 
     /// As [`Draft::cluster_view`], for a plan that an operator asks for. A repeated request does not conflict with the run

@@ -1,12 +1,13 @@
 //! Plans the run for a trigger's firing.
 //!
-//! [`FiringRequest::of`] copies the request out of the state, [`FiringRequest::bind`] compiles the playbook and derives its inputs from
-//! the events, and [`BoundFiringRequest::make_plan`] builds the plan. The stages are separate so that the slow ones do not hold the
-//! state. [`fired`] runs them all.
+//! [`FiringRequest::of`] copies the request out of the state, [`FiringRequest::bind`] compiles the playbook and derives
+//! its inputs from the events, and [`BoundFiringRequest::make_plan`] builds the plan. The stages are separate so that the
+//! slow ones do not hold the state. [`fired`] runs them all.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use playbook::eval::{HostAliases, Scope};
 use serde_json::Value;
 
 use super::firing_key::{dedupe_key, events_of, restore_group_key};
@@ -14,6 +15,7 @@ use super::{ClusterView, Draft, PlanError};
 use crate::command::{FiringOrigin, StartRun};
 use crate::events::keys::KeyFields;
 use crate::id::{Digest, RunId};
+use crate::names::aliases_of_devices;
 use crate::sources::parsed;
 use crate::state::State;
 use crate::state::triggers::Firing;
@@ -27,6 +29,8 @@ pub struct FiringRequest {
     config: Value,
     /// The agents of the hosts in its group.
     key_fields: KeyFields,
+    /// The names of the devices in its event or group.
+    aliases: Arc<HostAliases>,
 }
 
 /// A request with its playbook compiled and its inputs bound.
@@ -51,12 +55,18 @@ impl FiringRequest {
     pub fn of(state: &State, firing: u64) -> Option<Result<FiringRequest, String>> {
         let firing = state.triggers().firing(firing)?.clone();
         let playbook = &firing.trigger.playbook;
+        let with_hosts = |text: &Option<Arc<str>>| match text {
+            Some(text) if text.contains("\"hostname\"") => parsed(text),
+            _ => Value::Null,
+        };
+        let (event, group) = (with_hosts(&firing.event), with_hosts(&firing.group));
         Some(match state.playbooks().get(playbook, Some(firing.version)) {
             Some(published) => Ok(FiringRequest {
                 text: published.text.clone(),
                 published_by: published.published_by.clone(),
                 config: state.config(),
-                key_fields: key_fields(state, &firing),
+                key_fields: KeyFields::of(state, events_of(&group)),
+                aliases: aliases_of_devices(state, [&event, &group]),
                 firing,
             }),
             None => Err(format!(
@@ -85,10 +95,14 @@ impl FiringRequest {
         let config = self.config;
         let mut dedupe = None;
         if let Some(declared) = manifest.triggers.get(usize::from(trigger.number)) {
-            dedupe = dedupe_key(declared, &self.key_fields, &event, &group, &config)?;
-            restore_group_key(declared, &mut group, &config);
+            let mut base = Scope::new();
+            base.bind("config", &config);
+            base.add_aliases(&self.aliases);
+            dedupe = dedupe_key(declared, &self.key_fields, &event, &group, &base)?;
+            restore_group_key(declared, &mut group, &base);
         }
-        let given = playbook::inputs_of_event(&manifest, &event, &group, &config).map_err(short)?;
+        let given =
+            playbook::inputs_of_event(&manifest, &event, &group, &config, &self.aliases).map_err(short)?;
         let draft = Draft::bind(manifest, &Value::Object(given), config).map_err(short)?;
         Ok(BoundFiringRequest {
             firing: id,
@@ -97,16 +111,6 @@ impl FiringRequest {
             dedupe,
         })
     }
-}
-
-fn key_fields(state: &State, firing: &Firing) -> KeyFields {
-    let with_hosts = firing
-        .group
-        .as_ref()
-        .filter(|group| group.contains("\"hostname\""));
-    with_hosts.map_or_else(KeyFields::default, |group| {
-        KeyFields::of(state, events_of(&parsed(group)))
-    })
 }
 
 impl BoundFiringRequest {
@@ -120,6 +124,7 @@ impl BoundFiringRequest {
     /// # Errors
     /// Why there can be no such run.
     pub fn make_plan(self, cluster_view: &ClusterView, run: RunId) -> Result<StartRun, String> {
+        let notes = self.draft.refanged().to_vec();
         let plan = self
             .draft
             .make_plan(cluster_view, &self.published_by)
@@ -131,6 +136,7 @@ impl BoundFiringRequest {
             fired: Some(FiringOrigin {
                 firing: self.firing,
                 dedupe: self.dedupe,
+                notes,
             }),
             ..plan.start(run, None)
         })

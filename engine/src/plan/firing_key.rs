@@ -11,6 +11,7 @@ use crate::hash::digest_of;
 use crate::id::Digest;
 
 /// The dedupe key of a group. None: the trigger has no key that waits for the whole group.
+/// `base` has the constants and the names of hosts.
 ///
 /// # Errors
 /// The key has no value.
@@ -19,7 +20,7 @@ pub(super) fn dedupe_key(
     fields: &KeyFields,
     event: &Value,
     group: &Value,
-    config: &Value,
+    base: &Scope<'_>,
 ) -> Result<Option<Digest>, String> {
     let key = match (&trigger.on, &trigger.dedupe) {
         (TriggerOn::Threshold { .. }, Some(dedupe)) if !by_key_only(&dedupe.key) => &dedupe.key,
@@ -32,26 +33,24 @@ pub(super) fn dedupe_key(
             *event = fields.respell(event);
         }
     }
-    let mut scope = Scope::new();
+    let mut scope = base.child();
     scope.bind("event", &event);
     scope.bind("group", &group);
-    scope.bind("config", config);
     let key = scope.render(key).map_err(|why| format!("dedupe.key: {why}"))?;
     Ok(Some(digest_of(&canonical_json(&key))))
 }
 
 /// Gives a group the host name of its newest event as its key. It was counted under the agent's id, but the run compares
 /// the key with its events, and passes it to other systems.
-pub(super) fn restore_group_key(trigger: &Trigger, group: &mut Value, config: &Value) {
+pub(super) fn restore_group_key(trigger: &Trigger, group: &mut Value, base: &Scope<'_>) {
     let (TriggerOn::Threshold { by, .. }, Some(newest)) = (&trigger.on, events_of(group).next_back()) else {
         return;
     };
     if !reads_names(&[by]) {
         return;
     }
-    let mut scope = Scope::new();
+    let mut scope = base.child();
     scope.bind("event", &KeyFields::default().respell(newest));
-    scope.bind("config", config);
     // The key stays if a constant that `by` reads is gone.
     if let Ok(key) = scope.eval(by) {
         group["key"] = key;

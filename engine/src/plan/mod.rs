@@ -193,6 +193,7 @@ fn make_plan(
     let mut scope = Scope::new();
     scope.bind("inputs", &inputs);
     scope.bind("config", &config);
+    scope.add_aliases(&cluster_view.aliases);
     scope.bind("event", &cluster_view.event);
     scope.bind("group", &cluster_view.group);
     let hosts_of = |number: u16| {

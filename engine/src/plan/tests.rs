@@ -47,6 +47,7 @@ fn cluster_view() -> ClusterView {
         held: BTreeMap::new(),
         places: Vec::new(),
         playbooks: BTreeMap::new(),
+        aliases: Default::default(),
         unattended: false,
     }
 }

@@ -246,6 +246,7 @@ impl RunPlanner<'_> {
     /// Binds the item of a `foreach`.
     pub(super) fn bind_item(&self, scope: &mut Scope<'_>, sources: &Sources<'_>, name: &str, item: &Value) {
         bind(scope, name, self.restored(item, sources));
+        self.look_up_devices(scope, sources);
     }
 
     /// The result of an earlier expression, in which copies of this run's outputs have their long lists again.

@@ -359,16 +359,14 @@ impl RunPlanner<'_> {
         };
         let mut seen = BTreeSet::new();
         let mut items = Vec::with_capacity(values.len());
-        let are_mailboxes = distinct && playbook::eval::gives_mailboxes(list);
-        let identity = |value: &Value| {
-            let address = value
-                .as_str()
-                .filter(|_| are_mailboxes)
-                .and_then(playbook::ocsf::bare_address);
-            address.map_or_else(
-                || canonical_json(value),
-                |address| canonical_json(&address.into()),
-            )
+        let respell = distinct.then(|| scope.respelling_of_items(list));
+        let identity = |value: &Value| match respell
+            .as_ref()
+            .zip(value.as_str())
+            .and_then(|(respell, text)| respell(text))
+        {
+            Some(canonical) => canonical_json(&canonical.into()),
+            None => canonical_json(value),
         };
         for value in values {
             if distinct && !seen.insert(identity(&value)) {

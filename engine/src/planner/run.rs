@@ -7,9 +7,11 @@ mod end;
 mod outcome;
 mod tentative;
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use playbook::eval::HostAliases;
 use playbook::eval::steps_taken;
 use playbook::manifest::{FanOut, Kind, NeedState};
 
@@ -27,6 +29,8 @@ pub(super) struct RunPlanner<'a> {
     pub state: &'a State,
     pub run: &'a Run,
     pub lists: Lists<'a>,
+    /// The names of the devices in the events that started the run, looked up once in a pass.
+    pub aliases: OnceCell<Arc<HostAliases>>,
     pub decisions: Vec<Decision>,
     /// The steps' statuses, as decided.
     statuses: Vec<StepStatus>,
@@ -94,6 +98,7 @@ impl<'a> RunPlanner<'a> {
             state,
             run,
             lists: Lists::new(lists),
+            aliases: OnceCell::new(),
             decisions: Vec::new(),
             statuses: run.steps.iter().map(|step| step.status).collect(),
             outputs: BTreeMap::new(),

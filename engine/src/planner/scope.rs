@@ -11,6 +11,7 @@ use super::run::RunPlanner;
 use crate::command::TaskError;
 use crate::id::AgentId;
 use crate::limits::{LIST_ENTRY_STEPS, LIST_STEPS_MAX};
+use crate::names::{aliases_of, aliases_of_devices};
 use crate::sources::{Sources, parsed};
 use crate::state::StepStatus;
 use crate::state::tasks::TaskStatus;
@@ -32,6 +33,8 @@ impl RunPlanner<'_> {
         if sources.has("group") {
             scope.bind("group", &run.group);
         }
+        let of_trigger = || aliases_of_devices(self.state, [&*run.event, &*run.group]);
+        scope.add_aliases(self.aliases.get_or_init(of_trigger));
         if sources.has("run") {
             let about = json!({
                 "id": run.id.to_string(),
@@ -58,8 +61,16 @@ impl RunPlanner<'_> {
             bind(&mut scope, "steps", steps);
             let entries = self.lists.entries.get() - entries_before;
             scope.allow_extra_steps((entries * LIST_ENTRY_STEPS).min(LIST_STEPS_MAX));
+            self.look_up_devices(&mut scope, sources);
         }
         scope
+    }
+
+    /// Looks up the devices in what a scope has bound, such as the events of a search, if expressions read them.
+    pub(super) fn look_up_devices(&self, scope: &mut Scope<'_>, sources: &Sources<'_>) {
+        if sources.has("hostname") {
+            scope.add_aliases(&aliases_of(self.state, scope.device_names()));
+        }
     }
 
     /// A step, as expressions see it.

@@ -56,7 +56,7 @@ use serde_json::{Value, json};
 use crate::command::{Actor, Command, Envelope, Rollback};
 use crate::effect::{Applied, Reply};
 use crate::error::Refusal;
-use crate::id::RunId;
+use crate::id::{RequestId, RunId};
 use crate::time::Timestamp;
 
 pub use agents::{Agent, Session};
@@ -109,6 +109,7 @@ pub struct State {
 /// The actor of one apply, and the effects and events that it collects.
 struct ApplyContext<'a> {
     actor: &'a Actor,
+    request: Option<RequestId>,
     out: Outbox,
     events: TaskEvents,
 }
@@ -127,6 +128,7 @@ impl State {
         self.now = self.now.max(at);
         let mut ctx = ApplyContext {
             actor: &envelope.actor,
+            request: envelope.request,
             out: Outbox::default(),
             events: TaskEvents::default(),
         };
@@ -157,12 +159,6 @@ impl State {
         let comes_again = matches!(reply, Reply::Refused(Refusal::Stale | Refusal::Full(_)));
         if let Some((id, fingerprint)) = asked.filter(|_| !comes_again) {
             self.dedup.remember(id, fingerprint, reply.clone());
-            if let Reply::Events {
-                fired: fired @ 1.., ..
-            } = reply
-            {
-                self.triggers.attribute_to(id, fired);
-            }
         }
         let stamp = (self.applied_index, self.now);
         let names_hosts = self.policy().is_some();

@@ -25,7 +25,7 @@ use crate::time::Timestamp;
 
 use keys::{DedupKeys, Windows};
 use outcomes::Outcomes;
-pub use outcomes::{Cause, NotStarted, RequestOutcome};
+pub use outcomes::{NotStarted, RequestOutcome};
 
 /// A trigger, armed or disabled.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -142,6 +142,8 @@ pub struct Triggers {
     firing_bytes: usize,
     /// Derived: the numbers of each playbook's firings.
     by_playbook: BTreeMap<String, BTreeSet<u64>>,
+    /// Derived: the deduplication keys of the firings, with their numbers.
+    by_key: BTreeSet<(Digest, u64)>,
     outcomes: Outcomes,
 }
 
@@ -189,6 +191,14 @@ impl Triggers {
         self.firings.get(&id)
     }
 
+    /// The newest of a trigger's firings with this deduplication key.
+    pub(crate) fn firing_with_key(&self, trigger: &TriggerId, key: &Digest) -> Option<u64> {
+        let with_key = self.by_key.range((*key, 0)..=(*key, u64::MAX));
+        with_key
+            .map(|(_, id)| *id)
+            .rfind(|id| self.firings[id].trigger == *trigger)
+    }
+
     /// The oldest firing of the next playbook. Playbooks take turns in the order of their names.
     pub(crate) fn next_firing(&self, behind: &str) -> Option<&Firing> {
         let later = (Bound::Excluded(behind), Bound::Unbounded);
@@ -234,12 +244,16 @@ impl Triggers {
         self.firing_bytes += firing.bytes();
         let playbook = firing.trigger.playbook.clone();
         self.by_playbook.entry(playbook).or_default().insert(firing.id);
+        self.by_key.extend(firing.dedupe.map(|key| (key, firing.id)));
         self.firings.insert(firing.id, firing);
     }
 
     fn take(&mut self, id: u64) -> Option<Firing> {
         let firing = self.firings.remove(&id)?;
         self.firing_bytes -= firing.bytes();
+        if let Some(key) = firing.dedupe {
+            self.by_key.remove(&(key, id));
+        }
         let playbook = &firing.trigger.playbook;
         if let Some(turns) = self.by_playbook.get_mut(playbook) {
             turns.remove(&id);

@@ -192,16 +192,13 @@ fn armed(trigger: &str, rest: &str) -> World {
     }
     world.lead(true);
     let trigger = format!("| triggers: [{trigger}]");
-    for line in [
-        "| playbook: p",
-        "| version: 1",
-        &trigger,
-        &format!("| {rest}"),
-        &format!("| {NO_WORK}"),
-        "publish",
-    ] {
+    for line in ["| playbook: p", "| version: 1", &trigger] {
         world.line(line);
     }
+    for line in rest.lines().chain([NO_WORK]) {
+        world.line(&format!("| {line}"));
+    }
+    world.line("publish");
     world
 }
 
@@ -322,4 +319,168 @@ fn the_sender_is_told_if_a_name_only_may_be_a_host() {
     };
     assert!(notes("web-1.corp.example").starts_with("web-1.corp.example has another key than web-1"));
     assert_eq!(notes("mail.corp.example") + &notes("other.example"), "");
+}
+
+#[test]
+fn a_device_equals_every_name_of_its_agent() {
+    for (test, equal, different) in [
+        (
+            "NAME == \"mail-corp-example\"",
+            &["mail", "MAIL.corp.example"][..],
+            &["mail.evil.example", "web-1"][..],
+        ),
+        (
+            "NAME in [\"x\", \"mail.corp.example\"]",
+            &["mail", "mail-corp-example"],
+            &["mail.eu.corp.example"],
+        ),
+        ("\"mail\" in [NAME]", &["mail.corp.example"], &["web-1"]),
+        (
+            "coalesce({\"mail\": true}[NAME], false)",
+            &["mail.corp.example"],
+            &["web-1"],
+        ),
+        (
+            "size([NAME, \"mail\"].distinct()) == 1",
+            &["mail.corp.example"],
+            &["mail.evil.example"],
+        ),
+        ("[string(NAME)] == [\"mail\"]", &["mail.corp.example"], &["web-1"]),
+        (
+            "[event.device].exists(d, d.hostname == \"mail\")",
+            &["mail.corp.example"],
+            &["web-1"],
+        ),
+        // Two agents have this short name.
+        (
+            "NAME == \"app.prod.example\"",
+            &["app-prod-example"],
+            &["app", "app.stg.example"],
+        ),
+        // The domain of web-1 is unknown. An input of the type `host` takes any, but two unknown ones differ.
+        (
+            "NAME == \"web-1\"",
+            &["web-1.a.example"],
+            &["web-10", "web-10.a.example"],
+        ),
+        ("NAME == \"web-1.a.example\"", &["web-1"], &["web-1.b.example"]),
+    ] {
+        let when = test.replace("NAME", "event.device.hostname");
+        let trigger = format!("{{event: detection_finding, when: '{when}'}}");
+        assert_eq!(runs_of(&mut armed(&trigger, ""), equal), equal.len(), "{test}");
+        let world = armed(&trigger, "");
+        // The names that match are in the same batch, so that the agent's names are looked up.
+        let event = |name: &&str| {
+            read(
+                &json!({"class_uid": 2004, "device": {"hostname": name}}).to_string(),
+                None,
+            )
+            .unwrap()
+        };
+        let events: Vec<_> = different.iter().chain(equal).map(event).collect();
+        let matched = match_triggers(&world.state, Timestamp(0), &events).matched;
+        for (name, matched) in different.iter().zip(matched) {
+            assert_eq!(
+                (matched.triggers, matched.problems),
+                (0, Vec::new()),
+                "{test}: {name}"
+            );
+        }
+    }
+}
+
+#[test]
+fn inputs_limits_and_steps_compare_devices_as_triggers_do() {
+    let is_mail = "event.device.hostname == \"mail\"";
+    let rest = format!(
+        "inputs: {{is_mail: {{type: bool, from: '${{{is_mail}}}'}}}}\n\
+         limits: {{lock: {{each: '${{[{is_mail}, event.device.hostname]}}', on_conflict: refuse}}}}\n\
+         finally: {{tell: {{when: '{is_mail}', notify: {{to: ['log:x'], text: x}}, \
+         foreach: {{in: '[event.device.hostname, \"mail\"]', as: name, distinct: true}}}}}}"
+    );
+    let mut world = armed("{event: detection_finding}", &rest);
+    assert_eq!(runs_of(&mut world, &["mail.corp.example"]), 1);
+    let run = world.state.runs_newest_first().next().unwrap();
+    assert_eq!(run.inputs["is_mail"], true);
+    assert_eq!(
+        Vec::from_iter(&run.claims.locked),
+        ["\"mail-corp-example\"", "\"mail.corp.example\"", "true"]
+    );
+    assert_eq!(run.tasks(run.step_number("tell").unwrap(), 0).count(), 1);
+}
+
+#[test]
+fn only_a_copy_of_a_device_name_counts_as_its_agent() {
+    for (by, is_host) in [("event.device.hostname", true), ("event.query.hostname", false)] {
+        let mut world = armed(
+            &format!("{{threshold: {{event: detection_finding, by: {by}, at_least: 2, within: 1h}}}}"),
+            "inputs: {is_host: {type: bool, from: '${group.key == \"web-1\"}'}}\n\
+             finally: {tell: {foreach: {in: '[group.key]', as: name}, when: name == 'web-1', notify: {to: ['log:x'], text: x}}}",
+        );
+        let event = json!({"class_uid": 2004, "device": {"hostname": "web-1.corp.example"}, "query": {"hostname": "web-1.evil.example"}});
+        let events = vec![read(&event.to_string(), None).unwrap(); 2];
+        let matched = match_triggers(&world.state, Timestamp(world.now), &events);
+        world.apply(
+            Actor::Operator("siem".into()),
+            Command::Events(Box::new(matched.command.unwrap())),
+        );
+        world.line("tick 1");
+        let run = world.state.runs_newest_first().next().unwrap();
+        let is_skipped = run
+            .tasks(run.step_number("tell").unwrap(), 0)
+            .all(|task| task.status() == "skipped");
+        assert_eq!(
+            (&run.inputs["is_host"], is_skipped),
+            (&json!(is_host), !is_host),
+            "{by}"
+        );
+    }
+}
+
+#[test]
+fn no_foreign_name_and_no_other_event_makes_a_device_equal() {
+    let event = |device: &str, source: &str| {
+        let event =
+            json!({"class_uid": 2004, "device": {"hostname": device}, "src_endpoint": {"hostname": source}});
+        read(&event.to_string(), None).unwrap()
+    };
+    let events = [
+        event("web-1", "web-1.evil.example"),
+        event("web-1", "mail.corp.example"),
+        event("mail.corp.example", "mail"),
+    ];
+    for (when, expected) in [
+        ("event.src_endpoint.hostname == event.device.hostname", [0, 0, 1]),
+        (
+            "string(event.src_endpoint.hostname) == \"mail-corp-example\"",
+            [0, 0, 0],
+        ),
+    ] {
+        let world = armed(&format!("{{event: detection_finding, when: '{when}'}}"), "");
+        let matched = match_triggers(&world.state, Timestamp(0), &events).matched;
+        assert_eq!(
+            Vec::from_iter(matched.iter().map(|matched| matched.triggers)),
+            expected,
+            "{when}"
+        );
+    }
+}
+
+#[test]
+fn a_step_compares_the_device_of_an_event_that_it_waited_for() {
+    let mut world = armed(
+        "{event: authentication}",
+        "finally:\n  wait: {wait_event: {event: detection_finding, when: event.device.hostname == 'mail', expires: 1h}}\n  \
+         tell: {needs: [wait], when: steps.wait.output.device.hostname == 'mail-corp-example', notify: {to: ['log:x'], text: x}}",
+    );
+    let login = read(r#"{"class_uid": 3002}"#, None).unwrap();
+    let command = match_triggers(&world.state, Timestamp(world.now), &[login]).command;
+    world.apply(
+        Actor::Operator("siem".into()),
+        Command::Events(Box::new(command.unwrap())),
+    );
+    world.line("tick 1");
+    runs_of(&mut world, &["mail.corp.example"]);
+    let run = world.state.runs_newest_first().next().unwrap();
+    assert_eq!(run.tasks(run.step_number("tell").unwrap(), 0).count(), 1);
 }

@@ -5,16 +5,18 @@
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use cel::common::ast::{CallExpr, EntryExpr, Expr, IdedExpr, operators};
 use serde_json::Value;
 
+use super::aliases::Operand;
 use super::machine::{self, MISSING_FIELD_HINT};
 use super::meter::Meter;
 use super::program::{Parsed, parse, path_of};
 use super::typed::{ReadAs, respelled};
 use super::value::Cel;
-use super::{Fact, STEPS_MAX, Scope, Shared, reads};
+use super::{Fact, HostAliases, STEPS_MAX, Scope, Shared, reads};
 
 /// A condition over `event`, with `inputs` and `config` bound.
 pub struct Condition {
@@ -98,6 +100,32 @@ impl Condition {
         Ok(Condition { parsed, scope })
     }
 
+    /// The texts that the condition compares with a device's host name. None: they depend on the event.
+    pub fn host_names(&self) -> Option<BTreeSet<String>> {
+        let (mut names, mut nodes) = (BTreeSet::new(), vec![self.parsed.program.expression()]);
+        while let Some(node) = nodes.pop() {
+            if let Expr::Call(call) = &node.expr
+                && self.compares_device(node.id)
+            {
+                // An operand that reads the event or a variable has no value here.
+                let value = |operand| machine::run_part(&self.parsed, operand, &self.scope).ok();
+                collect_texts(&call.args.iter().find_map(value)?, &mut names);
+            }
+            push_children(node, &mut nodes);
+        }
+        Some(names)
+    }
+
+    fn compares_device(&self, call: u64) -> bool {
+        let operands = self.parsed.device_comparisons.get(&call);
+        operands.is_some_and(|operands| operands.contains(&Operand::Device))
+    }
+
+    /// Adds the agents of [`Condition::host_names`], or else all agents.
+    pub fn add_aliases(&mut self, aliases: &Arc<HostAliases>) {
+        self.scope.add_aliases(aliases);
+    }
+
     /// Whether the condition holds. An event that lacks a needed field does not match.
     ///
     /// # Errors
@@ -168,6 +196,9 @@ impl Condition {
                     spellings.insert(spelling.to_json().ok()?.to_string());
                 }
             }
+            if self.compares_device(id) {
+                spellings.extend(self.other_host_names(values));
+            }
             Some(Shortcut::OneOf(spellings))
         };
         match (
@@ -190,6 +221,21 @@ impl Condition {
             }
             _ => None,
         }
+    }
+
+    /// All known names of the agents that these values name, as JSON.
+    fn other_host_names(&self, values: &[Cel]) -> Vec<String> {
+        let agent = |value: &Cel| match value {
+            Cel::Text(name) => Some(self.scope.host(name)?.id),
+            _ => None,
+        };
+        let ids = values.iter().filter_map(agent).collect();
+        let names = self
+            .scope
+            .aliases
+            .iter()
+            .flat_map(|aliases| aliases.names_of(&ids));
+        names.map(|name| Value::from(name).to_string()).collect()
     }
 }
 
@@ -249,6 +295,10 @@ impl FieldTest<'_> {
         if text.is_some_and(|text| text.contains('@') && crate::ocsf::has_display_name(text)) {
             return None;
         }
+        // The names of an agent whose domain is not known cannot be listed.
+        if text.is_some_and(|text| self.condition.scope.host(text).is_some()) {
+            return None;
+        }
         match &self.shortcut {
             Some(Shortcut::OneOf(values)) => {
                 (text.is_some() || json.parse::<u64>().is_ok()).then(|| values.contains(json))
@@ -287,26 +337,40 @@ fn fields_read(node: &IdedExpr) -> BTreeSet<Vec<String>> {
             paths.extend((path[0] == "event").then(|| path[1..].to_vec()));
             continue;
         }
-        match &node.expr {
-            Expr::Call(call) => nodes.extend(call.target.as_deref().into_iter().chain(&call.args)),
-            Expr::Comprehension(each) => nodes.extend([
-                &each.iter_range,
-                &each.accu_init,
-                &each.loop_cond,
-                &each.loop_step,
-                &each.result,
-            ]),
-            Expr::List(list) => nodes.extend(&list.elements),
-            Expr::Map(map) => {
-                for entry in &map.entries {
-                    if let EntryExpr::MapEntry(entry) = &entry.expr {
-                        nodes.extend([&entry.key, &entry.value]);
-                    }
-                }
-            }
-            Expr::Select(select) => nodes.push(&select.operand),
-            Expr::Struct(_) | Expr::Unspecified | Expr::Ident(_) | Expr::Literal(_) => {}
-        }
+        push_children(node, &mut nodes);
     }
     paths
+}
+
+fn push_children<'a>(node: &'a IdedExpr, nodes: &mut Vec<&'a IdedExpr>) {
+    match &node.expr {
+        Expr::Call(call) => nodes.extend(call.target.as_deref().into_iter().chain(&call.args)),
+        Expr::Comprehension(each) => nodes.extend([
+            &each.iter_range,
+            &each.accu_init,
+            &each.loop_cond,
+            &each.loop_step,
+            &each.result,
+        ]),
+        Expr::List(list) => nodes.extend(&list.elements),
+        Expr::Map(map) => {
+            for entry in &map.entries {
+                if let EntryExpr::MapEntry(entry) = &entry.expr {
+                    nodes.extend([&entry.key, &entry.value]);
+                }
+            }
+        }
+        Expr::Select(select) => nodes.push(&select.operand),
+        Expr::Struct(_) | Expr::Unspecified | Expr::Ident(_) | Expr::Literal(_) => {}
+    }
+}
+
+/// Adds a text, the texts of a list, or the keys of a map.
+fn collect_texts(value: &Cel, texts: &mut BTreeSet<String>) {
+    match value {
+        Cel::Text(text) => texts.extend([values::refang(text).into_owned()]),
+        Cel::List(items) => items.iter().for_each(|item| collect_texts(item, texts)),
+        Cel::Map(entries) => texts.extend(entries.keys().map(|key| values::refang(key).into_owned())),
+        _ => {}
+    }
 }

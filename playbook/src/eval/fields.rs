@@ -99,8 +99,3 @@ pub fn field_uses(expression: &Expression) -> Vec<FieldUse> {
     }
     uses
 }
-
-/// Whether an expression gives the mail addresses of an event, which may have display names.
-pub fn gives_mailboxes(expression: &Expression) -> bool {
-    cached(expression).is_ok_and(|parsed| super::typed::is_mailbox(parsed.program.expression(), &[]))
-}

@@ -1,7 +1,9 @@
 //! The evaluator: a walk over the syntax tree that meters every node and every byte.
 
+mod spellings;
+
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cel::common::ast::{CallExpr, ComprehensionExpr, EntryExpr, Expr, IdedExpr, LiteralValue, operators};
@@ -11,7 +13,7 @@ use super::here::PREFIX;
 use super::meter::{Fault, Meter};
 use super::program::{Parsed, path_of};
 use super::shape::Shape;
-use super::typed::{Lookups, respelled};
+use super::typed::Lookups;
 use super::value::Cel;
 use super::{STEPS_MAX, STEPS_TAKEN, Scope, Shared};
 
@@ -161,9 +163,13 @@ impl<'p> Machine<'p, '_> {
                 if let (operators::INDEX, [operand, index]) =
                     (call.func_name.as_str(), call.args.as_slice()) =>
             {
-                match (self.optional(operand, frame)?, self.optional(index, frame)?) {
-                    (Cel::Map(entries), Cel::Text(key)) => entries.get(&key).cloned(),
-                    (operand, index) => item(&operand, &index).ok(),
+                let (operand, index) = (self.optional(operand, frame)?, self.optional(index, frame)?);
+                match (&operand, &index) {
+                    (Cel::Map(entries), Cel::Text(key)) => match entries.get(key) {
+                        Some(found) => Some(found.clone()),
+                        None => self.entry_respelled(node.id, &operand, &index)?,
+                    },
+                    _ => item(&operand, &index).ok(),
                 }
             }
             _ => return self.eval(node, frame),
@@ -311,26 +317,15 @@ impl<'p> Machine<'p, '_> {
         }
     }
 
-    /// Calls a function. A test that fails on `Name <address>` is repeated on the address, and `distinct` keeps one item for each address.
+    /// Calls a function. A test that fails on `Name <address>` is repeated on the address.
     fn function(&mut self, id: u64, call: &CallExpr, mut arguments: Vec<Cel>) -> Result<Cel, Fault> {
-        let read = self.program.typed.get(&id).and_then(|[read, _]| *read);
-        let bare = arguments
-            .first()
-            .map(|first| respelled(first, read, &mut self.meter));
-        match bare.transpose()?.flatten() {
-            Some(Cel::Text(_))
-                if matches!(self.plain_function(id, call, arguments.clone())?, Cel::Bool(true)) =>
-            {
+        if let ("distinct", [list]) = (call.func_name.as_str(), arguments.as_mut_slice()) {
+            *list = self.without_respelled_repeats(id, list.clone())?;
+        } else if let Some(address) = self.tested_address(id, arguments.first())? {
+            if let Cel::Bool(true) = self.plain_function(id, call, arguments.clone())? {
                 return Ok(Cel::Bool(true));
             }
-            Some(Cel::List(addresses)) if let Cel::List(items) = &arguments[0] => {
-                let mut seen = BTreeSet::new();
-                let is_new = |(_, address): &(&Cel, &Cel)| !matches!(address, Cel::Text(text) if !seen.insert(text.clone()));
-                let kept = items.iter().zip(addresses.iter()).filter(is_new);
-                arguments[0] = self.meter.list(kept.map(|(item, _)| item.clone()).collect())?;
-            }
-            Some(bare) => arguments[0] = bare,
-            None => {}
+            arguments[0] = address;
         }
         self.plain_function(id, call, arguments)
     }
@@ -375,54 +370,6 @@ impl<'p> Machine<'p, '_> {
                 left.map(|_| Cel::Bool(right))
             }
         }
-    }
-
-    fn equal_respelled(&mut self, id: u64, left: &Cel, right: &Cel) -> Result<bool, Fault> {
-        let Some(&[read_left, read_right]) = self.program.typed.get(&id) else {
-            return Ok(false);
-        };
-        let new_left = respelled(left, read_left, &mut self.meter)?;
-        let new_right = respelled(right, read_right, &mut self.meter)?;
-        let sides = (
-            new_left.as_ref().unwrap_or(left),
-            new_right.as_ref().unwrap_or(right),
-        );
-        let mut steps = 0;
-        let is_equal = (new_left.is_some() || new_right.is_some()) && sides.0.equals(sides.1, &mut steps);
-        self.meter.steps(steps)?;
-        Ok(is_equal)
-    }
-
-    /// The entry of a map whose key is another spelling of `key`.
-    fn entry_respelled(&mut self, id: u64, map: &Cel, key: &Cel) -> Result<Option<Cel>, Fault> {
-        let Some(&[read_map, read_key]) = self.program.typed.get(&id) else {
-            return Ok(None);
-        };
-        let new_key = respelled(key, read_key, &mut self.meter)?;
-        if let (Cel::Map(entries), Some(Cel::Text(key))) = (map, &new_key)
-            && let Some(found) = entries.get(key)
-        {
-            return Ok(Some(found.clone()));
-        }
-        let key = new_key.as_ref().unwrap_or(key);
-        self.lookups.find(id, map, read_map, key, &mut self.meter)
-    }
-
-    fn contains_respelled(&mut self, id: u64, item: &Cel, container: &Cel) -> Result<bool, Fault> {
-        let Some(&[read_item, read_container]) = self.program.typed.get(&id) else {
-            return Ok(false);
-        };
-        let new_item = respelled(item, read_item, &mut self.meter)?;
-        if let Some(item) = &new_item
-            && self.contains(item, container)?
-        {
-            return Ok(true);
-        }
-        let item = new_item.as_ref().unwrap_or(item);
-        Ok(self
-            .lookups
-            .find(id, container, read_container, item, &mut self.meter)?
-            .is_some())
     }
 
     fn contains(&mut self, item: &Cel, container: &Cel) -> Result<bool, Fault> {

@@ -15,6 +15,7 @@
 //! Going through a map is refused: statically where the text shows it, otherwise when it happens. There is no
 //! function that reads a clock.
 
+mod aliases;
 mod condition;
 mod convert;
 mod facts;
@@ -38,18 +39,21 @@ mod typed;
 mod value;
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::sync::Arc;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 
 use crate::manifest::{Expression, Template, TextPart};
 
+use aliases::{Host, Operand};
+pub use aliases::{HostAliases, collect_device_names, compares_devices};
 pub use condition::{Condition, FieldTest, Requirement};
 pub use convert::url_encode;
 pub(crate) use facts::{Fact, Facts, STATUSES, follows, implied, left_over, reads};
-pub use fields::{FieldUse, FieldsRead, field_uses, gives_mailboxes};
+pub use fields::{FieldUse, FieldsRead, field_uses};
 pub(crate) use form::{Read, Schema, TypeError, follow, form_of, in_words, list_of, missing, name_of, types};
 pub(crate) use functions::argument_error;
 pub(crate) use here::PREFIX as HERE_PREFIX;
@@ -123,7 +127,7 @@ impl Shared {
     #[must_use]
     pub fn with(mut self, name: &str, value: Shared) -> Shared {
         if let Cel::Map(entries) = &mut self.0 {
-            std::sync::Arc::make_mut(entries).insert(name.into(), value.0);
+            Arc::make_mut(entries).insert(name.into(), value.0);
         }
         self
     }
@@ -143,6 +147,7 @@ pub struct Scope<'a> {
     names: BTreeMap<String, Shared>,
     /// Names that are left unbound, each with the reason.
     withheld: Vec<(String, String)>,
+    aliases: Vec<Arc<HostAliases>>,
     extra_steps: u64,
 }
 
@@ -167,6 +172,21 @@ impl<'a> Scope<'a> {
         self.withheld.push((name.to_owned(), reason));
     }
 
+    /// Makes the names of these agents equal in comparisons with a device's host name.
+    pub fn add_aliases(&mut self, aliases: &Arc<HostAliases>) {
+        self.aliases
+            .extend((!aliases.is_empty()).then(|| aliases.clone()));
+    }
+
+    /// Each `device.hostname` in the values that this scope has bound itself.
+    pub fn device_names(&self) -> BTreeSet<&str> {
+        let mut names = BTreeSet::new();
+        for Shared(value) in self.names.values() {
+            aliases::collect_bound_device_names(value, &mut names);
+        }
+        names
+    }
+
     /// Lets each evaluation take this many steps more than [`STEPS_MAX`].
     pub fn allow_extra_steps(&mut self, steps: u64) {
         self.extra_steps = steps;
@@ -178,6 +198,7 @@ impl<'a> Scope<'a> {
             parent: Some(self),
             names: BTreeMap::new(),
             withheld: self.withheld.clone(),
+            aliases: Vec::new(),
             extra_steps: self.extra_steps,
         }
     }
@@ -211,32 +232,7 @@ impl<'a> Scope<'a> {
 
     /// Renders a template.
     pub fn render(&self, template: &Template) -> Result<Value, EvalError> {
-        match template {
-            Template::Literal(value) => Ok(value.clone()),
-            Template::Expression(expression) => self.eval(expression),
-            Template::Text(parts) => {
-                let mut text = String::new();
-                for part in parts {
-                    match part {
-                        TextPart::Text(part) => text.push_str(part),
-                        TextPart::Expression(expression) => text.push_str(&readable(self.eval(expression)?)),
-                    }
-                }
-                Ok(Value::String(text))
-            }
-            Template::List(items) => items
-                .iter()
-                .map(|item| self.render(item))
-                .collect::<Result<_, _>>()
-                .map(Value::Array),
-            Template::Map(entries) => {
-                let mut map = serde_json::Map::new();
-                for (name, template) in entries {
-                    map.insert(name.clone(), self.render(template)?);
-                }
-                Ok(Value::Object(map))
-            }
-        }
+        render_with(template, &|expression| self.eval(expression))
     }
 
     /// Renders a template as text for people, even if it is a single expression.
@@ -295,6 +291,62 @@ impl<'a> Scope<'a> {
         cached(expression).is_ok_and(|parsed| parsed.names.iter().all(|name| self.find(name).is_some()))
     }
 
+    /// Renders a template as a key: with the agent's id for a device's host name, and with bare mail addresses.
+    pub fn render_key(&self, template: &Template) -> Result<Value, EvalError> {
+        render_with(template, &|expression| {
+            let mut value = self.eval(expression)?;
+            // A copy of a name is recognised only beside its event, and keys are compared between runs.
+            let respell = self.respelling(expression, |origin| origin == Operand::Device);
+            let items = match &mut value {
+                Value::Array(items) => items.as_mut_slice(),
+                single => std::slice::from_mut(single),
+            };
+            for item in items {
+                if let Some(canonical) = item.as_str().and_then(&respell) {
+                    *item = canonical.into();
+                }
+            }
+            Ok(value)
+        })
+    }
+
+    /// A function that gives an item of this list the spelling by which repeats are found, if that is another one.
+    pub fn respelling_of_items(&self, list: &Expression) -> impl Fn(&str) -> Option<String> {
+        self.respelling(list, |_| true)
+    }
+
+    fn respelling(
+        &self,
+        expression: &Expression,
+        counts: fn(Operand) -> bool,
+    ) -> impl Fn(&str) -> Option<String> {
+        let (are_mailboxes, origin) = cached(expression).map_or((false, Operand::Configured), |parsed| {
+            let node = parsed.program.expression();
+            (typed::is_mailbox(node, &[]), typed::origin(node, &[]))
+        });
+        move |text| match self
+            .host(text)
+            .filter(|host| counts(origin) && host.can_use_id(origin))
+        {
+            Some(host) => Some(host.id.to_owned()),
+            None if are_mailboxes => crate::ocsf::bare_address(text),
+            None => None,
+        }
+    }
+
+    fn has_aliases(&self) -> bool {
+        !self.aliases.is_empty() || self.parent.is_some_and(Scope::has_aliases)
+    }
+
+    /// The agent that a host name stands for.
+    fn host(&self, name: &str) -> Option<Host<'_>> {
+        let scopes = std::iter::successors(Some(self), |scope| scope.parent);
+        let found = scopes
+            .flat_map(|scope| &scope.aliases)
+            .filter_map(|aliases| aliases.find(name));
+        found.max_by_key(|host| host.is_in_event)
+    }
+
     fn find(&self, name: &str) -> Option<&Shared> {
         let mut scope = Some(self);
         while let Some(here) = scope {
@@ -304,6 +356,38 @@ impl<'a> Scope<'a> {
             scope = here.parent;
         }
         None
+    }
+}
+
+fn render_with(
+    template: &Template,
+    eval: &dyn Fn(&Expression) -> Result<Value, EvalError>,
+) -> Result<Value, EvalError> {
+    match template {
+        Template::Literal(value) => Ok(value.clone()),
+        Template::Expression(expression) => eval(expression),
+        Template::Text(parts) => {
+            let mut text = String::new();
+            for part in parts {
+                match part {
+                    TextPart::Text(part) => text.push_str(part),
+                    TextPart::Expression(expression) => text.push_str(&readable(eval(expression)?)),
+                }
+            }
+            Ok(Value::String(text))
+        }
+        Template::List(items) => items
+            .iter()
+            .map(|item| render_with(item, eval))
+            .collect::<Result<_, _>>()
+            .map(Value::Array),
+        Template::Map(entries) => {
+            let mut map = serde_json::Map::new();
+            for (name, template) in entries {
+                map.insert(name.clone(), render_with(template, eval)?);
+            }
+            Ok(Value::Object(map))
+        }
     }
 }
 

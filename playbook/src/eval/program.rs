@@ -7,6 +7,7 @@ use cel::common::ast::{
 };
 use regex::{Regex, RegexBuilder};
 
+use super::aliases::Operand;
 use super::signatures::{self, Arity};
 use super::{BRANCHES_MAX, DEPTH_MAX, NODES_MAX, SOURCE_BYTES_MAX};
 use super::{syntax_hints, typed};
@@ -21,6 +22,8 @@ pub(crate) struct Parsed {
     pub patterns: BTreeMap<u64, Regex>,
     /// The calls whose operands may be other spellings of typed values, by id.
     pub typed: BTreeMap<u64, typed::Operands>,
+    /// The calls that may compare the host name of a device, by id.
+    pub device_comparisons: BTreeMap<u64, [Operand; 2]>,
     /// Free names, without the dots.
     pub names: BTreeSet<String>,
     /// Every chain of fields on a free name, the name first.
@@ -140,6 +143,7 @@ pub(crate) fn parse(source: &str) -> Result<Parsed, ParseError> {
     Ok(Parsed {
         patterns: walk.patterns,
         typed: walk.typed,
+        device_comparisons: walk.device_comparisons,
         names: walk.names,
         paths: walk.paths,
         ranges: walk.ranges,
@@ -256,6 +260,7 @@ struct Walk {
     level: usize,
     refusal: Option<String>,
     typed: BTreeMap<u64, typed::Operands>,
+    device_comparisons: BTreeMap<u64, [Operand; 2]>,
     variables: Vec<(String, Vec<String>)>,
     patterns: BTreeMap<u64, Regex>,
     names: BTreeSet<String>,
@@ -291,6 +296,9 @@ impl Walk {
             Expr::Call(call) => {
                 self.typed
                     .extend(typed::operands(call, &self.variables).map(|read| (node.id, read)));
+                let devices = typed::device_operands(call, &self.variables);
+                self.device_comparisons
+                    .extend(devices.map(|operands| (node.id, operands)));
                 self.function(node.id, call);
                 if let Some(target) = &call.target {
                     self.expr(target, bound);

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use cel::common::ast::{CallExpr, Expr, IdedExpr, operators};
 use values::Kind;
 
+use super::aliases::Operand;
 use super::meter::{Fault, Meter};
 use super::shape::Shape;
 use super::value::Cel;
@@ -79,7 +80,7 @@ pub(super) fn names_of(node: &IdedExpr, variables: &Variables) -> Vec<String> {
 
 /// How the operands of a call are read, if either may have another spelling.
 pub(super) fn operands(call: &CallExpr, variables: &Variables) -> Option<Operands> {
-    let nodes = || call.target.as_deref().into_iter().chain(&call.args);
+    let nodes = || operands_of(call);
     let mut names = nodes().map(|node| names_of(node, variables));
     let mailbox = |position| {
         nodes()
@@ -114,20 +115,61 @@ pub(super) fn operands(call: &CallExpr, variables: &Variables) -> Option<Operand
     (operands != [None, None]).then_some(operands)
 }
 
+/// The origins of a comparison's operands. None: neither can be the host name of a device.
+pub(super) fn device_operands(call: &CallExpr, variables: &Variables) -> Option<[Operand; 2]> {
+    let is_comparison = matches!(
+        call.func_name.as_str(),
+        operators::EQUALS | operators::NOT_EQUALS | operators::IN | operators::INDEX | "distinct"
+    );
+    if !is_comparison {
+        return None;
+    }
+    let mut operands = operands_of(call).map(|operand| origin(operand, variables));
+    let both = [operands.next()?, operands.next().unwrap_or(Operand::Configured)];
+    (both.contains(&Operand::Device) || both.contains(&Operand::Computed)).then_some(both)
+}
+
+/// Where the value of a node comes from, or the items of its list.
+pub(super) fn origin(node: &IdedExpr, variables: &Variables) -> Operand {
+    let of_field = |names: &[String]| match Vec::from_iter(names.iter().map(String::as_str))[..] {
+        [.., "device", "hostname"] => Operand::Device,
+        ["group", "key"] => Operand::Computed,
+        ["event" | "group", ..] => Operand::EventField,
+        ["config" | "target" | "agent" | "run", ..] => Operand::Configured,
+        _ => Operand::Computed,
+    };
+    [Operand::Device, Operand::Computed, Operand::EventField]
+        .into_iter()
+        .find(|wanted| may_give(node, variables, &|names| of_field(names) == *wanted))
+        .unwrap_or(Operand::Configured)
+}
+
+fn operands_of(call: &CallExpr) -> impl Iterator<Item = &IdedExpr> {
+    call.target.as_deref().into_iter().chain(&call.args)
+}
+
 /// Whether a node gives mail addresses of an event, one or a list of them.
 pub(super) fn is_mailbox(node: &IdedExpr, variables: &Variables) -> bool {
+    may_give(node, variables, &|names| {
+        type_of(names) == Some(ReadAs::Kind(Kind::Email))
+    })
+}
+
+/// Whether a node passes on a field whose names `is_wanted` accepts, alone or in a list.
+fn may_give(node: &IdedExpr, variables: &Variables, is_wanted: &dyn Fn(&[String]) -> bool) -> bool {
+    let may_give = |inner| may_give(inner, variables, is_wanted);
     match &node.expr {
         Expr::Call(call)
             if matches!(
                 call.func_name.as_str(),
-                operators::ADD | "coalesce" | "distinct" | "sort"
+                operators::ADD | "coalesce" | "distinct" | "lowerAscii" | "sort"
             ) =>
         {
-            let mut operands = call.target.as_deref().into_iter().chain(&call.args);
-            operands.any(|operand| is_mailbox(operand, variables))
+            operands_of(call).any(may_give)
         }
-        Expr::List(list) => list.elements.iter().any(|item| is_mailbox(item, variables)),
-        _ => type_of(&names_of(node, variables)) == Some(ReadAs::Kind(Kind::Email)),
+        Expr::List(list) => list.elements.iter().any(may_give),
+        Expr::Literal(_) | Expr::Map(_) => false,
+        _ => is_wanted(&names_of(node, variables)),
     }
 }
 

@@ -100,6 +100,16 @@ fn a_run_that_would_differ_from_its_plan_does_not_start() {
         let labelled = run(&["agent", "label", "host-2", "peer=10.9.9[.]9"])?;
         assert!(String::from_utf8(labelled.stderr)?.contains("label peer is refanged to 10.9.9.9"));
         label("host-2", "peer-")?;
+        let search = run(&[
+            "event",
+            "search",
+            "authentication",
+            "--where",
+            "event.src_endpoint.ip == '10.9.9[.]9'",
+        ])?;
+        assert!(
+            String::from_utf8(search.stderr)?.contains("are refanged: event.src_endpoint.ip == '10.9.9.9'")
+        );
         assert_eq!(plan()?, first, "it is again what it was");
         let agent = AgentProcess::prepare(&mut deployment.world, &deployment.cluster, "host-3", "").await?;
         agent.enroll(&deployment.cluster, &deployment.operator).await?;

@@ -106,6 +106,104 @@ fn runs_that_do_not_start_are_reported_with_their_lines() {
 }
 
 #[test]
+fn the_senders_of_duplicates_and_of_defanged_inputs_are_told() {
+    const BLOCK: &str = "playbook: block
+version: 1
+triggers: [{webhook: ticket, dedupe: {key: '${event.id}', window: 1h}}]
+inputs: {address: {type: ip, from: '${event.text}'}}
+steps: {end: {decide: [{else: {}}]}}
+";
+    in_world(async |world| {
+        let deployment = Deployment::start(world, 1, 0).await?;
+        let path = |name: &str| {
+            deployment
+                .cluster
+                .operator_home()
+                .join(name)
+                .display()
+                .to_string()
+        };
+        let config = path("config.toml");
+        std::fs::write(path("block.yaml"), BLOCK)?;
+        crate::support::cordon(&config, &["playbook", "publish", &path("block.yaml")])?;
+        let send = |tickets: &[(u32, &str)]| -> anyhow::Result<(Option<i32>, String)> {
+            let lines = tickets
+                .iter()
+                .map(|(id, text)| json!({"id": id, "text": text}).to_string() + "\n");
+            std::fs::write(path("events"), lines.collect::<String>())?;
+            let output = Command::new(executable())
+                .args([
+                    "--config",
+                    &config,
+                    "event",
+                    "send",
+                    "--webhook",
+                    "ticket",
+                    &path("events"),
+                ])
+                .output()?;
+            Ok((
+                output.status.code(),
+                String::from_utf8([output.stderr, output.stdout].concat())?,
+            ))
+        };
+
+        let (exit_code, said) = send(&[(1, "192.0.2.1"), (2, "192.0.2[.]2"), (2, "192.0.2.2")])?;
+        assert_eq!(exit_code, Some(0), "{said}");
+        assert!(
+            said.contains("line 2: input address was refanged to 192.0.2.2"),
+            "{said}"
+        );
+
+        // While the cluster is stopped, a second request finds the first run undecided.
+        crate::support::cordon(&config, &["stop", "--all", "--reason", "drill"])?;
+        send(&[(3, "no address")])?;
+        let (exit_code, said) = send(&[(3, "192.0.2.3")])?;
+        assert_eq!(exit_code, Some(0), "{said}");
+        assert!(said.contains("1 whose run is not confirmed yet"), "{said}");
+        let mut api = deployment.operator.api().await.map_err(anyhow::Error::msg)?;
+        let mut request = v1::SendEventsRequest {
+            events: vec![json!({"id": 3, "text": "192.0.2.3"}).to_string(); 2],
+            webhook: "ticket".into(),
+            request_id: uuid::Uuid::now_v7().to_string(),
+            wait_ms: Some(5_000),
+            ..Default::default()
+        };
+        let runs = api
+            .send_events(request.clone())
+            .await?
+            .into_inner()
+            .runs
+            .unwrap_or_default();
+        assert_eq!((runs.waiting, runs.duplicates_waiting), (0, 2), "{runs:?}");
+        crate::support::cordon(&config, &["stop", "--lift"])?;
+        request.events.clear();
+        let runs = api
+            .send_events(request)
+            .await?
+            .into_inner()
+            .runs
+            .unwrap_or_default();
+        assert_eq!((runs.refused, runs.duplicates_refused), (0, 2), "{runs:?}");
+        assert!(runs.not_started[0].reason.contains("no address"), "{runs:?}");
+
+        let (exit_code, said) = send(&[
+            (4, "no address"),
+            (3, "192.0.2.3"),
+            (4, "192.0.2.4"),
+            (4, "192.0.2.5"),
+        ])?;
+        assert_eq!(exit_code, Some(6), "{said}");
+        assert!(
+            said.contains("line 3: trigger block/1 has not acted on this event and 1 more"),
+            "{said}"
+        );
+        assert!(said.contains("1 to become runs, 2 seen before"), "{said}");
+        deployment.end().await
+    });
+}
+
+#[test]
 fn requests_are_refused_by_their_cause() {
     in_world(async |world| {
         let deployment = Deployment::start(world, 1, 0).await?;

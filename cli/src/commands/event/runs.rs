@@ -1,15 +1,15 @@
-//! Follows the runs that sent events set off, and reports those that do not start.
+//! Follows the runs that sent events set off, and reports those that do not start, and their notes.
 //!
 //! Sending never waits for runs. The cluster is asked about them between batches, and after the last one.
 
 use std::{collections::VecDeque, time::Duration};
 
-use proto::v1::{SendEventsRequest, TriggeredRuns};
+use proto::v1::{RunNotStarted, SendEventsRequest, TriggeredRuns};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use tokio::time::Instant;
 
-use super::LISTED_MAX;
+use super::{LISTED_MAX, NOTES_MAX};
 use crate::{
     client::Client,
     error::Result,
@@ -34,7 +34,16 @@ pub(crate) struct Runs {
     dropped: u64,
     /// Runs that had neither started nor been refused when the command stopped following them.
     unconfirmed: u64,
+    /// Triggered runs whose key turned out to be seen before.
+    deduplicated: u64,
+    /// Events that were seen before, while the run for their key was then refused.
+    duplicates_refused: u64,
+    /// The same, for a run that was not decided when the command stopped following it.
+    duplicates_unconfirmed: u64,
     problems: Vec<Value>,
+    notes: Vec<String>,
+    /// The last reason why runs were not confirmed.
+    blocked: String,
 }
 
 /// A request with runs that the cluster has yet to decide.
@@ -66,10 +75,13 @@ impl Runs {
     pub(crate) async fn poll(&mut self, client: &mut Client) {
         while let Some(oldest) = self.open.front_mut() {
             // After an error the request stays open. `finish` reports an error that lasts.
-            if oldest.refresh(client, 0).await.is_err()
-                || oldest.runs.waiting > 0 && oldest.runs.blocked.is_empty()
-            {
+            if oldest.refresh(client, 0).await.is_err() {
                 return;
+            }
+            // A stop may be lifted while the stream goes on, so the request stays open.
+            if oldest.undecided() > 0 && !oldest.runs.forgotten {
+                let blocked = oldest.runs.blocked.clone();
+                return self.announce(blocked);
             }
             self.close_oldest();
         }
@@ -85,7 +97,7 @@ impl Runs {
         }
         let mut give_up = Instant::now() + PATIENCE;
         while !no_wait && let Some(oldest) = self.open.front_mut() {
-            let waiting = oldest.runs.waiting;
+            let undecided = oldest.undecided();
             let is_patient = Instant::now() < give_up;
             if let Err(error) = oldest.refresh(client, if is_patient { WAIT_MS } else { 0 }).await {
                 // The events are accepted. Failing now would make scripts send them again.
@@ -95,10 +107,10 @@ impl Runs {
                 ));
                 break;
             }
-            if oldest.runs.waiting < waiting {
+            if oldest.undecided() < undecided {
                 give_up = Instant::now() + PATIENCE;
             }
-            if oldest.runs.waiting == 0 || !oldest.runs.blocked.is_empty() || !is_patient {
+            if oldest.undecided() == 0 || !oldest.runs.blocked.is_empty() || !is_patient {
                 self.close_oldest();
             }
         }
@@ -109,32 +121,61 @@ impl Runs {
 
     /// How many of the runs that were set off have started, or still may.
     pub(crate) fn remaining(&self, fired: u64) -> u64 {
-        fired.saturating_sub(self.refused + self.dropped)
+        fired.saturating_sub(self.refused + self.dropped + self.deduplicated)
     }
 
-    /// A line about the runs that have not started. Empty if all have.
+    /// How many of the runs that were set off turned out to be duplicates.
+    pub(crate) fn deduplicated(&self) -> u64 {
+        self.deduplicated
+    }
+
+    /// The different notes of the started runs.
+    pub(crate) fn notes(&self) -> &[String] {
+        &self.notes
+    }
+
+    /// Lines about the runs that have not started. Empty if all have.
     pub(crate) fn summary(&self) -> String {
-        match (self.refused, self.dropped, self.unconfirmed) {
+        let own = match (self.refused, self.dropped, self.unconfirmed) {
             (0, 0, 0) => String::new(),
             (refused, dropped, unconfirmed) => {
                 format!("runs: {refused} refused, {dropped} dropped, {unconfirmed} not confirmed yet\n")
             }
+        };
+        match (self.duplicates_refused, self.duplicates_unconfirmed) {
+            (0, 0) => own,
+            (refused, unconfirmed) => format!(
+                "{own}seen before: {refused} whose run is refused, {unconfirmed} whose run is not confirmed yet\n"
+            ),
         }
     }
 
     pub(crate) fn to_json(&self) -> Value {
         json!({
             "refused": self.refused, "dropped": self.dropped, "unconfirmed": self.unconfirmed,
+            "deduplicated": self.deduplicated,
+            "duplicates_refused": self.duplicates_refused, "duplicates_unconfirmed": self.duplicates_unconfirmed,
             "problems": self.problems,
         })
     }
 
     /// A dropped run is no failure, because its playbook asks for that.
     pub(crate) fn exit_code(&self) -> u8 {
-        match self.refused {
+        match self.refused + self.duplicates_refused {
             0 => exit_codes::OK,
             _ => exit_codes::REFUSED,
         }
+    }
+
+    /// Says why runs are not confirmed, once for each change of the reason.
+    fn announce(&mut self, blocked: String) {
+        if !blocked.is_empty() && blocked != self.blocked {
+            print_stderr(format_args!(
+                "runs are not confirmed: {}; see `cordon trigger list`",
+                clean(&blocked)
+            ));
+        }
+        self.blocked = blocked;
     }
 
     fn close_oldest(&mut self) {
@@ -144,33 +185,66 @@ impl Runs {
         self.refused += u64::from(runs.refused);
         self.dropped += u64::from(runs.dropped);
         self.unconfirmed += u64::from(runs.waiting);
-        if !runs.blocked.is_empty() {
-            print_stderr(format_args!(
-                "{} runs are not confirmed: {}; see `cordon trigger list`",
-                runs.waiting,
-                clean(&runs.blocked)
-            ));
+        self.deduplicated += u64::from(runs.deduplicated);
+        self.duplicates_refused += u64::from(runs.duplicates_refused);
+        self.duplicates_unconfirmed += u64::from(runs.duplicates_waiting);
+        self.announce(runs.blocked);
+        let line_of = |wanted: &str, occurrence: u32| {
+            let mut identical = events.iter().filter(|(_, sha256)| sha256 == wanted);
+            identical.nth(occurrence as usize).map(|(line, _)| *line)
+        };
+        for note in runs.notes {
+            if self.notes.len() < NOTES_MAX && !self.notes.contains(&note.text) {
+                print_at(line_of(&note.event_sha256, note.occurrence), &note.text);
+                self.notes.push(note.text);
+            }
         }
         for run in runs.not_started {
-            let mut identical = events.iter().filter(|(_, sha256)| *sha256 == run.event_sha256);
-            let line = identical.nth(run.occurrence as usize).map(|(line, _)| *line);
-            print_stderr(format_args!(
-                "{}the run of trigger {} is {}: {}",
-                line.map(|line| format!("line {line}: ")).unwrap_or_default(),
-                clean(&run.trigger),
-                if run.dropped { "dropped" } else { "refused" },
-                clean(&run.reason)
-            ));
+            let line = line_of(&run.event_sha256, run.occurrence);
+            print_at(line, &describe(&run));
             if self.problems.len() < LISTED_MAX {
-                self.problems.push(json!({"line": line, "trigger": run.trigger, "problem": run.reason, "dropped": run.dropped}));
+                let mut problem = json!({"line": line, "trigger": run.trigger, "problem": run.reason, "dropped": run.dropped});
+                if run.duplicates > 0 {
+                    problem["duplicates"] = run.duplicates.into();
+                }
+                self.problems.push(problem);
             }
         }
     }
 }
 
+fn print_at(line: Option<u64>, text: &str) {
+    let place = line.map(|line| format!("line {line}: ")).unwrap_or_default();
+    print_stderr(format_args!("{place}{}", clean(text)));
+}
+
+fn describe(run: &RunNotStarted) -> String {
+    let RunNotStarted { trigger, reason, .. } = run;
+    let end = if run.dropped { "dropped" } else { "refused" };
+    let (events, them) = match run.duplicates {
+        0 => return format!("the run of trigger {trigger} is {end}: {reason}"),
+        1 => ("this event".to_owned(), "it"),
+        count => (format!("this event and {} more", count - 1), "them"),
+    };
+    let advice = if run.dropped {
+        String::new()
+    } else {
+        format!("; send {them} again")
+    };
+    format!(
+        "trigger {trigger} has not acted on {events}{advice}. \
+         An earlier event had the same key, and its run is {end}: {reason}"
+    )
+}
+
 impl Request {
+    /// The number of runs and duplicates that wait for a decision.
+    fn undecided(&self) -> u32 {
+        self.runs.waiting + self.runs.duplicates_waiting
+    }
+
     async fn refresh(&mut self, client: &mut Client, wait_ms: u32) -> Result<()> {
-        if self.runs.waiting == 0 {
+        if self.undecided() == 0 {
             return Ok(());
         }
         let request = SendEventsRequest {
@@ -183,7 +257,10 @@ impl Request {
             .await?;
         match reply.runs {
             Some(runs) => self.runs = runs,
-            None => self.runs.blocked = format!("{} does not know them", client.endpoint()),
+            None => {
+                self.runs.blocked = format!("{} does not know them", client.endpoint());
+                self.runs.forgotten = true;
+            }
         }
         Ok(())
     }

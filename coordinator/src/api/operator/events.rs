@@ -33,7 +33,7 @@ impl Operators {
             .into_iter()
             .map(|event| event.map(|event| good.push(event)))
             .collect();
-        let (matched, counts) = self.take(operator, id, good).await?;
+        let (matched, reply) = self.take(operator, id, good, wait_ms).await?;
         let mut matched = matched.into_iter();
         let events = read.into_iter().map(|event| match event {
             Err(problem) => v1::EventTaken {
@@ -44,30 +44,31 @@ impl Operators {
         });
         Ok(v1::SendEventsReply {
             events: events.collect(),
-            runs: self.triggered_runs(id, counts.fired, wait_ms).await,
-            ..counts
+            ..reply
         })
     }
 
-    /// Commits an operator's events.
+    /// Commits an operator's events, and waits up to `wait_ms` for their runs. The reply lacks the single events.
     pub(super) async fn take(
         &self,
         operator: String,
         id: RequestId,
         events: Vec<Event>,
+        wait_ms: Option<u32>,
     ) -> Result<(Vec<Matched>, v1::SendEventsReply), ApiError> {
         let sender = Sender::Operator {
             name: operator,
             request: id,
         };
         let taken = self.intake.take(Batch { sender, events }).await?;
-        let counts = v1::SendEventsReply {
+        let reply = v1::SendEventsReply {
             fired: taken.fired,
             deduplicated: taken.deduplicated,
             heard: taken.heard,
-            ..Default::default()
+            runs: self.triggered_runs(taken.awaited(), wait_ms).await,
+            events: Vec::new(),
         };
-        Ok((taken.matched, counts))
+        Ok((taken.matched, reply))
     }
 }
 

@@ -104,18 +104,16 @@ impl Operators {
                 event: None,
             });
         }
-        let (mut matched, counts) = self.take(operator, id, vec![event]).await?;
+        let (mut matched, reply) = self.take(operator, id, vec![event], None).await?;
         let mut taken = super::events::taken(matched.pop().unwrap_or_default());
         taken.notes.extend(notes);
-        let runs = self.triggered_runs(id, counts.fired, None).await;
         Ok(v1::SubmitReply {
             sha256: sha256.to_string(),
             size_bytes,
             copies,
             event: Some(v1::SendEventsReply {
                 events: vec![taken],
-                runs,
-                ..counts
+                ..reply
             }),
         })
     }

@@ -7,8 +7,11 @@ use playbook::manifest::{OnConflict, TriggerOn};
 use serde_json::json;
 
 use super::keys::{DedupKeys, Windows};
-use super::{Cause, Disabled, Firing, NotStarted, Trigger};
-use crate::command::{FiringOrigin, Hit, NewEvent, Publish, Schedule, StartRun, TakeEvents};
+use super::outcomes::{Outcome, RequestFirings};
+use super::{Disabled, Firing, NotStarted, Trigger};
+use crate::command::{
+    Cause, Duplicates, FiringOrigin, Hit, NewEvent, Publish, Schedule, StartRun, TakeEvents,
+};
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::hash::digest_of;
@@ -57,12 +60,28 @@ impl State {
             }
         }
         let mut heard = 0;
+        let mut firings = RequestFirings {
+            own: Vec::new(),
+            duplicates: taken.pending_duplicates.clone(),
+        };
         for (position, event) in taken.events.iter().enumerate() {
+            let cause = || {
+                Cause::after(
+                    taken.events[..position].iter().map(|other| other.sha256),
+                    event.sha256,
+                )
+            };
             let first_firing = self.triggers.last + 1;
             for hit in &event.hits {
                 match hit {
                     Hit::Trigger { of, by, dedupe } => {
-                        deduplicated += self.trigger_hit(event, of, by.as_deref(), *dedupe);
+                        let is_duplicate = self.trigger_hit(event, of, by.as_deref(), *dedupe);
+                        deduplicated += u32::from(is_duplicate);
+                        if let (true, Some(key)) = (is_duplicate, dedupe)
+                            && let Some(firing) = self.triggers.firing_with_key(of, key)
+                        {
+                            Duplicates::add(&mut firings.duplicates, firing, cause);
+                        }
                     }
                     Hit::Wait { run, step } => {
                         let took = self.with_run(*run, ctx, |run, ctx| run.deliver_event(*step, event, ctx));
@@ -70,37 +89,35 @@ impl State {
                     }
                 }
             }
-            for firing in first_firing..=self.triggers.last {
-                let sha256 = event.sha256;
-                let identical = taken.events[..position]
-                    .iter()
-                    .filter(|other| other.sha256 == sha256);
-                let occurrence = identical.count() as u32;
-                self.triggers
-                    .outcomes
-                    .set_off(firing, Cause { sha256, occurrence });
-            }
+            firings
+                .own
+                .extend((first_firing..=self.triggers.last).map(|firing| (firing, cause())));
+        }
+        let pending_duplicates = firings.duplicates.iter().map(|duplicates| duplicates.count).sum();
+        if let Some(request) = ctx.request {
+            self.triggers.outcomes.record_request(request, firings);
         }
         let fired = (self.triggers.last - before) as u32;
         ctx.out.triggers |= fired > 0;
         Ok(Reply::Events {
             fired,
             deduplicated,
+            pending_duplicates,
             heard,
         })
     }
 
-    /// Fires a trigger, or counts the event for its threshold. Returns 1 for a duplicate.
+    /// Fires a trigger, or counts the event for its threshold. Returns true for a duplicate.
     fn trigger_hit(
         &mut self,
         event: &NewEvent,
         id: &TriggerId,
         by: Option<&str>,
         dedupe: Option<Digest>,
-    ) -> u32 {
+    ) -> bool {
         let now = self.now;
         let Some(trigger) = self.triggers.by_id.get_mut(id) else {
-            return 0;
+            return false;
         };
         trigger.counts.matched += 1;
         let TriggerOn::Threshold {
@@ -108,28 +125,28 @@ impl State {
         } = trigger.declared.on
         else {
             if dedupe.is_some_and(|key| !trigger.insert_key(key, now)) {
-                return 1;
+                return true;
             }
             self.triggers
                 .fire(id, now, Some(event.text.clone()), None, (event.sha256, dedupe));
-            return 0;
+            return false;
         };
         if dedupe.is_some_and(|key| trigger.has_seen(&key, now)) {
             trigger.counts.deduplicated += 1;
-            return 1;
+            return true;
         }
         let key = by.unwrap_or("null");
         let (group, evicted) = trigger
             .windows
             .count(key, &event.text, now, (at_least, within_ms));
         trigger.counts.evicted += evicted;
-        let Some(group) = group else { return 0 };
+        let Some(group) = group else { return false };
         if let Some(key) = dedupe {
             trigger.insert_key(key, now);
         }
         let sha256 = digest_of(&group);
         self.triggers.fire(id, now, None, Some(group), (sha256, dedupe));
-        0
+        false
     }
 
     /// Replaces a playbook's triggers with those of its newest version.
@@ -358,7 +375,7 @@ impl State {
         {
             trigger.insert_key(key, now);
         }
-        self.end_firing(fired.firing, Ended::Run(start.run), ctx);
+        self.end_firing(fired.firing, Ended::Run(start.run, fired.notes.clone()), ctx);
         Ok(reply)
     }
 
@@ -381,9 +398,9 @@ impl State {
         let Some(firing) = self.triggers.take(id) else {
             return;
         };
-        if let Some(why) = end.not_started(&firing.trigger) {
-            self.triggers.outcomes.not_started(id, why);
-        }
+        self.triggers
+            .outcomes
+            .record_decision(id, end.outcome(&firing.trigger));
         ctx.out.triggers = true;
         let now = self.now;
         let Some(trigger) = self.triggers.by_id.get_mut(&firing.trigger) else {
@@ -395,7 +412,7 @@ impl State {
         }
         let counts = &mut trigger.counts;
         let detail = match &end {
-            Ended::Run(run) => {
+            Ended::Run(run, _) => {
                 counts.fired += 1;
                 trigger.last_run = Some(*run);
                 json!({"run": run, "sha256": firing.sha256})
@@ -424,7 +441,8 @@ impl State {
 
 /// The outcome of a firing.
 enum Ended {
-    Run(RunId),
+    /// With the notes for the event's sender.
+    Run(RunId, Vec<String>),
     Deduplicated,
     HeldBack,
     Dropped(String),
@@ -432,13 +450,14 @@ enum Ended {
 }
 
 impl Ended {
-    fn not_started(&self, trigger: &TriggerId) -> Option<NotStarted> {
+    fn outcome(&self, trigger: &TriggerId) -> Outcome {
         let reason = match self {
-            Ended::Run(_) | Ended::Deduplicated => return None,
+            Ended::Run(_, notes) => return Outcome::Started { notes: notes.clone() },
+            Ended::Deduplicated => return Outcome::Deduplicated,
             Ended::HeldBack => "the trigger was disabled",
             Ended::Dropped(why) | Ended::Refused(why) => why,
         };
-        Some(NotStarted {
+        Outcome::NotStarted(NotStarted {
             trigger: trigger.clone(),
             reason: reason[..reason.floor_char_boundary(MESSAGE_BYTES_MAX)].to_owned(),
             is_dropped: matches!(self, Ended::Dropped(_)),

@@ -3,23 +3,17 @@
 //! This is a cache beside the state: no snapshot has it, no comparison sees it, and no command depends on it.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::ops::Range;
+use std::sync::Arc;
 
 use super::Triggers;
-use crate::id::{Digest, RequestId, TriggerId};
+use crate::command::{Cause, Duplicates};
+use crate::id::{RequestId, TriggerId};
 use crate::limits::FIRINGS_MAX;
 
-/// The number of firings remembered: as many as can be pending, and as many finished ones.
-const REMEMBERED_MAX: usize = 2 * FIRINGS_MAX;
-
-/// The event of a request that set a run off. For a threshold it is the event that completed the group.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Cause {
-    /// SHA-256 of the event as it came in.
-    pub sha256: Digest,
-    /// The number of identical events before it in the request.
-    pub occurrence: u32,
-}
+/// The number of decided firings that are remembered.
+const OUTCOMES_MAX: usize = 2 * FIRINGS_MAX;
+/// The number of firings that the remembered requests refer to. Many requests may refer to the same one.
+const REFERENCES_MAX: usize = 10 * FIRINGS_MAX;
 
 /// A run that was set off and will never start.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,21 +26,54 @@ pub struct NotStarted {
     pub is_dropped: bool,
 }
 
-/// The runs of one request that have not started.
-#[derive(Debug)]
-pub struct RequestOutcome<'a> {
-    /// The number of firings that the leader has yet to decide.
-    pub waiting: usize,
-    /// The runs that will never start, in the order of their events.
-    pub not_started: Vec<(Cause, &'a NotStarted)>,
+/// What became of the runs of one request, as far as its sender must know.
+#[derive(Debug, Default)]
+pub struct RequestOutcome {
+    /// The number of its firings that the leader has yet to decide.
+    pub waiting: u32,
+    /// The number of its firings whose key, computed from the whole group, was seen before.
+    pub deduplicated: u32,
+    /// Its runs that will never start, in the order of their events.
+    pub not_started: Vec<(Cause, NotStarted)>,
+    /// The notes of its started runs, such as that an input was refanged.
+    pub notes: Vec<(Cause, String)>,
+    /// The number of its duplicates whose key belongs to an undecided firing.
+    pub duplicates_waiting: u32,
+    /// Its duplicates whose key belongs to a run that will never start.
+    pub duplicates_not_started: Vec<(Duplicates, NotStarted)>,
+}
+
+/// The decision about a firing.
+#[derive(Clone, Debug)]
+pub(super) enum Outcome {
+    Started { notes: Vec<String> },
+    Deduplicated,
+    NotStarted(NotStarted),
+}
+
+/// The firings on which a request's sender depends.
+#[derive(Debug, Default)]
+pub(super) struct RequestFirings {
+    pub own: Vec<(u64, Cause)>,
+    pub duplicates: Vec<Duplicates>,
+}
+
+impl RequestFirings {
+    fn len(&self) -> usize {
+        self.own.len() + self.duplicates.len()
+    }
 }
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Outcomes {
-    firings: BTreeMap<u64, (Cause, Option<NotStarted>)>,
-    requests: BTreeMap<RequestId, Range<u64>>,
-    /// The keys of `requests`, the oldest first.
-    order: VecDeque<RequestId>,
+    decided: BTreeMap<u64, Outcome>,
+    /// The keys of `decided`, the oldest decision first.
+    decision_order: VecDeque<u64>,
+    requests: BTreeMap<RequestId, Arc<RequestFirings>>,
+    /// The keys of `requests`, the oldest first, each with the number of its firings.
+    order: VecDeque<(RequestId, usize)>,
+    /// The sum of those numbers.
+    references: usize,
 }
 
 /// A replica that started from a snapshot remembers less, and has the same state.
@@ -57,48 +84,57 @@ impl PartialEq for Outcomes {
 }
 
 impl Outcomes {
-    pub(super) fn set_off(&mut self, firing: u64, cause: Cause) {
-        self.firings.insert(firing, (cause, None));
-        if self.firings.len() > REMEMBERED_MAX {
-            self.firings.pop_first();
+    pub(super) fn record_request(&mut self, request: RequestId, firings: RequestFirings) {
+        if firings.len() == 0 {
+            return;
+        }
+        self.references += firings.len();
+        self.order.push_back((request, firings.len()));
+        self.requests.insert(request, Arc::new(firings));
+        while self.references > REFERENCES_MAX
+            && let Some((oldest, references)) = self.order.pop_front()
+        {
+            self.references -= references;
+            self.requests.remove(&oldest);
         }
     }
 
-    pub(super) fn not_started(&mut self, firing: u64, why: NotStarted) {
-        if let Some((_, outcome)) = self.firings.get_mut(&firing) {
-            *outcome = Some(why);
+    pub(super) fn record_decision(&mut self, firing: u64, outcome: Outcome) {
+        self.decided.insert(firing, outcome);
+        self.decision_order.push_back(firing);
+        if self.decision_order.len() > OUTCOMES_MAX
+            && let Some(oldest) = self.decision_order.pop_front()
+        {
+            self.decided.remove(&oldest);
         }
     }
 }
 
 impl Triggers {
-    /// What became of the runs of a request. None if it set off none, or this replica does not remember them.
-    pub fn outcome_of(&self, request: &RequestId) -> Option<RequestOutcome<'_>> {
-        let Outcomes {
-            firings, requests, ..
-        } = &self.outcomes;
-        let ids = requests
-            .get(request)
-            .filter(|ids| firings.contains_key(&ids.start))?;
-        Some(RequestOutcome {
-            waiting: self.firings.range(ids.clone()).count(),
-            not_started: firings
-                .range(ids.clone())
-                .filter_map(|(_, (cause, why))| Some((*cause, why.as_ref()?)))
-                .collect(),
-        })
-    }
-
-    /// Records that a request set off the newest `fired` firings.
-    pub(crate) fn attribute_to(&mut self, request: RequestId, fired: u32) {
-        let Outcomes { requests, order, .. } = &mut self.outcomes;
-        let end = self.last + 1;
-        requests.insert(request, end - u64::from(fired)..end);
-        order.push_back(request);
-        if order.len() > REMEMBERED_MAX
-            && let Some(oldest) = order.pop_front()
-        {
-            requests.remove(&oldest);
+    /// What became of the runs of a request. None if it depends on no firing, or this replica does not remember them.
+    pub fn outcome_of(&self, request: &RequestId) -> Option<RequestOutcome> {
+        let RequestFirings { own, duplicates } = &**self.outcomes.requests.get(request)?;
+        let mut all = RequestOutcome::default();
+        for (firing, cause) in own {
+            if self.firings.contains_key(firing) {
+                all.waiting += 1;
+                continue;
+            }
+            match self.outcomes.decided.get(firing)? {
+                Outcome::Started { notes } => {
+                    all.notes.extend(notes.iter().map(|note| (*cause, note.clone())));
+                }
+                Outcome::Deduplicated => all.deduplicated += 1,
+                Outcome::NotStarted(why) => all.not_started.push((*cause, why.clone())),
+            }
         }
+        for duplicates in duplicates {
+            if self.firings.contains_key(&duplicates.firing) {
+                all.duplicates_waiting += duplicates.count;
+            } else if let Outcome::NotStarted(why) = self.outcomes.decided.get(&duplicates.firing)? {
+                all.duplicates_not_started.push((*duplicates, why.clone()));
+            }
+        }
+        Some(all)
     }
 }

@@ -212,6 +212,7 @@ impl World {
                 fired,
                 deduplicated,
                 heard,
+                ..
             } => {
                 let _ = writeln!(
                     self.out,
