@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use playbook::canonical::canonical_json;
-use playbook::eval::{EvalError, Scope};
-use playbook::manifest::{Manifest, OnLocked};
+use playbook::eval::{EvalError, Scope, Shared};
+use playbook::manifest::{Manifest, OnLocked, TriggerOn};
 use serde_json::Value;
 
 use super::{ClusterView, PlanError};
@@ -28,6 +28,13 @@ pub(super) fn claims_of(
     scope.add_aliases(&cluster_view.aliases);
     scope.bind("event", &cluster_view.event);
     scope.bind("group", &cluster_view.group);
+    let mut for_keys = scope.child();
+    if let Some(id) = agent_of_group(manifest, &cluster_view.group, &scope) {
+        for_keys.bind_shared(
+            "group",
+            &Shared::new(&cluster_view.group).with("key", Shared::text(&id)),
+        );
+    }
     let invalid = |what: &'static str| {
         move |error: EvalError| PlanError::Limits {
             what,
@@ -37,14 +44,14 @@ pub(super) fn claims_of(
     let concurrency = manifest.limits.concurrency.as_ref();
     let key = concurrency.and_then(|limit| limit.key.as_ref());
     let key = key
-        .map(|key| scope.render_key(key))
+        .map(|key| for_keys.render_key(key))
         .transpose()
         .map_err(invalid("concurrency.key"))?;
     let mut locked = BTreeSet::new();
     if let Some(lock) = &manifest.limits.lock {
         // A host is locked under its id too. `drop_item` could not find that id among the inputs.
         if !drops(manifest)
-            && let Value::Array(values) = scope.render_key(&lock.each).map_err(invalid("lock.each"))?
+            && let Value::Array(values) = for_keys.render_key(&lock.each).map_err(invalid("lock.each"))?
         {
             locked.extend(values.iter().map(canonical_json));
         }
@@ -65,6 +72,17 @@ pub(super) fn claims_of(
         key: key.as_ref().map(canonical_json),
         locked,
     })
+}
+
+/// The agent that a group's key names, if the playbook groups its events by their devices.
+fn agent_of_group(manifest: &Manifest, group: &Value, scope: &Scope<'_>) -> Option<String> {
+    let key = group["key"].as_str()?;
+    let mut agents = manifest.triggers.iter().filter_map(|trigger| match &trigger.on {
+        TriggerOn::Threshold { by, .. } => Some(scope.respelling_of_items(by)(key)),
+        _ => None,
+    });
+    let first = agents.next()?;
+    agents.all(|agent| agent == first).then_some(first)?
 }
 
 /// Hashes the requested inputs, if the playbook may drop some of them.

@@ -447,13 +447,21 @@ fn no_foreign_name_and_no_other_event_makes_a_device_equal() {
     let events = [
         event("web-1", "web-1.evil.example"),
         event("web-1", "mail.corp.example"),
+        event("mail", "mail"),
         event("mail.corp.example", "mail"),
     ];
     for (when, expected) in [
-        ("event.src_endpoint.hostname == event.device.hostname", [0, 0, 1]),
+        (
+            "[event.src_endpoint].exists(x, x.hostname == \"mail-corp-example\")",
+            [0; 4],
+        ),
+        (
+            "event.src_endpoint.hostname == event.device.hostname",
+            [0, 0, 1, 1],
+        ),
         (
             "string(event.src_endpoint.hostname) == \"mail-corp-example\"",
-            [0, 0, 0],
+            [0; 4],
         ),
     ] {
         let world = armed(&format!("{{event: detection_finding, when: '{when}'}}"), "");
@@ -471,7 +479,7 @@ fn a_step_compares_the_device_of_an_event_that_it_waited_for() {
     let mut world = armed(
         "{event: authentication}",
         "finally:\n  wait: {wait_event: {event: detection_finding, when: event.device.hostname == 'mail', expires: 1h}}\n  \
-         tell: {needs: [wait], when: steps.wait.output.device.hostname == 'mail-corp-example', notify: {to: ['log:x'], text: x}}",
+         tell: {when: steps.wait.output.device.hostname == 'mail-corp-example', notify: {to: ['log:x'], text: x}}",
     );
     let login = read(r#"{"class_uid": 3002}"#, None).unwrap();
     let command = match_triggers(&world.state, Timestamp(world.now), &[login]).command;
@@ -483,4 +491,26 @@ fn a_step_compares_the_device_of_an_event_that_it_waited_for() {
     runs_of(&mut world, &["mail.corp.example"]);
     let run = world.state.runs_newest_first().next().unwrap();
     assert_eq!(run.tasks(run.step_number("tell").unwrap(), 0).count(), 1);
+}
+
+#[test]
+fn limits_on_the_key_of_a_group_count_a_host_once() {
+    let threshold =
+        "{threshold: {event: detection_finding, by: event.device.hostname, at_least: 2, within: 1h}}";
+    let stay = "finally: {stay: {wait_event: {event: file_activity, expires: 1h}}}";
+    for limit in [
+        "concurrency: {key: '${group.key}', max: 1, on_conflict: refuse}",
+        "lock: {each: ['${group.key}'], on_conflict: refuse}",
+    ] {
+        let mut world = armed(threshold, &format!("limits: {{{limit}}}\n{stay}"));
+        let names = [
+            "mail",
+            "mail",
+            "mail.corp.example",
+            "mail.corp.example",
+            "web-1",
+            "web-1",
+        ];
+        assert_eq!(runs_of(&mut world, &names), 2, "{limit}");
+    }
 }

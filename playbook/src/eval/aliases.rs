@@ -28,9 +28,9 @@ pub struct HostAliases {
 pub(crate) enum Operand {
     /// The host name of an event's device.
     Device,
-    /// A step, an input, a variable or a function. It may hold a copy of a device's name.
+    /// An input, an item, a step's own output or the result of a function. It may hold a copy of a device's name.
     Computed,
-    /// Another field of an event. Its value may come from an intruder.
+    /// Another field of an event or of a result. Its value may come from an intruder.
     EventField,
     /// A literal, a constant, or data of the cluster.
     Configured,

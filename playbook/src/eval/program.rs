@@ -407,7 +407,7 @@ impl Walk {
         inner.push(it.iter_var.clone());
         self.expr(&it.accu_init, bound);
         self.expr(&it.loop_cond, &inner);
-        let list = typed::names_of(&it.iter_range, &self.variables);
+        let list = typed::names_of_items(&it.iter_range, &self.variables);
         self.variables.push((it.iter_var.clone(), list));
         self.expr(&it.loop_step, &inner);
         self.variables.pop();

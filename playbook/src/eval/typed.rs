@@ -78,6 +78,20 @@ pub(super) fn names_of(node: &IdedExpr, variables: &Variables) -> Vec<String> {
     }
 }
 
+/// The names that lead to the items of a comprehension's list. A computed list has one empty name.
+pub(super) fn names_of_items(list: &IdedExpr, variables: &Variables) -> Vec<String> {
+    let names = match &list.expr {
+        Expr::Call(call) if matches!(call.func_name.as_str(), "distinct" | "sort") => operands_of(call)
+            .next()
+            .map(|inner| names_of_items(inner, variables)),
+        Expr::List(list) if let [only] = list.elements.as_slice() => Some(names_of(only, variables)),
+        _ => Some(names_of(list, variables)),
+    };
+    names
+        .filter(|names| !names.is_empty())
+        .unwrap_or_else(|| vec![String::new()])
+}
+
 /// How the operands of a call are read, if either may have another spelling.
 pub(super) fn operands(call: &CallExpr, variables: &Variables) -> Option<Operands> {
     let nodes = || operands_of(call);
@@ -136,7 +150,9 @@ pub(super) fn origin(node: &IdedExpr, variables: &Variables) -> Operand {
         ["group", "key"] => Operand::Computed,
         ["event" | "group", ..] => Operand::EventField,
         ["config" | "target" | "agent" | "run", ..] => Operand::Configured,
-        _ => Operand::Computed,
+        // Values that the playbook names itself, and the name of a device that is an item.
+        [] | [_] | ["inputs", _] | ["steps", _, "output", _] | [_, "hostname"] => Operand::Computed,
+        _ => Operand::EventField,
     };
     [Operand::Device, Operand::Computed, Operand::EventField]
         .into_iter()
@@ -162,7 +178,7 @@ fn may_give(node: &IdedExpr, variables: &Variables, is_wanted: &dyn Fn(&[String]
         Expr::Call(call)
             if matches!(
                 call.func_name.as_str(),
-                operators::ADD | "coalesce" | "distinct" | "lowerAscii" | "sort"
+                operators::ADD | "coalesce" | "distinct" | "lowerAscii" | "sort" | "string"
             ) =>
         {
             operands_of(call).any(may_give)
