@@ -25,7 +25,7 @@ pub struct HostAliases {
 
 /// Where an operand comes from, as far as the text of its expression shows.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Operand {
+pub(crate) enum ValueSource {
     /// The host name of an event's device.
     Device,
     /// An input, an item, a step's own output or the result of a function. It may hold a copy of a device's name.
@@ -48,30 +48,32 @@ pub(super) struct Host<'a> {
 
 impl Host<'_> {
     /// Whether the two operands of a comparison name the same agent.
-    pub(super) fn is_same(self, other: Host<'_>, [own, theirs]: [Operand; 2]) -> bool {
+    pub(super) fn is_same(self, other: Host<'_>, [own, theirs]: [ValueSource; 2]) -> bool {
         self.id == other.id && (self.accepts(own, other, theirs) || other.accepts(theirs, self, own))
     }
 
     /// Whether this operand is a device, and `other` is close enough to count as its name.
-    fn accepts(self, own: Operand, other: Host<'_>, theirs: Operand) -> bool {
+    fn accepts(self, own: ValueSource, other: Host<'_>, theirs: ValueSource) -> bool {
         if !self.is_device(own) {
             return false;
         }
         match (own, theirs) {
             // One domain may be assumed, but two unknown domains are never taken for the same one.
-            (Operand::Device, Operand::Configured | Operand::Device) => self.is_certain || other.is_certain,
-            (_, Operand::EventField) => self.is_certain && other.is_certain,
+            (ValueSource::Device, ValueSource::Configured | ValueSource::Device) => {
+                self.is_certain || other.is_certain
+            }
+            (_, ValueSource::EventField) => self.is_certain && other.is_certain,
             // On a host named `mail`, the process `mail.exe` is not that host in some domain.
             _ => other.is_certain,
         }
     }
 
-    fn is_device(self, operand: Operand) -> bool {
-        operand == Operand::Device || (operand == Operand::Computed && self.is_in_event)
+    fn is_device(self, operand: ValueSource) -> bool {
+        operand == ValueSource::Device || (operand == ValueSource::Computed && self.is_in_event)
     }
 
     /// Whether the agent's id can replace the name, where repeats are looked for.
-    pub(super) fn can_use_id(self, operand: Operand) -> bool {
+    pub(super) fn can_use_id(self, operand: ValueSource) -> bool {
         self.is_certain && self.is_device(operand)
     }
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use cel::common::ast::{CallExpr, EntryExpr, Expr, IdedExpr, operators};
 use serde_json::Value;
 
-use super::aliases::Operand;
+use super::aliases::ValueSource;
 use super::machine::{self, MISSING_FIELD_HINT};
 use super::meter::Meter;
 use super::program::{Parsed, parse, path_of};
@@ -118,7 +118,7 @@ impl Condition {
 
     fn compares_device(&self, call: u64) -> bool {
         let operands = self.parsed.device_comparisons.get(&call);
-        operands.is_some_and(|operands| operands.contains(&Operand::Device))
+        operands.is_some_and(|operands| operands.contains(&ValueSource::Device))
     }
 
     /// Adds the agents of [`Condition::host_names`], or else all agents.

@@ -23,6 +23,7 @@ mod fields;
 mod form;
 mod functions;
 mod here;
+mod keys;
 mod lists;
 mod machine;
 mod meter;
@@ -48,7 +49,7 @@ use serde_json::Value;
 
 use crate::manifest::{Expression, Template, TextPart};
 
-use aliases::{Host, Operand};
+use aliases::Host;
 pub use aliases::{HostAliases, collect_device_names, compares_devices};
 pub use condition::{Condition, FieldTest, Requirement};
 pub use convert::url_encode;
@@ -289,49 +290,6 @@ impl<'a> Scope<'a> {
     /// Whether every name that an expression reads is in scope. False if it does not parse.
     pub fn knows(&self, expression: &Expression) -> bool {
         cached(expression).is_ok_and(|parsed| parsed.names.iter().all(|name| self.find(name).is_some()))
-    }
-
-    /// Renders a template as a key: with the agent's id for a device's host name, and with bare mail addresses.
-    pub fn render_key(&self, template: &Template) -> Result<Value, EvalError> {
-        render_with(template, &|expression| {
-            let mut value = self.eval(expression)?;
-            // A copy of a name is recognised only beside its event, and keys are compared between runs.
-            let respell = self.respelling(expression, |origin| origin == Operand::Device);
-            let items = match &mut value {
-                Value::Array(items) => items.as_mut_slice(),
-                single => std::slice::from_mut(single),
-            };
-            for item in items {
-                if let Some(canonical) = item.as_str().and_then(&respell) {
-                    *item = canonical.into();
-                }
-            }
-            Ok(value)
-        })
-    }
-
-    /// A function that gives an item of this list the spelling by which repeats are found, if that is another one.
-    pub fn respelling_of_items(&self, list: &Expression) -> impl Fn(&str) -> Option<String> {
-        self.respelling(list, |_| true)
-    }
-
-    fn respelling(
-        &self,
-        expression: &Expression,
-        counts: fn(Operand) -> bool,
-    ) -> impl Fn(&str) -> Option<String> {
-        let (are_mailboxes, origin) = cached(expression).map_or((false, Operand::Configured), |parsed| {
-            let node = parsed.program.expression();
-            (typed::is_mailbox(node, &[]), typed::origin(node, &[]))
-        });
-        move |text| match self
-            .host(text)
-            .filter(|host| counts(origin) && host.can_use_id(origin))
-        {
-            Some(host) => Some(host.id.to_owned()),
-            None if are_mailboxes => crate::ocsf::bare_address(text),
-            None => None,
-        }
     }
 
     fn has_aliases(&self) -> bool {

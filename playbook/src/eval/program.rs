@@ -7,7 +7,7 @@ use cel::common::ast::{
 };
 use regex::{Regex, RegexBuilder};
 
-use super::aliases::Operand;
+use super::aliases::ValueSource;
 use super::signatures::{self, Arity};
 use super::{BRANCHES_MAX, DEPTH_MAX, NODES_MAX, SOURCE_BYTES_MAX};
 use super::{syntax_hints, typed};
@@ -23,7 +23,7 @@ pub(crate) struct Parsed {
     /// The calls whose operands may be other spellings of typed values, by id.
     pub typed: BTreeMap<u64, typed::Operands>,
     /// The calls that may compare the host name of a device, by id.
-    pub device_comparisons: BTreeMap<u64, [Operand; 2]>,
+    pub device_comparisons: BTreeMap<u64, [ValueSource; 2]>,
     /// Free names, without the dots.
     pub names: BTreeSet<String>,
     /// Every chain of fields on a free name, the name first.
@@ -260,7 +260,7 @@ struct Walk {
     level: usize,
     refusal: Option<String>,
     typed: BTreeMap<u64, typed::Operands>,
-    device_comparisons: BTreeMap<u64, [Operand; 2]>,
+    device_comparisons: BTreeMap<u64, [ValueSource; 2]>,
     variables: Vec<(String, Vec<String>)>,
     patterns: BTreeMap<u64, Regex>,
     names: BTreeSet<String>,

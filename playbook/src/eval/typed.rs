@@ -9,7 +9,7 @@ use std::sync::Arc;
 use cel::common::ast::{CallExpr, Expr, IdedExpr, operators};
 use values::Kind;
 
-use super::aliases::Operand;
+use super::aliases::ValueSource;
 use super::meter::{Fault, Meter};
 use super::shape::Shape;
 use super::value::Cel;
@@ -129,8 +129,8 @@ pub(super) fn operands(call: &CallExpr, variables: &Variables) -> Option<Operand
     (operands != [None, None]).then_some(operands)
 }
 
-/// The origins of a comparison's operands. None: neither can be the host name of a device.
-pub(super) fn device_operands(call: &CallExpr, variables: &Variables) -> Option<[Operand; 2]> {
+/// The sources of a comparison's operands. None: neither can be the host name of a device.
+pub(super) fn device_operands(call: &CallExpr, variables: &Variables) -> Option<[ValueSource; 2]> {
     let is_comparison = matches!(
         call.func_name.as_str(),
         operators::EQUALS | operators::NOT_EQUALS | operators::IN | operators::INDEX | "distinct"
@@ -138,26 +138,33 @@ pub(super) fn device_operands(call: &CallExpr, variables: &Variables) -> Option<
     if !is_comparison {
         return None;
     }
-    let mut operands = operands_of(call).map(|operand| origin(operand, variables));
-    let both = [operands.next()?, operands.next().unwrap_or(Operand::Configured)];
-    (both.contains(&Operand::Device) || both.contains(&Operand::Computed)).then_some(both)
+    let mut operands = operands_of(call).map(|operand| source_of(operand, variables));
+    let both = [
+        operands.next()?,
+        operands.next().unwrap_or(ValueSource::Configured),
+    ];
+    (both.contains(&ValueSource::Device) || both.contains(&ValueSource::Computed)).then_some(both)
 }
 
 /// Where the value of a node comes from, or the items of its list.
-pub(super) fn origin(node: &IdedExpr, variables: &Variables) -> Operand {
+pub(super) fn source_of(node: &IdedExpr, variables: &Variables) -> ValueSource {
     let of_field = |names: &[String]| match Vec::from_iter(names.iter().map(String::as_str))[..] {
-        [.., "device", "hostname"] => Operand::Device,
-        ["group", "key"] => Operand::Computed,
-        ["event" | "group", ..] => Operand::EventField,
-        ["config" | "target" | "agent" | "run", ..] => Operand::Configured,
+        [.., "device", "hostname"] => ValueSource::Device,
+        ["group", "key"] => ValueSource::Computed,
+        ["event" | "group", ..] => ValueSource::EventField,
+        ["config" | "target" | "agent" | "run", ..] => ValueSource::Configured,
         // Values that the playbook names itself, and the name of a device that is an item.
-        [] | [_] | ["inputs", _] | ["steps", _, "output", _] | [_, "hostname"] => Operand::Computed,
-        _ => Operand::EventField,
+        [] | [_] | ["inputs", _] | ["steps", _, "output", _] | [_, "hostname"] => ValueSource::Computed,
+        _ => ValueSource::EventField,
     };
-    [Operand::Device, Operand::Computed, Operand::EventField]
-        .into_iter()
-        .find(|wanted| may_give(node, variables, &|names| of_field(names) == *wanted))
-        .unwrap_or(Operand::Configured)
+    [
+        ValueSource::Device,
+        ValueSource::Computed,
+        ValueSource::EventField,
+    ]
+    .into_iter()
+    .find(|wanted| may_give(node, variables, &|names| of_field(names) == *wanted))
+    .unwrap_or(ValueSource::Configured)
 }
 
 fn operands_of(call: &CallExpr) -> impl Iterator<Item = &IdedExpr> {

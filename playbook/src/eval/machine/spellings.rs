@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Machine;
-use crate::eval::aliases::{Host, Operand};
+use crate::eval::aliases::{Host, ValueSource};
 use crate::eval::meter::Fault;
 use crate::eval::typed::respelled;
 use crate::eval::value::Cel;
@@ -77,16 +77,16 @@ impl<'s> Machine<'_, 's> {
     /// A list without the items that repeat an earlier one in another spelling. Any other value stays as it is.
     pub(super) fn without_respelled_repeats(&mut self, id: u64, list: Cel) -> Result<Cel, Fault> {
         let read = self.program.typed.get(&id).and_then(|[read, _]| *read);
-        let origin = self
+        let source = self
             .device_operands(id)
-            .map_or(Operand::Configured, |[list, _]| list);
-        let has_spellings = read.is_some() || origin != Operand::Configured;
+            .map_or(ValueSource::Configured, |[list, _]| list);
+        let has_spellings = read.is_some() || source != ValueSource::Configured;
         let (Cel::List(items), true) = (&list, has_spellings) else {
             return Ok(list);
         };
         let (mut seen, mut kept) = (BTreeSet::new(), Vec::new());
         for item in items.iter() {
-            let canonical = match self.host(item).filter(|host| host.can_use_id(origin)) {
+            let canonical = match self.host(item).filter(|host| host.can_use_id(source)) {
                 Some(host) => Cel::text(host.id),
                 None => respelled(item, read, &mut self.meter)?.unwrap_or_else(|| item.clone()),
             };
@@ -109,7 +109,7 @@ impl<'s> Machine<'_, 's> {
     }
 
     /// How a call's operands relate to devices. None: it cannot be about the name of an agent.
-    fn device_operands(&self, id: u64) -> Option<[Operand; 2]> {
+    fn device_operands(&self, id: u64) -> Option<[ValueSource; 2]> {
         self.scope
             .has_aliases()
             .then(|| self.program.device_comparisons.get(&id).copied())?
