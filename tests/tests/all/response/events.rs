@@ -178,28 +178,41 @@ fn a_lost_segment_comes_back_from_a_peer_or_is_reported() {
             "send",
             &world.write("events.json", &events)?.to_string_lossy(),
         ])?;
-        let damage = async |node: &testbed::Node| {
+        let oldest_segment = async |node: &testbed::Node| {
             eventually("a segment", async || {
                 let files = fs::read_dir(node.home().join("data/raft/events"))?
                     .flatten()
                     .map(|entry| entry.path());
                 let oldest = files.filter(|path| path.extension().is_some()).min();
-                Ok(fs::write(oldest.context("no file yet")?, "damaged")?)
+                oldest.context("no file yet")
             })
             .await
         };
         let search = json!({"class": "process_activity", "within": "1h", "where": "event.count == 3"});
 
-        damage(cordon.cluster.leader(None).await?).await?;
-        let output = cordon.action("events.search", search.clone()).await?;
+        let mut segments = Vec::new();
+        for node in &cordon.cluster.nodes {
+            segments.push(oldest_segment(node).await?);
+        }
+        let of_leader = oldest_segment(cordon.cluster.leader(None).await?).await?;
+        fs::write(&of_leader, "damaged")?;
+        let output = cordon.action("events.search", search).await?;
         assert_eq!(
             (&output["events"][0]["count"], &output["searched"]),
             (&json!(3), &json!(17_500))
         );
 
-        for node in &cordon.cluster.nodes {
-            damage(node).await?;
+        // A search sees repaired blocks before they are written.
+        eventually("the repaired segment", async || {
+            ensure!(of_leader.exists(), "no file yet");
+            Ok(())
+        })
+        .await?;
+        for segment in &segments {
+            fs::write(segment, "damaged")?;
         }
+        // A repair that is still under way may bring some of the lost events back, so this search matches none.
+        let search = json!({"class": "process_activity", "within": "1h", "where": "event.count == -1"});
         assert_eq!(
             cordon.failure("events.search", search).await?.error_code,
             "incomplete"
