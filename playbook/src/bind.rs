@@ -6,7 +6,6 @@ mod type_names;
 mod value;
 
 use std::collections::BTreeMap;
-
 use std::sync::Arc;
 
 use serde_json::{Map, Value};

@@ -52,8 +52,8 @@ impl Cause {
     }
 }
 
-/// The events of a request that have the deduplication key of a pending firing. If that starts no run, nothing acts on
-/// them, and their sender must be told.
+/// The events of a request that have the deduplication key of a pending firing. If the firing starts no run, nothing
+/// acts on them, and their sender must be told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Duplicates {
     /// The firing's number.

@@ -71,7 +71,7 @@ pub(super) struct Outcomes {
     decision_order: VecDeque<u64>,
     requests: BTreeMap<RequestId, Arc<RequestFirings>>,
     /// The keys of `requests`, the oldest first, each with the number of its firings.
-    order: VecDeque<(RequestId, usize)>,
+    request_order: VecDeque<(RequestId, usize)>,
     /// The sum of those numbers.
     references: usize,
 }
@@ -89,10 +89,10 @@ impl Outcomes {
             return;
         }
         self.references += firings.len();
-        self.order.push_back((request, firings.len()));
+        self.request_order.push_back((request, firings.len()));
         self.requests.insert(request, Arc::new(firings));
         while self.references > REFERENCES_MAX
-            && let Some((oldest, references)) = self.order.pop_front()
+            && let Some((oldest, references)) = self.request_order.pop_front()
         {
             self.references -= references;
             self.requests.remove(&oldest);
