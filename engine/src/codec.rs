@@ -56,3 +56,8 @@ fn from_bytes<T: DeserializeOwned>(bytes: &[u8], what: &'static str) -> Result<T
         reason: e.to_string(),
     })
 }
+
+/// For counts that are left out of the encoding while they are zero.
+pub(crate) fn is_zero(count: &u32) -> bool {
+    *count == 0
+}

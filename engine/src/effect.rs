@@ -48,7 +48,7 @@ pub enum Reply {
         /// Matches dropped as duplicates.
         deduplicated: u32,
         /// The duplicates whose key belongs to a pending firing.
-        #[serde(default, skip_serializing_if = "is_zero")]
+        #[serde(default, skip_serializing_if = "crate::codec::is_zero")]
         pending_duplicates: u32,
         /// Waiting steps that received their event.
         heard: u32,
@@ -95,8 +95,4 @@ pub enum Effect {
     Presence,
     /// Something that a person should look at.
     Alarm(String),
-}
-
-fn is_zero(count: &u32) -> bool {
-    *count == 0
 }

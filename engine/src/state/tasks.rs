@@ -183,7 +183,7 @@ pub struct TaskCounts {
     /// Waiting to be handed out, including those in backoff.
     pub waiting: u32,
     /// Waiting for approval.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "crate::codec::is_zero")]
     pub gated: u32,
     /// Handed out and not begun.
     pub assigned: u32,
@@ -239,10 +239,6 @@ impl TaskCounts {
     pub fn ended(&self) -> u32 {
         self.succeeded + self.failed + self.skipped + self.cancelled + self.expired + self.unknown
     }
-}
-
-fn is_zero(count: &u32) -> bool {
-    *count == 0
 }
 
 /// The encoded form. It is a tuple to save space, because tasks are numerous.
