@@ -1,6 +1,6 @@
 use super::cluster_view::AgentView;
 use super::*;
-use crate::state::{Roles, State};
+use crate::state::Roles;
 
 const CONTAIN: &str = r#"
 playbook: contain
@@ -260,54 +260,6 @@ fn the_examples_can_be_planned() {
     assert_eq!(touched, [true, false], "the connected are only looked at");
     assert_eq!(plan.claims.locked.iter().collect::<Vec<_>>(), [r#""h1""#]);
     assert!(plan.warnings.iter().any(|warning| warning.contains("spread")));
-}
-
-#[test]
-fn what_was_written_before_there_were_plans_is_read() {
-    let plan = planned(CONTAIN, &json!({}), &cluster_view()).expect("a plan");
-    let run = RunId(uuid::Uuid::from_u128(1));
-    let mut start = plan.start(run, None);
-    start.plan_metadata = None;
-    let envelope = crate::Envelope {
-        request: None,
-        actor: crate::Actor::Operator("ada".into()),
-        command: crate::Command::StartRun(Box::new(start)),
-    };
-    let bytes = envelope.encode();
-    assert!(
-        !bytes.windows(8).any(|window| window == b"foretold"),
-        "absent metadata is not written"
-    );
-    let again = crate::Envelope::decode(&bytes).expect("an envelope");
-    assert_eq!(again, envelope);
-    let mut state = State::default();
-    let bootstrap = crate::Envelope {
-        request: None,
-        actor: crate::Actor::Leader,
-        command: crate::Command::Bootstrap {
-            admin: None,
-            cluster: uuid::Uuid::from_u128(2),
-            trust_domain: "cordon.test".into(),
-            nodes: Vec::new(),
-        },
-    };
-    state.apply(1, crate::Timestamp(1), &bootstrap);
-    let mut again = again;
-    if let crate::Command::StartRun(start) = &mut again.command {
-        // This state has no agents.
-        start.targets.values_mut().for_each(Vec::clear);
-        start
-            .manifest
-            .targets
-            .values_mut()
-            .for_each(|set| set.allow_empty = true);
-        start.manifest_hash = start.manifest.sha256().parse().expect("a hash");
-    }
-    let reply = state.apply(2, crate::Timestamp(2), &again).reply;
-    assert_eq!(reply, crate::Reply::RunStarted { run });
-    assert_eq!(state.run(&run).map(|run| run.plan_hash), Some(None));
-    let read = State::decode(&state.encode()).expect("a snapshot");
-    assert_eq!(read.hash(), state.hash());
 }
 
 #[test]

@@ -1,10 +1,15 @@
 //! The engine's tests. They are one program, so that `world` and the engine's generic code are compiled once.
+//!
+//! Tests that call `State::apply` or read a snapshot belong here. As unit tests they would make Cargo compile and
+//! optimise most of the engine a second time.
 
 mod access;
 mod costly;
 mod crowd;
+mod hooks;
 mod leader;
 mod long_lists;
+mod plan_metadata;
 mod properties;
 mod replay;
 mod rollback;
