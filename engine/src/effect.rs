@@ -53,9 +53,10 @@ pub enum Reply {
         /// Waiting steps that received their event.
         heard: u32,
     },
-    /// How many decisions of the plan were stale.
-    Planned {
-        /// The number.
+    /// The planner's decisions were applied, except for the stale ones.
+    #[serde(rename = "planned")]
+    Decided {
+        /// How many were stale.
         stale: u32,
     },
     /// Nothing has changed yet: this request waits for approvers.
@@ -72,8 +73,8 @@ pub enum Effect {
     Assignments(AgentId),
     /// The run changed: watchers read it again, the planner looks at it.
     Run(RunId),
-    /// One command of the planner that concerned this run was applied, stale or not.
-    Planned(RunId),
+    /// A command with decisions about this run was applied, stale or not.
+    Decided(RunId),
     /// A session is no longer the agent's: its node closes the stream.
     CloseSession {
         /// Whose.

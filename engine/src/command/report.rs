@@ -60,7 +60,7 @@ pub struct CallResponse {
     pub is_conclusive: bool,
     /// The least pause before a retry.
     pub retry_after_ms: Option<u64>,
-    /// The output tells the work of an earlier send of this call from somebody else's.
+    /// Whether outputs such as `was_disabled` ignore what an earlier send of this call did.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub recognises_resend: bool,
 }

@@ -342,7 +342,7 @@ impl Leader {
                 }
                 Effect::Alarm(alarm) => self.notices.push(Notice::Alarm(alarm.clone())),
                 Effect::Assignments(_)
-                | Effect::Planned(_)
+                | Effect::Decided(_)
                 | Effect::CloseSession { .. }
                 | Effect::Approvals
                 | Effect::Documents
@@ -369,7 +369,7 @@ impl Leader {
                     self.found_after_ms = now.monotonic_ms + BUSY_PAUSE_MS;
                 }
             }
-            Purpose::Plan(runs) => self.work.planned(now, runs, &answer),
+            Purpose::Decide(runs) => self.work.decided(now, runs, &answer),
             Purpose::Tick => self.work.ticked(now, &answer),
             Purpose::Calls(batch) => {
                 for attempt in self.calls.reported(now, batch, &answer) {

@@ -64,7 +64,7 @@ impl Planning {
                 .plan(ctx.state, now_ms, |run| self.lists.decide(run, ctx));
             for command in commands {
                 self.plans_open += 1;
-                ctx.propose(Purpose::Plan(runs_of(&command)), command);
+                ctx.propose(Purpose::Decide(runs_of(&command)), command);
             }
         }
         let due = ctx
@@ -84,7 +84,7 @@ impl Planning {
     }
 
     /// A plan's command was answered.
-    pub fn planned(&mut self, now: Now, runs: Vec<RunId>, answer: &ProposalResult) {
+    pub fn decided(&mut self, now: Now, runs: Vec<RunId>, answer: &ProposalResult) {
         self.plans_open -= 1;
         let pause_ms = match answer {
             ProposalResult::Reply(_) => return,

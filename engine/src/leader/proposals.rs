@@ -13,7 +13,7 @@ pub(super) enum Purpose {
     /// The cluster's first entry.
     Found(Box<Command>),
     /// Decisions about these runs.
-    Plan(Vec<RunId>),
+    Decide(Vec<RunId>),
     /// Deadlines that have come.
     Tick,
     /// How calls ended.
@@ -35,7 +35,7 @@ impl Purpose {
     pub(crate) fn is_never_refused(&self) -> bool {
         match self {
             Purpose::Found(_)
-            | Purpose::Plan(_)
+            | Purpose::Decide(_)
             | Purpose::Tick
             | Purpose::Calls(_)
             | Purpose::Sessions(_)

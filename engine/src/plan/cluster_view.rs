@@ -26,7 +26,7 @@ pub struct ClusterView {
     /// How many agents there are.
     pub(super) fleet: usize,
     pub(super) roles: Roles,
-    /// None: roles are off, or nobody reads the plan.
+    /// The two-person policy, if the cluster has one. Only [`ClusterView::for_person`] sets it.
     pub(super) policy: Option<PolicyView>,
     /// Locked values (canonical JSON), each with the active run that holds it.
     pub(super) held: BTreeMap<String, RunId>,

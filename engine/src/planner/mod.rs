@@ -90,7 +90,7 @@ impl Planner {
                 Effect::Run(run) => {
                     self.dirty.insert(*run);
                 }
-                Effect::Planned(run) => {
+                Effect::Decided(run) => {
                     if let Some((commands, _)) = self.flying.get_mut(run) {
                         *commands -= 1;
                         if *commands == 0 {

@@ -27,7 +27,7 @@ impl State {
         let mut stale = 0;
         for decision in decisions {
             let id = decision.run();
-            ctx.out.planned.insert(id);
+            ctx.out.decided.insert(id);
             let took = self
                 .with_run(id, ctx, |run, ctx| {
                     let fresh = !run.status.is_end() && run.reopened_at <= seen_index;
@@ -50,7 +50,7 @@ impl State {
                 self.note_listeners_changed(ctx);
             }
         }
-        Reply::Planned { stale }
+        Reply::Decided { stale }
     }
 
     fn record_step_end(&mut self, id: RunId, step: u16, status: StepStatus, ctx: &ApplyContext<'_>) {

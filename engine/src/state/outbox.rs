@@ -17,7 +17,7 @@ use crate::time::Timestamp;
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
     pub runs: BTreeSet<RunId>,
-    pub planned: BTreeSet<RunId>,
+    pub decided: BTreeSet<RunId>,
     pub agents: BTreeSet<AgentId>,
     pub approvals: bool,
     pub triggers: bool,
@@ -39,7 +39,7 @@ impl Outbox {
             .chain(triggers)
             .chain(presence)
             .chain(self.runs.into_iter().map(Effect::Run))
-            .chain(self.planned.into_iter().map(Effect::Planned))
+            .chain(self.decided.into_iter().map(Effect::Decided))
             .collect()
     }
 }

@@ -31,7 +31,7 @@ fn a_run_that_was_to_end_does_not_before_it_is_undone() {
     world.line("cancel-rollback r");
     for command in decided {
         let reply = world.apply(Actor::Leader, command);
-        assert!(matches!(reply, Reply::Planned { stale: 1.. }), "{reply:?}");
+        assert!(matches!(reply, Reply::Decided { stale: 1.. }), "{reply:?}");
     }
     world.state.check();
     assert_eq!(status(&world), ("cancelling", "running"));
@@ -50,7 +50,7 @@ fn what_was_decided_before_a_rollback_changes_nothing_in_it() {
     world.line("rollback r");
     for command in decided {
         let reply = world.apply(Actor::Leader, command);
-        assert!(matches!(reply, Reply::Planned { stale: 1.. }), "{reply:?}");
+        assert!(matches!(reply, Reply::Decided { stale: 1.. }), "{reply:?}");
     }
     world.state.check();
     assert_eq!(status(&world), ("rolling_back", "running"));

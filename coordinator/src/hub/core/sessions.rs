@@ -93,7 +93,7 @@ impl<S: Clone> Sessions<S> {
             } if *node == self.node => (session, Update::Close(Close::here(reason.clone()))),
             Effect::CloseSession { .. }
             | Effect::Run(_)
-            | Effect::Planned(_)
+            | Effect::Decided(_)
             | Effect::Approvals
             | Effect::Triggers
             | Effect::Documents

@@ -116,8 +116,8 @@ impl World {
                 format!("firing {firing}: left out")
             }
             (Command::NotFired { firing, why }, _) => format!("firing {firing}: no run: {why}"),
-            (Command::Decide { .. }, Reply::Planned { stale: 0 }) => return,
-            (Command::Decide { .. }, Reply::Planned { stale }) => format!("{stale} of it came too late"),
+            (Command::Decide { .. }, Reply::Decided { stale: 0 }) => return,
+            (Command::Decide { .. }, Reply::Decided { stale }) => format!("{stale} of it came too late"),
             (Command::Calls(ended), Reply::Reports(_)) => {
                 for CallEnded { key, .. } in ended {
                     let begins_run = self

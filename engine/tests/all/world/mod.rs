@@ -148,7 +148,7 @@ impl World {
         for effect in &applied.effects {
             match effect {
                 Effect::Run(_)
-                | Effect::Planned(_)
+                | Effect::Decided(_)
                 | Effect::Documents
                 | Effect::Presence
                 | Effect::Approvals
@@ -222,7 +222,7 @@ impl World {
             Reply::AwaitsApproval(id) => {
                 let _ = writeln!(self.out, "  awaits approval {id}");
             }
-            Reply::Planned { .. } => {}
+            Reply::Decided { .. } => {}
         }
     }
 
