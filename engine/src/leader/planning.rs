@@ -83,7 +83,7 @@ impl Planning {
         !self.is_ticking && (is_new || self.tick_after_ms <= now_ms)
     }
 
-    /// A plan's command was answered.
+    /// Handles the answer to a command with decisions.
     pub fn decided(&mut self, now: Now, runs: Vec<RunId>, answer: &ProposalResult) {
         self.plans_open -= 1;
         let pause_ms = match answer {
