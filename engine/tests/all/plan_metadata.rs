@@ -9,27 +9,23 @@ use serde_json::json;
 
 use crate::world::{World, uuid};
 
-const CONTAIN: &str = r#"
-playbook: contain
+const PLAYBOOK: &str = r#"
+playbook: isolate
 version: 1
-inputs:
-  ttl: {type: duration, default: 1h}
 targets:
   hosts: {hosts: [a0, a1]}
 steps:
-  look: {do: host.info, targets: hosts}
-  cut:
+  isolate:
     do: host.isolate
     targets: hosts
-    needs: [look]
-    with: {mode: network, ttl: "${inputs.ttl}"}
-    gate: {when: 'target.labels.criticality == "critical"', approve: {roles: [commander], expires: 10m}}
+    with: {mode: network, ttl: 1h}
+    gate: {approve: {roles: [commander], expires: 10m}}
 "#;
 
 #[test]
 fn a_run_without_plan_metadata_starts_and_has_no_plan_hash() {
     let mut world = World::with_agents(2);
-    let manifest = playbook::compile(CONTAIN).expect("a playbook").manifest;
+    let manifest = playbook::compile(PLAYBOOK).expect("a playbook").manifest;
     let draft = Draft::bind(manifest, &json!({}), json!({})).expect("inputs");
     let cluster_view = draft.cluster_view(&world.state, &BTreeSet::new());
     let run = RunId(uuid("r"));
