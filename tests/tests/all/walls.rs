@@ -128,7 +128,7 @@ fn pure_crates_reach_nothing_impure() {
             .collect();
         assert!(
             impure.is_empty(),
-            "{package} reaches {impure:?}; see `cargo tree -p {package} -e normal`"
+            "{package} reaches {impure:?}; see `cargo tree -p cordon-{package} -e normal`"
         );
     }
 }
@@ -169,8 +169,9 @@ fn only_one_crate_names_the_yara_library() {
 
 #[test]
 fn pure_crates_forbid_clocks_and_files_in_their_own_clippy_toml() {
+    let members = members();
     for (package, _) in PURE {
-        let path = root().join(package).join("clippy.toml");
+        let path = members[*package].folder.join("clippy.toml");
         let text = std::fs::read_to_string(&path).unwrap_or_default();
         for banned in [
             "std::time::SystemTime::now",
@@ -185,6 +186,7 @@ fn pure_crates_forbid_clocks_and_files_in_their_own_clippy_toml() {
 
 #[test]
 fn pure_sources_name_no_clock_file_network_or_hash_map() {
+    let members = members();
     for (package, _) in PURE {
         let banned = [
             "std::fs",
@@ -197,7 +199,7 @@ fn pure_sources_name_no_clock_file_network_or_hash_map() {
             "HashMap",
             "HashSet",
         ];
-        for (file, line, text) in code_lines(&root().join(package).join("src")) {
+        for (file, line, text) in code_lines(&members[*package].folder.join("src")) {
             for name in banned {
                 assert!(!text.contains(name), "{}:{line} names {name}", file.display());
             }
@@ -232,7 +234,7 @@ fn only_the_edges_name_the_wires_types() {
 #[test]
 fn the_state_names_nothing_that_reads_it() {
     let above = ["events", "explain", "leader", "plan", "planner", "replay"];
-    let engine = root().join("engine/src");
+    let engine = root().join("crates/core/engine/src");
     for below in ["state", "command", "command.rs", "plan_hash.rs", "two_people.rs"] {
         for (file, line, text) in code_lines(&engine.join(below)) {
             let named = above.iter().find(|name| names_module(&text, name));
@@ -397,15 +399,19 @@ fn collect(folder: &Path, files: &mut Vec<PathBuf>) {
 }
 
 struct Member {
+    folder: PathBuf,
     dependencies: BTreeSet<String>,
 }
 
-/// The workspace's members with their normal dependencies.
+/// The workspace's members with their normal dependencies, by the short names that the code uses.
 fn members() -> BTreeMap<String, Member> {
     let text = cargo(&["metadata", "--format-version", "1", "--no-deps"]);
     let metadata: serde_json::Value = serde_json::from_str(&text).expect("cargo's metadata is JSON");
     let packages = metadata["packages"].as_array().cloned().unwrap_or_default();
-    let name_of = |value: &serde_json::Value| value["name"].as_str().unwrap_or_default().to_owned();
+    let name_of = |value: &serde_json::Value| match value["name"].as_str().unwrap_or_default() {
+        "cordon" => "cli".to_owned(),
+        name => name.trim_start_matches("cordon-").to_owned(),
+    };
     packages
         .iter()
         .map(|package| {
@@ -416,6 +422,8 @@ fn members() -> BTreeMap<String, Member> {
             (
                 name_of(package),
                 Member {
+                    folder: Path::new(package["manifest_path"].as_str().unwrap_or_default())
+                        .with_file_name(""),
                     dependencies: normal.map(name_of).collect(),
                 },
             )
@@ -425,8 +433,9 @@ fn members() -> BTreeMap<String, Member> {
 
 /// Every crate that the package reaches with its default features, on this platform.
 fn tree(package: &str) -> BTreeSet<String> {
+    let package = format!("cordon-{package}");
     let text = cargo(&[
-        "tree", "-p", package, "-e", "normal", "--prefix", "none", "--format", "{p}",
+        "tree", "-p", &package, "-e", "normal", "--prefix", "none", "--format", "{p}",
     ]);
     text.lines()
         .filter_map(|line| line.split_whitespace().next())

@@ -1,5 +1,5 @@
-//! Cordon against real servers. These tests need root and the packages that `testbed/servers/install` installs, so
-//! they run only when named: `cargo test -p tests --test servers`.
+//! Cordon against real servers. These tests need root and the packages that `tests/testbed/servers/install` installs, so
+//! they run only when named: `cargo test -p cordon-tests --test servers`.
 
 #[path = "../harness/mod.rs"]
 mod harness;

@@ -14,7 +14,7 @@ use super::runs::{Run, WAIT_MAX};
 use super::stage::Stage;
 use crate::demo::{approvers, chaos};
 
-const PLAYBOOK: &str = include_str!("../../../../playbook/examples/failed-logins.yaml");
+const PLAYBOOK: &str = include_str!("../../../../library/examples/failed-logins.yaml");
 /// An address with a bad reputation, and one without any.
 const LISTED: IpAddr = OUTSIDE_ADDRESSES[0];
 const UNLISTED: IpAddr = OUTSIDE_ADDRESSES[1];

@@ -10,7 +10,7 @@ use super::runs::{Run, WAIT_MAX};
 use super::stage::Stage;
 use crate::demo::approvers;
 
-const PLAYBOOK: &str = include_str!("../../../../playbook/examples/phishing-response.yaml");
+const PLAYBOOK: &str = include_str!("../../../../library/examples/phishing-response.yaml");
 const RULES: &str =
     r#"rule macro_starts_shell { strings: $a = "AutoOpen" $b = "powershell" condition: all of them }"#;
 /// Harmless text that both the YARA rule and ClamAV recognise.

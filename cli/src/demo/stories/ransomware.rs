@@ -14,7 +14,7 @@ use super::runs::{Run, WAIT_MAX};
 use super::stage::Stage;
 use crate::demo::{approvers, chaos};
 
-const PLAYBOOK: &str = include_str!("../../../../playbook/examples/ransomware-response.yaml");
+const PLAYBOOK: &str = include_str!("../../../../library/examples/ransomware-response.yaml");
 const RULES: &str = r#"rule ransom_note { strings: $a = "Your files are encrypted" condition: $a }"#;
 const VICTIM: &str = "files-1";
 const BACKUP_ADMIN: &str = "backup-admin-1";

@@ -1,0 +1,283 @@
+use super::cluster_view::AgentView;
+use super::*;
+use crate::state::Roles;
+
+const CONTAIN: &str = r#"
+playbook: contain
+version: 1
+inputs:
+  ttl: {type: duration, default: 1h}
+targets:
+  hosts: {select: "has(agent.labels.site) && agent.labels.site == 'west'"}
+steps:
+  look: {do: host.info, targets: hosts}
+  cut:
+    do: host.isolate
+    targets: hosts
+    needs: [look]
+    with: {mode: network, ttl: "${inputs.ttl}"}
+    gate: {when: 'target.labels.criticality == "critical"', approve: {roles: [commander], expires: 10m}}
+"#;
+
+fn known(number: usize, labels: &[(&str, &str)]) -> AgentView {
+    AgentView {
+        id: format!("h{number}").parse().expect("an id"),
+        labels: labels
+            .iter()
+            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
+            .collect(),
+        facts: r#"{"os":"linux"}"#.into(),
+        version: "1".into(),
+        online: true,
+        unconfirmed: false,
+        enrolled_as: String::new(),
+        copied: None,
+    }
+}
+
+/// Two of a hundred hosts.
+fn cluster_view() -> ClusterView {
+    ClusterView {
+        policy: None,
+        event: Value::Null,
+        group: Value::Null,
+        agents: vec![known(1, &[("site", "west")]), known(2, &[("site", "west")])],
+        fleet: 100,
+        roles: Roles::default(),
+        held: BTreeMap::new(),
+        places: Vec::new(),
+        playbooks: BTreeMap::new(),
+        aliases: Default::default(),
+        unattended: false,
+    }
+}
+
+fn planned(text: &str, inputs: &Value, cluster_view: &ClusterView) -> Result<Plan, PlanError> {
+    let manifest = playbook::compile(text).expect("a playbook").manifest;
+    let inputs = playbook::bind_inputs(&manifest, inputs).expect("inputs");
+    make_plan(manifest, inputs, json!({}), cluster_view, "ada")
+}
+
+fn hash(cluster_view: &ClusterView) -> Digest {
+    planned(CONTAIN, &json!({}), cluster_view).expect("a plan").hash
+}
+
+#[test]
+fn what_a_run_is_decided_by_is_in_the_hash() {
+    let first = hash(&cluster_view());
+    assert_eq!(
+        first,
+        hash(&cluster_view()),
+        "it is a function of what it is given"
+    );
+    let mut seen = vec![first];
+    let mut differs = |what: &str, found: Digest| {
+        assert!(!seen.contains(&found), "{what} makes another plan");
+        seen.push(found);
+    };
+    differs(
+        "an input",
+        planned(CONTAIN, &json!({"ttl": "2h"}), &cluster_view())
+            .expect("a plan")
+            .hash,
+    );
+    differs(
+        "the text",
+        planned(&CONTAIN.replace("10m", "11m"), &json!({}), &cluster_view())
+            .expect("a plan")
+            .hash,
+    );
+    let mut more = cluster_view();
+    more.agents.push(known(3, &[("site", "west")]));
+    differs("another host", hash(&more));
+    let mut labelled = cluster_view();
+    labelled.agents[0]
+        .labels
+        .insert("criticality".into(), "critical".into());
+    differs("a critical host", hash(&labelled));
+    let mut labelled = cluster_view();
+    labelled.agents[0]
+        .labels
+        .insert("owner".into(), "payments".into());
+    differs("any label of a host", hash(&labelled));
+    let mut small = cluster_view();
+    small.fleet = 30;
+    differs(
+        "a share of the fleet that is large enough for two people",
+        hash(&small),
+    );
+    let manifest = playbook::compile(CONTAIN).expect("a playbook").manifest;
+    let inputs = json!({"ttl": "1h"});
+    let other = make_plan(manifest, inputs, json!({"a": 1}), &cluster_view(), "ada").expect("a plan");
+    differs("a constant", other.hash);
+}
+
+#[test]
+fn what_hosts_decide_themselves_is_not_in_the_hash() {
+    let first = hash(&cluster_view());
+    let mut other = cluster_view();
+    other.agents[0].online = false;
+    other.agents[0].facts = r#"{"os":"other","peers":["h1"]}"#.into();
+    other.agents[1].version = "2".into();
+    other.agents.push(known(3, &[("site", "east")]));
+    other.fleet = 200;
+    assert_eq!(hash(&other), first);
+    let manifest = playbook::compile(CONTAIN).expect("a playbook").manifest;
+    let by_another =
+        make_plan(manifest, json!({"ttl": "1h"}), json!({}), &cluster_view(), "bob").expect("a plan");
+    assert_eq!(by_another.hash, first);
+}
+
+#[test]
+fn the_catalogue_that_the_plan_was_drawn_with_is_in_the_hash() {
+    let plan = planned(CONTAIN, &json!({}), &cluster_view()).expect("a plan");
+    let hash_with = |change: &dyn Fn(&mut StepMetadata)| {
+        let mut steps = PlanMetadata::of(&plan.manifest, None).steps;
+        change(&mut steps[1]);
+        let frozen = PlanContent {
+            event: &Value::Null,
+            group: &Value::Null,
+            manifest: &plan.manifest,
+            manifest_hash: plan.manifest_hash,
+            inputs: &plan.inputs,
+            config: &plan.config,
+            targets: &plan.targets,
+            steps: &steps,
+            label_rule: LabelRule::AnyCase,
+        };
+        let cluster_view = cluster_view();
+        frozen.hash(|id| cluster_view.labels(id), cluster_view.fleet)
+    };
+    assert_eq!(hash_with(&|_| {}), plan.hash);
+    assert_ne!(hash_with(&|step| step.impact = Impact::Observe), plan.hash);
+    assert_ne!(hash_with(&|step| step.undo = None), plan.hash);
+}
+
+#[test]
+fn a_host_does_not_choose_what_is_done_to_it() {
+    for select in [
+        "agent.facts.os == 'linux'",
+        "size(agent.peers) == 0",
+        "agent.version == '1'",
+    ] {
+        // `validate` refuses it too: a manifest of an older build may have it.
+        let mut manifest = playbook::compile(CONTAIN).expect("a playbook").manifest;
+        for set in manifest.targets.values_mut() {
+            set.source = TargetSource::Select(playbook::manifest::Expression(select.to_owned()));
+        }
+        let inputs = playbook::bind_inputs(&manifest, &json!({})).expect("inputs");
+        let refused = make_plan(manifest, inputs, json!({}), &cluster_view(), "ada");
+        assert!(
+            matches!(&refused, Err(PlanError::FactsDecide { step, .. }) if step == "cut"),
+            "{select}: {refused:?}"
+        );
+    }
+}
+
+#[test]
+fn the_critical_need_two_and_the_plan_says_who_there_is() {
+    let mut cluster_view = cluster_view();
+    cluster_view.agents[1]
+        .labels
+        .insert("criticality".into(), "critical".into());
+    let plan = planned(CONTAIN, &json!({}), &cluster_view).expect("a plan");
+    let gate = plan.steps[1].gate.as_ref().expect("a gate");
+    assert_eq!((gate.waits, gate.of, gate.quorum), (Some(1), Some(2), 2));
+    assert!(
+        gate.why
+            .as_ref()
+            .is_some_and(|why| why.contains("criticality=critical"))
+    );
+    assert_eq!(
+        plan.warnings,
+        [
+            "the gate of step cut needs 2 with the role commander, and who starts the run may not answer, and nobody else holds it: `cordon role grant` gives a role"
+        ]
+    );
+    let marks: Vec<_> = plan
+        .hosts
+        .iter()
+        .map(|host| (host.is_critical, host.is_touched))
+        .collect();
+    assert_eq!(marks, [(false, true), (true, true)]);
+}
+
+#[test]
+fn hosts_that_a_label_keeps_out_are_not_warned_of() {
+    let mut cluster_view = cluster_view();
+    cluster_view.agents[1]
+        .labels
+        .insert("criticality".into(), "critical".into());
+    let text = playbook::library::find("ransomware-contain").expect("it is in the library");
+    let plan = planned(text, &json!({"hosts": ["h1", "h2"]}), &cluster_view).expect("a plan");
+    let warned = |step: &str| {
+        let start = format!("step {step}: ");
+        plan.warnings.iter().find(|warning| warning.starts_with(&start))
+    };
+    // `scan` leaves the critical host out, as does every step that depends on its result.
+    assert_eq!(
+        warned("isolate"),
+        None,
+        "one host of a hundred: {:?}",
+        plan.warnings
+    );
+    let kill = warned("kill").expect("it destroys, and nobody is asked");
+    assert!(kill.contains("1 of 100 hosts (1 %) on the word"), "{kill}");
+    assert_eq!(warned("release"), None, "it is not asked for");
+    let gate = |step: &str| {
+        let step = plan.steps.iter().find(|planned| planned.name == step);
+        let gate = step.and_then(|step| step.gate.as_ref()).expect("a gate");
+        (gate.waits, gate.of)
+    };
+    assert_eq!(gate("isolate_critical"), (Some(1), Some(1)));
+    assert_eq!(gate("isolate_others"), (Some(1), Some(1)));
+}
+
+#[test]
+fn parameters_that_are_known_to_fail_are_warned_of() {
+    let text = playbook::library::find("isolate").expect("it is in the library");
+    let warned = |allow: &str| {
+        let inputs = json!({"hosts": ["h1"], "reason": "beacons out", "allow": [allow]});
+        let plan = planned(text, &inputs, &cluster_view()).expect("a plan");
+        let fails = |warning: &&String| warning.starts_with("step isolate would fail");
+        plan.warnings.iter().find(fails).cloned()
+    };
+    assert_eq!(warned("10.0.0.5:22"), None);
+    let warning = warned("10.0.0.5:ssh").expect("a warning");
+    assert!(warning.contains("`allow[1]`"), "{warning}");
+}
+
+#[test]
+fn the_examples_can_be_planned() {
+    let mut cluster_view = cluster_view();
+    cluster_view.agents[0].facts = r#"{"addresses":["10.0.0.1","fd00::1"]}"#.into();
+    cluster_view.agents[1].facts = r#"{"os":"linux","connected":["10.0.0.9","fd00::1"]}"#.into();
+    let text = include_str!("../../../../../library/examples/ransomware-response.yaml");
+    let plan = planned(text, &json!({"hosts": ["h1"]}), &cluster_view).expect("a plan");
+    let sets: Vec<_> = plan.targets.values().flatten().map(AgentId::as_str).collect();
+    assert_eq!(sets, ["h2", "h1"], "h2 is connected to h1, which is infected");
+    let touched: Vec<_> = plan.hosts.iter().map(|host| host.is_touched).collect();
+    assert_eq!(touched, [true, false], "the connected are only looked at");
+    assert_eq!(plan.claims.locked.iter().collect::<Vec<_>>(), [r#""h1""#]);
+    assert!(plan.warnings.iter().any(|warning| warning.contains("spread")));
+}
+
+#[test]
+fn what_another_run_has_locked_is_left_out() {
+    let text = include_str!("../../../../../library/examples/ransomware-response.yaml");
+    let mut cluster_view = cluster_view();
+    cluster_view.agents[1].facts = r#"{"os":"linux","peers":["h1"]}"#.into();
+    let other = RunId(uuid::Uuid::from_u128(7));
+    cluster_view.held.insert(r#""h2""#.into(), other);
+    let plan = planned(text, &json!({"hosts": ["h1", "h2"]}), &cluster_view).expect("a plan");
+    assert_eq!(plan.inputs["hosts"], json!(["h1"]));
+    assert!(
+        plan.targets.values().flatten().all(|host| host.as_str() != "h2"),
+        "not as one that is connected either: {:?}",
+        plan.targets
+    );
+    let said = format!("\"h2\" is left out: run {other} has locked it");
+    assert!(plan.warnings.contains(&said), "{:?}", plan.warnings);
+    let refused = planned(text, &json!({"hosts": ["h2"]}), &cluster_view);
+    assert!(matches!(&refused, Err(PlanError::AllHeld { .. })), "{refused:?}");
+}

@@ -1,0 +1,290 @@
+//! What an integration gets and must give, for each action that it can provide.
+
+use std::sync::{LazyLock, OnceLock};
+
+use catalogue::Impact;
+use jsonschema::Validator;
+use serde_json::{Map, Value, json};
+
+/// The action behind `cordon connection test`.
+pub const PREFLIGHT: &str = "preflight";
+
+/// The actions that reach a connection as the playbook wrote them.
+const FORWARDED: &[&str] = &[
+    "account.disable",
+    "account.enable",
+    "backup.restore",
+    "host.isolate",
+    "host.release",
+    "identity.revoke_sessions",
+    "inventory.find",
+    "mail.purge",
+    "mail.restore",
+    "mail.search",
+    "net.block",
+    "net.unblock",
+];
+
+static ALL: LazyLock<Vec<Contract>> = LazyLock::new(|| {
+    let forwarded = FORWARDED.iter().filter_map(|name| catalogue::find(name));
+    let mut all: Vec<Contract> = forwarded
+        .map(Contract::forwarded)
+        .chain(lookups())
+        .chain(messages())
+        .collect();
+    all.sort_by_key(|contract| contract.name);
+    all
+});
+
+/// What an action does to the other system.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Effect {
+    Reads,
+    /// A message or a ticket. A duplicate is better than none, so a doubt never prevents a retry.
+    Informs,
+    Changes,
+}
+
+/// The interface of one action.
+#[derive(Debug)]
+pub struct Contract {
+    /// The action's name.
+    pub name: &'static str,
+    /// The JSON Schema of `with`.
+    pub parameters: Value,
+    /// The JSON Schema of `output`.
+    pub output: Value,
+    pub(crate) effect: Effect,
+    /// Required output fields that only mean something for Cordon's agent.
+    pub(crate) output_defaults: Map<String, Value>,
+    output_validator: OnceLock<Validator>,
+}
+
+impl Contract {
+    /// All contracts, sorted by name.
+    pub fn all() -> &'static [Contract] {
+        &ALL
+    }
+
+    pub(crate) fn find(name: &str) -> Option<&'static Contract> {
+        ALL.iter().find(|contract| contract.name == name)
+    }
+
+    pub(crate) fn check_parameters(&self, parameters: &Value) -> Result<(), String> {
+        check(&validator(&self.parameters), "with", parameters)
+    }
+
+    pub(crate) fn check_output(&self, output: &Value) -> Result<(), String> {
+        check(
+            self.output_validator.get_or_init(|| validator(&self.output)),
+            "output",
+            output,
+        )
+    }
+
+    fn new(name: &'static str, effect: Effect, parameters: Value, output: Value) -> Contract {
+        Contract {
+            name,
+            parameters,
+            output,
+            effect,
+            output_defaults: Map::new(),
+            output_validator: OnceLock::new(),
+        }
+    }
+
+    fn forwarded(action: &'static catalogue::Action) -> Contract {
+        let placement = action.over_connection();
+        let mut parameters = action.parameters_schema().clone();
+        let required = required_fields(&parameters).chain(placement.required.iter().copied());
+        let required: std::collections::BTreeSet<_> = required.filter(|name| *name != "connection").collect();
+        parameters["required"] = json!(required);
+        if let Some(fields) = parameters["properties"].as_object_mut() {
+            fields.retain(|name, _| name != "connection" && !placement.refused.contains(&name.as_str()));
+        }
+        let effect = if action.impact == Impact::Observe {
+            Effect::Reads
+        } else {
+            Effect::Changes
+        };
+        let defaults = match action.name {
+            "host.isolate" => {
+                json!({"lease_until_ms": 0, "allowed": [], "connections_cut": 0, "ruleset_sha256": ""})
+            }
+            "host.release" => json!({"foreign_edits": []}),
+            _ => Value::Null,
+        };
+        Contract {
+            output_defaults: defaults.as_object().cloned().unwrap_or_default(),
+            ..Contract::new(action.name, effect, parameters, action.output_schema().clone())
+        }
+    }
+}
+
+fn lookups() -> [Contract; 4] {
+    let filter = object(
+        json!({"field": text(), "values": {"type": "array"}}),
+        &["field", "values"],
+    );
+    let event = json!({"type": "object", "properties": {"class_uid": count(), "time": count()}, "required": ["class_uid", "time"]});
+    [
+        Contract::new(
+            PREFLIGHT,
+            Effect::Reads,
+            object(json!({}), &[]),
+            object(json!({"detail": text()}), &[]),
+        ),
+        Contract::new(
+            "domain.lookup",
+            Effect::Reads,
+            object(json!({"domain": text()}), &["domain"]),
+            object(json!({"registered_at_ms": count()}), &[]),
+        ),
+        Contract::new(
+            "intel.lookup",
+            Effect::Reads,
+            object(
+                json!({"type": one_of(&["ip", "domain", "url", "email", "sha256"]), "value": text()}),
+                &["type", "value"],
+            ),
+            object(
+                json!({
+                    "verdict": one_of(&["malicious", "suspicious", "benign", "unknown"]),
+                    "score": {"type": "integer", "minimum": 0, "maximum": 100},
+                    "tags": list(&text()),
+                    "last_seen_ms": count(),
+                    "link": text(),
+                }),
+                &["verdict", "score"],
+            ),
+        ),
+        Contract::new(
+            "events.search",
+            Effect::Reads,
+            object(
+                json!({
+                    "class": text(), "class_uid": count(), "limit": count(), "filter": list(&filter),
+                    "since": text(), "until": text(), "since_ms": count(), "until_ms": count(),
+                }),
+                &[],
+            ),
+            object(
+                json!({"events": list(&event), "truncated": {"type": "boolean"}}),
+                &["events", "truncated"],
+            ),
+        ),
+    ]
+}
+
+fn messages() -> [Contract; 3] {
+    let nothing = || object(json!({}), &[]);
+    let observable = object(
+        json!({"type": text(), "value": text(), "name": text()}),
+        &["type", "value"],
+    );
+    [
+        Contract::new(
+            "notify",
+            Effect::Informs,
+            object(
+                json!({"to": text(), "severity": text(), "subject": text(), "text": text(), "key": text(), "run": text()}),
+                &[],
+            ),
+            nothing(),
+        ),
+        Contract::new(
+            "incident.open",
+            Effect::Informs,
+            object(
+                json!({
+                    "incident": text(), "dedupe_key": text(), "title": text(), "category": text(), "severity": text(),
+                    "priority": text(), "description": text(), "observables": list(&observable),
+                }),
+                &[],
+            ),
+            object(json!({"id": text(), "url": text()}), &["id"]),
+        ),
+        Contract::new(
+            "incident.update",
+            Effect::Informs,
+            object(
+                json!({
+                    "incident": text(), "note": text(), "severity": text(),
+                    "status": one_of(&["open", "closed"]), "verdict": text(),
+                }),
+                &[],
+            ),
+            nothing(),
+        ),
+    ]
+}
+
+fn validator(schema: &Value) -> Validator {
+    jsonschema::draft202012::new(schema).expect("a test compiles the schemas of all contracts")
+}
+
+/// The message leaves out the value, which comes from another system and can be large.
+fn check(validator: &Validator, root: &str, value: &Value) -> Result<(), String> {
+    validator.validate(value).map_err(|error| {
+        let path = error.instance_path().as_str().replace('/', ".");
+        format!("`{root}{path}`: {}", error.masked())
+    })
+}
+
+/// The schema of a map with exactly these fields.
+pub(crate) fn object(properties: Value, required: &[&str]) -> Value {
+    let mut schema = json!({"type": "object", "required": required, "additionalProperties": false});
+    schema["properties"] = properties;
+    schema
+}
+
+pub(crate) fn required_fields(schema: &Value) -> impl Iterator<Item = &str> {
+    schema["required"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Value::as_str)
+}
+
+pub(crate) fn text() -> Value {
+    json!({"type": "string"})
+}
+
+pub(crate) fn count() -> Value {
+    json!({"type": "integer", "minimum": 0})
+}
+
+fn one_of(words: &[&str]) -> Value {
+    json!({"type": "string", "enum": words})
+}
+
+fn list(items: &Value) -> Value {
+    json!({"type": "array", "items": items})
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_contract_has_valid_schemas_and_is_documented() {
+        let page = include_str!("../../../../docs/integrations.md");
+        assert!(FORWARDED.iter().all(|name| Contract::find(name).is_some()));
+        for contract in Contract::all() {
+            assert!(
+                contract.check_parameters(&json!(1)).is_err() && contract.check_output(&json!(1)).is_err()
+            );
+            let start = format!("| `{}` |", contract.name);
+            let row = page
+                .lines()
+                .rfind(|line| line.starts_with(&start))
+                .expect(contract.name);
+            let parameters = contract.parameters["properties"].as_object().unwrap().keys();
+            let outputs = required_fields(&contract.output)
+                .filter(|name| !contract.output_defaults.contains_key(*name));
+            for field in parameters.map(String::as_str).chain(outputs) {
+                assert!(row.contains(&format!("`{field}`")), "{}: {field}", contract.name);
+            }
+        }
+    }
+}
