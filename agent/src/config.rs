@@ -59,7 +59,7 @@ pub enum ConfigError {
     },
     /// The file is invalid TOML or has an invalid key.
     #[error(
-        "{}: {problem}\nCorrect it (docs/configuration.md lists the keys); `cordon-agent check --config FILE` tries again",
+        "{}: {problem}\nCorrect it (docs/reference/configuration.md lists the keys); `cordon-agent check --config FILE` tries again",
         path.display()
     )]
     Content {

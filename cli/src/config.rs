@@ -156,7 +156,7 @@ fn parse(text: &str, path: &Path) -> Result<File> {
     toml::from_str(text).map_err(|error| {
         let error = values::text::syntax_error(text, error);
         CliError::invalid(format!("{} is not understood: {error}", path.display()))
-            .with_hint("correct the line shown; docs/cli.md lists the keys")
+            .with_hint("correct the line shown; docs/reference/cli.md lists the keys")
     })
 }
 

@@ -1,4 +1,4 @@
-//! Exit codes, stable: scripts depend on them. `docs/cli.md` lists them for people.
+//! Exit codes, stable: scripts depend on them. `docs/reference/cli.md` lists them for people.
 
 /// Done. For `run watch` and `run start --watch`: the run succeeded.
 pub const OK: u8 = 0;

@@ -9,7 +9,7 @@
 //! | `config` | contexts: a cluster and an identity to meet it with |
 //! | `demo` | a whole deployment on one computer, and a response through it |
 //! | `output` | tables and JSON; untrusted text escaped |
-//! | `shape` | the JSON shapes, stable: `docs/json.md` |
+//! | `shape` | the JSON shapes, stable: `docs/reference/json.md` |
 //! | `error`, `exit_codes` | what happened, why, how to mend it, and the code for scripts |
 //!
 //! By design, the command keeps no state but its configuration file, and trusts only the roots named there. The cluster
@@ -59,7 +59,7 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// The command line as data. A test compares `docs/cli.md` with it.
+/// The command line as data. A test compares `docs/reference/cli.md` with it.
 pub fn command() -> clap::Command {
     Cli::command()
 }

@@ -1,4 +1,4 @@
-//! The JSON shapes of the wire's messages: stable, snake_case, described in `docs/json.md`.
+//! The JSON shapes of the wire's messages: stable, snake_case, described in `docs/reference/json.md`.
 //!
 //! Moments are milliseconds since the epoch (`_ms`, 0: never). What the cluster keeps as JSON text is
 //! given as JSON.

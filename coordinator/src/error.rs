@@ -230,7 +230,7 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
         ApiError::RequestTooLarge { .. } => (
             Code::OutOfRange,
             "too_large",
-            "send less at once; `cordon hunt FILE` takes long lists of indicators, and docs/limits.md has all limits",
+            "send less at once; `cordon hunt FILE` takes long lists of indicators, and docs/reference/limits.md has all limits",
         ),
         ApiError::AnswerTooLarge { .. } => (
             Code::OutOfRange,

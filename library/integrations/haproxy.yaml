@@ -1,5 +1,5 @@
 # url = "https://proxy.corp.example:8443", with `token_file`. HAProxy itself serves this API; its configuration is in
-# docs/integration-library.md. An entry of its map is "END_IN_UNIX_SECONDS:MARK".
+# docs/reference/integration-library.md. An entry of its map is "END_IN_UNIX_SECONDS:MARK".
 integration: haproxy
 summary: Blocks clients in HAProxy until a time that HAProxy keeps
 tried_against: HAProxy 2.6. The examples are model-written after its answers.

@@ -1,7 +1,7 @@
 //! `backup.restore`: brings files back from a restic repository of the host's own configuration.
 //!
 //! Everything is restored into staging folders and verified before the first file is replaced. See
-//! docs/adr/0079-staged-restores.md.
+//! docs/design/adr/0079-staged-restores.md.
 
 mod install;
 mod restic;

@@ -35,9 +35,8 @@ async fn publish(out: Output, client: &mut Client, file: &Path) -> Result<u8> {
     let invalid = |problem: &str| CliError::invalid(format!("{}: {problem}", file.display()));
     let root = yaml::read_as(&text, "a log source").map_err(|problem| invalid(&problem.in_line()))?;
     let Some(Data::Text(name)) = root.get(KIND).map(|node| &node.data) else {
-        return Err(
-            invalid("it names no source").with_hint("begin it with `source: NAME`; see docs/events.md")
-        );
+        return Err(invalid("it names no source")
+            .with_hint("begin it with `source: NAME`; see docs/guides/events.md"));
     };
     let exit_code = documents::publish(out, client, KIND, name, &text).await?;
     // The source is published even if its hosts cannot be listed now.

@@ -212,14 +212,14 @@ fn chunks(header: &SubmitHeader, bytes: &Bytes) -> Vec<SubmitChunk> {
     std::iter::once(header).chain(pieces).collect()
 }
 
-/// Reads to the end, and refuses more than `bytes_max`. `limit` is that limit's name in docs/limits.md.
+/// Reads to the end, and refuses more than `bytes_max`. `limit` is that limit's name in docs/reference/limits.md.
 pub fn bounded(source: impl io::Read, path: &Path, bytes_max: u64, limit: &str) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let read = source.take(bytes_max + 1).read_to_end(&mut bytes);
     read.map_err(|error| CliError::file("read", path, &error))?;
     match bytes.len() as u64 > bytes_max {
         true => Err(CliError::invalid(format!(
-            "{} has more than {bytes_max} bytes, which is the limit \"{limit}\" (docs/limits.md)",
+            "{} has more than {bytes_max} bytes, which is the limit \"{limit}\" (docs/reference/limits.md)",
             path.display()
         ))),
         false => Ok(bytes),

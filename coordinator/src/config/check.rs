@@ -283,7 +283,7 @@ impl Check<'_> {
                     self.line_of_key(&table, &error.key),
                     "connections",
                     format!("{name}: {error}"),
-                    "docs/connections.md has the keys of each kind",
+                    "docs/guides/connections.md has the keys of each kind",
                 ),
             }
         }

@@ -81,7 +81,7 @@ pub enum StorageError {
 }
 
 /// The recovery advice for a node that lost data. The rest of the cluster still has it.
-pub(crate) const REPLACE: &str = "replace this member by a new one (docs/operations.md): `cordon cluster remove RAFT_ID` if \
+pub(crate) const REPLACE: &str = "replace this member by a new one (docs/guides/operations.md): `cordon cluster remove RAFT_ID` if \
      `cordon cluster status` lists it, `cordon coordinator issue DIR --replace NAME` where the CAs are kept, the folder \
      that it makes put in the place of this one and started, then `cordon cluster add`";
 

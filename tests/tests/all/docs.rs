@@ -1,4 +1,4 @@
-//! The documentation agrees with the product: `docs/cli.md` has every command with its flags, and links lead somewhere.
+//! The documentation agrees with the product: `docs/reference/cli.md` has every command with its flags, and links lead somewhere.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -11,7 +11,7 @@ const FLAGS_OF_ALL: &[&str] = &["output", "context", "config", "help", "version"
 
 #[test]
 fn every_command_has_a_section_with_its_flags() {
-    let page = read(&root().join("docs/cli.md"));
+    let page = read(&root().join("docs/reference/cli.md"));
     let sections: BTreeMap<&str, &str> = page
         .split("\n### ")
         .skip(1)
@@ -24,7 +24,10 @@ fn every_command_has_a_section_with_its_flags() {
 
     let described: Vec<&str> = sections.keys().copied().collect();
     let existing: Vec<&str> = commands.keys().map(String::as_str).collect();
-    assert_eq!(described, existing, "docs/cli.md and `cordon --help` differ");
+    assert_eq!(
+        described, existing,
+        "docs/reference/cli.md and `cordon --help` differ"
+    );
 
     let every_flag: BTreeSet<&str> = commands.values().flatten().map(String::as_str).collect();
     for (name, flags) in &commands {
@@ -32,13 +35,13 @@ fn every_command_has_a_section_with_its_flags() {
         for flag in flags {
             assert!(
                 described.contains(flag.as_str()),
-                "docs/cli.md: the section `{name}` lacks --{flag}"
+                "docs/reference/cli.md: the section `{name}` lacks --{flag}"
             );
         }
         for flag in described {
             assert!(
                 every_flag.contains(flag) || FLAGS_OF_ALL.contains(&flag),
-                "docs/cli.md: the section `{name}` names --{flag}, which no command has"
+                "docs/reference/cli.md: the section `{name}` names --{flag}, which no command has"
             );
         }
     }

@@ -1,4 +1,4 @@
-//! Each figure in `docs/limits.md` names its constant, and equals it.
+//! Each figure in `docs/reference/limits.md` names its constant, and equals it.
 //!
 //! Most of the constants are private, so their values are read from the source.
 
@@ -8,7 +8,7 @@ use std::path::Path;
 #[test]
 fn the_table_of_limits_agrees_with_the_code() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let page = read_to_string(root.join("docs/limits.md")).unwrap();
+    let page = read_to_string(root.join("docs/reference/limits.md")).unwrap();
     let rows: Vec<&str> = page
         .lines()
         .filter(|line| line.starts_with("| ") && !line.contains("**"))

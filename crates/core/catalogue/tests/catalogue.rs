@@ -143,7 +143,7 @@ fn where_an_action_runs_fits_what_it_is() {
 #[test]
 #[allow(clippy::disallowed_methods, reason = "the test keeps a page up to date")]
 fn the_page_of_actions_says_what_the_catalogue_says() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/actions.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/actions.md");
     let page = std::fs::read_to_string(path).expect("the page");
     let rule = "|---|---|---|---|\n";
     let (head, rest) = page.split_once(rule).expect("the table");
@@ -163,7 +163,7 @@ fn the_page_of_actions_says_what_the_catalogue_says() {
         Some(_) => std::fs::write(path, expected).expect("written"),
         None => assert!(
             page == expected,
-            "docs/actions.md is out of date: run this test with UPDATE=1"
+            "docs/reference/actions.md is out of date: run this test with UPDATE=1"
         ),
     }
 }

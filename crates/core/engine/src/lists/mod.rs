@@ -2,7 +2,7 @@
 //!
 //! The answer has the start of the list and names the evidence in `whole_list`. `admission` decides from the state which
 //! lists expressions may read. A shell fetches the bytes, and [`ListRequest::parse`] checks them
-//! (docs/adr/0071-long-lists.md).
+//! (docs/design/adr/0071-long-lists.md).
 
 mod admission;
 

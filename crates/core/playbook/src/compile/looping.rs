@@ -1,5 +1,5 @@
 //! Loops are unrolled at compile time. A round becomes ordinary steps, so ordering, skipping and replay work for rounds
-//! as they do for steps (docs/adr/0023-loops-are-unrolled.md).
+//! as they do for steps (docs/design/adr/0023-loops-are-unrolled.md).
 //!
 //! A loop `poll` of at most two rounds over a body `check` becomes
 //!

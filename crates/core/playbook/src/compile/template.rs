@@ -322,7 +322,7 @@ impl Compiler {
                     "E0204",
                     at.unwrap_or(place),
                     format!("`{}` is not an expression: {}", short(source), error.message),
-                    "see docs/playbook-reference.md",
+                    "see docs/reference/playbook-reference.md",
                 );
                 return None;
             }

@@ -83,8 +83,8 @@ pub(super) fn call(name: &str, arguments: &[Cel], meter: &mut Meter) -> Result<C
             at.and_then(time::in_range).map(Time).map_err(invalid)
         }
         ("canonical", [Text(kind), value]) => {
-            let kind =
-                Kind::from_name(kind).ok_or_else(|| invalid("there is no such type; see docs/values.md"))?;
+            let kind = Kind::from_name(kind)
+                .ok_or_else(|| invalid("there is no such type; see docs/reference/values.md"))?;
             match value {
                 Text(text) => values::parse(kind, text).map_or(Ok(Null), |parsed| meter.text(parsed.text)),
                 _ => Ok(Null),

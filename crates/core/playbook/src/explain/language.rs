@@ -467,7 +467,7 @@ pub(super) const ALL: &[Explanation] = &[
         "E0204",
         "The expression is not understood",
         "Expressions are CEL within bounds: no side effects, no loops that do not end, no functions but those that \
-         docs/playbook-reference.md lists.",
+         docs/reference/playbook-reference.md lists.",
         Steps,
         "look: {do: host.info, targets: all, when: \"size(inputs.hosts) >\"}",
         "look: {do: host.info, targets: all, when: \"size(inputs.hosts) > 0\"}",
@@ -650,7 +650,7 @@ pub(super) const ALL: &[Explanation] = &[
     with_example(
         "E0318",
         "An operator or a function cannot take the value",
-        "Each takes values of certain types, as docs/playbook-reference.md lists them: conditions are joined by `&&` \
+        "Each takes values of certain types, as docs/reference/playbook-reference.md lists them: conditions are joined by `&&` \
          and `||`, a text is added only to a text, and `contains` searches a text. Use `in` to search a list.",
         Steps,
         "a: {ask: {roles: [lead], expires: 1h, form: {n: {type: int}}}}\nb: {needs: [a], decide: [{else: {x: \"${'n is ' + steps.a.output.n}\"}}]}",

@@ -160,7 +160,7 @@ fn each_bad_request_has_its_status_and_one_sender_does_not_throttle_another() {
 fn the_mapping_of_the_manual_is_published_and_used() {
     on_loopback(async |world| {
         let site = Site::start(world, 1).await?;
-        let mut blocks = include_str!("../../../../../docs/mappings.md").split("```");
+        let mut blocks = include_str!("../../../../../docs/guides/mappings.md").split("```");
         let text = blocks.find_map(|block| block.strip_prefix("yaml\n")).unwrap();
         site.write("wrong.yaml", text.replace("severity_id: 5}", "severity_id: 4}"))?;
         assert_eq!(

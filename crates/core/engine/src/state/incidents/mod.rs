@@ -1,7 +1,7 @@
 //! Incidents, with their indexes. `incident` is one of them, and `apply` has the commands.
 //!
 //! An incident names its runs and copies nothing of them. The leader stores the record of each finished run as
-//! evidence, so reports outlive the run's tasks. See docs/adr/0078-incident-records.md.
+//! evidence, so reports outlive the run's tasks. See docs/design/adr/0078-incident-records.md.
 
 mod apply;
 mod incident;
