@@ -39,7 +39,7 @@ const EXIT_REFUSED: u8 = 6;
 const EXIT_UNREACHED: u8 = 7;
 
 #[derive(Parser)]
-#[command(name = "cordon-agent", version, about = "Cordon's agent on an endpoint")]
+#[command(name = "cordon-agent", version = env!("CORDON_VERSION"), about = "Cordon's agent on an endpoint")]
 struct Arguments {
     #[command(subcommand)]
     command: Command,

@@ -83,7 +83,7 @@ impl Policy {
         };
         let action = &assignment.action;
         let Some(known) = catalogue::find(action) else {
-            let version = env!("CARGO_PKG_VERSION");
+            let version = env!("CORDON_VERSION");
             return failure(
                 NOT_IMPLEMENTED,
                 format!("agent {version} knows no action {action:?}: upgrade it"),

@@ -33,7 +33,7 @@ pub(crate) const EXIT_INTERNAL: u8 = 70;
 
 /// A member of a Cordon coordinator cluster.
 #[derive(Debug, Parser)]
-#[command(name = "cordon-coordinator", version, about)]
+#[command(name = "cordon-coordinator", version = env!("CORDON_VERSION"), about)]
 struct Arguments {
     #[command(subcommand)]
     command: Option<Verb>,

@@ -87,7 +87,7 @@ impl Driver {
                 Body::Hello(v1::Hello {
                     agent_id: self.agent_id.clone(),
                     trust_domain: self.trust_domain.clone(),
-                    agent_version: env!("CARGO_PKG_VERSION").to_owned(),
+                    agent_version: env!("CORDON_VERSION").to_owned(),
                     boot_id: facts::boot_id(),
                     facts_json: self.facts_sent.clone(),
                     running: running.iter().map(wire::wire_key).collect(),

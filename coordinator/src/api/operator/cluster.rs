@@ -34,7 +34,7 @@ impl Operators {
             agents_total: state.agents_total() as u32,
             agents_online: state.agents_online() as u32,
             runs_active: state.runs_active() as u32,
-            version: env!("CARGO_PKG_VERSION").into(),
+            version: env!("CORDON_VERSION").into(),
             operator_id: operator,
             stale: raft.is_stale || is_unheard,
             roles_off: state.cluster().is_some() && state.policy().is_none(),

@@ -5,6 +5,7 @@
 //! - [`parse_duration`], [`parse_size`]: the same spellings, to numbers.
 //! - [`config`]: durations and sizes in configuration files.
 //! - [`text`]: bytes to text, with byte-order marks and UTF-16.
+//! - [`first_bytes`], [`first_chars`], [`shorten`]: text within a limit.
 //! - [`json`]: JSON in which no name is given twice.
 //!
 //! # Invariants
@@ -20,6 +21,7 @@ mod duration;
 mod hash;
 pub mod json;
 mod name;
+mod shorten;
 mod size;
 pub mod text;
 mod timestamp;
@@ -29,6 +31,7 @@ use std::borrow::Cow;
 
 pub use defang::{refang, refanged_texts, summarize_refanged};
 pub use duration::{NOT_WHOLE_MILLISECONDS, format_duration, parse_duration};
+pub use shorten::{first_bytes, first_chars, shorten};
 pub use size::parse_size;
 pub use url::url_with_path;
 

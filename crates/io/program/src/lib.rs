@@ -1,0 +1,21 @@
+//! What Cordon's programs share as processes: the wall clock, and the life of a [`daemon`].
+
+pub mod daemon;
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+/// This computer's date in milliseconds since 1970. It may be wrong, and it may jump.
+pub fn now_ms() -> u64 {
+    unix_ms(SystemTime::now())
+}
+
+/// A date in milliseconds since 1970; 0 for an earlier one.
+pub fn unix_ms(date: SystemTime) -> u64 {
+    date.duration_since(UNIX_EPOCH)
+        .map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+}
+
+/// Whether a program of this version was built without optimisation. `packaging/version.rs` makes the versions.
+pub fn is_unoptimised(version: &str) -> bool {
+    version.ends_with("unoptimised")
+}
