@@ -1,4 +1,4 @@
-//! Errors for people: what happened, why, and how to mend it, with an exit code.
+//! Errors for people: what happened, why, and how to fix it, with an exit code.
 
 use std::{
     fmt, fs,
@@ -6,8 +6,8 @@ use std::{
     path::Path,
 };
 
-use certs::{person::PersonError, tls::ConnectError};
-use tonic::{Code, Status};
+use certs::person::PersonError;
+use client::{ContextError, ErrorKind};
 
 use crate::{exit_codes, output::clean};
 
@@ -22,9 +22,6 @@ pub(crate) struct CliError {
     pub approval_id: Option<u64>,
     pub exit_code: u8,
 }
-
-/// The server's code for a revoked certificate.
-const REVOKED: &str = "revoked";
 
 /// The largest text file that is read. It exceeds what any coordinator accepts.
 const TEXT_BYTES_MAX: u64 = 8 << 20;
@@ -44,24 +41,6 @@ impl CliError {
 
     pub fn invalid(what: impl Into<String>) -> CliError {
         CliError::new(exit_codes::INVALID, what)
-    }
-
-    /// The server refuses this operator's certificate.
-    pub fn denied(why: impl Into<String>) -> CliError {
-        let mut error = CliError::new(exit_codes::DENIED, why);
-        // A TLS alert has no metadata. Scripts get the same code as from a refused call.
-        if error.what.ends_with("this certificate has been revoked") {
-            error.server_code = Some(REVOKED.to_owned());
-            return error.with_hint("ask an admin: `cordon auth revocations` shows who revoked it, and why");
-        }
-        error.with_hint(
-            "look at the certificate in your identity folder; `cordon auth request` asks for a new one",
-        )
-    }
-
-    /// Whether the server says that this operator's certificate is revoked.
-    pub fn is_revoked(&self) -> bool {
-        self.server_code.as_deref() == Some(REVOKED)
     }
 
     pub(crate) fn with_hint(mut self, hint: impl Into<String>) -> CliError {
@@ -130,68 +109,45 @@ impl fmt::Display for CliError {
     }
 }
 
-/// Maps a coordinator's error status to an exit code.
-impl From<Status> for CliError {
-    fn from(status: Status) -> CliError {
-        // A certificate that the server refuses shows up here, on the first call of a connection.
-        if let Some(explained) = certs::tls::explain(&status) {
-            return CliError::denied(explained);
-        }
-        // A status with a source error is local: the connection broke.
-        if let Some(cause) = last_cause(&status) {
-            return CliError::new(exit_codes::CONNECTION, format!("the connection broke: {cause}"));
-        }
-        // Older coordinators do not name these limits themselves.
-        if let Some((size_bytes, limit_bytes)) = proto::limits::oversized(&status) {
-            let message = match limit_bytes {
-                proto::limits::ANSWER_BYTES_MAX => "answer",
-                _ => "request",
-            };
-            let what =
-                format!("the {message} has {size_bytes} bytes; the limit `{message} size` is {limit_bytes}");
-            return CliError {
-                server_code: Some("too_large".to_owned()),
-                ..CliError::invalid(what)
-            };
-        }
-        let exit_code = match status.code() {
-            Code::Ok => exit_codes::OK,
-            Code::NotFound => exit_codes::NOT_FOUND,
-            Code::Unavailable | Code::DeadlineExceeded => exit_codes::CONNECTION,
-            Code::PermissionDenied | Code::Unauthenticated => exit_codes::DENIED,
-            Code::FailedPrecondition | Code::Aborted | Code::AlreadyExists | Code::ResourceExhausted => {
-                exit_codes::REFUSED
-            }
-            Code::InvalidArgument | Code::OutOfRange => exit_codes::INVALID,
-            Code::Cancelled | Code::Unknown | Code::Unimplemented | Code::Internal | Code::DataLoss => {
-                exit_codes::INTERNAL
-            }
-        };
-        let text = |key: &str| {
-            let value = status.metadata().get(key)?;
-            Some(value.to_str().ok()?.to_owned())
-        };
-        let what = match status.message() {
-            "" => format!("the coordinator answered {:?} without details", status.code()),
-            message => message.to_owned(),
-        };
+impl From<client::Error> for CliError {
+    fn from(error: client::Error) -> CliError {
         CliError {
-            what,
-            hint: text("cordon-hint"),
-            server_code: text("cordon-code"),
-            approval_id: text("cordon-approval").and_then(|id| id.parse().ok()),
-            exit_code,
+            what: error.message,
+            hint: error.hint,
+            server_code: error.code,
+            approval_id: error.approval_id,
+            exit_code: match error.kind {
+                ErrorKind::NotFound => exit_codes::NOT_FOUND,
+                ErrorKind::Unavailable => exit_codes::CONNECTION,
+                ErrorKind::Denied => exit_codes::DENIED,
+                ErrorKind::Refused => exit_codes::REFUSED,
+                ErrorKind::Invalid => exit_codes::INVALID,
+                ErrorKind::Internal => exit_codes::INTERNAL,
+            },
         }
     }
 }
 
-impl From<ConnectError> for CliError {
-    fn from(error: ConnectError) -> CliError {
-        let exit_code = match error {
-            ConnectError::Endpoint(_) => exit_codes::INVALID,
-            _ => exit_codes::CONNECTION,
-        };
-        CliError::new(exit_code, error.to_string())
+impl From<ContextError> for CliError {
+    fn from(error: ContextError) -> CliError {
+        let invalid = CliError::invalid(error.to_string());
+        match error {
+            ContextError::NoHome | ContextError::Read { .. } => invalid.with_hint(
+                "name one with --config or $CORDON_CONFIG; `cordon init` makes one in operators/NAME/config.toml, \
+                 and other people begin with `cordon auth request`",
+            ),
+            ContextError::Invalid { .. } => invalid.with_hint("docs/reference/cli.md lists the keys"),
+            ContextError::NoCurrent { known, .. } => {
+                invalid.with_hint(format!("choose one with --context: {}", known.join(", ")))
+            }
+            ContextError::Unknown { known, .. } => invalid.with_hint(format!("it has: {}", known.join(", "))),
+            ContextError::Identity(_) => invalid
+                .with_hint("`cordon auth request` begins a new identity, and `cordon auth install` completes it"),
+            ContextError::Expired(_) => CliError::new(exit_codes::DENIED, invalid.what)
+                .with_hint("an operator's certificate lasts 12 hours; renew it with `cordon auth request`"),
+            ContextError::Tls(_) => CliError::new(exit_codes::INTERNAL, invalid.what),
+            ContextError::Name(_) | ContextError::File(_) => invalid,
+        }
     }
 }
 
@@ -242,19 +198,6 @@ impl From<PersonError> for CliError {
         };
         CliError::new(exit_code, error.to_string()).with_hint(hint)
     }
-}
-
-/// The root cause of an error, which is the most specific one.
-fn last_cause(error: &dyn std::error::Error) -> Option<String> {
-    let mut cause = error.source()?;
-    // Bounded, although causes have no loops.
-    for _ in 0..16 {
-        match cause.source() {
-            Some(next) => cause = next,
-            None => break,
-        }
-    }
-    Some(cause.to_string())
 }
 
 /// Escapes all but the line breaks, which our own messages and a compiler's problems have.

@@ -4,26 +4,20 @@
 //! |---|---|
 //! | `args` | the command line |
 //! | `commands` | one file per noun of it |
-//! | `client` | the operators' API, through whichever coordinator answers |
-//! | `member` | which coordinator that is: one that can serve |
-//! | `config` | contexts: a cluster and an identity to meet it with |
 //! | `demo` | a whole deployment on one computer, and a response through it |
 //! | `output` | tables and JSON; untrusted text escaped |
 //! | `shape` | the JSON shapes, stable: `docs/reference/json.md` |
-//! | `error`, `exit_codes` | what happened, why, how to mend it, and the code for scripts |
+//! | `error`, `exit_codes` | what happened, why, how to fix it, and the code for scripts |
 //!
-//! By design, the command keeps no state but its configuration file, and trusts only the roots named there. The cluster
-//! makes all decisions.
+//! The crate `client` talks to the cluster. The command keeps no state but its configuration file: the cluster makes
+//! all decisions.
 
 mod args;
-mod client;
 mod commands;
-mod config;
 #[cfg(feature = "demo")]
 pub mod demo;
 mod error;
 mod exit_codes;
-mod member;
 mod output;
 mod shape;
 

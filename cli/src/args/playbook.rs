@@ -15,20 +15,7 @@ pub enum Playbook {
         playbooks: Vec<String>,
     },
     /// Run the test cases of playbooks in virtual time. The exit code is 1 unless all pass.
-    Test {
-        /// NAME.yaml, its test file NAME.test.yaml, or library:NAME.
-        #[arg(required = true, value_name = "FILE|library:NAME")]
-        files: Vec<String>,
-        /// Run only the test case with this name.
-        #[arg(long, value_name = "NAME")]
-        case: Option<String>,
-        /// Show how many cases took each branch. By default, only untested branches are shown.
-        #[arg(long)]
-        coverage: bool,
-        /// Also fail if the cases cover less than this percentage of a playbook's branches.
-        #[arg(long, value_name = "PERCENT", conflicts_with = "case", value_parser = clap::value_parser!(u8).range(0..=100))]
-        min_coverage: Option<u8>,
-    },
+    Test(TestPlaybooks),
     /// Print the JSON Schema of the playbook language, for editors.
     Schema,
     /// Draw a playbook as a Mermaid flowchart, or as SVG.
@@ -78,6 +65,22 @@ pub enum Playbook {
     Import(Import),
     /// Write a playbook in another format.
     Export(Export),
+}
+
+#[derive(Debug, Args)]
+pub struct TestPlaybooks {
+    /// NAME.yaml, its test file NAME.test.yaml, or library:NAME.
+    #[arg(required = true, value_name = "FILE|library:NAME")]
+    pub files: Vec<String>,
+    /// Run only the test case with this name.
+    #[arg(long, value_name = "NAME")]
+    pub case: Option<String>,
+    /// Show how many cases took each branch. By default, only untested branches are shown.
+    #[arg(long)]
+    pub coverage: bool,
+    /// Also fail if the cases cover less than this percentage of a playbook's branches.
+    #[arg(long, value_name = "PERCENT", conflicts_with = "case", value_parser = clap::value_parser!(u8).range(0..=100))]
+    pub min_coverage: Option<u8>,
 }
 
 /// How a playbook is drawn.

@@ -1,5 +1,6 @@
 //! `agent list|show|label|isolate|release|confirm|revoke|split`.
 
+use client::{Api, Client, request_id};
 use proto::v1::{
     self, ConfirmAgentRequest, GetAgentRequest, ListAgentsRequest, RevokeAgentRequest, SetAgentLabelsRequest,
     SplitAgentRequest,
@@ -10,7 +11,6 @@ use super::confirm::{ask, can_ask};
 use super::{labels_text, warn, yes};
 use crate::{
     args::{Agent, PlanArgs, Start},
-    client::{Client, request_id},
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean, moment},
@@ -63,9 +63,7 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
                 reason,
                 request_id: request_id(),
             };
-            client
-                .call(async |mut api| api.revoke_agent(request.clone()).await)
-                .await?;
+            client.call(Api::revoke_agent, &request).await?;
             out.one(
                 &format!("Revoked {id}. The id is never used again.\n"),
                 &json!({ "id": id, "revoked": true }),
@@ -156,9 +154,7 @@ async fn confirm_all(out: Output, client: &mut Client, ids: Vec<String>) -> Resu
             id,
             request_id: request_id(),
         };
-        let agent = client
-            .call(async |mut api| api.confirm_agent(request.clone()).await)
-            .await?;
+        let agent = client.call(Api::confirm_agent, &request).await?;
         confirmed.push(agent);
     }
     let rows: Vec<Vec<String>> = confirmed.iter().map(|agent| vec![agent.id.clone()]).collect();
@@ -177,9 +173,7 @@ pub async fn all(client: &mut Client, online_only: bool, isolated_only: bool) ->
             online_only,
             isolated_only,
         };
-        let page = client
-            .call(async |mut api| api.list_agents(request.clone()).await)
-            .await?;
+        let page = client.call(Api::list_agents, &request).await?;
         agents.extend(page.agents);
         if page.next_after_id.is_empty() {
             return Ok(agents);
@@ -248,9 +242,7 @@ pub fn now_ms() -> u64 {
 
 pub(super) async fn get(client: &mut Client, id: &str) -> Result<v1::Agent> {
     let request = GetAgentRequest { id: id.to_owned() };
-    client
-        .call(async |mut api| api.get_agent(request.clone()).await)
-        .await
+    Ok(client.call(Api::get_agent, &request).await?)
 }
 
 /// Describes the runs that hold a host isolated: who started each, and why. A pruned run is shown by its id.
@@ -259,9 +251,7 @@ async fn isolating_runs(client: &mut Client, agent: &v1::Agent) -> Vec<String> {
     let mut runs = Vec::new();
     for id in ids.take(RUNS_NAMED_MAX) {
         let request = v1::GetRunRequest { id: id.clone() };
-        let run = client
-            .call(async |mut api| api.get_run(request.clone()).await)
-            .await;
+        let run = client.call(Api::get_run, &request).await;
         runs.push(match run {
             Ok(run) => format!("{} by {}, run {id}", run.playbook, run.requester),
             Err(_) => format!("run {id}"),
@@ -336,9 +326,7 @@ fn id_chosen_by(agent: &v1::Agent) -> String {
 }
 
 async fn split(out: Output, client: &mut Client, request: SplitAgentRequest) -> Result<()> {
-    let split = client
-        .call(async |mut api| api.split_agent(request.clone()).await)
-        .await?;
+    let split = client.call(Api::split_agent, &request).await?;
     let machine = split.machine.unwrap_or_default();
     let text = format!(
         "Machine {} ({} at {}) is now {}. If it is online, it takes the new identity within a minute.\n\
@@ -382,9 +370,7 @@ async fn label(client: &mut Client, id: String, changes: &[String]) -> Result<v1
         labels,
         request_id: request_id(),
     };
-    client
-        .call(async |mut api| api.set_agent_labels(request.clone()).await)
-        .await
+    Ok(client.call(Api::set_agent_labels, &request).await?)
 }
 
 #[cfg(test)]

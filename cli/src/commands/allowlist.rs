@@ -1,11 +1,11 @@
 //! `allowlist add|remove|list`: what no `net.block` may cover, and `intel.lookup` calls benign.
 
+use client::{Api, Client, request_id};
 use proto::v1::{AllowedValue, ListAllowedRequest, SetAllowedRequest};
 use serde_json::json;
 
 use crate::{
     args::Allowlist,
-    client::{Client, request_id},
     error::Result,
     exit_codes,
     output::{Output, clean, moment},
@@ -30,9 +30,7 @@ async fn set(out: Output, client: &mut Client, values: Vec<String>, reason: Opti
         reason: reason.unwrap_or_default(),
         request_id: request_id(),
     };
-    let reply = client
-        .call(async |mut api| api.set_allowed(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::set_allowed, &request).await?;
     let (field, verb) = if request.remove {
         ("removed", "Removed from")
     } else {
@@ -43,9 +41,7 @@ async fn set(out: Output, client: &mut Client, values: Vec<String>, reason: Opti
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<()> {
-    let reply = client
-        .call(async |mut api| api.list_allowed(ListAllowedRequest {}).await)
-        .await?;
+    let reply = client.call(Api::list_allowed, &ListAllowedRequest {}).await?;
     let forms = |AllowedValue {
                      value,
                      reason,

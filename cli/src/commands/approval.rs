@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use client::{Api, Client, request_id};
 use proto::v1::{
     self, AnswerApprovalRequest, GetApprovalRequest, ListApprovalsRequest, WatchApprovalsRequest,
 };
 use serde_json::{Map, Value, json};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 use crate::{
     args::{AnswerArgs, Approval},
-    client::{Client, is_transient, request_id},
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, moment},
@@ -21,8 +21,7 @@ use crate::{
 const PAGE: u32 = 200;
 /// How long a watch looks for a node that answers.
 const PATIENCE: Duration = Duration::from_secs(120);
-/// How long a node may take to open the stream.
-const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
+
 const PAUSE: Duration = Duration::from_millis(300);
 
 pub async fn run(out: Output, client: &mut Client, command: Approval) -> Result<u8> {
@@ -54,9 +53,9 @@ pub(crate) fn report_waiting(out: Output, mut error: CliError) -> Result<u8> {
 
 /// Fetches an approval with one page of its tasks, starting at `from_item`.
 async fn get(client: &mut Client, id: u64, from_item: u32) -> Result<v1::Approval> {
-    client
-        .call(async |mut api| api.get_approval(GetApprovalRequest { id, from_item }).await)
-        .await
+    Ok(client
+        .call(Api::get_approval, &GetApprovalRequest { id, from_item })
+        .await?)
 }
 
 /// Fetches an approval with all of its tasks, because approvers must see everything that they approve.
@@ -89,9 +88,7 @@ async fn list(out: Output, client: &mut Client, all: bool, run_id: &str, limit: 
             all,
             run_id: run_id.to_owned(),
         };
-        let page = client
-            .call(async |mut api| api.list_approvals(request.clone()).await)
-            .await?;
+        let page = client.call(Api::list_approvals, &request).await?;
         approvals.extend(page.approvals);
         if page.next_before_id == 0 {
             break;
@@ -142,9 +139,7 @@ async fn send_verdict(
         output_json,
         request_id: request_id(),
     };
-    let approval = client
-        .call(async |mut api| api.answer_approval(request.clone()).await)
-        .await?;
+    let approval = client.call(Api::answer_approval, &request).await?;
     let text = match (approval.status.as_str(), approval.missing) {
         ("waiting", 1) => format!("Noted. One more must answer approval {}.\n", approval.id),
         ("waiting", missing) => format!("Noted. {missing} more must answer approval {}.\n", approval.id),
@@ -207,53 +202,32 @@ fn typed(name: &str, kind: &str, text: &str) -> Result<Value> {
 }
 
 /// Streams pending requests until it is stopped, and reconnects if a node fails.
-async fn watch(out: Output, client: &mut Client) -> Result<()> {
+async fn watch(mut out: Output, client: &mut Client) -> Result<()> {
+    // The stream never ends, so it cannot be one JSON document.
+    if out.format == Format::Json {
+        out.format = Format::Jsonl;
+    }
     let mut give_up = Instant::now() + PATIENCE;
     loop {
-        let opened = open(client).await;
-        let broken = match opened {
+        let broken = match client.open(Api::watch_approvals, WatchApprovalsRequest {}).await {
             Err(error) => error,
             Ok(mut stream) => loop {
-                match stream.message().await {
-                    Ok(Some(approval)) => {
-                        give_up = Instant::now() + PATIENCE;
-                        match out.format {
-                            Format::Table => out.line(&clean(&line_of_run(&approval)))?,
-                            // The stream never ends, so it cannot be one JSON document.
-                            Format::Json | Format::Jsonl => {
-                                let out = Output {
-                                    format: Format::Jsonl,
-                                    ..out
-                                };
-                                out.one("", &shape::approval(&approval))?;
-                            }
-                        }
-                    }
-                    Ok(None) => {
-                        break CliError::new(exit_codes::CONNECTION, "the coordinator closed the stream");
-                    }
-                    Err(status) if is_transient(&status) => break client.to_cli_error(status),
-                    Err(status) => return Err(status.into()),
-                }
+                let approval = match client.receive(&mut stream).await {
+                    Ok(approval) => approval,
+                    Err(error) => break error,
+                };
+                give_up = Instant::now() + PATIENCE;
+                out.one(
+                    &(clean(&line_of_run(&approval)) + "\n"),
+                    &shape::approval(&approval),
+                )?;
             },
         };
-        if broken.exit_code != exit_codes::CONNECTION || Instant::now() >= give_up {
-            return Err(broken);
+        if broken.kind != client::ErrorKind::Unavailable || Instant::now() >= give_up {
+            return Err(broken.into());
         }
         client.move_on();
         sleep(PAUSE).await;
-    }
-}
-
-async fn open(client: &mut Client) -> Result<tonic::Streaming<v1::Approval>> {
-    let mut api = client.api().await?;
-    match timeout(OPEN_TIMEOUT, api.watch_approvals(WatchApprovalsRequest {})).await {
-        Ok(Ok(answer)) => Ok(answer.into_inner()),
-        Ok(Err(status)) => Err(client.to_cli_error(status)),
-        Err(_) => Err(CliError::new(
-            exit_codes::CONNECTION,
-            format!("{} did not answer", client.endpoint()),
-        )),
     }
 }
 

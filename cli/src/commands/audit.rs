@@ -1,10 +1,10 @@
 //! `audit list`.
 
+use client::{Api, Client};
 use proto::v1::{AuditRecord, ListAuditReply, ListAuditRequest};
 
 use crate::{
     args::Audit,
-    client::Client,
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, moment, print_stderr},
@@ -103,9 +103,7 @@ pub(crate) async fn records_after(
             limit: PAGE.min(limit - found.records.len() as u32),
             ..filter.clone()
         };
-        let mut page = client
-            .call(async |mut api| api.list_audit(request.clone()).await)
-            .await?;
+        let mut page = client.call(Api::list_audit, &request).await?;
         found.records.append(&mut page.records);
         found = ListAuditReply {
             records: found.records,
@@ -131,9 +129,7 @@ async fn newest_of(client: &mut Client, limit: u32, filter: &ListAuditRequest) -
             before_sequence,
             ..filter.clone()
         };
-        let page = client
-            .call(async |mut api| api.list_audit(request.clone()).await)
-            .await?;
+        let page = client.call(Api::list_audit, &request).await?;
         (found.first_sequence, found.first_at_ms) = (page.first_sequence, page.first_at_ms);
         // An older coordinator cannot page backwards and returns the oldest records each time.
         if page

@@ -1,5 +1,6 @@
 //! `cluster status|add|remove|transfer`.
 
+use client::{Api, Client, request_id};
 use proto::v1::{AddMemberRequest, ClusterStatusRequest, Member, RemoveMemberRequest, TransferLeaderRequest};
 use serde_json::json;
 
@@ -9,7 +10,6 @@ use super::{
 };
 use crate::{
     args::Cluster,
-    client::{Client, request_id},
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean},
@@ -36,9 +36,7 @@ pub async fn run(out: Output, client: &mut Client, command: Cluster) -> Result<u
                 enroll_endpoint: enroll,
                 request_id: request_id(),
             };
-            client
-                .call(async |mut api| api.add_member(request.clone()).await)
-                .await?;
+            client.call(Api::add_member, &request).await?;
             let text = format!("Added {name} as a learner; it votes once it has caught up.\n");
             out.one(
                 &text,
@@ -58,15 +56,13 @@ pub async fn run(out: Output, client: &mut Client, command: Cluster) -> Result<u
                 request_id: request_id(),
                 lose_evidence,
             };
-            client
-                .call(async |mut api| api.remove_member(request.clone()).await)
-                .await?;
+            client.call(Api::remove_member, &request).await?;
             let text = format!("Removed member {raft_id}; its Raft id is never used again.\n");
             out.one(&text, &json!({ "raft_id": raft_id, "removed": true }))?;
         }
         Cluster::Transfer { raft_id } => {
             client
-                .call(async |mut api| api.transfer_leader(TransferLeaderRequest { raft_id }).await)
+                .call(Api::transfer_leader, &TransferLeaderRequest { raft_id })
                 .await?;
             let text = format!("Member {raft_id} leads.\n");
             out.one(&text, &json!({ "raft_id": raft_id, "asked": true }))?;
@@ -84,9 +80,7 @@ async fn confirm_removal(client: &mut Client, raft_id: u64) -> Result<()> {
     if !can_ask() {
         return Err(refusal("there is no terminal to confirm it on"));
     }
-    let status = client
-        .call(async |mut api| api.cluster_status(ClusterStatusRequest {}).await)
-        .await?;
+    let status = client.call(Api::cluster_status, &ClusterStatusRequest {}).await?;
     let member = status
         .members
         .into_iter()
@@ -109,9 +103,7 @@ async fn confirm_removal(client: &mut Client, raft_id: u64) -> Result<()> {
 }
 
 async fn status(out: Output, client: &mut Client) -> Result<()> {
-    let status = client
-        .call(async |mut api| api.cluster_status(ClusterStatusRequest {}).await)
-        .await?;
+    let status = client.call(Api::cluster_status, &ClusterStatusRequest {}).await?;
     let items: Vec<_> = status.members.iter().map(shape::member).collect();
     if out.format == Format::Table {
         let rows: Vec<Vec<String>> = status

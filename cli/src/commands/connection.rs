@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use client::{Api, Client, Context};
 use proto::v1::{ListConnectionsRequest, TestConnectionReply, TestConnectionRequest};
 use serde_json::json;
 
+use super::with_client;
 use crate::{
     args::{Connection, Global},
-    client::Client,
-    config::{self, Context},
     error::Result,
     exit_codes,
     output::{Output, clean},
@@ -17,16 +17,16 @@ use crate::{
 /// Longer than a coordinator waits for the other system.
 const TEST_TIMEOUT: Duration = Duration::from_secs(35);
 
-pub async fn run(out: Output, global: &Global, client: &mut Client, command: Connection) -> Result<u8> {
-    match command {
+pub fn run(out: Output, global: &Global, command: Connection) -> Result<u8> {
+    with_client(global, async |client| match command {
         Connection::List => list(out, client).await,
-        Connection::Test { name } => test(out, global, &name).await,
-    }
+        Connection::Test { name } => test(out, super::context(global)?, &name).await,
+    })
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<u8> {
     let reply = client
-        .call(async |mut api| api.list_connections(ListConnectionsRequest {}).await)
+        .call(Api::list_connections, &ListConnectionsRequest {})
         .await?;
     let (mut rows, mut items) = (Vec::new(), Vec::new());
     for connection in reply.connections {
@@ -46,8 +46,7 @@ async fn list(out: Output, client: &mut Client) -> Result<u8> {
 }
 
 /// Asks every endpoint, because each coordinator has its own files and routes, and any of them may lead.
-async fn test(out: Output, global: &Global, name: &str) -> Result<u8> {
-    let mut context = config::load(global.config.as_deref(), global.context.as_deref())?;
+async fn test(out: Output, mut context: Context, name: &str) -> Result<u8> {
     let mut answers = Vec::new();
     for endpoint in std::mem::take(&mut context.endpoints) {
         context.endpoints = vec![endpoint.clone()];
@@ -88,9 +87,7 @@ async fn test_on(context: &Context, name: &str) -> Result<TestConnectionReply> {
     let request = TestConnectionRequest {
         name: name.to_owned(),
     };
-    Client::new(context)?
-        .call_within(TEST_TIMEOUT, async |mut api| {
-            api.test_connection(request.clone()).await
-        })
-        .await
+    Ok(Client::new(context)?
+        .call_within(TEST_TIMEOUT, Api::test_connection, &request)
+        .await?)
 }

@@ -1,5 +1,6 @@
 //! `constant set|unset|list`: what playbooks read as `config.NAME`.
 
+use client::{Api, Client, request_id};
 use playbook::manifest::Type;
 use proto::v1::{ListConstantsRequest, SetConstantRequest};
 use serde_json::{Value, json};
@@ -8,7 +9,6 @@ use values::Kind;
 use super::{agent, warn, warn_refanged};
 use crate::{
     args::Constant,
-    client::{Client, request_id},
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean},
@@ -131,16 +131,12 @@ async fn set(client: &mut Client, name: &str, value_json: String) -> Result<()> 
         value_json,
         request_id: request_id(),
     };
-    client
-        .call(async |mut api| api.set_constant(request.clone()).await)
-        .await?;
+    client.call(Api::set_constant, &request).await?;
     Ok(())
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<()> {
-    let reply = client
-        .call(async |mut api| api.list_constants(ListConstantsRequest {}).await)
-        .await?;
+    let reply = client.call(Api::list_constants, &ListConstantsRequest {}).await?;
     let rows: Vec<Vec<String>> = reply
         .constants
         .iter()

@@ -1,14 +1,10 @@
 //! What the commands for integrations, mappings, sources and rule sets share. `kind` is the API's name for one of them.
 
+use client::{Api, Client, request_id};
 use proto::v1::{self, Document};
 use serde_json::{Value, json};
 
-use crate::{
-    client::{Client, request_id},
-    error::Result,
-    exit_codes,
-    output::Output,
-};
+use crate::{error::Result, exit_codes, output::Output};
 
 pub async fn publish(out: Output, client: &mut Client, kind: &str, name: &str, text: &str) -> Result<u8> {
     let request = v1::PublishDocumentRequest {
@@ -17,9 +13,7 @@ pub async fn publish(out: Output, client: &mut Client, kind: &str, name: &str, t
         text: text.to_owned(),
         request_id: request_id(),
     };
-    let reply = client
-        .call(async |mut api| api.publish_document(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::publish_document, &request).await?;
     let document = reply.document.unwrap_or_default();
     let state = if reply.unchanged { "was already" } else { "is" };
     let mut item = shape(&document);
@@ -40,9 +34,7 @@ pub async fn remove(out: Output, client: &mut Client, kind: &str, name: &str) ->
         name: name.to_owned(),
         request_id: request_id(),
     };
-    client
-        .call(async |mut api| api.remove_document(request.clone()).await)
-        .await?;
+    client.call(Api::remove_document, &request).await?;
     out.one(
         &format!("The {kind} {name} is removed.\n"),
         &json!({"kind": kind, "name": name, "removed": true}),
@@ -55,9 +47,7 @@ pub(crate) async fn fetch_all(client: &mut Client, kind: &str) -> Result<Vec<Doc
     let request = v1::ListDocumentsRequest {
         kind: kind.to_owned(),
     };
-    let reply = client
-        .call(async |mut api| api.list_documents(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::list_documents, &request).await?;
     Ok(reply.documents)
 }
 
@@ -66,9 +56,7 @@ pub async fn fetch(client: &mut Client, kind: &str, name: &str) -> Result<Docume
         kind: kind.to_owned(),
         name: name.to_owned(),
     };
-    client
-        .call(async |mut api| api.get_document(request.clone()).await)
-        .await
+    Ok(client.call(Api::get_document, &request).await?)
 }
 
 fn shape(document: &Document) -> Value {

@@ -1,12 +1,12 @@
 //! `enroll-token create|list|revoke`.
 
+use client::{Api, Client, request_id};
 use proto::v1::{CreateEnrollTokenRequest, ListEnrollTokensRequest, RevokeEnrollTokenRequest};
 use serde_json::json;
 
 use super::{key_values, labels_text, yes};
 use crate::{
     args::EnrollToken,
-    client::{Client, request_id},
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean, moment, print_stderr},
@@ -48,9 +48,7 @@ pub async fn run(out: Output, client: &mut Client, command: EnrollToken) -> Resu
                 id: id.clone(),
                 request_id: request_id(),
             };
-            client
-                .call(async |mut api| api.revoke_enroll_token(request.clone()).await)
-                .await?;
+            client.call(Api::revoke_enroll_token, &request).await?;
             out.one(&format!("Revoked {id}.\n"), &json!({ "id": id, "revoked": true }))?;
         }
     }
@@ -63,9 +61,7 @@ async fn create(
     request: CreateEnrollTokenRequest,
     names_host: bool,
 ) -> Result<()> {
-    let token = client
-        .call(async |mut api| api.create_enroll_token(request.clone()).await)
-        .await?;
+    let token = client.call(Api::create_enroll_token, &request).await?;
     for warning in &token.warnings {
         print_stderr(format_args!("warning: {}", clean(warning)));
     }
@@ -96,7 +92,7 @@ async fn create(
 
 async fn list(out: Output, client: &mut Client) -> Result<()> {
     let reply = client
-        .call(async |mut api| api.list_enroll_tokens(ListEnrollTokensRequest {}).await)
+        .call(Api::list_enroll_tokens, &ListEnrollTokensRequest {})
         .await?;
     let rows: Vec<Vec<String>> = reply
         .tokens

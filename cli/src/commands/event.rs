@@ -3,11 +3,12 @@
 mod batch;
 pub(super) mod input;
 pub(super) mod runs;
-pub(super) mod search;
+mod search;
 pub(super) mod test;
 
 use std::{ops::ControlFlow, time::Duration};
 
+use client::{Api, Client};
 use mapping::records::ParsedRecord;
 use proto::v1::{SendEventsReply, SendEventsRequest};
 use serde_json::{Value, json};
@@ -16,8 +17,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use self::runs::Runs;
 use crate::{
-    args::SendEvents,
-    client::Client,
+    args::{Event, SendEvents},
     commands::submission,
     error::{CliError, Result},
     exit_codes,
@@ -52,7 +52,15 @@ struct Sent {
     runs: Runs,
 }
 
-pub async fn send(out: Output, client: &mut Client, args: SendEvents) -> Result<u8> {
+pub async fn run(out: Output, client: &mut Client, command: Event) -> Result<u8> {
+    match command {
+        Event::Send(args) => send(out, client, args).await,
+        Event::Search(args) => search::run(out, client, args).await,
+        Event::Test(args) => test::run(out, client, args).await,
+    }
+}
+
+async fn send(out: Output, client: &mut Client, args: SendEvents) -> Result<u8> {
     if let (Some(submission), Some(file)) = (&args.submission, &args.handed_in) {
         return submission::submit_file(out, client, &args, submission, file).await;
     }
@@ -74,11 +82,7 @@ pub async fn send(out: Output, client: &mut Client, args: SendEvents) -> Result<
     });
     let mut sent = Sent::default();
     while let Some(batch) = sent.next_batch(&mut events).await {
-        let send = async |request: SendEventsRequest| {
-            client
-                .call(async |mut api| api.send_events(request.clone()).await)
-                .await
-        };
+        let send = async |request: SendEventsRequest| Ok(client.call(Api::send_events, &request).await?);
         let mut reply = SendEventsReply::default();
         let posted = batch::post(send, &args, &batch, sent.answered, &mut reply, &mut sent.runs).await;
         sent.answered |= !reply.events.is_empty();

@@ -9,7 +9,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use proto::v1::{GetEvidenceRequest, ListEvidenceRequest, VerifyEvidenceRequest};
+use client::{Api, Client};
+use proto::v1::{ListEvidenceRequest, VerifyEvidenceRequest};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
@@ -17,15 +18,11 @@ use self::zip::{PASSWORD, Zip};
 use super::yes;
 use crate::{
     args::Evidence,
-    client::{Client, is_transient},
     error::{CliError, Result},
     exit_codes,
     output::{Output, moment, size},
     shape,
 };
-
-/// The most failovers in a row during which a transfer receives no data.
-const STALLS_MAX: u32 = 8;
 
 pub async fn run(out: Output, client: &mut Client, command: Evidence) -> Result<u8> {
     match command {
@@ -46,9 +43,7 @@ pub async fn run(out: Output, client: &mut Client, command: Evidence) -> Result<
 }
 
 async fn list(out: Output, client: &mut Client, request: ListEvidenceRequest) -> Result<u8> {
-    let reply = client
-        .call(async |mut api| api.list_evidence(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::list_evidence, &request).await?;
     let rows: Vec<Vec<String>> = reply
         .records
         .iter()
@@ -86,9 +81,7 @@ async fn verify(out: Output, client: &mut Client, sha256: String) -> Result<u8> 
     let request = VerifyEvidenceRequest {
         sha256: sha256.clone(),
     };
-    let reply = client
-        .call(async |mut api| api.verify_evidence(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::verify_evidence, &request).await?;
     let rows: Vec<Vec<String>> = reply
         .copies
         .iter()
@@ -199,7 +192,7 @@ async fn download(
             None => sink.write(data),
         }
     };
-    let size_bytes = fetch(client, sha256, into_archive, write).await?;
+    let size_bytes = client.download(sha256, into_archive, write).await?;
     if let Some((zip, start)) = archive {
         sink.write(&[start, zip.end()].concat())?;
     }
@@ -221,44 +214,8 @@ pub(super) async fn read(client: &mut Client, sha256: &str) -> Result<Vec<u8>> {
             false => Ok(()),
         }
     };
-    fetch(client, sha256, false, append).await?;
+    client.download(sha256, false, append).await?;
     Ok(content)
-}
-
-/// Receives evidence and returns its size. A broken transfer resumes at another coordinator.
-async fn fetch(
-    client: &mut Client,
-    sha256: &str,
-    into_archive: bool,
-    mut write: impl FnMut(&[u8]) -> Result<()>,
-) -> Result<u64> {
-    let (mut stalls, mut written) = (0, 0);
-    loop {
-        let request = GetEvidenceRequest {
-            into_archive,
-            sha256: sha256.to_owned(),
-            offset_bytes: written,
-        };
-        let before = written;
-        let mut stream = client
-            .call(async |mut api| api.get_evidence(request.clone()).await)
-            .await?;
-        let broken = loop {
-            match stream.message().await {
-                Ok(Some(part)) => {
-                    write(&part.data)?;
-                    written += part.data.len() as u64;
-                }
-                Ok(None) => return Ok(written),
-                Err(status) => break status,
-            }
-        };
-        stalls = if written > before { 0 } else { stalls + 1 };
-        if !is_transient(&broken) || stalls > STALLS_MAX {
-            return Err(broken.into());
-        }
-        client.move_on();
-    }
 }
 
 /// The destination of a download: standard output, or a temporary file until the hash is verified.

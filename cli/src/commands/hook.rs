@@ -1,12 +1,12 @@
 //! `hook`: the addresses at which other products hand in events.
 
+use client::{Api, Client, request_id};
 use proto::v1;
 use serde_json::{Value, json};
 
 use super::event;
 use crate::{
     args::{CreateHook, Hook, HookCredential},
-    client::{Client, request_id},
     error::{CliError, Result},
     exit_codes,
     output::{Output, moment, print_stderr},
@@ -54,9 +54,7 @@ pub async fn run(out: Output, client: &mut Client, command: Hook) -> Result<u8> 
                 name: name.clone(),
                 request_id: request_id(),
             };
-            client
-                .call(async |mut api| api.delete_hook(request.clone()).await)
-                .await?;
+            client.call(Api::delete_hook, &request).await?;
             out.one(
                 &format!("The hook {name} is deleted.\n"),
                 &json!({"name": name, "deleted": true}),
@@ -86,9 +84,7 @@ async fn create(out: Output, client: &mut Client, args: CreateHook) -> Result<()
         retry_window_ms: args.retry_window,
         request_id: request_id(),
     };
-    let reply = client
-        .call(async |mut api| api.create_hook(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::create_hook, &request).await?;
     credential.show(out, &request.name, reply.url)
 }
 
@@ -115,9 +111,7 @@ async fn rotate(
         overlap_ms,
         request_id: request_id(),
     };
-    let reply = client
-        .call(async |mut api| api.rotate_hook(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::rotate_hook, &request).await?;
     credential.show(out, name, reply.url)?;
     match overlap_ms {
         0 => print_stderr("Earlier credentials are refused from now on."),
@@ -165,7 +159,7 @@ async fn list(out: Output, client: &mut Client) -> Result<()> {
 
 async fn fetch(client: &mut Client) -> Result<Vec<v1::Hook>> {
     Ok(client
-        .call(async |mut api| api.list_hooks(v1::ListHooksRequest {}).await)
+        .call(Api::list_hooks, &v1::ListHooksRequest {})
         .await?
         .hooks)
 }

@@ -7,13 +7,13 @@ mod result;
 
 use std::path::Path;
 
+use client::Client;
 use indicators::{Kind, List};
 use serde_json::{Value, json};
 
-use super::{inputs::Inputs, key_values, lists, online, plan, playbook, run as runs, warn, watch};
+use super::{inputs::Inputs, key_values, lists, plan, playbook, run as runs, warn, watch, with_client};
 use crate::{
     args::{Global, Hunt},
-    client::Client,
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, plural, print_stderr},
@@ -41,24 +41,24 @@ pub(super) fn run(out: Output, global: &Global, args: &Hunt) -> Result<u8> {
     if args.dry_run {
         return show_indicators(out, &list, &reports);
     }
-    online(global, async |mut client| {
+    with_client(global, async |client| {
         let id = match &args.run {
             Some(id) => id.clone(),
-            None => start(&mut client, args, list).await?,
+            None => start(client, args, list).await?,
         };
-        let mut run = runs::get(&mut client, id.clone()).await?;
+        let mut run = runs::get(client, id.clone()).await?;
         host::search_step(&run)?;
         let mut progress = progress::Progress::new(out);
         if !args.no_wait && !watch::is_over(&run.status) {
             if args.run.is_some() && run.status != "cancelling" {
                 print_stderr("The hunt has not ended. --no-wait shows the result so far.");
             }
-            run = watch::wait(out, &mut client, &id, async |client, run, bar| {
+            run = watch::wait(out, client, &id, async |client, run, bar| {
                 progress.update(client, run, bar).await
             })
             .await?;
         }
-        let hosts = host::load_all(&mut client, &run).await?;
+        let hosts = host::load_all(client, &run).await?;
         progress.finish(&hosts)?;
         result::show(out, &run, hosts, &reports, args.accept_unread)
     })

@@ -1,5 +1,6 @@
 //! `incident list|show|assign|note|task|close|report|accuracy`.
 
+use client::{Api, Client, request_id};
 use proto::v1;
 use report::Overview;
 use serde_json::{Value, json};
@@ -7,7 +8,6 @@ use serde_json::{Value, json};
 use super::warn;
 use crate::{
     args::Incident,
-    client::{Client, request_id},
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, moment, print_stderr},
@@ -73,9 +73,7 @@ pub async fn run(out: Output, client: &mut Client, command: Incident) -> Result<
 async fn list(out: Output, client: &mut Client, mut request: v1::ListIncidentsRequest) -> Result<()> {
     let (mut incidents, mut more) = (Vec::new(), true);
     while more && request.limit > 0 {
-        let page = client
-            .call(async |mut api| api.list_incidents(request.clone()).await)
-            .await?;
+        let page = client.call(Api::list_incidents, &request).await?;
         more = page.more;
         let Some(last) = page.incidents.last() else { break };
         request.before.clone_from(&last.id);
@@ -111,9 +109,7 @@ async fn list(out: Output, client: &mut Client, mut request: v1::ListIncidentsRe
 
 async fn show(out: Output, client: &mut Client, id: String) -> Result<()> {
     let request = v1::GetIncidentRequest { id };
-    let reply = client
-        .call(async |mut api| api.get_incident(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::get_incident, &request).await?;
     let incident: Overview = serde_json::from_str(&reply.incident_json).map_err(|error| {
         CliError::invalid(format!("the incident cannot be read: {error}"))
             .with_hint("use the `cordon` of the cluster's version")
@@ -189,9 +185,7 @@ async fn change(out: Output, client: &mut Client, id: String, fields: Value, res
         change_json: fields.to_string(),
         request_id: request_id(),
     };
-    let reply = client
-        .call(async |mut api| api.change_incident(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::change_incident, &request).await?;
     warn(&reply.warnings);
     let incident = reply.incident.unwrap_or_default();
     out.one(
@@ -217,10 +211,7 @@ async fn report(
         format: format.unwrap_or_else(|| default.to_owned()),
         sections,
     };
-    let text = client
-        .call(async |mut api| api.get_incident_report(request.clone()).await)
-        .await?
-        .text;
+    let text = client.call(Api::get_incident_report, &request).await?.text;
     let item = match request.format.as_str() {
         "json" => shape::parsed(&text),
         format => json!({"format": format, "text": text}),
@@ -231,7 +222,7 @@ async fn report(
 
 async fn accuracy(out: Output, client: &mut Client, since_ms: Option<u64>) -> Result<()> {
     let reply = client
-        .call(async |mut api| api.get_accuracy(v1::GetAccuracyRequest { since_ms }).await)
+        .call(Api::get_accuracy, &v1::GetAccuracyRequest { since_ms })
         .await?;
     let forms = |counts: v1::PlaybookAccuracy| {
         let judged = counts.true_positive + counts.false_positive + counts.benign;

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use bytes::Bytes;
+use client::{Client, request_id};
 use indicators::{Kind, List};
 use playbook::{
     YaraRules,
@@ -15,7 +16,6 @@ use sha2::{Digest, Sha256};
 use super::{lists, submission};
 use crate::{
     args::PlanArgs,
-    client::{Client, request_id},
     error::{CliError, Result},
     exit_codes,
     output::plural,

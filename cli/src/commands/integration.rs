@@ -2,16 +2,17 @@
 
 use std::{collections::BTreeMap, path::Path};
 
+use client::Client;
 use integration::{Integration, library};
 use serde_json::{Value, json};
 
 use super::{
-    documents, online,
+    documents,
     playbook::{LIBRARY, in_lines, shapes},
+    with_client,
 };
 use crate::{
     args::{self, Global},
-    client::Client,
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, plural},
@@ -31,15 +32,15 @@ struct Report {
 pub fn run(out: Output, global: &Global, command: args::Integration) -> Result<u8> {
     match command {
         args::Integration::List { library: true } => list(out, &[]),
-        args::Integration::List { library: false } => online(global, async |mut client| {
-            list(out, &published(&mut client).await?)
-        })
-        .map_err(|error| with_offline_hint(error, "list --library")),
+        args::Integration::List { library: false } => {
+            with_client(global, async |client| list(out, &published(client).await?))
+                .map_err(|error| with_offline_hint(error, "list --library"))
+        }
         args::Integration::Show { name } if name.starts_with(LIBRARY) => {
             show(out, &name[LIBRARY.len()..], &read(&name)?, None)
         }
-        args::Integration::Show { name } => online(global, async |mut client| {
-            match documents::fetch(&mut client, KIND, &name).await {
+        args::Integration::Show { name } => with_client(global, async |client| {
+            match documents::fetch(client, KIND, &name).await {
                 Ok(document) => show(out, &name, &document.text, Some(document.version)),
                 Err(error) if error.exit_code == exit_codes::NOT_FOUND => {
                     show(out, &name, library_text(&name)?, None)
@@ -58,12 +59,12 @@ pub fn run(out: Output, global: &Global, command: args::Integration) -> Result<u
             let Some(name) = &report.passed else {
                 return print_reports(out, &[report]);
             };
-            online(global, async |mut client| {
-                documents::publish(out, &mut client, KIND, name, &text).await
+            with_client(global, async |client| {
+                documents::publish(out, client, KIND, name, &text).await
             })
         }
-        args::Integration::Remove { name } => online(global, async |mut client| {
-            documents::remove(out, &mut client, KIND, &name).await
+        args::Integration::Remove { name } => with_client(global, async |client| {
+            documents::remove(out, client, KIND, &name).await
         }),
     }
 }

@@ -6,12 +6,12 @@ use certs::{
     files, init,
     person::{self, Request, Signed},
 };
+use client::context::IdentityLocation;
 use serde_json::{Value, json};
 
 use super::{offline::unix_ms, submission::bounded};
 use crate::{
     args::{Global, Sign},
-    config::IdentityLocation,
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, moment, print_stderr},

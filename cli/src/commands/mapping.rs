@@ -4,16 +4,15 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::path::Path;
 
+use client::Client;
 use mapping::{Mapping, library};
 use proto::v1::Document;
 use serde_json::json;
 
 use super::event::input;
-use super::{documents, online};
+use super::{documents, with_client};
 use crate::{
     args::{self, Global},
-    client::Client,
-    config,
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean, plural, print_stderr},
@@ -25,12 +24,12 @@ pub fn run(out: Output, global: &Global, command: args::Mapping) -> Result<u8> {
     use args::Mapping::{List, Publish, Remove, Show, Test};
     match command {
         List if is_offline(global) => list(out, &[]),
-        List => online(global, async |mut client| {
-            list(out, &documents::fetch_all(&mut client, KIND).await?)
+        List => with_client(global, async |client| {
+            list(out, &documents::fetch_all(client, KIND).await?)
         }),
         Show { name } if is_offline(global) => show(out, &name, &local_text(&name)?),
-        Show { name } => online(global, async |mut client| {
-            show(out, &name, &text(&mut client, &name).await?)
+        Show { name } => with_client(global, async |client| {
+            show(out, &name, &text(client, &name).await?)
         }),
         Test { mapping, input: None } => test(out, &compile(&local_text(&mapping)?)?),
         Test {
@@ -40,12 +39,12 @@ pub fn run(out: Output, global: &Global, command: args::Mapping) -> Result<u8> {
         Publish { file } => {
             let text = CliError::read("read", &file)?;
             let name = compile(&text)?.name;
-            online(global, async |mut client| {
-                documents::publish(out, &mut client, KIND, &name, &text).await
+            with_client(global, async |client| {
+                documents::publish(out, client, KIND, &name, &text).await
             })
         }
-        Remove { name } => online(global, async |mut client| {
-            documents::remove(out, &mut client, KIND, &name).await
+        Remove { name } => with_client(global, async |client| {
+            documents::remove(out, client, KIND, &name).await
         }),
     }
 }
@@ -82,7 +81,7 @@ fn local_text(name: &str) -> Result<String> {
 }
 
 fn is_offline(global: &Global) -> bool {
-    let is_offline = global.config.is_none() && global.context.is_none() && config::load(None, None).is_err();
+    let is_offline = global.config.is_none() && global.context.is_none() && super::context(global).is_err();
     if is_offline {
         print_stderr(
             "note: there is no usable configuration of a cluster, so only built-in mappings are shown",

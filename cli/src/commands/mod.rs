@@ -6,6 +6,7 @@ mod allowlist;
 mod approval;
 mod audit;
 mod cacao;
+mod certificate;
 mod cluster;
 mod confirm;
 mod connection;
@@ -48,13 +49,11 @@ mod why;
 
 use std::collections::HashMap;
 
-use certs::Role;
 use clap::CommandFactory;
+use client::{Client, Context};
 
 use crate::{
-    args::{self, Auth, Cli, Command, Coordinator, Global, Operator, Playbook, Policy},
-    client::Client,
-    config,
+    args::{Cli, Command, Global},
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean, print_stderr},
@@ -69,186 +68,75 @@ pub fn run(cli: Cli) -> Result<u8> {
     let global = &cli.global;
     match cli.command {
         Command::Init(args) => offline::init(out, &args),
-        Command::Operator(Operator::Issue { dir, name }) => offline::operator(out, &dir, &name),
-        Command::Operator(Operator::Sign(args)) => keys::sign(out, &args),
-        Command::Operator(Operator::Revoke(args)) => online(global, async |mut client| {
-            revocation::revoke(out, &mut client, Role::Operator, args).await
-        }),
-        Command::Coordinator(Coordinator::Issue {
-            dir,
-            name,
-            add,
-            replace,
-        }) => offline::coordinator(out, &dir, name.as_deref(), add.as_deref(), replace.as_deref()),
-        Command::Coordinator(Coordinator::Revoke(args)) => online(global, async |mut client| {
-            revocation::revoke(out, &mut client, Role::Coordinator, args).await
-        }),
-        Command::Auth(Auth::Request { to }) => keys::request(out, global, to.as_deref()),
-        Command::Auth(Auth::Install { file, key_file }) => {
-            keys::install(out, global, &file, key_file.as_deref())
-        }
-        Command::Auth(Auth::Whoami) => {
-            online(global, async |mut client| user::whoami(out, &mut client).await)
-        }
-        Command::Auth(Auth::Revocations) => online(global, async |mut client| {
-            revocation::list(out, &mut client).await
-        }),
-        Command::User(command) => online(global, async |mut client| {
-            user::run(out, &mut client, command).await
-        }),
-        Command::Policy(Policy::Show) => {
-            online(global, async |mut client| policy::show(out, &mut client).await)
-        }
-        Command::Policy(Policy::Set(args)) => online(global, async |mut client| {
-            policy::set(out, &mut client, args).await
-        }),
-        Command::Policy(Policy::Test { person, command }) => policy_test::run(global, &person, &command),
-        Command::Stop(args) => online(global, async |mut client| stop::run(out, &mut client, args).await),
-        Command::Playbook(Playbook::Validate { playbooks }) => playbook::validate(out, &playbooks),
-        Command::Playbook(Playbook::Import(args)) => cacao::import(out, &args),
-        Command::Playbook(Playbook::Export(args)) => cacao::export(out, &args),
-        Command::Playbook(Playbook::Test {
-            files,
-            case,
-            coverage,
-            min_coverage,
-        }) => playbook_test::run(
-            out,
-            &files,
-            &playbook_test::TestOptions {
-                case: case.as_deref(),
-                coverage,
-                min_coverage,
-            },
-        ),
-        Command::Playbook(Playbook::Schema) => playbook::schema(out),
-        Command::Playbook(Playbook::Graph {
-            playbook,
-            format,
-            run: None,
-        }) if !published::is_published(&playbook) => {
-            playbook::graph(out, &playbook, &playbook::read(&playbook)?, format, None)
-        }
-        Command::Playbook(Playbook::Graph {
-            playbook,
-            format,
-            run,
-        }) => online(global, async |mut client| {
-            let yaml = published::text(&mut client, &playbook).await?;
-            let run = match run {
-                Some(id) => Some(run::get(&mut client, id).await?),
-                None => None,
-            };
-            playbook::graph(out, &playbook, &yaml, format, run.as_ref())
-        }),
-        Command::Playbook(Playbook::Plan(args)) => online(global, async |mut client| {
-            plan::plan(out, &mut client, &args).await
-        }),
-        Command::Playbook(Playbook::Publish { playbook, note }) => online(global, async |mut client| {
-            published::publish(out, &mut client, &playbook, note).await
-        }),
-        Command::Playbook(Playbook::List) => online(global, async |mut client| {
-            published::list(out, &mut client, "").await
-        }),
-        Command::Playbook(Playbook::History { name }) => online(global, async |mut client| {
-            published::list(out, &mut client, &name).await
-        }),
-        Command::Playbook(Playbook::Show { name }) if name.starts_with(playbook::LIBRARY) => {
-            published::show_offline(out, &name)
-        }
-        Command::Playbook(Playbook::Show { name }) => online(global, async |mut client| {
-            published::show(out, &mut client, &name).await
-        }),
-        Command::Playbook(Playbook::Diff { from, to }) => match published::diff_offline(out, &from, &to) {
-            Some(done) => done,
-            None => online(global, async |mut client| {
-                published::diff(out, &mut client, &from, &to).await
-            }),
-        },
+        Command::Operator(command) => certificate::operator(out, global, command),
+        Command::Coordinator(command) => certificate::coordinator(out, global, command),
+        Command::Auth(command) => certificate::auth(out, global, command),
+        Command::User(command) => online(global, user::run, command),
+        Command::Policy(command) => policy::run(out, global, command),
+        Command::Stop(args) => online(global, stop::run, args),
+        Command::Status => with_client(global, async |client| status::run(out, client).await),
+        Command::Agent(command) => online(global, agent::run, command),
+        Command::EnrollToken(command) => online(global, enroll_token::run, command),
+        Command::Playbook(command) => playbook::run(out, global, command),
         Command::Explain { code } => explain::run(out, code.as_deref()),
         Command::Action(command) => action::run(out, &command),
+        Command::Hunt(args) => hunt::run(out, global, &args),
+        Command::Run(command) => online(global, run::run, command),
+        Command::Event(command) => online(global, event::run, command),
+        Command::Source(command) => online(global, source::run, command),
+        Command::Hook(command) => online(global, hook::run, command),
+        Command::Mapping(command) => mapping::run(out, global, command),
+        Command::Trigger(command) => online(global, trigger::run, command),
+        Command::Evidence(command) => online(global, evidence::run, command),
+        Command::Ruleset(command) => online(global, ruleset::run, command),
+        Command::Cluster(command) => online(global, cluster::run, command),
+        Command::Audit(command) => online(global, audit::run, command),
+        Command::Approval(command) => online(global, approval::run, command),
+        Command::Role(command) => online(global, role::run, command),
+        Command::Incident(command) => online(global, incident::run, command),
+        Command::Allowlist(command) => online(global, allowlist::run, command),
+        Command::Constant(command) => online(global, constant::run, command),
+        Command::Connection(command) => connection::run(out, global, command),
+        Command::Integration(command) => integration::run(out, global, command),
         #[cfg(feature = "demo")]
         Command::Demo(args) => Ok(crate::demo::run(&args)),
-        Command::Completions { shell } => {
-            let mut script = Vec::new();
-            clap_complete::generate(shell, &mut Cli::command(), "cordon", &mut script);
-            out.print(&String::from_utf8_lossy(&script))?;
-            Ok(exit_codes::OK)
-        }
-        Command::Integration(command) => integration::run(out, global, command),
-        Command::Hunt(args) => hunt::run(out, global, &args),
-        Command::Status => online(global, async |mut client| status::run(out, &mut client).await),
-        Command::Agent(command) => online(global, async |mut client| {
-            agent::run(out, &mut client, command).await
-        }),
-        Command::EnrollToken(command) => online(global, async |mut client| {
-            enroll_token::run(out, &mut client, command).await
-        }),
-        Command::Run(command) => online(global, async |mut client| {
-            run::run(out, &mut client, command).await
-        }),
-        Command::Event(args::Event::Send(args)) => online(global, async |mut client| {
-            event::send(out, &mut client, args).await
-        }),
-        Command::Event(args::Event::Test(args)) => online(global, async |mut client| {
-            event::test::run(out, &mut client, args).await
-        }),
-        Command::Hook(command) => online(global, async |mut client| {
-            hook::run(out, &mut client, command).await
-        }),
-        Command::Mapping(command) => mapping::run(out, global, command),
-        Command::Event(args::Event::Search(args)) => online(global, async |mut client| {
-            event::search::run(out, &mut client, args).await
-        }),
-        Command::Source(command) => online(global, async |mut client| {
-            source::run(out, &mut client, command).await
-        }),
-        Command::Trigger(command) => online(global, async |mut client| {
-            trigger::run(out, &mut client, command).await
-        }),
-        Command::Evidence(command) => online(global, async |mut client| {
-            evidence::run(out, &mut client, command).await
-        }),
-        Command::Cluster(command) => online(global, async |mut client| {
-            cluster::run(out, &mut client, command).await
-        }),
-        Command::Approval(command) => online(global, async |mut client| {
-            approval::run(out, &mut client, command).await
-        }),
-        Command::Connection(command) => online(global, async |mut client| {
-            connection::run(out, global, &mut client, command).await
-        }),
-        Command::Incident(command) => online(global, async |mut client| {
-            incident::run(out, &mut client, command).await
-        }),
-        Command::Allowlist(command) => online(global, async |mut client| {
-            allowlist::run(out, &mut client, command).await
-        }),
-        Command::Constant(command) => online(global, async |mut client| {
-            constant::run(out, &mut client, command).await
-        }),
-        Command::Ruleset(command) => online(global, async |mut client| {
-            ruleset::run(out, &mut client, command).await
-        }),
-        Command::Role(command) => online(global, async |mut client| {
-            role::run(out, &mut client, command).await
-        }),
-        Command::Audit(command) => online(global, async |mut client| {
-            audit::run(out, &mut client, command).await
-        }),
+        Command::Completions { shell } => completions(out, shell),
     }
 }
 
-/// Reads the configuration and runs a command that talks to the cluster.
-fn online(global: &Global, command: impl AsyncFnOnce(Client) -> Result<u8>) -> Result<u8> {
-    let context = config::load(global.config.as_deref(), global.context.as_deref())?;
-    let client = Client::new(&context)?;
+/// Runs a command that always talks to the cluster.
+fn online<A>(
+    global: &Global,
+    command: impl AsyncFnOnce(Output, &mut Client, A) -> Result<u8>,
+    args: A,
+) -> Result<u8> {
+    let out = Output::new(global.output);
+    with_client(global, async |client| command(out, client, args).await)
+}
+
+/// Reads the configuration, and runs `work` with a client of the cluster.
+fn with_client(global: &Global, work: impl AsyncFnOnce(&mut Client) -> Result<u8>) -> Result<u8> {
+    let mut client = Client::new(&context(global)?)?;
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|error| CliError::new(exit_codes::INTERNAL, format!("cannot start: {error}")))?
-        .block_on(command(client))
+        .map_err(|error| CliError::new(exit_codes::INTERNAL, format!("cannot start the runtime: {error}")))?
+        .block_on(work(&mut client))
         .or_else(|error| approval::report_waiting(Output::new(global.output), error))
+}
+
+fn context(global: &Global) -> Result<Context> {
+    Ok(client::context::load(
+        global.config.as_deref(),
+        global.context.as_deref(),
+    )?)
+}
+
+fn completions(out: Output, shell: clap_complete::Shell) -> Result<u8> {
+    let mut script = Vec::new();
+    clap_complete::generate(shell, &mut Cli::command(), "cordon", &mut script);
+    out.print(&String::from_utf8_lossy(&script))?;
+    Ok(exit_codes::OK)
 }
 
 fn warn(warnings: &[String]) {

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use client::{Api, Client};
 use playbook::{Loops, YaraRules};
 use proto::v1::{self, PlanRunRequest};
 use serde_json::Value;
@@ -11,7 +12,6 @@ use super::playbook::{Checked, check};
 use super::watch::left_out_text;
 use crate::{
     args::PlanArgs,
-    client::Client,
     error::Result,
     exit_codes,
     output::{Format, Output, clean, plural},
@@ -138,9 +138,7 @@ pub async fn fetch(client: &mut Client, request: &Request) -> Result<v1::Plan> {
         playbook_yaml: request.yaml.clone(),
         inputs_json: request.inputs_json.clone(),
     };
-    client
-        .call(async |mut api| api.plan_run(request.clone()).await)
-        .await
+    Ok(client.call(Api::plan_run, &request).await?)
 }
 
 fn in_words(out: Output, plan: &v1::Plan) -> String {

@@ -1,4 +1,4 @@
-//! `playbook validate` and `playbook graph`, offline, and the local checks before a playbook is sent.
+//! `playbook`: its subcommands, of which `validate`, `schema` and `graph` are here, and the local checks before a playbook is sent.
 
 use std::path::Path;
 
@@ -6,8 +6,9 @@ use playbook::{Compiled, Loops, Problem, Problems, YaraRules, manifest::Manifest
 use proto::v1;
 use serde_json::{Value, json};
 
+use super::{cacao, plan, playbook_test, published, with_client};
 use crate::{
-    args::GraphFormat,
+    args::{Global, GraphFormat, Playbook},
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean},
@@ -19,9 +20,50 @@ pub(super) const LIBRARY: &str = "library:";
 /// The suffix of a test file's name.
 pub(super) const TEST: &str = ".test.yaml";
 
+pub fn run(out: Output, global: &Global, command: Playbook) -> Result<u8> {
+    use Playbook::{Diff, Export, Graph, History, Import, List, Plan, Publish, Schema, Show, Test, Validate};
+    let is_local = |name: &str| !published::is_published(name);
+    match command {
+        Validate { playbooks } => validate(out, &playbooks),
+        Test(args) => playbook_test::run(out, &args),
+        Schema => schema(out),
+        Import(args) => cacao::import(out, &args),
+        Export(args) => cacao::export(out, &args),
+        Graph {
+            playbook,
+            format,
+            run,
+        } if run.is_none() && is_local(&playbook) => graph(out, &playbook, &read(&playbook)?, format, None),
+        Graph {
+            playbook,
+            format,
+            run,
+        } => with_client(global, async |client| {
+            let yaml = published::text(client, &playbook).await?;
+            let run = match run {
+                Some(id) => Some(super::run::get(client, id).await?),
+                None => None,
+            };
+            graph(out, &playbook, &yaml, format, run.as_ref())
+        }),
+        Plan(args) => with_client(global, async |client| plan::plan(out, client, &args).await),
+        Publish { playbook, note } => with_client(global, async |client| {
+            published::publish(out, client, &playbook, note).await
+        }),
+        List => with_client(global, async |client| published::list(out, client, "").await),
+        History { name } => with_client(global, async |client| published::list(out, client, &name).await),
+        Show { name } if name.starts_with(LIBRARY) => published::show_offline(out, &name),
+        Show { name } => with_client(global, async |client| published::show(out, client, &name).await),
+        Diff { from, to } if is_local(&from) && is_local(&to) => published::diff_offline(out, &from, &to),
+        Diff { from, to } => with_client(global, async |client| {
+            published::diff(out, client, &from, &to).await
+        }),
+    }
+}
+
 /// Reports all problems of all files, including unreadable files. The exit code shows whether there was any. Test files
 /// are listed and skipped.
-pub fn validate(out: Output, playbooks: &[String]) -> Result<u8> {
+fn validate(out: Output, playbooks: &[String]) -> Result<u8> {
     let mut items = Vec::new();
     let mut all_valid = true;
     for name in playbooks {
@@ -95,7 +137,7 @@ pub fn validate(out: Output, playbooks: &[String]) -> Result<u8> {
 }
 
 /// The language as JSON Schema.
-pub fn schema(out: Output) -> Result<u8> {
+fn schema(out: Output) -> Result<u8> {
     let schema = playbook::schema();
     out.one(&format!("{schema:#}\n"), &schema)?;
     Ok(exit_codes::OK)
@@ -105,7 +147,7 @@ pub fn schema(out: Output) -> Result<u8> {
 ///
 /// # Errors
 /// The playbook is invalid, or the run belongs to another playbook.
-pub fn graph(out: Output, name: &str, yaml: &str, format: GraphFormat, run: Option<&v1::Run>) -> Result<u8> {
+fn graph(out: Output, name: &str, yaml: &str, format: GraphFormat, run: Option<&v1::Run>) -> Result<u8> {
     let compiled = playbook::compile(yaml).map_err(|problems| invalid(name, &problems))?;
     let (manifest, loops) = (compiled.manifest, compiled.loops);
     if let Some(run) = run.filter(|run| run.manifest_sha256 != manifest.sha256()) {

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::playbook::{LIBRARY, TEST, in_lines, invalid, library_names, read, shapes};
 use crate::{
+    args::TestPlaybooks,
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean},
@@ -16,16 +17,6 @@ use crate::{
 
 /// The suffix of a playbook's file name.
 const PLAYBOOK: &str = ".yaml";
-
-/// The options of `playbook test`.
-pub(crate) struct TestOptions<'a> {
-    /// Only the case of this name.
-    pub case: Option<&'a str>,
-    /// Show every branch.
-    pub coverage: bool,
-    /// Fail below this share of the branches.
-    pub min_coverage: Option<u8>,
-}
 
 /// The results of one test file.
 struct TestFileResults<'a> {
@@ -44,10 +35,10 @@ struct TestFileResults<'a> {
 ///
 /// # Errors
 /// A file that cannot be read or is not valid.
-pub fn run(out: Output, files: &[String], asked: &TestOptions<'_>) -> Result<u8> {
+pub fn run(out: Output, asked: &TestPlaybooks) -> Result<u8> {
     let mut items = Vec::new();
     let (mut passed, mut cases, mut all_good) = (0, 0, true);
-    for name in files {
+    for name in &asked.files {
         let played = play(name, asked)?;
         if asked.case.is_some() && played.reports.is_empty() {
             continue;
@@ -64,7 +55,7 @@ pub fn run(out: Output, files: &[String], asked: &TestOptions<'_>) -> Result<u8>
         }
         items.push(shape(&played));
     }
-    if let (0, Some(case)) = (cases, asked.case) {
+    if let (0, Some(case)) = (cases, &asked.case) {
         return Err(CliError::new(
             exit_codes::NOT_FOUND,
             format!("there is no case `{case}`"),
@@ -81,12 +72,12 @@ pub fn run(out: Output, files: &[String], asked: &TestOptions<'_>) -> Result<u8>
     })
 }
 
-fn play<'a>(name: &'a str, asked: &TestOptions<'_>) -> Result<TestFileResults<'a>> {
+fn play<'a>(name: &'a str, asked: &TestPlaybooks) -> Result<TestFileResults<'a>> {
     let suite = suite(name)?;
     let mut coverage = suite.coverage();
     let mut reports = Vec::new();
     for (number, known) in suite.cases().enumerate() {
-        if asked.case.is_some_and(|case| case != known) {
+        if asked.case.as_ref().is_some_and(|case| case != known) {
             continue;
         }
         let begun = Instant::now();
@@ -156,7 +147,7 @@ fn beside(name: &str) -> Result<(PathBuf, PathBuf)> {
     Ok((of(stem, PLAYBOOK), of(stem, TEST)))
 }
 
-fn text(played: &TestFileResults<'_>, asked: &TestOptions<'_>) -> String {
+fn text(played: &TestFileResults<'_>, asked: &TestPlaybooks) -> String {
     let mut text = format!("{}\n", clean(played.name));
     for (report, elapsed_us) in &played.reports {
         let (mark, after) = match &report.findings {
@@ -193,7 +184,7 @@ fn text(played: &TestFileResults<'_>, asked: &TestOptions<'_>) -> String {
 }
 
 /// Formats the branch coverage, with the location of each missed branch.
-fn branches(played: &TestFileResults<'_>, asked: &TestOptions<'_>) -> String {
+fn branches(played: &TestFileResults<'_>, asked: &TestPlaybooks) -> String {
     let coverage = &played.coverage;
     let (total, missed) = (coverage.total(), coverage.missed().count());
     let mut text = format!("  {} of {total} branches taken", total - missed);

@@ -1,25 +1,31 @@
 //! `policy show|set`.
 
+use client::{Api, Client, request_id};
 use proto::v1::{GetPolicyReply, GetPolicyRequest, Policy, SetPolicyRequest};
 
-use super::user::ROLES_OFF;
+use super::{online, policy_test, user::ROLES_OFF, with_client};
 use crate::{
-    args::SetPolicy,
-    client::{Client, request_id},
+    args::{self, Global, SetPolicy},
     error::{CliError, Result},
     exit_codes,
     output::{Output, print_stderr},
     shape,
 };
 
-pub async fn show(out: Output, client: &mut Client) -> Result<u8> {
-    let reply = client
-        .call(async |mut api| api.get_policy(GetPolicyRequest {}).await)
-        .await?;
+pub fn run(out: Output, global: &Global, command: args::Policy) -> Result<u8> {
+    match command {
+        args::Policy::Show => with_client(global, async |client| show(out, client).await),
+        args::Policy::Set(args) => online(global, set, args),
+        args::Policy::Test { person, command } => policy_test::run(global, &person, &command),
+    }
+}
+
+async fn show(out: Output, client: &mut Client) -> Result<u8> {
+    let reply = client.call(Api::get_policy, &GetPolicyRequest {}).await?;
     print(out, &reply)
 }
 
-pub async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
+async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
     let change = Policy {
         approver_roles: args.approver_roles,
         fleet_percent: args.fleet_percent,
@@ -37,9 +43,7 @@ pub async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8
         reason: args.reason,
         request_id: request_id(),
     };
-    let reply = client
-        .call(async |mut api| api.set_policy(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::set_policy, &request).await?;
     print(out, &reply)
 }
 

@@ -2,13 +2,13 @@
 
 use std::{fmt::Write as _, path::Path};
 
+use client::{Api, Client, request_id};
 use proto::v1;
 use serde_json::{Value, json};
 use similar::TextDiff;
 
 use super::playbook;
 use crate::{
-    client::{Client, request_id},
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, moment, print_stderr},
@@ -29,9 +29,7 @@ pub async fn publish(out: Output, client: &mut Client, name: &str, note: String)
         note,
         request_id: request_id(),
     };
-    let published = client
-        .call(async |mut api| api.publish_playbook(request.clone()).await)
-        .await?;
+    let published = client.call(Api::publish_playbook, &request).await?;
     let mut text = format!("{} version {} is published.\n", published.name, published.version);
     for warning in &published.warnings {
         let _ = writeln!(text, "warning: {}", clean(warning));
@@ -43,10 +41,7 @@ pub async fn publish(out: Output, client: &mut Client, name: &str, note: String)
 /// Lists the newest version of each playbook, or all versions of one playbook, newest first.
 pub async fn list(out: Output, client: &mut Client, name: &str) -> Result<u8> {
     let request = v1::ListPlaybooksRequest { name: name.into() };
-    let playbooks = client
-        .call(async |mut api| api.list_playbooks(request.clone()).await)
-        .await?
-        .playbooks;
+    let playbooks = client.call(Api::list_playbooks, &request).await?.playbooks;
     let rows: Vec<_> = playbooks
         .iter()
         .map(|one| {
@@ -97,13 +92,9 @@ pub(crate) async fn diff(out: Output, client: &mut Client, from: &str, to: &str)
     show_diff(out, from, &before, to, &after)
 }
 
-/// Compares two local playbooks. None: one of them is published, so the cluster is needed.
-pub(crate) fn diff_offline(out: Output, from: &str, to: &str) -> Option<Result<u8>> {
-    if from.starts_with(PUBLISHED) || to.starts_with(PUBLISHED) {
-        return None;
-    }
-    let diff = || show_diff(out, from, &local(from)?, to, &local(to)?);
-    Some(diff())
+/// Compares two local playbooks.
+pub(crate) fn diff_offline(out: Output, from: &str, to: &str) -> Result<u8> {
+    show_diff(out, from, &local(from)?, to, &local(to)?)
 }
 
 fn show_diff(out: Output, from: &str, before: &str, to: &str, after: &str) -> Result<u8> {
@@ -172,9 +163,7 @@ async fn get(client: &mut Client, name: &str) -> Result<v1::PublishedPlaybook> {
         name: name.into(),
         version,
     };
-    client
-        .call(async |mut api| api.get_playbook(request.clone()).await)
-        .await
+    Ok(client.call(Api::get_playbook, &request).await?)
 }
 
 fn shape(published: &v1::PublishedPlaybook) -> Value {

@@ -1,13 +1,13 @@
 //! `operator revoke`, `coordinator revoke` and `auth revocations`.
 
 use certs::Role;
+use client::{Api, Client, request_id};
 use proto::v1::{ListRevocationsRequest, Revocation, RevokeCertificatesRequest, revocation::Only};
 use serde_json::json;
 
 use super::warn;
 use crate::{
     args::Revoke,
-    client::{Client, request_id},
     error::Result,
     exit_codes,
     output::{Output, clean, moment},
@@ -38,9 +38,7 @@ pub async fn revoke(out: Output, client: &mut Client, party: Role, args: Revoke)
         new: args.new,
         request_id: request_id(),
     };
-    let reply = client
-        .call(async |mut api| api.revoke_certificates(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::revoke_certificates, &request).await?;
     value["warnings"] = json!(reply.warnings);
     out.one(&text, &value)?;
     warn(&reply.warnings);
@@ -49,7 +47,7 @@ pub async fn revoke(out: Output, client: &mut Client, party: Role, args: Revoke)
 
 pub async fn list(out: Output, client: &mut Client) -> Result<u8> {
     let reply = client
-        .call(async |mut api| api.list_revocations(ListRevocationsRequest {}).await)
+        .call(Api::list_revocations, &ListRevocationsRequest {})
         .await?;
     let (mut rows, mut items) = (Vec::new(), Vec::new());
     for revocation in reply.revocations {

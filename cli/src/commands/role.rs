@@ -1,11 +1,11 @@
 //! `role grant|revoke|list`.
 
+use client::{Api, Client, request_id};
 use proto::v1::{GrantRoleRequest, ListRolesRequest, RevokeRoleRequest};
 use serde_json::json;
 
 use crate::{
     args::Role,
-    client::{Client, request_id},
     error::Result,
     exit_codes,
     output::{Output, clean},
@@ -21,9 +21,7 @@ pub async fn run(out: Output, client: &mut Client, command: Role) -> Result<u8> 
                 role: role.clone(),
                 request_id: request_id(),
             };
-            let reply = client
-                .call(async |mut api| api.grant_role(request.clone()).await)
-                .await?;
+            let reply = client.call(Api::grant_role, &request).await?;
             super::warn(&reply.warnings);
             let text = format!("{} holds {} now.\n", clean(&operator), clean(&role));
             out.one(
@@ -37,9 +35,7 @@ pub async fn run(out: Output, client: &mut Client, command: Role) -> Result<u8> 
                 role: role.clone(),
                 request_id: request_id(),
             };
-            client
-                .call(async |mut api| api.revoke_role(request.clone()).await)
-                .await?;
+            client.call(Api::revoke_role, &request).await?;
             let text = format!("{} no longer holds {}.\n", clean(&operator), clean(&role));
             out.one(
                 &text,
@@ -51,9 +47,7 @@ pub async fn run(out: Output, client: &mut Client, command: Role) -> Result<u8> 
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<()> {
-    let reply = client
-        .call(async |mut api| api.list_roles(ListRolesRequest {}).await)
-        .await?;
+    let reply = client.call(Api::list_roles, &ListRolesRequest {}).await?;
     let rows: Vec<Vec<String>> = reply
         .bindings
         .iter()

@@ -1,5 +1,6 @@
 //! `run rollback` and `run cancel --rollback`. Both show the rollback plan first and ask for confirmation.
 
+use client::{Api, Client, request_id};
 use proto::v1::{
     CancelRunRequest, PlanRollbackReply, PlanRollbackRequest, RollbackRunRequest, Undo, UndoTask,
 };
@@ -7,7 +8,6 @@ use serde_json::{Value, json};
 
 use super::confirm::{ask, can_ask};
 use crate::{
-    client::{Api, Client, request_id},
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, plural},
@@ -34,8 +34,7 @@ pub async fn rollback(
         revision: plan.revision,
         request_id: request_id(),
     };
-    let call = async |mut api: Api| api.rollback_run(request.clone()).await;
-    let status = client.call(call).await?.status;
+    let status = client.call(Api::rollback_run, &request).await?.status;
     done(out, &id, &status, &plan)
 }
 
@@ -57,8 +56,7 @@ pub async fn cancel(
         rollback: true,
         shown: plan.undo.iter().map(|undo| undo.step.clone()).collect(),
     };
-    let call = async |mut api: Api| api.cancel_run(request.clone()).await;
-    let status = client.call(call).await?.status;
+    let status = client.call(Api::cancel_run, &request).await?.status;
     done(out, &id, &status, &plan)
 }
 
@@ -66,8 +64,7 @@ async fn plan(client: &mut Client, id: &str) -> Result<PlanRollbackReply> {
     let request = PlanRollbackRequest {
         run_id: id.to_owned(),
     };
-    let call = async |mut api: Api| api.plan_rollback(request.clone()).await;
-    client.call(call).await
+    Ok(client.call(Api::plan_rollback, &request).await?)
 }
 
 /// Shows the plan and has the operator type the number of tasks. Without a terminal, `--confirm` is required.

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use client::{Client, request_id};
 use playbook::YaraRules;
 use proto::v1::SubmitHeader;
 use serde_json::json;
@@ -9,7 +10,6 @@ use serde_json::json;
 use super::{documents, submission};
 use crate::{
     args::Ruleset,
-    client::{Client, request_id},
     error::{CliError, Result},
     exit_codes,
     output::{Output, moment},

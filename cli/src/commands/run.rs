@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use client::{Api, Client, request_id};
 use proto::v1::{self, GetRunRequest, ListRunsRequest, ListTasksRequest, StartRunRequest};
 use serde_json::{Value, json};
 
@@ -16,7 +17,6 @@ use super::{
 };
 use crate::{
     args::{Run, Start},
-    client::{Client, request_id},
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, moment, plural, print_stderr},
@@ -105,9 +105,7 @@ pub(super) async fn submit(
         request_id: request_id(),
         plan_sha256,
     };
-    client
-        .call(async |mut api| api.start_run(request.clone()).await)
-        .await
+    Ok(client.call(Api::start_run, &request).await?)
 }
 
 /// Confirms a run that does more than observe. The operator must type the number of hosts, so that nobody approves a
@@ -164,9 +162,7 @@ async fn list(out: Output, client: &mut Client, limit: u32, active_only: bool) -
             before_id,
             active_only,
         };
-        let page = client
-            .call(async |mut api| api.list_runs(request.clone()).await)
-            .await?;
+        let page = client.call(Api::list_runs, &request).await?;
         runs.extend(page.runs);
         if page.next_before_id.is_empty() {
             break;
@@ -212,9 +208,7 @@ async fn list(out: Output, client: &mut Client, limit: u32, active_only: bool) -
 /// When there is no such run, or no coordinator answers.
 pub async fn get(client: &mut Client, id: String) -> Result<v1::Run> {
     let request = GetRunRequest { id };
-    client
-        .call(async |mut api| api.get_run(request.clone()).await)
-        .await
+    Ok(client.call(Api::get_run, &request).await?)
 }
 
 async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) -> Result<u8> {
@@ -441,9 +435,7 @@ pub async fn task(client: &mut Client, run_id: &str, step: &str, item: u32) -> R
         after: item,
         limit: 1,
     };
-    let page = client
-        .call(async |mut api| api.list_tasks(request.clone()).await)
-        .await?;
+    let page = client.call(Api::list_tasks, &request).await?;
     Ok(page.tasks.into_iter().find(|task| task.item == item))
 }
 
@@ -457,9 +449,7 @@ pub(super) async fn tasks_of(client: &mut Client, run_id: &str, step: &str) -> R
             after,
             limit: PAGE,
         };
-        let page = client
-            .call(async |mut api| api.list_tasks(request.clone()).await)
-            .await?;
+        let page = client.call(Api::list_tasks, &request).await?;
         tasks.extend(page.tasks);
         if page.next_after <= after {
             return Ok(tasks);

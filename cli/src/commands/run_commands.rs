@@ -1,5 +1,6 @@
 //! `run cancel|rollback|pause|resume|retry|settle`.
 
+use client::{Api, Client, request_id};
 use proto::v1::{
     CancelRunRequest, ControlRunReply, PauseRunRequest, ResumeRunRequest, RetryRunRequest, SettleTaskRequest,
 };
@@ -8,7 +9,6 @@ use serde_json::json;
 use super::{rollback, run};
 use crate::{
     args::{RunCommand, Settled},
-    client::{Api, Client, request_id},
     error::Result,
     exit_codes,
     output::{Output, clean},
@@ -34,8 +34,7 @@ pub async fn send_command(out: Output, client: &mut Client, command: RunCommand)
                 rollback: false,
                 shown: Vec::new(),
             };
-            let call = async |mut api: Api| api.cancel_run(request.clone()).await;
-            (id, client.call(call).await?.status)
+            (id, client.call(Api::cancel_run, &request).await?.status)
         }
         RunCommand::Pause { id, reason } => {
             let request = PauseRunRequest {
@@ -43,16 +42,14 @@ pub async fn send_command(out: Output, client: &mut Client, command: RunCommand)
                 reason,
                 request_id,
             };
-            let call = async |mut api: Api| api.pause_run(request.clone()).await;
-            (id, status(client.call(call).await?))
+            (id, status(client.call(Api::pause_run, &request).await?))
         }
         RunCommand::Resume { id } => {
             let request = ResumeRunRequest {
                 run_id: id.clone(),
                 request_id,
             };
-            let call = async |mut api: Api| api.resume_run(request.clone()).await;
-            (id, status(client.call(call).await?))
+            (id, status(client.call(Api::resume_run, &request).await?))
         }
         RunCommand::Retry { id, step, unknown } => {
             let request = RetryRunRequest {
@@ -61,8 +58,7 @@ pub async fn send_command(out: Output, client: &mut Client, command: RunCommand)
                 unknown,
                 request_id,
             };
-            let call = async |mut api: Api| api.retry_run(request.clone()).await;
-            (id, status(client.call(call).await?))
+            (id, status(client.call(Api::retry_run, &request).await?))
         }
         RunCommand::Settle {
             id,
@@ -96,8 +92,7 @@ async fn settle(
         reason,
         request_id: request_id(),
     };
-    let call = async |mut api: Api| api.settle_task(request.clone()).await;
-    let status = status(client.call(call).await?);
+    let status = status(client.call(Api::settle_task, &request).await?);
     let about = task.map_or(String::new(), |task| {
         match (run::item_value(&task), task.agent_id) {
             (item, agent) if item.is_empty() && agent.is_empty() => String::new(),

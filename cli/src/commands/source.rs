@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use client::{Api, Client};
 use playbook::yaml::{self, Data};
 use proto::v1;
 use serde_json::{Value, json};
@@ -9,7 +10,6 @@ use serde_json::{Value, json};
 use super::documents;
 use crate::{
     args::LogSource,
-    client::Client,
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean, moment, print_stderr},
@@ -53,10 +53,7 @@ async fn fetch(client: &mut Client, name: &str) -> Result<Vec<v1::LogSource>> {
     let request = v1::ListSourcesRequest {
         name: name.to_owned(),
     };
-    Ok(client
-        .call(async |mut api| api.list_sources(request.clone()).await)
-        .await?
-        .sources)
+    Ok(client.call(Api::list_sources, &request).await?.sources)
 }
 
 fn list(out: Output, sources: &[v1::LogSource]) -> Result<()> {

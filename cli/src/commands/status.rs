@@ -1,10 +1,10 @@
 //! `status`: a summary of the cluster's health.
 
+use client::{Api, Client};
 use proto::v1::ClusterStatusRequest;
 
 use super::{cluster, stop, user::ROLES_OFF};
 use crate::{
-    client::Client,
     error::Result,
     exit_codes,
     output::{Output, plural},
@@ -14,12 +14,10 @@ use crate::{
 pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
     let status = client.status().await?;
     // If this call fails, the status is still printed, with the failure as a problem.
-    let members = client
-        .call(async |mut api| api.cluster_status(ClusterStatusRequest {}).await)
-        .await;
+    let members = client.call(Api::cluster_status, &ClusterStatusRequest {}).await;
     let mut problems = match members {
         Ok(cluster) => cluster::problems(&cluster.members),
-        Err(error) => vec![format!("the members cannot be asked: {}", error.what)],
+        Err(error) => vec![format!("the members cannot be asked: {error}")],
     };
     if status.stale {
         problems.push(format!(

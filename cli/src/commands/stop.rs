@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use client::{Api, Client, request_id};
 use proto::v1::{EmergencyStop, LiftStopRequest, StopAllRequest};
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
 use crate::{
     args::Stop,
-    client::{Client, request_id},
     error::Result,
     exit_codes,
     output::{Output, clean, moment, plural, print_stderr},
@@ -38,9 +38,7 @@ async fn stop(out: Output, client: &mut Client, reason: String) -> Result<()> {
         reason,
         request_id: request_id(),
     };
-    let reply = client
-        .call(async |mut api| api.stop_all(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::stop_all, &request).await?;
     let mut stopping = reply.tasks;
     // The stop holds whatever happens here. When the time is over, the last count is reported.
     if let Ok(Err(error)) = timeout(PATIENCE, count_down(client, &mut stopping)).await {
@@ -87,9 +85,7 @@ async fn lift(out: Output, client: &mut Client, reason: String) -> Result<()> {
         reason,
         request_id: request_id(),
     };
-    let reply = client
-        .call(async |mut api| api.lift_stop(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::lift_stop, &request).await?;
     let text = format!("The stop is lifted: {} can go on.\n", plural(reply.runs, "run"));
     out.one(&text, &json!({ "stopped": false, "runs": reply.runs }))
 }

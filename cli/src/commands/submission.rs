@@ -8,6 +8,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use client::{Api, Client, request_id};
 use proto::limits::{SUBMISSION_BYTES_MAX, SUBMISSION_CHUNK_BYTES_MAX};
 use proto::v1::{SubmitChunk, SubmitHeader, SubmitReply};
 use serde_json::{Value, json};
@@ -15,7 +16,6 @@ use serde_json::{Value, json};
 use super::event::runs::Runs;
 use crate::{
     args::SendEvents,
-    client::{Client, request_id},
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, print_stderr, size},
@@ -190,11 +190,8 @@ pub(super) fn read(path: &Path, bytes_max: u64, limit: &str) -> Result<Vec<u8>> 
 
 /// Uploads one file.
 pub(super) async fn submit(client: &mut Client, header: &SubmitHeader, bytes: &Bytes) -> Result<SubmitReply> {
-    client
-        .call_within(LONGEST, async |mut api| {
-            api.submit(tokio_stream::iter(chunks(header, bytes))).await
-        })
-        .await
+    let chunks = futures::stream::iter(chunks(header, bytes));
+    Ok(client.call_within(LONGEST, Api::submit, &chunks).await?)
 }
 
 /// The header, then the file piece by piece.

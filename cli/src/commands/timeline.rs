@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use client::{Api, Client};
 use proto::v1::{AuditRecord, ListAuditReply, ListAuditRequest, ListTasksRequest};
 use serde_json::{Value, json};
 
 use super::audit::records_after;
 use super::run::{get, item_value};
 use crate::{
-    client::Client,
     error::Result,
     exit_codes,
     output::{Output, moment, print_stderr},
@@ -86,9 +86,7 @@ async fn places(client: &mut Client, run_id: &str) -> Result<Places> {
             after,
             limit: PAGE,
         };
-        let page = client
-            .call(async |mut api| api.list_tasks(request.clone()).await)
-            .await?;
+        let page = client.call(Api::list_tasks, &request).await?;
         for task in page.tasks {
             let place = match task.agent_id.as_str() {
                 "" => item_value(&task),

@@ -1,11 +1,11 @@
 //! `trigger list|show|enable|disable`.
 
+use client::{Api, Client, request_id};
 use proto::v1::{ListTriggersRequest, SetTriggerRequest, Trigger};
 use serde_json::{Value, json};
 
 use crate::{
     args,
-    client::{Client, request_id},
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean, moment},
@@ -25,7 +25,7 @@ async fn all(client: &mut Client, playbook: &str) -> Result<Vec<Trigger>> {
     let request = ListTriggersRequest {
         playbook: playbook.to_owned(),
     };
-    let reply = client.call(async |mut api| api.list_triggers(request.clone()).await);
+    let reply = client.call(Api::list_triggers, &request);
     Ok(reply.await?.triggers)
 }
 
@@ -87,9 +87,7 @@ async fn set(out: Output, client: &mut Client, id: String, enabled: bool, reason
         reason,
         request_id: request_id(),
     };
-    let trigger = client
-        .call(async |mut api| api.set_trigger(request.clone()).await)
-        .await?;
+    let trigger = client.call(Api::set_trigger, &request).await?;
     out.one(&in_words(&trigger), &shape(&trigger))
 }
 

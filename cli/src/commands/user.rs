@@ -1,5 +1,6 @@
 //! `user list|grant|revoke|scope` and `auth whoami`.
 
+use client::{Api, Client, request_id};
 use proto::v1::{
     self, GrantUserRequest, ListUsersRequest, RevokeUserRequest, SetUserScopeRequest, WhoAmIRequest,
 };
@@ -8,7 +9,6 @@ use serde_json::json;
 use super::{key_values, labels_text, warn, yes};
 use crate::{
     args::User,
-    client::{Client, request_id},
     error::Result,
     exit_codes,
     output::{Output, clean, moment, print_stderr},
@@ -36,9 +36,7 @@ pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> 
                 scope: key_values(&scope)?,
                 request_id,
             };
-            client
-                .call(async |mut api| api.grant_user(request.clone()).await)
-                .await?
+            client.call(Api::grant_user, &request).await?
         }
         User::Revoke { person, roles } => {
             let request = RevokeUserRequest {
@@ -46,9 +44,7 @@ pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> 
                 roles,
                 request_id,
             };
-            client
-                .call(async |mut api| api.revoke_user(request.clone()).await)
-                .await?
+            client.call(Api::revoke_user, &request).await?
         }
         User::Scope { person, labels, .. } => {
             let request = SetUserScopeRequest {
@@ -56,9 +52,7 @@ pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> 
                 scope: key_values(&labels)?,
                 request_id,
             };
-            client
-                .call(async |mut api| api.set_user_scope(request.clone()).await)
-                .await?
+            client.call(Api::set_user_scope, &request).await?
         }
     };
     let user = reply.user.unwrap_or_default();
@@ -79,9 +73,7 @@ pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> 
 }
 
 pub async fn whoami(out: Output, client: &mut Client) -> Result<u8> {
-    let reply = client
-        .call(async |mut api| api.who_am_i(WhoAmIRequest {}).await)
-        .await?;
+    let reply = client.call(Api::who_am_i, &WhoAmIRequest {}).await?;
     let user = reply.user.unwrap_or_default();
     let mut value = shape::user(&user);
     value["roles_off"] = json!(reply.roles_off);
@@ -109,9 +101,7 @@ pub async fn whoami(out: Output, client: &mut Client) -> Result<u8> {
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<u8> {
-    let reply = client
-        .call(async |mut api| api.list_users(ListUsersRequest {}).await)
-        .await?;
+    let reply = client.call(Api::list_users, &ListUsersRequest {}).await?;
     let row = |user: &v1::User| {
         vec![
             user.id.clone(),

@@ -3,14 +3,14 @@
 
 use std::{collections::HashMap, io::IsTerminal, time::Duration};
 
+use client::{Api, Client};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use proto::v1::{Run, WatchRunRequest};
 use serde_json::Value;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::run::{is_left_undone, rollback_text};
 use crate::{
-    client::{Client, is_transient},
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, moment, plural, print_stderr},
@@ -19,8 +19,6 @@ use crate::{
 
 /// How long to look for a reachable node before the watch fails. The run is not affected.
 const PATIENCE: Duration = Duration::from_secs(120);
-/// How long a node may take to open the stream.
-const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 /// The most hosts named for one reason to leave them out. `-o json` has more.
 const NAMED_MAX: usize = 10;
 const PAUSE: Duration = Duration::from_millis(300);
@@ -71,11 +69,11 @@ async fn follow(
             run_id: run_id.to_owned(),
             after_revision,
         };
-        let broken = match open(client, request).await {
-            Err(error) => error,
+        let broken: CliError = match client.open(Api::watch_run, request).await {
+            Err(error) => error.into(),
             Ok(mut stream) => loop {
                 let message = tokio::select! {
-                    message = stream.message() => message,
+                    message = client.receive(&mut stream) => message,
                     () = sleep_until(tick_at) => {
                         let began = Instant::now();
                         if let Some(run) = &latest
@@ -89,7 +87,7 @@ async fn follow(
                     }
                 };
                 match message {
-                    Ok(Some(event)) => {
+                    Ok(event) => {
                         give_up = Instant::now() + PATIENCE;
                         let Some(run) = event.run else { continue };
                         after_revision = run.revision;
@@ -99,12 +97,7 @@ async fn follow(
                         }
                         latest = Some(run);
                     }
-                    // A node that stops closes its streams in good order; the run has not ended.
-                    Ok(None) => {
-                        break CliError::new(exit_codes::CONNECTION, "the coordinator closed the stream");
-                    }
-                    Err(status) if is_transient(&status) => break client.to_cli_error(status),
-                    Err(status) => return Err(status.into()),
+                    Err(error) => break error.into(),
                 }
             },
         };
@@ -125,21 +118,6 @@ async fn follow(
 /// Whether a run status is final.
 pub fn is_over(status: &str) -> bool {
     matches!(status, "succeeded" | "failed" | "cancelled")
-}
-
-async fn open(
-    client: &mut Client,
-    request: WatchRunRequest,
-) -> Result<tonic::Streaming<proto::v1::RunEvent>> {
-    let mut api = client.api().await?;
-    match timeout(OPEN_TIMEOUT, api.watch_run(request)).await {
-        Ok(Ok(answer)) => Ok(answer.into_inner()),
-        Ok(Err(status)) => Err(client.to_cli_error(status)),
-        Err(_) => Err(CliError::new(
-            exit_codes::CONNECTION,
-            format!("{} did not answer", client.endpoint()),
-        )),
-    }
 }
 
 /// The display state of a watch.

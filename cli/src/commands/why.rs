@@ -1,10 +1,10 @@
 //! `run explain` and `run replay`: explain the state of a run, step or task, and check it against the log.
 
+use client::{Api, Client};
 use proto::v1::{ExplainRunRequest, ReplayRunRequest};
 use serde_json::json;
 
 use crate::{
-    client::Client,
     error::Result,
     exit_codes,
     output::{Output, clean},
@@ -21,9 +21,7 @@ pub async fn explain(out: Output, client: &mut Client, id: String, step: String,
         step,
         task,
     };
-    let reply = client
-        .call(async |mut api| api.explain_run(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::explain_run, &request).await?;
     out.one(
         &format!("{}\n", clean(&reply.sentence)),
         &json!({
@@ -36,9 +34,7 @@ pub async fn explain(out: Output, client: &mut Client, id: String, step: String,
 
 pub async fn replay(out: Output, client: &mut Client, id: String) -> Result<u8> {
     let request = ReplayRunRequest { run_id: id.clone() };
-    let reply = client
-        .call(async |mut api| api.replay_run(request.clone()).await)
-        .await?;
+    let reply = client.call(Api::replay_run, &request).await?;
     let same = reply.difference.is_empty();
     let text = match same {
         true => format!(

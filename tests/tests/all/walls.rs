@@ -54,6 +54,10 @@ const NEVER: &[(&str, &[&str])] = &[
     ),
     ("coordinator", &["agent", "cli", "rehearse"]),
     (
+        "client",
+        &["agent", "clap", "cli", "coordinator", "engine", "playbook"],
+    ),
+    (
         "connect",
         &["agent", "cli", "coordinator", "engine", "playbook", "proto"],
     ),

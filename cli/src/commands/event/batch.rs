@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use client::request_id;
 use proto::v1::{EventTaken, SendEventsReply, SendEventsRequest};
 use tokio::time::{Instant, sleep};
 
 use super::runs::Runs;
 use crate::{
     args::SendEvents,
-    client::request_id,
     error::{CliError, Result},
     exit_codes,
     output::{clean, print_stderr},

@@ -4,6 +4,7 @@
 
 use std::{collections::VecDeque, time::Duration};
 
+use client::{Api, Client};
 use proto::v1::{RunNotStarted, SendEventsRequest, TriggeredRuns};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -11,7 +12,6 @@ use tokio::time::Instant;
 
 use super::{LISTED_MAX, NOTES_MAX};
 use crate::{
-    client::Client,
     error::Result,
     exit_codes,
     output::{clean, print_stderr},
@@ -252,9 +252,7 @@ impl Request {
             wait_ms: Some(wait_ms),
             ..SendEventsRequest::default()
         };
-        let reply = client
-            .call(async |mut api| api.send_events(request.clone()).await)
-            .await?;
+        let reply = client.call(Api::send_events, &request).await?;
         match reply.runs {
             Some(runs) => self.runs = runs,
             None => {

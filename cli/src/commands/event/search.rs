@@ -2,13 +2,13 @@
 
 use std::{mem::discriminant, time::Duration};
 
+use client::{Api, Client};
 use playbook::eval::{Condition, Requirement};
 use proto::v1::SearchEventsRequest;
 use serde_json::{Value, json};
 
 use crate::{
     args::SearchEvents,
-    client::Client,
     error::Result,
     exit_codes,
     output::{Output, clean, moment, print_stderr},
@@ -56,9 +56,7 @@ pub async fn run(out: Output, client: &mut Client, args: SearchEvents) -> Result
         )]);
     }
     let reply = client
-        .call_within(SEARCH_TIMEOUT, async |mut api| {
-            api.search_events(request.clone()).await
-        })
+        .call_within(SEARCH_TIMEOUT, Api::search_events, &request)
         .await?;
     let events: Vec<Value> = reply.events_json.iter().map(|text| shape::parsed(text)).collect();
     let incomplete = Some(reply.incomplete).filter(|reason| !reason.is_empty());
@@ -93,9 +91,7 @@ pub async fn run(out: Output, client: &mut Client, args: SearchEvents) -> Result
 async fn explain_empty_result(client: &mut Client, mut request: SearchEventsRequest) {
     let condition = std::mem::take(&mut request.condition);
     request.limit = SAMPLE_EVENTS;
-    let reply = client
-        .call(async |mut api| api.search_events(request.clone()).await)
-        .await;
+    let reply = client.call(Api::search_events, &request).await;
     if let (Ok(reply), Ok(condition)) = (reply, Condition::new(&condition, &Value::Null, &Value::Null)) {
         let sample: Vec<Value> = reply.events_json.iter().map(|text| shape::parsed(text)).collect();
         for warning in mismatches(&condition.requirement(), &sample) {

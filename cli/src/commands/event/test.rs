@@ -3,6 +3,7 @@
 use std::io::Read as _;
 use std::path::Path;
 
+use client::{Api, Client};
 use proto::limits::REQUEST_BYTES_MAX;
 use proto::v1::{TestEventsRequest, TestedEvent, TestedTrigger};
 use serde_json::{Value, json};
@@ -10,7 +11,6 @@ use serde_json::{Value, json};
 use super::input;
 use crate::{
     args::TestEvents,
-    client::Client,
     commands::mapping,
     error::{CliError, Result},
     exit_codes,
@@ -50,10 +50,7 @@ pub(crate) async fn explain(
         .with_hint("test a part of it"));
     }
     request.body = body.into();
-    let events = client
-        .call(async |mut api| api.test_events(request.clone()).await)
-        .await?
-        .events;
+    let events = client.call(Api::test_events, &request).await?.events;
     if events.is_empty() {
         return Err(CliError::invalid("the input holds no event"));
     }

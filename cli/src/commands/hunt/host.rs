@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use client::Client;
 use proto::v1;
 use serde_json::{Value, json};
 
 use crate::{
-    client::Client,
     commands::{evidence, plan::named, run::tasks_of},
     error::{CliError, Result},
     shape,

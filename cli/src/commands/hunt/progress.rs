@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use client::Client;
 use indicatif::ProgressBar;
 use proto::v1;
 
@@ -11,7 +12,6 @@ use super::{
     matches,
 };
 use crate::{
-    client::Client,
     commands::{plan::named, run::tasks_of},
     error::Result,
     output::{Format, Output, clean, print_stderr},

@@ -3,11 +3,12 @@
 mod line;
 mod rpcs;
 
+use client::Api;
 use proto::v1::{TestPolicyReply, TestPolicyRequest};
 use serde_json::json;
 
 use self::{line::Line, rpcs::RPCS};
-use super::{agent, online, plan, playbook::LIBRARY, published::is_published};
+use super::{agent, plan, playbook::LIBRARY, published::is_published, with_client};
 use crate::{
     args::{Global, PlanArgs},
     error::{CliError, Result},
@@ -47,16 +48,12 @@ pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
             notes: Vec::new(),
         });
     };
-    online(&global, async |mut client| {
+    with_client(&global, async |client| {
         let mut request = request(person, rpc, &line);
         if let Some(args) = planned(&line) {
-            (request.playbook_yaml, request.inputs_json) = plan::read_only(&mut client, &args).await?;
+            (request.playbook_yaml, request.inputs_json) = plan::read_only(client, &args).await?;
         }
-        print(
-            client
-                .call(async |mut api| api.test_policy(request.clone()).await)
-                .await?,
-        )
+        print(client.call(Api::test_policy, &request).await?)
     })
 }
 

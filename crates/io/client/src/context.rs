@@ -12,18 +12,48 @@
 
 use std::{
     collections::BTreeMap,
-    env, fs,
+    env, fs, io,
     path::{Path, PathBuf},
 };
 
+use certs::{files::FileError, identity::IdentityError, spiffe::SpiffeError};
 use serde::Deserialize;
-
-use crate::error::{CliError, Result};
 
 /// Most endpoints of one context.
 const ENDPOINTS_MAX: usize = 32;
 /// The name of a new context, unless one is given.
 const CONTEXT_DEFAULT: &str = "default";
+
+type Result<T> = std::result::Result<T, ContextError>;
+
+/// Why a context cannot be read, written or used.
+#[derive(Debug, thiserror::Error)]
+pub enum ContextError {
+    #[error("cannot find the configuration: neither $CORDON_CONFIG nor $HOME is set")]
+    NoHome,
+    #[error("cannot read the configuration {}: {source}", path.display())]
+    Read { path: PathBuf, source: io::Error },
+    #[error("{} is not a valid configuration: {problem}", path.display())]
+    Invalid { path: PathBuf, problem: String },
+    #[error("{} has no current context", path.display())]
+    NoCurrent { path: PathBuf, known: Vec<String> },
+    #[error("{} has no context `{name}`", path.display())]
+    Unknown {
+        path: PathBuf,
+        name: String,
+        known: Vec<String>,
+    },
+    #[error("invalid name for a new context: {0}")]
+    Name(#[from] SpiffeError),
+    #[error(transparent)]
+    File(#[from] FileError),
+    #[error(transparent)]
+    Identity(#[from] IdentityError),
+    #[error("the certificate in {} has expired", .0.display())]
+    Expired(PathBuf),
+    #[error("cannot set up TLS: {0}")]
+    Tls(String),
+}
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -45,7 +75,7 @@ pub struct Context {
     pub trust_domain: String,
 }
 
-/// Reads the context to use: of `--config`, else `$CORDON_CONFIG`, else `~/.config/cordon/config.toml`.
+/// Reads the context to use: from the file `config`, else `$CORDON_CONFIG`, else `~/.config/cordon/config.toml`.
 ///
 /// # Errors
 /// When the file is missing or not understood, with its place, or the context is not in it.
@@ -55,7 +85,7 @@ pub fn load(config: Option<&Path>, context: Option<&str>) -> Result<Context> {
 }
 
 /// Where a person's identity is, or will be once the context exists.
-pub(crate) struct IdentityLocation {
+pub struct IdentityLocation {
     pub config: PathBuf,
     pub identity: PathBuf,
     pub roots: PathBuf,
@@ -94,8 +124,7 @@ impl IdentityLocation {
             });
         }
         let name = context.or(file.current.as_deref()).unwrap_or(CONTEXT_DEFAULT);
-        certs::spiffe::check_id(name)
-            .map_err(|error| CliError::invalid(format!("cannot make this context: {error}")))?;
+        certs::spiffe::check_id(name)?;
         // A single context is current without being named, and must stay so beside a new one.
         if file.current.is_none() && file.context.len() <= 1 {
             let current = file.context.keys().next().map_or(name, String::as_str);
@@ -133,8 +162,11 @@ impl IdentityLocation {
         let endpoints = toml::Value::from(endpoints.to_vec());
         let text = format!("{draft}endpoints = {endpoints}\ntrust_domain = \"{trust_domain}\"\n");
         parse(&text, &self.config)?;
-        certs::files::replace(&self.config, text.as_bytes(), certs::files::SECRET_MODE)
-            .map_err(|error| CliError::invalid(error.to_string()))
+        Ok(certs::files::replace(
+            &self.config,
+            text.as_bytes(),
+            certs::files::SECRET_MODE,
+        )?)
     }
 }
 
@@ -143,46 +175,38 @@ fn path_of(config: Option<&Path>) -> Result<PathBuf> {
 }
 
 fn read(path: &Path) -> Result<String> {
-    let bytes = fs::read(path).map_err(|error| {
-        CliError::file("read the configuration", path, &error).with_hint(
-            "name one with --config or $CORDON_CONFIG; `cordon init` makes one in operators/NAME/config.toml, \
-             and other people begin with `cordon auth request`",
-        )
+    let bytes = fs::read(path).map_err(|source| ContextError::Read {
+        path: path.to_owned(),
+        source,
     })?;
-    CliError::decode("read the configuration", path, &bytes)
+    let text = values::text::decode(&bytes).map_err(|error| invalid(path, error.to_string()))?;
+    Ok(text.into_owned())
 }
 
 fn parse(text: &str, path: &Path) -> Result<File> {
-    toml::from_str(text).map_err(|error| {
-        let error = values::text::syntax_error(text, error);
-        CliError::invalid(format!("{} is not understood: {error}", path.display()))
-            .with_hint("correct the line shown; docs/reference/cli.md lists the keys")
-    })
+    toml::from_str(text).map_err(|error| invalid(path, values::text::syntax_error(text, error)))
+}
+
+fn invalid(path: &Path, problem: String) -> ContextError {
+    let path = path.to_owned();
+    ContextError::Invalid { path, problem }
 }
 
 fn pick(file: File, path: &Path, wanted: Option<&str>) -> Result<Context> {
-    let known: Vec<&str> = file.context.keys().map(String::as_str).collect();
-    let name = match (wanted, &file.current, known.as_slice()) {
-        (Some(name), _, _) => name,
-        (None, Some(name), _) => name,
-        (None, None, [only]) => only,
-        (None, None, _) => {
-            return Err(
-                CliError::invalid(format!("{} has no current context", path.display()))
-                    .with_hint(format!("choose one with --context: {}", known.join(", "))),
-            );
-        }
+    let known: Vec<String> = file.context.keys().cloned().collect();
+    let only = known.first().filter(|_| known.len() == 1);
+    let Some(name) = wanted.map(str::to_owned).or(file.current).or(only.cloned()) else {
+        let path = path.to_owned();
+        return Err(ContextError::NoCurrent { path, known });
     };
-    let mut context = file.context.get(name).cloned().ok_or_else(|| {
-        CliError::invalid(format!("{} has no context `{name}`", path.display()))
-            .with_hint(format!("it has: {}", known.join(", ")))
-    })?;
-    if !(1..=ENDPOINTS_MAX).contains(&context.endpoints.len()) {
-        return Err(CliError::invalid(format!(
-            "the context `{name}` in {} has {} endpoints; give 1 to {ENDPOINTS_MAX}",
-            path.display(),
-            context.endpoints.len()
-        )));
+    let Some(mut context) = file.context.get(&name).cloned() else {
+        let path = path.to_owned();
+        return Err(ContextError::Unknown { path, name, known });
+    };
+    let count = context.endpoints.len();
+    if !(1..=ENDPOINTS_MAX).contains(&count) {
+        let problem = format!("the context `{name}` has {count} endpoints; expected 1 to {ENDPOINTS_MAX}");
+        return Err(invalid(path, problem));
     }
     let folder = path.parent().unwrap_or(Path::new(""));
     context.identity = folder.join(&context.identity);
@@ -197,10 +221,7 @@ fn default_path() -> Result<PathBuf> {
     }
     let base = match env::var_os("XDG_CONFIG_HOME").filter(|base| !base.is_empty()) {
         Some(base) => PathBuf::from(base),
-        None => PathBuf::from(env::var_os("HOME").ok_or_else(|| {
-            CliError::invalid("there is no configuration: neither --config, $CORDON_CONFIG nor $HOME is set")
-        })?)
-        .join(".config"),
+        None => PathBuf::from(env::var_os("HOME").ok_or(ContextError::NoHome)?).join(".config"),
     };
     Ok(base.join("cordon/config.toml"))
 }

@@ -11,13 +11,8 @@ use certs::{
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use proto::v1::{StatusReply, StatusRequest, operator_service_client::OperatorServiceClient};
 use tokio::time::timeout;
-use tonic::Status;
 
-use crate::{
-    client::{Api, is_transient},
-    error::CliError,
-    exit_codes,
-};
+use crate::{Api, Error, ErrorKind, error::is_transient};
 
 /// How long an endpoint has for its answer before the next one is asked as well.
 const HEAD_START: Duration = Duration::from_millis(300);
@@ -47,7 +42,7 @@ impl Member {
 
 /// Why an endpoint cannot be used.
 pub struct Unusable {
-    pub error: CliError,
+    pub error: Error,
     /// Whether the failure may be transient.
     pub is_transient: bool,
 }
@@ -82,7 +77,7 @@ pub async fn find(endpoints: &[String], first: usize, tls: &ClientTls) -> Result
                 let is_transient =
                     found.is_transient || unusable.as_ref().is_some_and(|before| before.is_transient);
                 let error = match unusable.take() {
-                    Some(before) if found.error.server_code.is_none() => before.error,
+                    Some(before) if found.error.code.is_none() => before.error,
                     _ => found.error,
                 };
                 unusable = Some(Unusable { error, is_transient });
@@ -96,17 +91,9 @@ pub async fn find(endpoints: &[String], first: usize, tls: &ClientTls) -> Result
         (Some(member), _) => Ok(member),
         (None, Some(unusable)) => Err(unusable),
         (None, None) => Err(Unusable {
-            error: CliError::new(exit_codes::CONNECTION, "no coordinator answered"),
+            error: Error::new(ErrorKind::Unavailable, "no coordinator answered"),
             is_transient: true,
         }),
-    }
-}
-
-/// Converts a failed call to an error. Checks with the TLS layer whether the server refused this certificate.
-pub fn to_cli_error(tls: &ClientTls, status: Status) -> CliError {
-    match tls.refusal() {
-        Some(why) if is_transient(&status) => CliError::denied(why),
-        _ => status.into(),
     }
 }
 
@@ -133,9 +120,8 @@ async fn ask(endpoints: &[String], at: usize, tls: &ClientTls) -> Result<Member,
             _ => match api.status(StatusRequest {}).await {
                 Ok(status) => Some(status.into_inner()),
                 Err(status) if is_transient(&status) => {
-                    let mut error = to_cli_error(tls, status);
-                    error.what = format!("{endpoint}: {}", error.what);
-                    let is_transient = error.exit_code != exit_codes::DENIED;
+                    let error = Error::of_call(tls, status).at(endpoint);
+                    let is_transient = error.kind != ErrorKind::Denied;
                     return Err(Unusable { error, is_transient });
                 }
                 Err(_) => None,
@@ -146,7 +132,7 @@ async fn ask(endpoints: &[String], at: usize, tls: &ClientTls) -> Result<Member,
     answered.await.unwrap_or_else(|_| {
         let text = format!("{endpoint} did not answer within {} s", ANSWER_WITHIN.as_secs());
         Err(Unusable {
-            error: CliError::new(exit_codes::CONNECTION, text),
+            error: Error::new(ErrorKind::Unavailable, text),
             is_transient: true,
         })
     })

@@ -1,0 +1,43 @@
+//! `operator`, `coordinator` and `auth`: the life of certificates.
+
+use certs::Role;
+
+use super::{keys, offline, revocation, user, with_client};
+use crate::{
+    args::{Auth, Coordinator, Global, Operator},
+    error::Result,
+    output::Output,
+};
+
+pub fn operator(out: Output, global: &Global, command: Operator) -> Result<u8> {
+    match command {
+        Operator::Issue { dir, name } => offline::operator(out, &dir, &name),
+        Operator::Sign(args) => keys::sign(out, &args),
+        Operator::Revoke(args) => with_client(global, async |client| {
+            revocation::revoke(out, client, Role::Operator, args).await
+        }),
+    }
+}
+
+pub fn coordinator(out: Output, global: &Global, command: Coordinator) -> Result<u8> {
+    match command {
+        Coordinator::Issue {
+            dir,
+            name,
+            add,
+            replace,
+        } => offline::coordinator(out, &dir, name.as_deref(), add.as_deref(), replace.as_deref()),
+        Coordinator::Revoke(args) => with_client(global, async |client| {
+            revocation::revoke(out, client, Role::Coordinator, args).await
+        }),
+    }
+}
+
+pub fn auth(out: Output, global: &Global, command: Auth) -> Result<u8> {
+    match command {
+        Auth::Request { to } => keys::request(out, global, to.as_deref()),
+        Auth::Install { file, key_file } => keys::install(out, global, &file, key_file.as_deref()),
+        Auth::Whoami => with_client(global, async |client| user::whoami(out, client).await),
+        Auth::Revocations => with_client(global, async |client| revocation::list(out, client).await),
+    }
+}

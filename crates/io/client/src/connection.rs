@@ -1,0 +1,265 @@
+//! The operators' API, through whichever coordinator answers.
+//!
+//! Any node that has a leader accepts any request, so the client looks for such a node first ([`member`]). If the node
+//! fails, the call is retried on another endpoint with the same request id, so it takes effect only once.
+
+use std::time::Duration;
+
+use certs::{Identity, Roots, tls::ClientTls};
+use proto::v1::{
+    GetEvidenceRequest, StatusReply, StatusRequest, operator_service_client::OperatorServiceClient,
+};
+use tokio::time::{Instant, sleep, timeout};
+use tonic::{Response, Status, Streaming, transport::Channel};
+
+use crate::{
+    Context, ContextError, Error, ErrorKind, Result,
+    error::is_transient,
+    member::{self, Member, Unusable},
+};
+
+/// The generated client over one connection. Its methods name the RPCs, as in `client.call(Api::get_run, &request)`.
+pub type Api = OperatorServiceClient<Channel>;
+
+/// How long a call looks for a coordinator that answers.
+const PATIENCE: Duration = Duration::from_secs(20);
+/// How long one call may take. Lists are paged, so none takes long.
+const CALL_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long a coordinator may take to open a stream.
+const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
+/// The most failovers in a row during which a download receives no data.
+const STALLS_MAX: u32 = 8;
+/// How long to wait after every endpoint was tried once.
+const PAUSE: Duration = Duration::from_millis(300);
+/// How long to wait for an election. After that, the request goes to a member without a leader.
+const ELECTION: Duration = Duration::from_secs(2);
+
+/// A connection to the cluster that moves from endpoint to endpoint.
+pub struct Client {
+    endpoints: Vec<String>,
+    at: usize,
+    tls: ClientTls,
+    api: Option<Api>,
+}
+
+impl Client {
+    /// Reads the identity and the roots; connects when first used.
+    ///
+    /// # Errors
+    /// A file is invalid, or the certificate has expired.
+    pub fn new(context: &Context) -> std::result::Result<Client, ContextError> {
+        let identity = Identity::load(&context.identity)?;
+        if identity.not_after() < std::time::SystemTime::now() {
+            return Err(ContextError::Expired(context.identity.clone()));
+        }
+        let roots = Roots::load(&context.roots)?;
+        let tls = ClientTls::new(Some(identity), &roots, &context.trust_domain)
+            .map_err(|error| ContextError::Tls(error.to_string()))?;
+        Ok(Client {
+            endpoints: context.endpoints.clone(),
+            at: 0,
+            tls,
+            api: None,
+        })
+    }
+
+    /// Makes a call, with failover until a node replies or the deadline passes. The request may be sent several times.
+    ///
+    /// # Errors
+    /// The cluster's answer, or why no endpoint could be reached.
+    pub async fn call<R: Clone, T>(
+        &mut self,
+        rpc: impl AsyncFn(&mut Api, R) -> std::result::Result<Response<T>, Status>,
+        request: &R,
+    ) -> Result<T> {
+        self.call_within(CALL_TIMEOUT, rpc, request).await
+    }
+
+    /// Like `call`, with the given timeout for each try.
+    ///
+    /// # Errors
+    /// The cluster's answer, or why no endpoint could be reached.
+    pub async fn call_within<R: Clone, T>(
+        &mut self,
+        longest: Duration,
+        rpc: impl AsyncFn(&mut Api, R) -> std::result::Result<Response<T>, Status>,
+        request: &R,
+    ) -> Result<T> {
+        let give_up = Instant::now() + PATIENCE;
+        let mut failures = 0;
+        // Whether an endpoint of this round may answer differently a moment later.
+        let mut hope = false;
+        loop {
+            let refusal = match self.connect_with_leader().await {
+                Err(unusable) => {
+                    failures = self.endpoints.len();
+                    hope |= unusable.is_transient;
+                    unusable.error
+                }
+                Ok(mut api) => match timeout(longest, rpc(&mut api, request.clone())).await {
+                    Ok(Ok(answer)) => return Ok(answer.into_inner()),
+                    Ok(Err(status)) if !is_transient(&status) => return Err(status.into()),
+                    Ok(Err(status)) => {
+                        let error = Error::of_call(&self.tls, status);
+                        hope |= error.kind != ErrorKind::Denied;
+                        error.at(self.endpoint())
+                    }
+                    Err(_) => {
+                        hope = true;
+                        self.no_answer(longest)
+                    }
+                },
+            };
+            self.move_on();
+            failures += 1;
+            if failures >= self.endpoints.len() {
+                if !hope || Instant::now() >= give_up {
+                    return Err(self.hint(refusal));
+                }
+                (failures, hope) = (0, false);
+                sleep(PAUSE).await;
+            }
+        }
+    }
+
+    /// The status of the connected member. It needs no leader.
+    ///
+    /// # Errors
+    /// The cluster's answer, or why no endpoint could be reached.
+    pub async fn status(&mut self) -> Result<StatusReply> {
+        if self.api.is_none()
+            && let Ok(member) = member::find(&self.endpoints, self.at, &self.tls).await
+            && let Some(status) = self.take(member)
+        {
+            return Ok(status);
+        }
+        self.call(Api::status, &StatusRequest {}).await
+    }
+
+    /// Opens a stream at the first member that can serve. After [`ErrorKind::Unavailable`], here or from
+    /// [`receive`](Client::receive), call [`move_on`](Client::move_on) and open the stream again.
+    ///
+    /// # Errors
+    /// The cluster's answer, or why no endpoint could be reached.
+    pub async fn open<R, T>(
+        &mut self,
+        rpc: impl AsyncFnOnce(&mut Api, R) -> std::result::Result<Response<Streaming<T>>, Status>,
+        request: R,
+    ) -> Result<Streaming<T>> {
+        let mut api = self
+            .connect_with_leader()
+            .await
+            .map_err(|unusable| unusable.error)?;
+        match timeout(OPEN_TIMEOUT, rpc(&mut api, request)).await {
+            Ok(Ok(answer)) => Ok(answer.into_inner()),
+            Ok(Err(status)) => Err(Error::of_call(&self.tls, status)),
+            Err(_) => Err(self.no_answer(OPEN_TIMEOUT)),
+        }
+    }
+
+    /// The next message of a stream. It is cancel safe.
+    ///
+    /// # Errors
+    /// The stream has ended. A coordinator that stops closes its streams in good order, so that is an error too.
+    pub async fn receive<T>(&self, stream: &mut Streaming<T>) -> Result<T> {
+        let message = stream.message().await;
+        message
+            .map_err(|status| Error::of_call(&self.tls, status))?
+            .ok_or_else(|| Error::new(ErrorKind::Unavailable, "the coordinator closed the stream"))
+    }
+
+    /// Passes evidence to `write` piece by piece, and returns its size. A broken transfer resumes at another
+    /// coordinator. Evidence in quarantine is refused unless it goes `into_archive`.
+    ///
+    /// # Errors
+    /// The cluster's answer, why no endpoint could be reached, or the error of `write`.
+    pub async fn download<E: From<Error>>(
+        &mut self,
+        sha256: &str,
+        into_archive: bool,
+        mut write: impl FnMut(&[u8]) -> std::result::Result<(), E>,
+    ) -> std::result::Result<u64, E> {
+        let (mut stalls, mut written) = (0, 0);
+        loop {
+            let request = GetEvidenceRequest {
+                into_archive,
+                sha256: sha256.to_owned(),
+                offset_bytes: written,
+            };
+            let mut stream = self.call(Api::get_evidence, &request).await?;
+            let broken = loop {
+                match stream.message().await {
+                    Ok(Some(part)) => {
+                        write(&part.data)?;
+                        written += part.data.len() as u64;
+                    }
+                    Ok(None) => return Ok(written),
+                    Err(status) => break status,
+                }
+            };
+            stalls = if written > request.offset_bytes {
+                0
+            } else {
+                stalls + 1
+            };
+            if !is_transient(&broken) || stalls > STALLS_MAX {
+                return Err(Error::from(broken).into());
+            }
+            self.move_on();
+        }
+    }
+
+    /// Returns the open connection, or connects to the first member that can serve, from the current endpoint on.
+    /// Waits for an election while no member has a leader.
+    async fn connect_with_leader(&mut self) -> std::result::Result<Api, Unusable> {
+        let elected_by = Instant::now() + ELECTION;
+        loop {
+            if let Some(api) = &self.api {
+                return Ok(api.clone());
+            }
+            let member = member::find(&self.endpoints, self.at, &self.tls).await?;
+            if member.can_serve() || Instant::now() >= elected_by {
+                self.take(member);
+            } else {
+                sleep(PAUSE).await;
+            }
+        }
+    }
+
+    fn take(&mut self, member: Member) -> Option<StatusReply> {
+        self.at = member.at;
+        self.api = Some(member.api);
+        member.status
+    }
+
+    /// Gives this endpoint up for the next.
+    pub fn move_on(&mut self) {
+        self.api = None;
+        self.at = (self.at + 1) % self.endpoints.len();
+    }
+
+    /// The endpoint in use.
+    pub fn endpoint(&self) -> &str {
+        &self.endpoints[self.at]
+    }
+
+    fn no_answer(&self, within: Duration) -> Error {
+        let message = format!("{} did not answer within {} s", self.endpoint(), within.as_secs());
+        Error::new(ErrorKind::Unavailable, message)
+    }
+
+    fn hint(&self, error: Error) -> Error {
+        if error.hint.is_some() || error.kind != ErrorKind::Unavailable {
+            return error;
+        }
+        let tried = self.endpoints.join(", ");
+        error.with_hint(format!(
+            "tried {tried}; are the coordinators running, and is this the right context?"
+        ))
+    }
+}
+
+/// A new request id. It makes retries of a change idempotent.
+pub fn request_id() -> String {
+    uuid::Uuid::now_v7().to_string()
+}
