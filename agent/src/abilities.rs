@@ -5,9 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use host::privileges;
 use serde::Serialize;
 
-use crate::actions::IsolationMode;
+use crate::context::IsolationMode;
 
 /// The agent's abilities on this host, with a reason for each missing one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -22,12 +23,10 @@ pub struct Abilities {
 }
 
 /// The timeout for probing the firewall.
-#[cfg(target_os = "linux")]
 const WITHIN: std::time::Duration = std::time::Duration::from_secs(3);
 
 impl Abilities {
     /// Probes the host. `isolation` is the configured isolation mode.
-    #[cfg(target_os = "linux")]
     pub async fn probe(isolation: IsolationMode) -> Abilities {
         let mut abilities = Abilities::default();
         let firewall = tokio::time::timeout(WITHIN, crate::isolation::abilities::probe()).await;
@@ -43,19 +42,16 @@ impl Abilities {
         };
         abilities.note("isolate", isolate);
         abilities.note("guard_links", firewall.guard_links);
-        abilities.note("kill", crate::actions::can_kill());
-        abilities.note("read_files", crate::actions::can_read_files());
-        abilities.note("scan", crate::actions::can_scan());
+        abilities.note("kill", privileges::can_kill());
+        abilities.note("read_files", privileges::can_read_files());
+        let scan = match cfg!(feature = "yara") {
+            true => privileges::can_scan(),
+            false => Err("this agent was built without YARA".to_owned()),
+        };
+        abilities.note("scan", scan);
         abilities
     }
 
-    /// Reports no abilities: this platform is not supported yet.
-    #[cfg(not(target_os = "linux"))]
-    pub async fn probe(_isolation: IsolationMode) -> Abilities {
-        Abilities::default()
-    }
-
-    #[cfg(target_os = "linux")]
     fn note(&mut self, name: &'static str, able: Result<(), String>) {
         self.can.insert(name, able.is_ok());
         if let Err(why) = able {
@@ -66,5 +62,4 @@ impl Abilities {
 }
 
 /// Reasons are truncated because a host's facts have a size limit.
-#[cfg(target_os = "linux")]
 const REASON_CHARS_MAX: usize = 300;

@@ -231,6 +231,20 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Checks that `endpoint` has the form `host:port`.
+pub(crate) fn check_endpoint(endpoint: &str) -> Result<(), String> {
+    let valid = endpoint
+        .rsplit_once(':')
+        .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port != 0));
+    if valid {
+        Ok(())
+    } else {
+        Err(format!(
+            "{endpoint:?} is no endpoint: write host:port, e.g. \"10.0.0.1:7401\""
+        ))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};

@@ -6,27 +6,20 @@
 //! There are two kinds of child. One runs a read-only [`action`], because reads can block in the kernel forever.
 //! The other is the confined scanner of the crate `yara`.
 
-#[cfg(target_os = "linux")]
 pub mod action;
+pub(crate) mod arguments;
 
 use std::io::Write as _;
 use std::process::ExitCode;
 
-/// The first argument of a child. The second is its kind.
-pub const CHILD_ARGUMENT: &str = "__agent-child";
-
-/// The kind that runs a read-only action.
-pub const ACTION: &str = "action";
-
-/// Exit code of a child that failed.
-pub(crate) const EXIT_FAILED: u8 = 1;
+use self::arguments::{ACTION, CHILD_ARGUMENT, EXIT_FAILED};
 
 /// Exit code of a child that was started in a way that it does not understand.
 const EXIT_USAGE: u8 = 2;
 
 /// Carries the child's work out, if this process was started as one.
 pub fn run_if_child() -> Option<ExitCode> {
-    #[cfg(all(target_os = "linux", feature = "yara"))]
+    #[cfg(feature = "yara")]
     if let Some(code) = yara::scan::run_if_child() {
         return Some(code);
     }
@@ -35,7 +28,6 @@ pub fn run_if_child() -> Option<ExitCode> {
         return None;
     }
     let kind = arguments.next().unwrap_or_default();
-    #[cfg(target_os = "linux")]
     if kind == ACTION {
         return Some(ended(ACTION, action::main()));
     }
@@ -47,7 +39,6 @@ pub fn run_if_child() -> Option<ExitCode> {
     Some(ExitCode::from(EXIT_USAGE))
 }
 
-#[cfg(target_os = "linux")]
 fn ended(kind: &str, result: anyhow::Result<()>) -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
@@ -57,11 +48,4 @@ fn ended(kind: &str, result: anyhow::Result<()>) -> ExitCode {
             ExitCode::from(EXIT_FAILED)
         }
     }
-}
-
-/// Whether this process is a child.
-pub(crate) fn is_child() -> bool {
-    std::env::args_os()
-        .nth(1)
-        .is_some_and(|argument| argument == CHILD_ARGUMENT)
 }

@@ -139,7 +139,6 @@ fn command(command: Command) -> Result<(), Failed> {
         Command::Run { config } => {
             let status = HostStatus::default();
             // Start holding the isolation before anything can fail, on its own thread.
-            #[cfg(target_os = "linux")]
             let _held = Config::state_dir_to_hold(&config)
                 .map(|state_dir| crate::isolation::IsolationGuard::start(&state_dir, status.clone()));
             run(load(&config)?, status)
@@ -220,7 +219,6 @@ fn run(config: Config, status: HostStatus) -> Result<(), Failed> {
 }
 
 /// Holds an isolation without an agent: from boot on, and whether the agent starts or not.
-#[cfg(target_os = "linux")]
 fn hold(state_dir: &Path, once: bool) -> Result<(), Failed> {
     runtime()?.block_on(async {
         if once {
@@ -234,11 +232,6 @@ fn hold(state_dir: &Path, once: bool) -> Result<(), Failed> {
         crate::isolation::hold(state_dir, HostStatus::default(), stop, true, || {}).await;
         Ok(())
     })
-}
-
-#[cfg(not(target_os = "linux"))]
-fn hold(_state_dir: &Path, _once: bool) -> Result<(), Failed> {
-    Err(Failed::new(EXIT_UNEXPECTED, "agents isolate hosts on Linux only"))
 }
 
 fn enroll(

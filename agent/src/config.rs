@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 use catalogue::RunsOn;
 use serde::Deserialize;
 
-use crate::actions::IsolationMode;
+use crate::addresses::check_endpoint;
 use crate::backup::Repository;
+use crate::context::IsolationMode;
 use crate::guard::{Mode, Policy};
 use crate::peer::Peer;
 use crate::source_policy::SourcePolicy;
@@ -235,20 +236,6 @@ impl Config {
     /// The file in which enrolment stores the coordinators' endpoints, one per line.
     pub(crate) fn coordinators_file(&self) -> PathBuf {
         self.state_dir.join(COORDINATORS_FILE)
-    }
-}
-
-/// Checks that `endpoint` has the form `host:port`.
-pub(crate) fn check_endpoint(endpoint: &str) -> Result<(), String> {
-    let valid = endpoint
-        .rsplit_once(':')
-        .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port != 0));
-    if valid {
-        Ok(())
-    } else {
-        Err(format!(
-            "{endpoint:?} is no endpoint: write host:port, e.g. \"10.0.0.1:7401\""
-        ))
     }
 }
 

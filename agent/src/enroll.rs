@@ -143,7 +143,7 @@ pub async fn enroll(config: &Config, enrolment: &Enrolment) -> Result<Identity, 
         .agent_endpoints
         .iter()
         .map(String::as_str)
-        .filter(|endpoint| crate::config::check_endpoint(endpoint).is_ok())
+        .filter(|endpoint| crate::addresses::check_endpoint(endpoint).is_ok())
         .collect();
     files::replace(
         &config.coordinators_file(),

@@ -19,6 +19,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use host::ActionError;
+use host::threads::FILES;
+use program::now_ms;
 use proto::v1;
 use proto::v1::agent_service_client::AgentServiceClient;
 use sha2::{Digest, Sha256};
@@ -28,12 +31,11 @@ use tokio_util::sync::CancellationToken;
 use tonic::Code;
 
 use self::content::Content;
-use crate::actions::{ActionError, AttemptKey, EvidenceSink, Receipt};
-use crate::runner::wall_ms;
+use crate::attempt::AttemptKey;
+use crate::context::{EvidenceSink, Receipt};
 use crate::session::jitter::Jitter;
 use crate::session::shared_connection::Current;
 use crate::session::wire::wire_key;
-use crate::threads::FILES;
 
 const CHUNK_BYTES: usize = 256 * 1024;
 /// Tries of one file, over all coordinators.
@@ -88,7 +90,7 @@ struct Tries {
 impl Tries {
     fn new(seed: u64) -> Tries {
         Tries {
-            jitter: Jitter::new(wall_ms() ^ seed),
+            jitter: Jitter::new(now_ms() ^ seed),
             made: 0,
             without_room: 0,
             problem: String::from("no coordinator is connected"),
@@ -363,7 +365,7 @@ fn read(
     let trailer = v1::EvidenceTrailer {
         sha256: hex::encode(std::mem::take(&mut outgoing.hash).finalize()),
         size_bytes: outgoing.at,
-        read_at_ms: wall_ms(),
+        read_at_ms: now_ms(),
         changed_during_read,
     };
     outgoing.send(v1::EvidenceChunk {

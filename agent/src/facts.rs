@@ -50,14 +50,6 @@ impl Facts {
     }
 }
 
-/// The kernel's boot id; empty where there is none.
-pub fn boot_id() -> String {
-    std::fs::read_to_string("/proc/sys/kernel/random/boot_id")
-        .unwrap_or_default()
-        .trim()
-        .to_owned()
-}
-
 fn host(abilities: &Abilities) -> String {
     let memory =
         sysinfo::RefreshKind::nothing().with_memory(sysinfo::MemoryRefreshKind::nothing().with_ram());
@@ -86,7 +78,7 @@ fn host(abilities: &Abilities) -> String {
         arch: std::env::consts::ARCH.to_owned(),
         cpus: std::thread::available_parallelism().map_or(1, usize::from),
         memory_bytes: sysinfo::System::new_with_specifics(memory).map_or(0, |system| system.total_memory()),
-        boot_id: boot_id(),
+        boot_id: host::boot::boot_id().unwrap_or_default(),
         connected: connected(&addresses),
         addresses: addresses.into_iter().take(ADDRESSES_MAX).collect(),
         mac_addresses: mac_addresses.into_iter().take(ADDRESSES_MAX).collect(),
@@ -103,23 +95,10 @@ fn host(abilities: &Abilities) -> String {
 
 /// The addresses with which this host has TCP connections, whoever began them; by these a coordinator knows which hosts
 /// talk to each other.
-#[cfg(target_os = "linux")]
 fn connected(own: &BTreeSet<String>) -> Vec<String> {
-    let tables = [procfs::net::tcp(), procfs::net::tcp6()];
-    let others: BTreeSet<String> = tables
-        .into_iter()
-        // Without IPv6 there is no such table.
-        .flatten()
-        .flatten()
-        .filter(|entry| entry.state == procfs::net::TcpState::Established)
-        .map(|entry| entry.remote_address.ip().to_canonical())
+    let others: BTreeSet<String> = host::sockets::tcp_peers()
         .filter(|address| !address.is_loopback())
         .map(|address| address.to_string())
         .collect();
     others.difference(own).take(CONNECTED_MAX).cloned().collect()
-}
-
-#[cfg(not(target_os = "linux"))]
-fn connected(_own: &BTreeSet<String>) -> Vec<String> {
-    Vec::new()
 }

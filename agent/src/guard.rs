@@ -138,7 +138,8 @@ impl Policy {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::actions::{AttemptKey, supported};
+    use crate::actions::supported;
+    use crate::attempt::AttemptKey;
 
     fn code(policy: &Policy, action: &str, parameters_json: &str) -> Option<String> {
         let assignment = Assignment {

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::actions::AttemptKey;
+use crate::attempt::AttemptKey;
 use crate::journal::Record;
 
 /// The point at which to kill the process.

@@ -4,12 +4,12 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use certs::files::{SECRET_MODE, make_private_folder, replace};
+use host::ActionError;
+use host::lock::Lock;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::actions::ActionError;
 use crate::disk_reserve::with_room;
-use crate::isolation::Lock;
 
 const FILE: &str = "ledger.json";
 

@@ -6,16 +6,19 @@
 //! | [`journal`] | intents and outcomes, made durable before acting and before reporting |
 //! | [`guard`] | the host's local policy, which a coordinator can only narrow |
 //! | [`runner`] | one attempt: deadline, cancellation, panics, output limit |
+//! | [`attempt`], [`context`] | the name of an attempt, and what its action is given |
 //! | [`actions`] | the actions; risky work runs in a [`child`] |
 //! | [`isolation`], [`peer`] | network isolation, its exemptions, and blocked addresses |
 //! | `ledger`, [`backup`] | what each run has blocked or disabled; the repositories to restore from |
-//! | [`threads`], [`disk_reserve`] | threads and disk space reserved for a degraded host |
+//! | [`disk_reserve`] | disk space reserved for a full disk |
 //! | [`evidence`], [`probe`] | cluster services for actions: evidence transfer and reachability checks |
 //! | [`sources`], [`source_policy`] | log sources: follows files and the journal, and sends their lines |
 //! | [`addresses`] | the coordinators' addresses, cached in case DNS fails |
 //! | [`enroll`], [`renew`] | obtaining and renewing the agent's identity |
 //! | [`cluster`] | stored cluster state: time, enrolment endpoints, machine identity |
 //! | [`config`], [`facts`], [`abilities`], [`cli`] | `agent.toml`, host facts, ability probes, the command line |
+//!
+//! Files, processes and the firewall are reached through the crate [`host`].
 //!
 //! Invariants: an attempt runs at most once, even across crashes. No action runs before its intent is on disk, and no
 //! outcome is reported before it is on disk. Urgent work never waits for other work. Every attempt ends with an
@@ -26,22 +29,22 @@
 pub(crate) mod abilities;
 pub mod actions;
 pub mod addresses;
+pub mod attempt;
 pub mod backup;
 pub mod child;
 pub mod cli;
 pub mod cluster;
 pub mod config;
+pub mod context;
 mod dial;
 pub mod disk_reserve;
 pub mod enroll;
 pub mod evidence;
 pub mod facts;
 pub mod guard;
-#[cfg(target_os = "linux")]
 pub mod isolation;
 pub mod journal;
 mod killpoint;
-#[cfg(target_os = "linux")]
 mod ledger;
 pub mod peer;
 pub mod probe;
@@ -49,7 +52,5 @@ pub mod renew;
 pub mod runner;
 pub mod session;
 pub(crate) mod source_policy;
-#[cfg(target_os = "linux")]
 mod sources;
 pub mod status;
-pub mod threads;

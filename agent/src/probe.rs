@@ -8,8 +8,8 @@ use proto::v1;
 use proto::v1::agent_service_client::AgentServiceClient;
 use tonic::Code;
 
-use crate::actions::CoordinatorProbe;
 use crate::addresses::Addresses;
+use crate::context::CoordinatorProbe;
 use crate::dial::dial;
 
 /// Tries all coordinators at once; one answer is enough.

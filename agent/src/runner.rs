@@ -3,17 +3,18 @@
 //! How many run at once, and in which lane, is the machine's decision.
 
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use catalogue::Impact;
 use futures::future::BoxFuture;
+use host::ActionError;
+use program::now_ms;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use crate::actions::{self, ActionError, Context, Environment};
-#[cfg(target_os = "linux")]
-use crate::child;
+use crate::context::{Context, Environment};
 use crate::session::event::{Assignment, Failure, Outcome, Status};
+use crate::{actions, child};
 
 /// The size limit for an action's output.
 pub const OUTPUT_BYTES_MAX: usize = 64 * 1024;
@@ -34,7 +35,6 @@ pub struct Actions;
 impl Executor for Actions {
     fn run(&self, action: String, context: Context) -> BoxFuture<'static, Result<Value, ActionError>> {
         Box::pin(async move {
-            #[cfg(target_os = "linux")]
             if child::action::runs_in_child(&action) {
                 return child::action::run(&action, context).await;
             }
@@ -50,7 +50,7 @@ pub async fn run(
     assignment: Assignment,
     cancel: CancellationToken,
 ) -> Outcome {
-    let started_at_ms = wall_ms();
+    let started_at_ms = now_ms();
     let mut left_behind = String::new();
     let ended = run_to_end(executor, environment, &assignment, cancel, &mut left_behind).await;
     let (status, output_json, error) = match ended {
@@ -72,7 +72,7 @@ pub async fn run(
         output_json,
         error,
         started_at_ms,
-        ended_at_ms: wall_ms().max(started_at_ms),
+        ended_at_ms: now_ms().max(started_at_ms),
     }
 }
 
@@ -162,11 +162,4 @@ fn check_output(output: &Value, in_doubt: Status) -> Result<String, (Status, &'s
         return Err((in_doubt, "output_too_large", message));
     }
     Ok(text)
-}
-
-/// Milliseconds since 1970.
-pub fn wall_ms() -> u64 {
-    SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .map_or(0, |passed| passed.as_millis() as u64)
 }

@@ -5,7 +5,7 @@ mod common;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use agent::actions::{ActionError, Context};
+use agent::context::Context;
 use agent::renew::Renewal;
 use agent::runner::Executor;
 use agent::session::driver;
@@ -14,6 +14,7 @@ use certs::tls::ServerTls;
 use certs::{Identity, Role, SpiffeId, Validity};
 use common::{Authorities, Node, Store, TRUST_DOMAIN, parts};
 use futures::future::BoxFuture;
+use host::ActionError;
 use proto::v1;
 use proto::v1::enroll_service_server::{EnrollService, EnrollServiceServer};
 use serde_json::Value;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use agent::actions::{ActionError, Context};
+use agent::context::Context;
 use agent::guard::{Mode, Policy};
 use agent::renew::Renewal;
 use agent::runner::Executor;
@@ -14,6 +14,7 @@ use agent::session::driver;
 use certs::{Identity, Role};
 use common::{Authorities, Heard, Node, Store, assign, in_the_past, key, parts, tell};
 use futures::future::BoxFuture;
+use host::ActionError;
 use proto::v1;
 use proto::v1::agent_message::Body as AgentBody;
 use proto::v1::coordinator_message::Body;

@@ -6,7 +6,7 @@ mod common;
 use std::io::Write;
 use std::path::Path;
 
-use agent::actions::AttemptKey;
+use agent::attempt::AttemptKey;
 use agent::disk_reserve;
 use agent::journal::{FileJournal, Record};
 use agent::session::event::{Intent, Outcome, Status};

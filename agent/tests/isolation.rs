@@ -5,11 +5,12 @@ mod blocks;
 mod network;
 mod support;
 
-use agent::actions::{Environment, IsolationMode};
+use agent::context::{Environment, IsolationMode};
 use agent::isolation::Restored;
 use agent::status::HostStatus;
-use network::programs;
-use network::{COORDINATOR, COORDINATOR_V6, Namespace, OTHER, OTHER_UDP, OTHER_V6, World, echoes, until};
+use network::{
+    COORDINATOR, COORDINATOR_V6, Namespace, OTHER, OTHER_UDP, OTHER_V6, World, echoes, programs, until,
+};
 use serde_json::{Value, json};
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use agent::actions::AttemptKey;
+use agent::attempt::AttemptKey;
 use agent::session::event::{
     Assignment, DurableRecord, Failure, Input, Now, Outcome, OutgoingMessage, Output, Received, Recovered,
     RecoveredAttempt, Report, Status,

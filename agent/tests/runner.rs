@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use agent::actions::{
-    ActionError, AttemptKey, Context, CoordinatorProbe, Environment, EvidenceSink, IsolationMode, Receipt,
-};
+use agent::attempt::AttemptKey;
 use agent::cluster::enrolment::EnrolmentEndpoints;
+use agent::context::{Context, CoordinatorProbe, Environment, EvidenceSink, IsolationMode, Receipt};
 use agent::runner::{self, Executor};
 use agent::session::event::{Assignment, Outcome, Status};
 use catalogue::Impact;
 use futures::future::BoxFuture;
+use host::ActionError;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 
-use agent::actions::ActionError;
+use host::ActionError;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use support::{Shelf, context, environment, run};

@@ -10,8 +10,9 @@ use std::path::Path;
 use std::process::{Command, ExitCode};
 use std::sync::Arc;
 
-use agent::actions::{ActionError, Environment};
+use agent::context::Environment;
 use confine::sandbox::{Limits, enter};
+use host::ActionError;
 use serde_json::{Value, json};
 use support::{Shelf, context, environment, run};
 

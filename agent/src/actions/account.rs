@@ -5,12 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use host::{ActionError, tool};
+use program::now_ms;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{ActionError, Context, parameters, tool};
+use super::parameters;
+use crate::context::Context;
 use crate::ledger::{Ledger, RUNS_SHOWN_MAX};
-use crate::runner::wall_ms;
 
 const LEDGER: &str = "accounts";
 
@@ -206,7 +208,7 @@ impl Account {
 
     fn is_expired(self) -> bool {
         self.expires_day
-            .is_some_and(|day| (DISABLED_DAY..=(wall_ms() / DAY_MS).max(DISABLED_DAY)).contains(&day))
+            .is_some_and(|day| (DISABLED_DAY..=(now_ms() / DAY_MS).max(DISABLED_DAY)).contains(&day))
     }
 }
 

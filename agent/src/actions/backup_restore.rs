@@ -10,15 +10,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use host::ActionError;
+use host::confined::Fence;
+use host::threads::blocking;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use self::install::{Installer, Staging, copy_access};
 use self::restic::{Restic, Snapshot};
-use super::confined_open::Fence;
-use super::{ActionError, Context, Environment, blocking, output, parameters};
+use super::{output, parameters};
 use crate::backup::Repository;
+use crate::context::{Context, Environment};
 
 /// Restores take turns, because their staging folders have one name.
 static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
@@ -105,7 +108,7 @@ pub(super) async fn run(context: Context) -> Result<Value, ActionError> {
         Ok(installer)
     })
     .await?;
-    output(Output {
+    output::to_json(Output {
         host: &environment.agent_id,
         snapshot: snapshot.id,
         restored_from: snapshot.time,

@@ -11,19 +11,21 @@ use std::ops::ControlFlow;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
+use host::confined::{Fence, RegularFile};
+use host::threads::blocking;
+use host::walk::{Step, walk};
+use host::{ActionError, ExactPath, MissingTargets, Refusal, process};
 use rustix::fs::Stat;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::confined_open::{Fence, Refusal, RegularFile};
 use super::filter::{Filter, FilterParameters};
-use super::missing::{Missing, MissingTargets};
-use super::output::{ERRORS_BYTES_MAX, ExactPath, FileProblem, LISTS_BYTES_MAX, Listing};
+use super::missing::Missing;
+use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
 use super::parameters::{self, FilePath, Size};
-use super::walk::{Step, walk};
 use super::whole_list::{LongList, WholeList};
-use super::{ActionError, Context, blocking, process};
+use crate::context::Context;
 use crate::evidence::content::Content;
 
 /// The default for `max_files`.

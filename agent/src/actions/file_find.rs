@@ -3,19 +3,22 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
+use host::confined::Fence;
+use host::hashing::{HASH_BYTES_MAX, hash};
+use host::threads::blocking;
+use host::walk::{Entry, Step, walk};
+use host::{ActionError, ExactPath, MissingTargets};
 use rustix::fs::Stat;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::confined_open::Fence;
 use super::filter::{Filter, FilterParameters};
-use super::hashing::{HASH_BYTES_MAX, hash};
-use super::missing::{Missing, MissingTargets};
-use super::output::{ERRORS_BYTES_MAX, ExactPath, FileProblem, LISTS_BYTES_MAX, Listing};
-use super::walk::{Entry, Step, walk};
+use super::missing::Missing;
+use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
+use super::parameters;
 use super::whole_list::{LongList, WholeList};
-use super::{ActionError, Context, blocking, parameters};
+use crate::context::Context;
 
 /// The default for `max_matches`.
 const MATCHES_DEFAULT: usize = 1000;

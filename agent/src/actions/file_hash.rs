@@ -3,17 +3,19 @@
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
+use host::confined::Fence;
+use host::hashing::{HASH_BYTES_MAX, Hashed, hash};
+use host::threads::blocking;
+use host::{ActionError, ExactPath, MissingTargets, Refusal};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::confined_open::{Fence, Refusal};
-use super::hashing::{HASH_BYTES_MAX, Hashed, hash};
-use super::missing::{Missing, MissingTargets};
-use super::output::{ERRORS_BYTES_MAX, ExactPath, FileProblem, LISTS_BYTES_MAX, Listing};
+use super::missing::Missing;
+use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
 use super::parameters::{self, FilePath};
 use super::whole_list::{LongList, WholeList};
-use super::{ActionError, Context, blocking};
+use crate::context::Context;
 
 #[derive(Debug, Deserialize)]
 struct Parameters {

@@ -2,12 +2,12 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use host::ActionError;
+use host::patterns::Patterns;
 use rustix::fs::Stat;
 use serde::Deserialize;
 
-use super::ActionError;
 use super::parameters::{Size, Span};
-use super::patterns::Patterns;
 
 /// The file selection parameters that several actions share.
 #[derive(Debug, Default, Deserialize)]

@@ -8,6 +8,7 @@ use std::fs::File;
 use std::sync::Arc;
 use std::time::Duration;
 
+use host::ActionError;
 use rustix::fs::{MemfdFlags, memfd_create};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -16,7 +17,8 @@ use self::logs::{Log, Logs};
 use self::signing::{HashList, SignedHashes};
 use super::mount_roots::{drop_searched_mounts, local_roots};
 use super::parameters::{self, FilePath, Size, Span};
-use super::{ActionError, Context, Receipt, file_collect, output};
+use super::{file_collect, output};
+use crate::context::{Context, Receipt};
 
 /// The default for `within`.
 const WITHIN_DEFAULT: Duration = Duration::from_secs(7 * 24 * 60 * 60);
@@ -99,16 +101,16 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
     if is_partial && result.files.files.is_empty() && result.logs.is_empty() {
         return Err(
             ActionError::new("incomplete", "nothing was collected: `skipped` says why")
-                .with_output(output(result)?),
+                .with_output(output::to_json(result)?),
         );
     }
     if parameters.chain_of_custody {
         match hashes.sign(&context).await {
             Ok(signed) => result.signed_hashes = Some(signed),
-            Err(error) => return Err(error.with_output(output(result)?)),
+            Err(error) => return Err(error.with_output(output::to_json(result)?)),
         }
     }
-    output(result)
+    output::to_json(result)
 }
 
 fn memory_file() -> Result<File, ActionError> {

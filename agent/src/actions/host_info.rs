@@ -3,13 +3,15 @@
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
+use host::ActionError;
+use host::mounts::{self, Mount, Mounts};
+use host::threads::blocking;
 use serde::Serialize;
 use serde_json::Value;
 use sysinfo::{MemoryRefreshKind, Networks, RefreshKind, System};
 
-use super::mounts::{self, Mount, Mounts};
-use super::output::{FileProblem, Listing};
-use super::{ActionError, Context, blocking, output};
+use super::output::{self, FileProblem, Listing};
+use crate::context::Context;
 
 /// Interfaces and disks in one answer, at most (containers make many).
 const ITEMS_MAX: usize = 128;
@@ -51,7 +53,7 @@ struct Disk {
 
 /// Runs the action.
 pub async fn run(_context: Context) -> Result<Value, ActionError> {
-    blocking(host_info).await.and_then(output)
+    blocking(host_info).await.and_then(output::to_json)
 }
 
 fn host_info() -> Result<Output, ActionError> {

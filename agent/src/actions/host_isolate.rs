@@ -5,11 +5,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use host::ActionError;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::parameters::{self, Span};
-use super::{ActionError, Context, Environment, IsolationMode};
+use crate::context::{Context, Environment, IsolationMode};
 use crate::isolation::{IsolationRequest, isolate};
 use crate::peer::Peer;
 

@@ -2,11 +2,13 @@
 //!
 //! When run as an undo, it withdraws only its own run's isolation.
 
+use host::ActionError;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::host_isolate::isolation_environment;
-use super::{ActionError, Context, parameters};
+use super::parameters;
+use crate::context::Context;
 use crate::isolation::release;
 
 /// The reason is for the record, and not read here.

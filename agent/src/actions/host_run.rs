@@ -9,6 +9,9 @@ use std::process::Stdio;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use host::threads::blocking;
+use host::tool::PROGRAM_PATH;
+use host::{ActionError, ExactPath};
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -16,9 +19,8 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::{Child, Command};
 use tokio::task::JoinHandle;
 
-use super::output::ExactPath;
-use super::tool::PROGRAM_PATH;
-use super::{ActionError, Context, blocking, output, parameters};
+use super::{output, parameters};
+use crate::context::Context;
 
 /// The limit on captured standard output, measured after JSON escaping.
 const STDOUT_BYTES_MAX: usize = 32 * 1024;
@@ -110,7 +112,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         said => format!(": {}", said.chars().take(TOLD_CHARS_MAX).collect::<String>()),
     };
     match status.code() {
-        Some(exit_code) if parameters.accept.contains(&exit_code) => output(Output {
+        Some(exit_code) if parameters.accept.contains(&exit_code) => output::to_json(Output {
             exit_code,
             truncated: stdout_cut || stderr_cut,
             stdout,

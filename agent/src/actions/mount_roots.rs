@@ -3,30 +3,17 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::confined_open::Fence;
+use host::confined::Fence;
+
 use super::output::FileProblem;
 use super::parameters::FilePath;
-
-/// File systems that hold no data of this host: views of the kernel, of images, or of files that are found elsewhere.
-const VIEWS: &[&str] = &[
-    "devpts",
-    "devtmpfs",
-    "hugetlbfs",
-    "mqueue",
-    "nsfs",
-    "overlay",
-    "squashfs",
-];
 
 /// The policy's roots, and the local file systems that are mounted within them.
 pub(super) fn local_roots(policy_roots: &[PathBuf]) -> Vec<FilePath> {
     let fence = Fence::new(policy_roots);
     let mut roots: BTreeSet<PathBuf> = fence.narrow(Path::new("/")).0.into_iter().collect();
     for mount in fence.mounts().all() {
-        let is_view = VIEWS.contains(&mount.kind.as_str())
-            || mount.point.starts_with("/proc")
-            || mount.point.starts_with("/sys");
-        if !is_view && !mount.is_remote() && fence.holds(&mount.point) {
+        if !mount.is_view() && !mount.is_remote() && fence.holds(&mount.point) {
             roots.insert(mount.point.clone());
         }
     }

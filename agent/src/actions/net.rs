@@ -1,10 +1,12 @@
 //! `net.block` and `net.unblock`. See [`crate::isolation::blocks`].
 
+use host::ActionError;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::output;
 use super::parameters::{self, Span};
-use super::{ActionError, Context, IsolationMode, output};
+use crate::context::{Context, IsolationMode};
 use crate::isolation::blocks;
 use crate::peer::Peer;
 
@@ -36,7 +38,7 @@ pub(super) async fn block(context: Context) -> Result<Value, ActionError> {
         ttl.0,
     )
     .await?;
-    output(Output { address, result })
+    output::to_json(Output { address, result })
 }
 
 pub(super) async fn unblock(context: Context) -> Result<Value, ActionError> {
@@ -44,7 +46,7 @@ pub(super) async fn unblock(context: Context) -> Result<Value, ActionError> {
     let Unblock { address } = parameters::parse(context.parameters)?;
     let undone_run = context.is_undo.then_some(context.key.run_id.as_str());
     let result = blocks::unblock(&context.environment, undone_run, address.net.trunc()).await?;
-    output(Output { address, result })
+    output::to_json(Output { address, result })
 }
 
 fn require_enforcing(context: &Context) -> Result<(), ActionError> {

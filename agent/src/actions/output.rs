@@ -1,9 +1,9 @@
-//! Building blocks for an action's output: exact paths and bounded lists.
+//! Building blocks for an action's output: problems and bounded lists.
 //!
 //! An output goes through the replicated log and is limited to 64 KiB. Every list therefore has a count limit and a
 //! byte limit, and reports truncation.
 
-use base64::Engine as _;
+use host::{ActionError, ExactPath};
 use serde::Serialize;
 
 /// All lists of one output together stay below this; the rest of the 64 KiB is for its other fields.
@@ -11,19 +11,6 @@ pub(crate) const LISTS_BYTES_MAX: usize = 56 * 1024;
 
 /// Errors that are listed beside the results, at most this many bytes of them.
 pub(crate) const ERRORS_BYTES_MAX: usize = 8 * 1024;
-
-/// A path as text, plus its exact bytes if it is not valid UTF-8.
-///
-/// `path` shows bytes that are not UTF-8 as `\xHH`; `path_base64` (standard alphabet, padded) is there
-/// only then, and holds the bytes as they are on disk.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct ExactPath {
-    /// The path for display.
-    pub path: String,
-    /// For programs, when `path` is not exact.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub path_base64: Option<String>,
-}
 
 /// A path that could not be examined, with the reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -43,29 +30,6 @@ pub struct Listing<T> {
     bytes: usize,
     bytes_max: usize,
     truncated: bool,
-}
-
-impl ExactPath {
-    /// From the bytes of a path.
-    pub fn new(bytes: &[u8]) -> Self {
-        if let Ok(text) = std::str::from_utf8(bytes) {
-            return ExactPath {
-                path: text.to_owned(),
-                path_base64: None,
-            };
-        }
-        let mut path = String::with_capacity(bytes.len() + 16);
-        for chunk in bytes.utf8_chunks() {
-            path.push_str(chunk.valid());
-            for byte in chunk.invalid() {
-                path.push_str(&format!("\\x{byte:02x}"));
-            }
-        }
-        ExactPath {
-            path,
-            path_base64: Some(base64::engine::general_purpose::STANDARD.encode(bytes)),
-        }
-    }
 }
 
 impl FileProblem {
@@ -130,17 +94,19 @@ impl<T: Serialize> Listing<T> {
     }
 }
 
+/// The output as JSON.
+pub(crate) fn to_json(output: impl Serialize) -> Result<serde_json::Value, ActionError> {
+    serde_json::to_value(output).map_err(|error| {
+        ActionError::new(
+            "internal",
+            format!("an output could not be written as JSON: {error}"),
+        )
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_path_that_is_no_text_is_kept_exactly() {
-        assert_eq!(ExactPath::new(b"/tmp/plain").path_base64, None);
-        let odd = ExactPath::new(b"/tmp/a\xff\xfeb");
-        assert_eq!(odd.path, "/tmp/a\\xff\\xfeb");
-        assert_eq!(odd.path_base64.as_deref(), Some("L3RtcC9h//5i"));
-    }
 
     #[test]
     fn a_list_stops_at_its_limits_and_says_so() {

@@ -7,6 +7,9 @@
 use std::os::fd::OwnedFd;
 use std::time::Duration;
 
+use host::descendants::{Stopped, resume, stop_with_descendants};
+use host::threads::URGENT;
+use host::{ActionError, ExactPath, process};
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use serde::{Deserialize, Serialize};
@@ -14,12 +17,9 @@ use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::descendants::{Stopped, resume, stop_with_descendants};
-use super::output::ExactPath;
-use super::parameters::Program;
-use super::process;
-use super::{ActionError, Context, output, parameters};
-use crate::threads::URGENT;
+use super::output;
+use super::parameters::{self, Program};
+use crate::context::Context;
 
 /// Processes in one order, at most.
 const PROCESSES_MAX: usize = 256;
@@ -221,7 +221,7 @@ impl Output {
     /// Succeeds only if every process has exited.
     fn end(self) -> Result<Value, ActionError> {
         let Some(first) = self.refused.first() else {
-            return output(self);
+            return output::to_json(self);
         };
         let is_one_reason = self.refused.iter().all(|refused| refused.code == first.code);
         let code = if is_one_reason { first.code } else { "incomplete" };
@@ -239,7 +239,7 @@ impl Output {
             self.refused.len() + self.killed.len() + self.gone.len(),
             reasons.join("; ")
         );
-        let error = ActionError::new(code, message).with_output(output(self)?);
+        let error = ActionError::new(code, message).with_output(output::to_json(self)?);
         Err(if was_signalled { error.uncertain() } else { error })
     }
 }

@@ -5,18 +5,19 @@
 
 use std::collections::HashMap;
 
+use host::process::{self, Process, ProcessFilter};
+use host::threads::{FILES, blocking};
+use host::{ActionError, ExactPath, MissingTargets};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::missing::{Missing, MissingTargets};
-use super::output::{ExactPath, LISTS_BYTES_MAX};
-use super::parameters::Program;
-use super::process::{self, Process, ProcessFilter};
+use super::missing::Missing;
+use super::output::LISTS_BYTES_MAX;
+use super::parameters::{self, Program};
 use super::whole_list::{LongList, WholeList};
-use super::{ActionError, Context, blocking, parameters};
-use crate::child::is_child;
-use crate::threads::FILES;
+use crate::child::arguments::is_child;
+use crate::context::Context;
 
 /// Processes in one answer, at most.
 const PROCESSES_MAX: usize = 10_000;

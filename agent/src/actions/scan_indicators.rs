@@ -11,16 +11,18 @@ mod sockets;
 
 use std::path::{Path, PathBuf};
 
+use host::ActionError;
+use host::confined::Fence;
+use host::threads::blocking;
 use indicators::{Kind, SET_BYTES_MAX, Set};
 use serde::Deserialize;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use self::results::Results;
-use super::confined_open::Fence;
 use super::missing::Missing;
 use super::parameters::{self, FilePath, Size};
-use super::{ActionError, Context, blocking};
+use crate::context::Context;
 
 const DEFAULT_ROOTS: &[&str] = &[
     "/tmp",

@@ -3,15 +3,20 @@
 //! This side walks, opens beneath the policy's roots and hands each file over ([`queue`]); the child ([`yara::scan`]) sees
 //! the content alone. Processes ([`processes`]) are handed over as their open memory.
 
-pub(super) mod host;
 mod pace;
 mod processes;
 mod queue;
 mod rules;
+pub(super) mod whole_host;
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
+use host::confined::{Fence, RegularFile};
+use host::process::Process;
+use host::threads::blocking;
+use host::walk::{Step, walk};
+use host::{ActionError, ExactPath, MissingTargets};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
@@ -20,15 +25,12 @@ use yara::scan::{ChildKiller, Item, Limits, Match, Request, StringMatch};
 use self::pace::Pace;
 use self::processes::{ProcessSelector, Processes};
 use self::queue::{Queue, ScanSettings, Subject, Verdict};
-use super::confined_open::{Fence, RegularFile};
 use super::filter::{Filter, FilterParameters};
-use super::missing::{Missing, MissingTargets};
-use super::output::{ERRORS_BYTES_MAX, ExactPath, FileProblem, LISTS_BYTES_MAX, Listing};
+use super::missing::Missing;
+use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
 use super::parameters::{self, Size};
-use super::process::Process;
-use super::walk::{Step, walk};
 use super::whole_list::{LongList, WholeList};
-use super::{ActionError, Context, blocking};
+use crate::context::Context;
 
 /// The default for `max_file_bytes`.
 const FILE_BYTES_DEFAULT: u64 = 64 << 20;
@@ -373,7 +375,7 @@ impl Results {
     }
 
     fn skip_process(&mut self, pid: i32, code: &'static str) {
-        let name = super::process::read(pid)
+        let name = host::process::read(pid)
             .map(|process| process.name)
             .unwrap_or_default();
         self.processes_skipped.push(ProcessProblem { pid, name, code });

@@ -9,6 +9,10 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use host::privileges::can_kill;
+use host::process::{self, Process};
+use host::threads::URGENT;
+use host::{ActionError, tool};
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use serde::{Deserialize, Serialize};
@@ -16,9 +20,8 @@ use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use self::members::{Candidate, User};
-use super::process::{self, Process};
-use super::{ActionError, Context, account, can_kill, output, parameters, tool};
-use crate::threads::URGENT;
+use super::{account, output, parameters};
+use crate::context::Context;
 
 /// The pause before the next search for processes that forked or have not died yet.
 const ROUND_PAUSE: Duration = Duration::from_millis(10);
@@ -50,7 +53,7 @@ pub(super) async fn revoke(mut context: Context) -> Result<Value, ActionError> {
     close_in_logind(uid, &context.cancel)
         .await
         .map_err(ActionError::uncertain)?;
-    output(ended)
+    output::to_json(ended)
 }
 
 /// Processes belong to a uid, and several names can share one.

@@ -9,11 +9,12 @@ use std::io::{BufWriter, Write};
 use std::time::Duration;
 
 use catalogue::WHOLE_LIST_BYTES_MAX;
+use host::ActionError;
 use rustix::fs::{MemfdFlags, memfd_create};
 use serde::Serialize;
 
 use super::output::Listing;
-use super::{ActionError, Context};
+use crate::context::Context;
 
 /// The timeout for uploading the list.
 const KEPT_WITHIN: Duration = Duration::from_secs(60);

@@ -19,6 +19,7 @@ use std::time::Duration;
 use confine::handover::{receive_item, send_item};
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use host::ActionError;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -26,13 +27,12 @@ use tokio::process::{Child, Command};
 use tokio::sync::{Semaphore, SemaphorePermit, mpsc};
 use tokio_util::sync::CancellationToken;
 
-use super::{ACTION, CHILD_ARGUMENT};
-use crate::actions::{
-    self, ActionError, AttemptKey, Context, CoordinatorProbe, Environment, EvidenceSink, IsolationMode,
-    Receipt,
-};
+use crate::actions;
 use crate::addresses::Addresses;
+use crate::attempt::AttemptKey;
+use crate::child::arguments::{ACTION, CHILD_ARGUMENT, EXIT_FAILED};
 use crate::cluster::enrolment::EnrolmentEndpoints;
+use crate::context::{Context, CoordinatorProbe, Environment, EvidenceSink, IsolationMode, Receipt};
 use crate::status::HostStatus;
 
 /// The actions that run in a child. They change nothing.
@@ -297,7 +297,7 @@ pub fn main() -> anyhow::Result<()> {
             // The receiver is gone once the action has ended.
             let _ = receipt.send(line);
         }
-        std::process::exit(i32::from(super::EXIT_FAILED));
+        std::process::exit(i32::from(EXIT_FAILED));
     });
     let agent = Arc::new(Agent {
         socket,

@@ -17,6 +17,7 @@ use std::time::{Duration, SystemTime};
 
 use certs::files;
 use certs::tls::CertificateClock;
+use host::boot::since_boot;
 
 use crate::status::HostStatus;
 
@@ -200,16 +201,6 @@ fn difference(own: SystemTime, cluster: SystemTime) -> Option<String> {
         _ => format!("{minutes} minutes"),
     };
     Some(format!("{amount} {side}"))
-}
-
-/// The time since boot. It includes suspend and is unaffected by changes to the date.
-fn since_boot() -> Duration {
-    #[cfg(target_os = "linux")]
-    let clock = rustix::time::ClockId::Boottime;
-    #[cfg(not(target_os = "linux"))]
-    let clock = rustix::time::ClockId::Monotonic;
-    let now = rustix::time::clock_gettime(clock);
-    Duration::new(now.tv_sec.unsigned_abs(), now.tv_nsec.unsigned_abs() as u32)
 }
 
 #[cfg(test)]

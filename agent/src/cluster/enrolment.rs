@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use certs::files;
 
-use crate::config::check_endpoint;
+use crate::addresses::check_endpoint;
 
 /// In the state folder, one endpoint a line.
 const FILE: &str = "enrolment-endpoints";

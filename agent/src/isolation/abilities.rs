@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use super::links::Link;
-use super::nft::{Nft, NftError};
+use host::firewall::links::Link;
+use host::firewall::nft::{Nft, NftError};
+
 use super::ruleset::{self, Spec};
 
 /// The firewall's abilities. An error names the obstacle.

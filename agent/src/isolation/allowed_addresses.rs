@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use crate::actions::ActionError;
+use host::ActionError;
+
 use crate::addresses::Addresses;
 
 /// The DNS timeout for a name that has a cached address.

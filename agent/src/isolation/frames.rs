@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use super::document::{Builder, NETDEV, any_of};
+use host::firewall::document::{Builder, NETDEV, any_of};
+
 use super::ruleset::{Direction, Frames, Spec, accept_remote, address_sets};
 
 /// Ethernet's header and ARP's 28 bytes: an ARP frame that carries nothing else.

@@ -7,20 +7,21 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use host::ActionError;
+use host::firewall::changes::Changes;
+use host::firewall::links::{links, programs};
+use host::firewall::nft::Nft;
+use host::lock::{LOCK_EVERY, Lock};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::changes::Changes;
 use super::lease::DRIFT;
-use super::links::{links, programs};
-use super::nft::Nft;
 use super::observed::{Observed, foreign_edits, observe};
 use super::owned::ProtectedTable;
 use super::ruleset::Spec;
-use super::state::{LOCK_EVERY, Lock, Saved};
+use super::state::Saved;
 use super::tampering::{DISTURBED, Disturbances};
 use super::{apply_and_list, boot, remove};
-use crate::actions::ActionError;
 use crate::status::{HostStatus, Isolation};
 
 /// The interval between passes when no event arrives.

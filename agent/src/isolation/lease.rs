@@ -1,9 +1,8 @@
 //! The remaining time of an isolation. It uses elapsed time, because the wall clock may be wrong by years.
 
-use std::sync::OnceLock;
 use std::time::Duration;
 
-use rustix::time::{ClockId, clock_gettime};
+use host::boot::{boot_id, since_boot};
 use serde::{Deserialize, Serialize};
 
 /// The kernel's lease timer excludes suspend. It is reset when it differs from ours by more than this.
@@ -31,7 +30,7 @@ impl Lease {
     pub(crate) fn of_boot(boot_id: String, left: Duration) -> Self {
         Lease {
             boot_id,
-            ends_ms: since_boot_ms() + millis(left),
+            ends_ms: millis(since_boot()) + millis(left),
             left_ms: millis(left),
         }
     }
@@ -40,7 +39,9 @@ impl Lease {
     pub fn left(&self) -> Duration {
         let left_ms = if self.is_of_this_boot() {
             // Never exceed the saved remainder, even if `ends_ms` is wrong.
-            self.ends_ms.saturating_sub(since_boot_ms()).min(self.left_ms)
+            self.ends_ms
+                .saturating_sub(millis(since_boot()))
+                .min(self.left_ms)
         } else {
             self.left_ms
         };
@@ -56,22 +57,6 @@ impl Lease {
     pub(crate) fn is_of_this_boot(&self) -> bool {
         boot_id().is_ok_and(|boot_id| boot_id == self.boot_id)
     }
-}
-
-/// The kernel's name of this boot.
-fn boot_id() -> std::io::Result<String> {
-    // Thousands of blocks each have a lease.
-    static ID: OnceLock<String> = OnceLock::new();
-    if let Some(id) = ID.get() {
-        return Ok(id.clone());
-    }
-    let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id")?;
-    Ok(ID.get_or_init(|| id.trim().to_owned()).clone())
-}
-
-fn since_boot_ms() -> u64 {
-    let now = clock_gettime(ClockId::Boottime);
-    now.tv_sec.unsigned_abs() * 1000 + now.tv_nsec.unsigned_abs() / 1_000_000
 }
 
 fn millis(duration: Duration) -> u64 {

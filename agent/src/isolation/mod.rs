@@ -18,17 +18,10 @@ pub(crate) mod abilities;
 mod allowed_addresses;
 pub(crate) mod blocks;
 mod boot;
-mod bpf;
-mod changes;
-mod connections;
-mod document;
 mod frames;
 mod hold;
 mod holder_thread;
 mod lease;
-mod links;
-mod netlink;
-mod nft;
 mod observed;
 mod orders;
 mod owned;
@@ -41,20 +34,23 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
+use host::ActionError;
+use host::firewall::links::{self, Link};
+use host::firewall::nft::{Nft, NftError};
+use host::firewall::{connections, document};
+use host::lock::Lock;
+use program::now_ms;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 pub use self::hold::{Restored, hold, restore};
 pub use self::holder_thread::IsolationGuard;
 use self::lease::Lease;
-use self::links::Link;
-use self::nft::{Nft, NftError};
 use self::observed::{foreign_edits, observe};
 use self::orders::{RunOrder, longest};
 use self::ruleset::{Frames, Spec};
-pub(crate) use self::state::Lock;
-use self::state::{Saved, now_ms};
-use crate::actions::{ActionError, Environment, IsolationMode};
+use self::state::Saved;
+use crate::context::{Environment, IsolationMode};
 use crate::peer::Peer;
 
 /// The shortest time for a confirmation: below it, a slow handshake would undo an isolation.
@@ -241,7 +237,7 @@ pub async fn isolate(
             warnings.push("free_at_boot_until_agent_runs");
         }
     }
-    let connections_cut = match connections::cut(&spec) {
+    let connections_cut = match connections::cut(|port, peer| !spec.allows_tcp(port, peer)) {
         Ok((cut, 0)) => cut,
         Ok((cut, _)) => {
             warnings.push("connections_blocked_not_ended");

@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use host::firewall::document::{INET, NETDEV};
+use host::firewall::links::Link;
+use host::firewall::nft::{Nft, NftError};
 use serde_json::Value;
-
-use super::document::{INET, NETDEV};
-use super::links::Link;
-use super::nft::{Nft, NftError};
 
 /// The maximum number of edits reported.
 const EDITS_MAX: usize = 100;

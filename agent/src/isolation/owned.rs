@@ -8,13 +8,13 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::time::Duration;
 
+use host::firewall::document::{INET, NftTransaction};
+use host::firewall::nft::{Nft, NftError};
 use tokio::io::AsyncWriteExt;
 use tokio::process::Child;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::document::{INET, NftTransaction};
 use super::lease::DRIFT;
-use super::nft::{Nft, NftError};
 use super::ruleset::{self, Spec};
 
 /// The name prefix of owned tables. The PID of the holder (the agent or the boot unit) and a counter follow.

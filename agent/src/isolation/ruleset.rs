@@ -14,12 +14,12 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
+use host::firewall::document::{Builder, INET, NftTransaction, any_of};
+use host::firewall::links::Link;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use super::document::{Builder, INET, NftTransaction, any_of};
 use super::frames;
-use super::links::Link;
 use crate::peer::{Peer, PeerPort};
 
 /// The longest payload of an IPv6 packet that finds neighbours: a solicitation with two options has 40 bytes.

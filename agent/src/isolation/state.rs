@@ -2,19 +2,16 @@
 
 use std::fs::File;
 use std::io::{ErrorKind, Write};
-use std::os::fd::OwnedFd;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
-use rustix::fs::{FlockOperation, Mode, OFlags, flock, open};
-use rustix::io::Errno;
+use program::now_ms;
 use serde::{Deserialize, Serialize};
 
 use super::lease::Lease;
 use super::orders::{RunOrder, longest};
 use super::ruleset::Spec;
-use crate::actions::ActionError;
 use crate::disk_reserve::with_room;
 
 /// In the agent's state folder.
@@ -22,9 +19,6 @@ const FILE: &str = "isolation.json";
 
 /// The version of the file format.
 const VERSION: u32 = 1;
-
-/// Between two attempts to take the lock.
-pub(crate) const LOCK_EVERY: Duration = Duration::from_millis(20);
 
 /// The number of most recent disturbances that are saved.
 const DISTURBANCES_MAX: usize = 20;
@@ -190,55 +184,6 @@ impl Saved {
             _ => File::open(state_dir)?.sync_all(),
         }
     }
-}
-
-/// An exclusive lock, across processes, on changing this host's isolation.
-pub struct Lock(#[expect(dead_code, reason = "closing it lets the next one in")] OwnedFd);
-
-impl Lock {
-    /// Waits for the lock and takes it.
-    ///
-    /// # Errors
-    /// `io`: there is no state folder.
-    pub async fn take(state_dir: &Path) -> Result<Lock, ActionError> {
-        loop {
-            if let Some(lock) = Lock::try_take(state_dir)? {
-                return Ok(lock);
-            }
-            tokio::time::sleep(LOCK_EVERY).await;
-        }
-    }
-
-    /// Takes the lock, or returns `None` if it is held.
-    ///
-    /// # Errors
-    /// `io`: there is no state folder.
-    pub(crate) fn try_take(state_dir: &Path) -> Result<Option<Lock>, ActionError> {
-        let failed = |error: Errno| {
-            ActionError::io(
-                &format!("locking the state folder {}", state_dir.display()),
-                &error.into(),
-            )
-        };
-        let folder = open(
-            state_dir,
-            OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC,
-            Mode::empty(),
-        )
-        .map_err(failed)?;
-        match flock(&folder, FlockOperation::NonBlockingLockExclusive) {
-            Ok(()) => Ok(Some(Lock(folder))),
-            Err(Errno::WOULDBLOCK) => Ok(None),
-            Err(error) => Err(failed(error)),
-        }
-    }
-}
-
-/// Milliseconds since 1970, as this host believes.
-pub fn now_ms() -> u64 {
-    SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .map_or(0, |since| since.as_millis() as u64)
 }
 
 #[cfg(test)]

@@ -1,10 +1,13 @@
 //! Withdraws one run's isolation order while other runs still need the host isolated.
 
-use super::nft::Nft;
+use host::ActionError;
+use host::firewall::links;
+use host::firewall::nft::Nft;
+
 use super::orders::{longest, take_back};
 use super::state::Saved;
-use super::{apply_and_list, hold, links, owned, remember};
-use crate::actions::{ActionError, Environment};
+use super::{apply_and_list, hold, owned, remember};
+use crate::context::Environment;
 
 /// Withdraws this run's order and applies the newest remaining one until the last one expires. Returns the remaining
 /// runs, newest first. If there are none, nothing is changed and the caller can lift the isolation.

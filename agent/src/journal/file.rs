@@ -18,11 +18,10 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-use crate::actions::AttemptKey;
+use super::record::Record;
+use crate::attempt::AttemptKey;
 use crate::disk_reserve;
 use crate::session::event::{Intent, Outcome, Recovered, RecoveredAttempt};
-
-use super::record::Record;
 
 const MAGIC: &[u8; 8] = b"CORDONJ1";
 const FRAME_HEAD_BYTES: usize = 8;

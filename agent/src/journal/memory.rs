@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::actions::AttemptKey;
-use crate::session::event::{Intent, Outcome, Recovered, RecoveredAttempt};
-
 use super::record::Record;
+use crate::attempt::AttemptKey;
+use crate::session::event::{Intent, Outcome, Recovered, RecoveredAttempt};
 
 /// An in-memory journal that keeps attempts in the order of their first write.
 #[derive(Debug, Default)]

@@ -8,7 +8,7 @@ pub mod file;
 pub mod memory;
 pub mod record;
 
-use crate::actions::AttemptKey;
+use crate::attempt::AttemptKey;
 use crate::session::event::{Outcome, Recovered};
 
 pub use self::file::{FileJournal, JournalError};

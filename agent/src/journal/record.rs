@@ -3,7 +3,7 @@
 use catalogue::Impact;
 use serde::{Deserialize, Serialize};
 
-use crate::actions::AttemptKey;
+use crate::attempt::AttemptKey;
 use crate::session::event::{Failure, Intent, Outcome, Status};
 
 /// One journal entry.

@@ -10,12 +10,11 @@ use tokio_stream::StreamExt as _;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 
-use crate::actions::AttemptKey;
-use crate::addresses::Addresses;
-use crate::dial::dial;
-
 use super::event::Outcome;
 use super::expired_renewal::PendingRenewal;
+use crate::addresses::Addresses;
+use crate::attempt::AttemptKey;
+use crate::dial::dial;
 
 /// The capacity of the send queue. The connection is dropped if it overflows.
 const OUTGOING_MAX: usize = 256;

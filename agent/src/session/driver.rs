@@ -10,25 +10,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use certs::tls::ClientTls;
+use host::threads::Worker;
+use program::now_ms;
 use proto::v1;
 use proto::v1::agent_message::Body;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::AbortHandle;
 use tokio_util::sync::CancellationToken;
-
-use crate::actions::{AttemptKey, Environment, IsolationMode};
-use crate::addresses::Addresses;
-use crate::cluster::Cluster;
-use crate::evidence::Uploads;
-use crate::facts::Facts;
-use crate::guard::Policy;
-use crate::journal::{Journal, JournalError, Record};
-use crate::killpoint::KillPoint;
-use crate::probe::Probe;
-use crate::renew::Renewal;
-use crate::runner::{self, Executor, wall_ms};
-use crate::status::HostStatus;
-use crate::threads::Worker;
 
 use super::connection::Event;
 use super::event::{DurableRecord, Input, Notice, Now, Output};
@@ -36,6 +24,19 @@ use super::last_coordinator::LastCoordinator;
 use super::machine::{Machine, Settings};
 use super::shared_connection::Current;
 use super::wire::{self, Incoming};
+use crate::addresses::Addresses;
+use crate::attempt::AttemptKey;
+use crate::cluster::Cluster;
+use crate::context::{Environment, IsolationMode};
+use crate::evidence::Uploads;
+use crate::facts::Facts;
+use crate::guard::Policy;
+use crate::journal::{Journal, JournalError, Record};
+use crate::killpoint::KillPoint;
+use crate::probe::Probe;
+use crate::renew::Renewal;
+use crate::runner::{self, Executor};
+use crate::status::HostStatus;
 
 /// The capacity of the event queue. Senders wait when it is full.
 const EVENTS_MAX: usize = 64;
@@ -99,7 +100,6 @@ pub enum AgentError {
 /// When the journal fails.
 pub async fn run(parts: Parts, stop: CancellationToken) -> Result<(), AgentError> {
     let driver = Driver::new(parts)?;
-    #[cfg(target_os = "linux")]
     let _sources = {
         let sources = crate::sources::run(driver.recorded.clone(), driver.policy.clone());
         tokio_util::task::AbortOnDropHandle::new(tokio::spawn(sources))
@@ -208,7 +208,7 @@ impl Driver {
         };
         let now = Now {
             monotonic_ms: 0,
-            wall_ms: wall_ms(),
+            wall_ms: now_ms(),
         };
         let (events_in, events) = mpsc::channel(EVENTS_MAX);
         Ok(Driver {
@@ -279,7 +279,7 @@ impl Driver {
     fn now(&self) -> Now {
         Now {
             monotonic_ms: self.began.elapsed().as_millis() as u64,
-            wall_ms: wall_ms(),
+            wall_ms: now_ms(),
         }
     }
 

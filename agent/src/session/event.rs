@@ -2,7 +2,7 @@
 
 use catalogue::Impact;
 
-use crate::actions::AttemptKey;
+use crate::attempt::AttemptKey;
 
 /// The two clocks, read by the caller when something happens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

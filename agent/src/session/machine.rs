@@ -39,8 +39,6 @@ use std::collections::VecDeque;
 use catalogue::Impact;
 use catalogue::fault::Fault;
 
-use crate::actions::AttemptKey;
-
 use super::event::{
     Assignment, DurableRecord, Failure, Input, Intent, Notice, Now, Outcome, OutgoingMessage, Output,
     Received, Recovered, Report, Status,
@@ -50,6 +48,7 @@ use super::lanes::{Lanes, Waiting};
 use super::link::{Link, LinkTimes, TimerAction};
 use super::outbox::Outbox;
 use super::tasks::{AttemptState, Judgement, Tasks};
+use crate::attempt::AttemptKey;
 
 /// The coordinators' limit on attempts listed in Hello. Running attempts come first; the outcomes of the others are
 /// reported right afterwards.

@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::actions::AttemptKey;
-
 use super::event::{Outcome, Report};
+use crate::attempt::AttemptKey;
 
 /// First pause before a report is sent again on the same session; doubled each time.
 pub(crate) const RESEND_MS_MIN: u64 = 5_000;

@@ -5,9 +5,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use catalogue::Impact;
 
-use crate::actions::AttemptKey;
-
 use super::event::{Assignment, Outcome, Status};
+use crate::attempt::AttemptKey;
 
 /// Names one task: the step on one item of a run.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,10 +3,9 @@
 use catalogue::Impact;
 use proto::v1;
 
-use crate::actions::AttemptKey;
-use crate::guard::{self, Policy};
-
 use super::event::{Assignment, Failure, Outcome, Received, Report};
+use crate::attempt::AttemptKey;
+use crate::guard::{self, Policy};
 
 /// A coordinator's message, classified by its handler.
 #[derive(Debug)]

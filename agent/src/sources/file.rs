@@ -6,12 +6,12 @@ use std::io;
 use std::path::PathBuf;
 
 use crc32c::crc32c;
+use host::confined::Fence;
 use proto::limits::SOURCE_BATCH_BYTES_MAX;
 use serde::{Deserialize, Serialize};
 
 use super::rotation::{LogFile, rotated_files};
 use super::{Batch, Log, long_line_loss};
-use crate::actions::confined_open::Fence;
 
 /// The bytes at a file's beginning, and before the cursor, by which the file is recognised.
 const FINGERPRINT_BYTES: u64 = 256;

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use host::confined::Fence;
 use proto::limits::SOURCE_BATCH_LINES_MAX;
 use proto::v1;
 use proto::v1::host_source::Log as WantedLog;
@@ -14,7 +15,6 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use super::file::FileLog;
 use super::journald::JournalLog;
 use super::{Batch, Log, RETRY_PAUSE};
-use crate::actions::confined_open::Fence;
 use crate::guard::Policy;
 use crate::session::shared_connection::Current;
 

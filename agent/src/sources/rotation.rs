@@ -6,8 +6,7 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use flate2::read::MultiGzDecoder;
-
-use crate::actions::confined_open::Fence;
+use host::confined::Fence;
 
 /// Only this many of the newest rotated files are considered.
 const ROTATED_FILES_MAX: usize = 64;

@@ -1,6 +1,6 @@
 //! `net.block` and `net.unblock` with the real nft. `host` is also the gateway between the two other namespaces.
 
-use agent::actions::IsolationMode;
+use agent::context::IsolationMode;
 use agent::status::HostStatus;
 use serde_json::{Value, json};
 

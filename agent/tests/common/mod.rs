@@ -6,9 +6,9 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
-use agent::actions::IsolationMode;
 use agent::addresses::Addresses;
 use agent::cluster::Cluster;
+use agent::context::IsolationMode;
 use agent::facts::Facts;
 use agent::guard::Policy;
 use agent::journal::{Journal, MemoryJournal};

@@ -18,11 +18,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Sender, channel};
 use std::time::{Duration, Instant};
 
-use agent::actions::{ActionError, Context, CoordinatorProbe, Environment};
+use agent::context::{Context, CoordinatorProbe, Environment};
 use agent::isolation::{IsolationGuard, Restored, restore};
 use agent::status::HostStatus;
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use host::ActionError;
 use rustix::thread::{UnshareFlags, gettid};
 use serde_json::{Value, json};
 

@@ -7,14 +7,14 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use agent::actions::{
-    ActionError, AttemptKey, Context, CoordinatorProbe, Environment, EvidenceSink, IsolationMode, Receipt,
-};
 use agent::addresses::Addresses;
+use agent::attempt::AttemptKey;
 use agent::cluster::enrolment::EnrolmentEndpoints;
+use agent::context::{Context, CoordinatorProbe, Environment, EvidenceSink, IsolationMode, Receipt};
 use agent::status::HostStatus;
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use host::ActionError;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;

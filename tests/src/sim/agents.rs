@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use agent::actions::AttemptKey;
+use agent::attempt::AttemptKey;
 use agent::guard::Policy;
 use agent::session::event::{
     Assignment, DurableRecord, Failure, Input, Intent, Now, Outcome, OutgoingMessage, Output, Received,

@@ -62,6 +62,19 @@ const NEVER: &[(&str, &[&str])] = &[
         &["agent", "cli", "coordinator", "engine", "playbook", "proto"],
     ),
     (
+        "host",
+        &[
+            "agent",
+            "catalogue",
+            "certs",
+            "cli",
+            "coordinator",
+            "engine",
+            "playbook",
+            "proto",
+        ],
+    ),
+    (
         "eventstore",
         &["agent", "cli", "connect", "coordinator", "engine", "proto"],
     ),

@@ -10,10 +10,9 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
+use host::confined::open_folder_in;
+use host::tool;
 use tokio_util::sync::CancellationToken;
-
-use crate::actions::confined_open::open_folder_in;
-use crate::actions::tool;
 
 const STAGING: &str = ".cordon-restore";
 

@@ -4,12 +4,12 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use host::{ActionError, tool};
 use jiff::Timestamp;
 use serde::Deserialize;
 use tokio::process::Command;
 use tokio_util::sync::CancellationToken;
 
-use crate::actions::{ActionError, tool};
 use crate::backup::Repository;
 
 /// The time for listing snapshots. restic itself retries an unreachable server for much longer.

@@ -6,14 +6,17 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use host::confined::{Fence, RegularFile, code};
+use host::threads::blocking;
+use host::{ActionError, Refusal, tool};
+use program::now_ms;
 use serde::Serialize;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
 use super::{memory_file, upload};
-use crate::actions::confined_open::{Fence, Refusal, RegularFile, code};
+use crate::actions::file_collect;
 use crate::actions::output::FileProblem;
-use crate::actions::{ActionError, Context, blocking, file_collect, tool};
-use crate::runner::wall_ms;
+use crate::context::Context;
 
 /// The most bytes of one export of the journal. It is held in memory, because the disk may be full.
 const JOURNAL_BYTES_MAX: u64 = 128 << 20;
@@ -65,7 +68,7 @@ impl Logs {
         within: Duration,
         bytes_max: u64,
     ) -> Result<(), ActionError> {
-        let since_s = (wall_ms() / 1000).saturating_sub(within.as_secs());
+        let since_s = (now_ms() / 1000).saturating_sub(within.as_secs());
         let mut problem = Some("unsupported");
         if let Some(&(_, files, matches)) = SOURCES.iter().find(|(known, ..)| *known == name) {
             let fence = Fence::new(&context.environment.roots);

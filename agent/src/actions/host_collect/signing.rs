@@ -8,12 +8,14 @@ use aws_lc_rs::rand::SystemRandom;
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_ASN1_SIGNING, EcdsaKeyPair};
 use certs::identity::Identity;
 use futures::future::BoxFuture;
+use host::ActionError;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
 use super::{memory_file, upload};
-use crate::actions::{ActionError, AttemptKey, Context, EvidenceSink, Receipt};
+use crate::attempt::AttemptKey;
 use crate::config::IDENTITY_FOLDER;
+use crate::context::{Context, EvidenceSink, Receipt};
 
 /// The first line. It keeps the signature from passing for one of another kind.
 const HEADING: &str = "# cordon: collected evidence";

@@ -6,17 +6,16 @@ use std::ops::ControlFlow;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use host::confined::{RegularFile, code_of_io};
+use host::patterns::Patterns;
+use host::symlinks::target_of;
+use host::walk::{Step, walk};
+use host::{ActionError, ExactPath, Refusal};
 use indicators::{Indicator, Kind};
 use sha2::digest::DynDigest;
 
 use super::results::{Match, Results};
 use super::{Roots, Search};
-use crate::actions::ActionError;
-use crate::actions::confined_open::{Refusal, RegularFile, code_of_io};
-use crate::actions::links::target_of;
-use crate::actions::output::ExactPath;
-use crate::actions::patterns::Patterns;
-use crate::actions::walk::{Step, walk};
 
 const CHUNK_BYTES: u64 = 256 << 10;
 

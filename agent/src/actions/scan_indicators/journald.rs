@@ -2,9 +2,9 @@
 
 use std::io::{self, BufRead, BufReader, Read};
 
+use host::Refusal;
+use host::confined::code_of_io;
 use ruzstd::decoding::{FrameDecoder, StreamingDecoder};
-
-use crate::actions::confined_open::{Refusal, code_of_io};
 
 pub(super) const MAGIC: &[u8] = b"LPKSHHRH";
 

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read};
 
 use flate2::bufread::MultiGzDecoder;
+use host::confined::{RegularFile, code_of_io};
+use host::{ActionError, Refusal};
 use indicators::Indicator;
 
 use super::files::visit_files;
 use super::results::{Match, Results};
 use super::{MATCHES_MAX, Roots, Search, journald};
-use crate::actions::ActionError;
-use crate::actions::confined_open::{Refusal, RegularFile, code_of_io};
 
 /// A longer line is searched in pieces.
 const PIECE_BYTES: usize = 64 << 10;

@@ -2,15 +2,15 @@
 
 use std::collections::HashMap;
 
+use host::confined::code_of_io;
+use host::process::{self, ANSWER_WITHIN, Process};
+use host::threads::FILES;
+use host::{ActionError, Refusal};
 use indicators::{Indicator, Kind};
 
 use super::Search;
 use super::files::{file_name, find_hashes};
 use super::results::{Match, Results};
-use crate::actions::ActionError;
-use crate::actions::confined_open::{Refusal, code_of_io};
-use crate::actions::process::{self, ANSWER_WITHIN, Process};
-use crate::threads::FILES;
 
 /// The result of hashing each program, by device and inode.
 type Programs = HashMap<(u64, u64), Result<Vec<Indicator>, Refusal>>;

@@ -3,16 +3,16 @@
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 
+use host::process::Process;
+use host::{ActionError, ExactPath, MissingTargets, Refusal};
 use indicators::{Indicator, Kind};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::actions::confined_open::Refusal;
-use crate::actions::missing::{Missing, MissingTargets};
-use crate::actions::output::{ERRORS_BYTES_MAX, ExactPath, FileProblem, LISTS_BYTES_MAX, Listing};
-use crate::actions::process::Process;
+use crate::actions::missing::Missing;
+use crate::actions::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
 use crate::actions::whole_list::LongList;
-use crate::actions::{ActionError, Context};
+use crate::context::Context;
 
 const ROOTS_BYTES_MAX: usize = 4096;
 /// Further matches of one indicator in one kind of place are only counted.

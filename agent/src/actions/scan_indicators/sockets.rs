@@ -3,14 +3,14 @@
 use std::collections::{HashMap, HashSet};
 use std::net::SocketAddr;
 
+use host::ActionError;
+use host::process::{self, Process};
 use procfs::process::FDTarget;
 use procfs::{ProcError, ProcResult};
 
 use super::Search;
 use super::processes::{is_running, running};
 use super::results::{Match, Results};
-use crate::actions::ActionError;
-use crate::actions::process::{self, Process};
 
 struct Socket {
     protocol: &'static str,

@@ -9,17 +9,16 @@ use std::fs::File;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
+use host::confined::{Fence, code_of_io};
+use host::process::{self, Process, ProcessFilter};
+use host::threads::FILES;
+use host::{ActionError, ExactPath, Refusal};
 use serde::Deserialize;
 use tokio_util::sync::CancellationToken;
 use yara::scan::Item;
 
 use super::Owners;
 use super::queue::Subject;
-use crate::actions::ActionError;
-use crate::actions::confined_open::{Fence, Refusal, code_of_io};
-use crate::actions::output::ExactPath;
-use crate::actions::process::{self, Process, ProcessFilter};
-use crate::threads::FILES;
 
 /// One process may take this long.
 const PROCESS_TIMEOUT_S: u64 = 600;

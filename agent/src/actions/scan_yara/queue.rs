@@ -7,11 +7,10 @@ use std::collections::VecDeque;
 use std::fs::File;
 use std::ops::ControlFlow;
 
+use host::ActionError;
+use host::process::Process;
 use tokio_util::sync::CancellationToken;
 use yara::scan::{Answer, ChildKiller, ExitReason, Item, Match, Outcome, Request, StartError, Worker};
-
-use crate::actions::ActionError;
-use crate::actions::process::Process;
 
 /// The scan ends after this many children have died.
 const CHILDREN_MAX: usize = 16;

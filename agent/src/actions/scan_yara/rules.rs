@@ -2,9 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use host::ActionError;
 use sha2::{Digest, Sha256};
 
-use crate::actions::{ActionError, Context};
+use crate::context::Context;
 
 /// The prefix of a parameter that names evidence.
 const EVIDENCE: &str = "sha256:";

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::actions::process::{self, Process};
+use host::process::{self, Process};
 
 /// Accounts below this uid run services (`UID_MIN` in login.defs(5)), and so does `nobody`.
 const PERSON_UID_MIN: u32 = 1000;

@@ -9,16 +9,18 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
+use host::ActionError;
+use host::firewall::connections;
+use host::firewall::document::INET;
+use host::firewall::nft::{Nft, NftError};
 use ipnet::IpNet;
+use program::now_ms;
 use serde::{Deserialize, Serialize};
 
 use self::rules::{TABLE, Timeouts};
-use super::document::INET;
 use super::lease::Lease;
-use super::nft::{Nft, NftError};
-use super::state::now_ms;
-use super::{allowed_addresses, connections, seconds};
-use crate::actions::{ActionError, Environment};
+use super::{allowed_addresses, seconds};
+use crate::context::Environment;
 use crate::ledger::{Ledger, RUNS_SHOWN_MAX};
 use crate::peer::Peer;
 use crate::status::HostStatus;
@@ -93,7 +95,7 @@ pub(crate) async fn block(
         lease: lease(ttl.max(blocked_for(&own, network)))?,
     });
     change(&ledger, &before, &orders).await?;
-    if let Err(error) = connections::cut_network(network) {
+    if let Err(error) = connections::cut(|_, peer| network.contains(&peer.ip())) {
         tracing::info!(%error, "connections to a blocked address are stalled, but not closed");
     }
     Ok(Blocked {

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
+use host::firewall::document::{Builder, INET, NftTransaction};
 use ipnet::IpNet;
 use serde_json::Value;
 
-use crate::isolation::document::{Builder, INET, NftTransaction};
 use crate::isolation::seconds;
 
 pub(super) const TABLE: &str = "cordon_block";

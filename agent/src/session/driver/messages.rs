@@ -7,7 +7,6 @@ use proto::v1::agent_message::Body;
 use proto::v1::coordinator_message::Body as CoordinatorBody;
 
 use super::{Connection, Driver};
-use crate::facts;
 use crate::session::connection::{self, Event};
 use crate::session::event::{Input, OutgoingMessage};
 use crate::session::wire;
@@ -88,7 +87,7 @@ impl Driver {
                     agent_id: self.agent_id.clone(),
                     trust_domain: self.trust_domain.clone(),
                     agent_version: env!("CORDON_VERSION").to_owned(),
-                    boot_id: facts::boot_id(),
+                    boot_id: host::boot::boot_id().unwrap_or_default(),
                     facts_json: self.facts_sent.clone(),
                     running: running.iter().map(wire::wire_key).collect(),
                     protocol: PROTOCOL,

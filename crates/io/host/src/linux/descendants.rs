@@ -26,7 +26,7 @@ pub struct Stopped {
 
 /// The result of a search for descendants.
 #[derive(Debug, Default)]
-pub(crate) struct Descendants {
+pub struct Descendants {
     /// The descendants found. The list is complete unless `problem` is set.
     pub stopped: Vec<Stopped>,
     /// The error that ended the search. Other descendants may still be running.
@@ -35,7 +35,7 @@ pub(crate) struct Descendants {
 
 /// Stops a process and all its descendants. A descendant that the agent may not stop is still returned, so the caller
 /// sees the permission error when it tries to kill it.
-pub(crate) fn stop_with_descendants(top: &OwnedFd, pid: i32) -> Descendants {
+pub fn stop_with_descendants(top: &OwnedFd, pid: i32) -> Descendants {
     let mut found = Descendants::default();
     if let Err(why) = stop(top).and_then(|()| found.search(pid)) {
         found.problem = Some(why.to_string());

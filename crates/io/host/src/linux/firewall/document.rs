@@ -6,10 +6,10 @@
 pub const TABLE: &str = "cordon";
 
 /// The family of the table for what the host sends, receives and forwards.
-pub(crate) const INET: &str = "inet";
+pub const INET: &str = "inet";
 
 /// The family of the table for the frames of single links, whatever made them: raw sockets, macvlan, bridges.
-pub(crate) const NETDEV: &str = "netdev";
+pub const NETDEV: &str = "netdev";
 
 /// After reassembly of fragments (-400), before everything else that hosts usually have (raw is -300).
 const PRIORITY: i32 = -350;
@@ -82,7 +82,7 @@ impl Builder {
     }
 
     /// As [`Builder::new`], for another table than the isolation's.
-    pub(crate) fn of_table(family: &'static str, table: &'static str) -> Self {
+    pub fn of_table(family: &'static str, table: &'static str) -> Self {
         let add = format!("add table {family} {table}");
         Builder {
             family,
@@ -118,7 +118,7 @@ impl Builder {
     }
 
     /// A set whose elements the kernel drops, each after its own number of seconds.
-    pub(crate) fn timed_set(&mut self, name: &str, kind: &str, elements: &[(String, u64)]) {
+    pub fn timed_set(&mut self, name: &str, kind: &str, elements: &[(String, u64)]) {
         // Split into days and seconds, because nft parses at most eight digits per unit.
         let elements: Vec<String> = elements
             .iter()
@@ -142,7 +142,7 @@ impl Builder {
     }
 
     /// A chain that the kernel enters at a hook, of one link where the family asks for one.
-    pub(crate) fn base_chain(&mut self, name: &str, hook: &str, link: Option<&str>) {
+    pub fn base_chain(&mut self, name: &str, hook: &str, link: Option<&str>) {
         let link = link.map(|link| format!(" device \"{link}\"")).unwrap_or_default();
         let base = format!("{{ type filter hook {hook}{link} priority {PRIORITY}; policy accept; }}");
         self.add("chain", name, &base);
@@ -160,6 +160,6 @@ impl Builder {
 }
 
 /// A set without a name.
-pub(crate) fn any_of(elements: &[String]) -> String {
+pub fn any_of(elements: &[String]) -> String {
     format!("{{ {} }}", elements.join(", "))
 }

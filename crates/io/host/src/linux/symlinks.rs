@@ -9,7 +9,7 @@ const FOLLOWED_MAX: usize = 40;
 
 /// Returns the resolved target of `link` and whether it is under one of the `remote` mounts, where links are not
 /// followed. Returns `None` if the link cannot be resolved.
-pub(crate) fn target_of(link: &Path, remote: &[PathBuf]) -> Option<(PathBuf, bool)> {
+pub fn target_of(link: &Path, remote: &[PathBuf]) -> Option<(PathBuf, bool)> {
     let mut real = PathBuf::from("/");
     let mut left: VecDeque<OsString> = names(link).collect();
     let mut followed = 0;

@@ -10,10 +10,12 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 
+use crate::error::ActionError;
+
 /// Reading files for tasks that observe or collect.
 pub static FILES: Threads = Threads::new("files", 32);
 /// Containment work: verifying an executable before its process is killed.
-pub(crate) static URGENT: Threads = Threads::new("urgent", 32);
+pub static URGENT: Threads = Threads::new("urgent", 32);
 
 /// The thread budget for one kind of work.
 #[derive(Debug)]
@@ -62,7 +64,7 @@ impl Threads {
     }
 
     /// Runs `work` on a new thread and blocks for up to `within`. Returns `None` on a timeout or failure.
-    pub(crate) fn run_within<T: Send + 'static>(
+    pub fn run_within<T: Send + 'static>(
         &'static self,
         within: Duration,
         work: impl FnOnce() -> T + Send + 'static,
@@ -87,6 +89,27 @@ impl Threads {
             })
             .map(drop)
             .map_err(|error| ThreadError::Refused(error.to_string()))
+    }
+}
+
+/// Runs blocking work (files, hashing) off the async threads. The work must check for cancellation itself.
+///
+/// # Errors
+/// Those of the work, or of [`Threads::run`].
+pub async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, ActionError> + Send + 'static,
+) -> Result<T, ActionError> {
+    FILES.run(work).await.unwrap_or_else(|error| Err(error.into()))
+}
+
+impl From<ThreadError> for ActionError {
+    fn from(error: ThreadError) -> Self {
+        let message = error.to_string();
+        match error {
+            ThreadError::Busy(_) => ActionError::new("not_responding", message),
+            ThreadError::Refused(_) => ActionError::new("limit", message),
+            ThreadError::Panicked => ActionError::new("internal", message).uncertain(),
+        }
     }
 }
 

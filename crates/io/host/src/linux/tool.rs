@@ -8,10 +8,10 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::process::{Child, Command};
 use tokio_util::sync::CancellationToken;
 
-use super::ActionError;
+use crate::error::ActionError;
 
 /// Where programs are looked for.
-pub(super) const PROGRAM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+pub const PROGRAM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// The most output of a tool that is kept. It fits restic's list of 50,000 snapshots.
 const STDOUT_BYTES_MAX: u64 = 64 << 20;
@@ -19,14 +19,14 @@ const STDERR_BYTES_MAX: u64 = 64 << 10;
 const QUOTED_CHARS_MAX: usize = 500;
 
 /// A tool that has exited.
-pub(super) struct Exited {
+pub struct Exited {
     pub status: ExitStatus,
     pub stdout: Vec<u8>,
     pub stderr: String,
 }
 
 /// A command that inherits nothing from the agent, and is killed when it is dropped.
-pub(super) fn command(program: impl AsRef<OsStr>) -> Command {
+pub fn command(program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(program);
     command
         .env_clear()
@@ -41,7 +41,7 @@ pub(super) fn command(program: impl AsRef<OsStr>) -> Command {
 
 /// # Errors
 /// `unsupported` if the tool is not installed.
-pub(super) fn spawn(command: &mut Command) -> Result<Child, ActionError> {
+pub fn spawn(command: &mut Command) -> Result<Child, ActionError> {
     command.spawn().map_err(|error| {
         let program = command.as_std().get_program().display();
         match error.kind() {
@@ -54,7 +54,7 @@ pub(super) fn spawn(command: &mut Command) -> Result<Child, ActionError> {
 }
 
 /// Waits for the tool. After a cancel, the tool is gone when this returns.
-pub(super) async fn wait(mut child: Child, cancel: &CancellationToken) -> Result<Exited, ActionError> {
+pub async fn wait(mut child: Child, cancel: &CancellationToken) -> Result<Exited, ActionError> {
     let stdout = head(child.stdout.take(), STDOUT_BYTES_MAX);
     let stderr = head(child.stderr.take(), STDERR_BYTES_MAX);
     let failed = |error| ActionError::io("waiting for a program", &error);

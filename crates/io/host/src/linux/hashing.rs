@@ -8,18 +8,19 @@ use rustix::fs::{Advice, Stat, fadvise, fstat};
 use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;
 
-use super::confined_open::{Refusal, code, code_of_io};
+use super::confined::{code, code_of_io};
+use crate::error::Refusal;
 
 /// A file larger than this is not hashed (`too_large`): at the speed of one core it would keep a task
 /// busy for minutes. Sparse files pretend to be of any size.
-pub(crate) const HASH_BYTES_MAX: u64 = 64 << 30;
+pub const HASH_BYTES_MAX: u64 = 64 << 30;
 
 /// The size of one read. Cancellation is checked between reads.
 const CHUNK_BYTES: usize = 256 * 1024;
 
 /// The result of hashing a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Hashed {
+pub struct Hashed {
     /// Lower-case hex.
     pub sha256: String,
     /// How many bytes were read.
@@ -87,7 +88,7 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::actions::confined_open::Fence;
+    use crate::linux::confined::Fence;
 
     fn open(path: &Path) -> (File, Stat) {
         let opened = Fence::new(&[]).open_file(path).expect("opens");

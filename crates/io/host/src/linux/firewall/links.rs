@@ -7,7 +7,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::netlink::{attribute, attributes, list, open, text};
-use crate::actions::ActionError;
+use crate::error::ActionError;
 
 /// rtnetlink(7): linux/rtnetlink.h.
 const RTM_GETLINK: u16 = 18;
@@ -39,7 +39,7 @@ pub struct Link {
 
 impl Link {
     /// nft has no way to write a name with a quotation mark.
-    pub(crate) fn can_be_guarded(&self) -> bool {
+    pub fn can_be_guarded(&self) -> bool {
         !self.name.contains('"')
     }
 }

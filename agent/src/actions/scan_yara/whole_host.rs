@@ -1,12 +1,13 @@
 //! `host.scan`: a paced YARA scan, by default of every local file system.
 
+use host::ActionError;
 use serde::Deserialize;
 use serde_json::Value;
 
 use crate::actions::mount_roots::{drop_searched_mounts, local_roots};
-use crate::actions::output::FileProblem;
+use crate::actions::output::{self, FileProblem};
 use crate::actions::parameters::{self, FilePath, Size};
-use crate::actions::{ActionError, Context, output};
+use crate::context::Context;
 
 /// The default for `max_cpu`.
 const CPU_PERCENT_DEFAULT: u32 = 50;
@@ -56,7 +57,7 @@ pub async fn run(mut context: Context) -> Result<Value, ActionError> {
     }
     if result.scanned == 0 {
         let message = "no file was scanned: the folders are empty, or `skipped` says why";
-        return Err(ActionError::new("incomplete", message).with_output(output(result)?));
+        return Err(ActionError::new("incomplete", message).with_output(output::to_json(result)?));
     }
-    output(result)
+    output::to_json(result)
 }

@@ -1,6 +1,6 @@
 //! Opening files and folders without ever leaving the roots that the local policy allows.
 //!
-//! Every path is opened beneath the handle of its root and through no link ([`resolve`]), so the kernel itself
+//! Every path is opened beneath the handle of its root and through no link (`resolve`), so the kernel itself
 //! refuses a path that a race has turned into something else; there is no check that is separate from the use. A file is first taken with `O_PATH`, which
 //! opens no device and wakes no writer of a FIFO, looked at, and only then, being regular, opened for
 //! reading through that very handle.
@@ -16,20 +16,18 @@ use rustix::io::Errno;
 
 use super::mounts;
 use super::resolve::{self, Mounts};
-
-/// Why a path was not opened: a stable code for outputs.
-pub type Refusal = &'static str;
+use crate::error::Refusal;
 
 /// The folders that actions on files may look into.
 #[derive(Clone, Debug)]
-pub(crate) struct Fence {
+pub struct Fence {
     roots: Vec<PathBuf>,
     mounts: mounts::Mounts,
 }
 
 /// An open regular file, and what `fstat` said when it was opened.
 #[derive(Debug)]
-pub(crate) struct RegularFile {
+pub struct RegularFile {
     /// For reading.
     pub file: File,
     /// At the time of opening.
@@ -89,7 +87,7 @@ impl Fence {
     ///
     /// # Errors
     /// A code, see [`code`]; `pseudo_filesystem` for `/proc` and its like.
-    pub(crate) fn open_folder(&self, path: &Path) -> Result<OwnedFd, Refusal> {
+    pub fn open_folder(&self, path: &Path) -> Result<OwnedFd, Refusal> {
         let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
         let folder = self.open(path, flags)?;
         refuse_pseudo(folder.as_fd())?;
@@ -100,7 +98,7 @@ impl Fence {
     ///
     /// # Errors
     /// A code, see [`code`]; `not_regular` for everything that is no regular file.
-    pub(crate) fn open_file(&self, path: &Path) -> Result<RegularFile, Refusal> {
+    pub fn open_file(&self, path: &Path) -> Result<RegularFile, Refusal> {
         let handle = self.open(path, OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC)?;
         regular(handle)
     }
@@ -131,7 +129,7 @@ impl Fence {
 ///
 /// # Errors
 /// `symlink` when a race put a link there, `other_mount` for a mount point.
-pub(crate) fn open_folder_in(folder: BorrowedFd<'_>, name: &[u8]) -> Result<OwnedFd, Refusal> {
+pub fn open_folder_in(folder: BorrowedFd<'_>, name: &[u8]) -> Result<OwnedFd, Refusal> {
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
     resolve::open_beneath(folder, Path::new(OsStr::from_bytes(name)), flags, Mounts::Stay).map_err(code)
 }
@@ -140,7 +138,7 @@ pub(crate) fn open_folder_in(folder: BorrowedFd<'_>, name: &[u8]) -> Result<Owne
 ///
 /// # Errors
 /// As [`Fence::open_file`].
-pub(crate) fn open_file_in(folder: BorrowedFd<'_>, name: &[u8]) -> Result<RegularFile, Refusal> {
+pub fn open_file_in(folder: BorrowedFd<'_>, name: &[u8]) -> Result<RegularFile, Refusal> {
     let flags = OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC;
     let name = Path::new(OsStr::from_bytes(name));
     let handle = resolve::open_beneath(folder, name, flags, Mounts::Stay).map_err(code)?;
@@ -166,7 +164,7 @@ pub fn code(error: Errno) -> Refusal {
 }
 
 /// The code of an error of the standard library.
-pub(crate) fn code_of_io(error: &std::io::Error) -> Refusal {
+pub fn code_of_io(error: &std::io::Error) -> Refusal {
     Errno::from_io_error(error).map_or("io", code)
 }
 

@@ -9,11 +9,11 @@ use std::time::Duration;
 use rustix::fs::{FileType, fstat};
 use tokio_util::sync::CancellationToken;
 
-use super::ActionError;
-use super::confined_open::{Refusal, RegularFile, code, code_of_io};
+use super::confined::{RegularFile, code, code_of_io};
 use super::hashing::{Hashed, hash};
-use super::output::ExactPath;
-use super::patterns::Patterns;
+use crate::error::{ActionError, Refusal};
+use crate::exact_path::ExactPath;
+use crate::patterns::Patterns;
 use crate::threads::{FILES, Threads};
 
 /// The timeout for accessing a process's executable or memory.
@@ -64,7 +64,7 @@ impl Process {
 
 /// The program that a process runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Executable {
+pub struct Executable {
     /// As bytes; without the kernel's ` (deleted)`.
     pub path: Vec<u8>,
     /// The file is not in any folder any more.
@@ -95,7 +95,7 @@ impl ProcessFilter {
     }
 
     /// Whether the process, whose executable is at `exe`, matches the filter.
-    pub(crate) fn admits(&self, process: &Process, exe: &[u8]) -> bool {
+    pub fn admits(&self, process: &Process, exe: &[u8]) -> bool {
         let file_name = exe.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
         let named = self
             .name
@@ -200,7 +200,7 @@ pub fn is_hidden(pid: i32) -> bool {
 ///
 /// # Errors
 /// A code, as for files; `not_responding` when it lies on a share that does not answer.
-pub(crate) fn hash_executable(
+pub fn hash_executable(
     pid: i32,
     threads: &'static Threads,
     cancel: &CancellationToken,
@@ -213,7 +213,7 @@ pub(crate) fn hash_executable(
 ///
 /// # Errors
 /// A code, as for files.
-pub(crate) fn hash_opened(opened: &RegularFile, cancel: &CancellationToken) -> Result<Hashed, Refusal> {
+pub fn hash_opened(opened: &RegularFile, cancel: &CancellationToken) -> Result<Hashed, Refusal> {
     hash(&opened.file, &opened.stat, EXE_BYTES_MAX, cancel)
 }
 
@@ -222,7 +222,7 @@ pub(crate) fn hash_opened(opened: &RegularFile, cancel: &CancellationToken) -> R
 ///
 /// # Errors
 /// A code, as for files.
-pub(crate) fn open_executable(pid: i32) -> Result<RegularFile, Refusal> {
+pub fn open_executable(pid: i32) -> Result<RegularFile, Refusal> {
     let flags = rustix::fs::OFlags::RDONLY | rustix::fs::OFlags::NONBLOCK | rustix::fs::OFlags::CLOEXEC;
     let opened = rustix::fs::open(executable_link(pid), flags, rustix::fs::Mode::empty()).map_err(code)?;
     let stat = fstat(&opened).map_err(code)?;
@@ -237,7 +237,7 @@ pub(crate) fn open_executable(pid: i32) -> Result<RegularFile, Refusal> {
 ///
 /// # Errors
 /// A code: `/proc/stat` cannot be read, or lacks it.
-pub(crate) fn boot_ms() -> Result<u64, Refusal> {
+pub fn boot_ms() -> Result<u64, Refusal> {
     let stat = std::fs::read_to_string("/proc/stat").map_err(|error| code_of_io(&error))?;
     let seconds: Option<u64> = stat
         .lines()
@@ -247,7 +247,7 @@ pub(crate) fn boot_ms() -> Result<u64, Refusal> {
 }
 
 /// Ticks since boot as milliseconds.
-pub(crate) fn ticks_to_ms(ticks: u64) -> u64 {
+pub fn ticks_to_ms(ticks: u64) -> u64 {
     ticks.saturating_mul(1000) / TICKS_PER_SECOND
 }
 
@@ -307,7 +307,7 @@ mod tests {
         );
         assert!(!arguments(pid).is_empty());
         assert_eq!(uid(pid), Some(rustix::process::geteuid().as_raw()));
-        let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).expect("after 1970");
+        let now_ms = program::now_ms();
         let started_ms = boot_ms().expect("known") + ticks_to_ms(me.start_ticks);
         assert!(
             now_ms.abs_diff(started_ms) < 24 * 3600 * 1000,

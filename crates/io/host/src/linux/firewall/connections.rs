@@ -10,7 +10,6 @@ use rustix::io::Errno;
 use rustix::net::{AddressFamily, netlink as protocol};
 
 use super::netlink;
-use super::ruleset::Spec;
 
 const SOCK_DIAG_BY_FAMILY: u16 = 20;
 const SOCK_DESTROY: u16 = 21;
@@ -36,28 +35,19 @@ struct Connection {
     peer: SocketAddr,
 }
 
-/// Ends every live TCP connection of this network namespace that `spec` does not let through.
-/// Gives how many the isolation has cut, and how many of those could not be ended: the rules stop their
+/// Ends every live TCP connection of this network namespace that `is_cut` selects by its local port and its peer.
+/// Returns how many were selected, and how many of those could not be ended: the rules stop their
 /// packets all the same.
 ///
 /// # Errors
 /// The kernel lists no connections.
-pub fn cut(spec: &Spec) -> std::io::Result<(u64, u64)> {
-    cut_where(&|connection| !spec.allows_tcp(connection.local_port, &connection.peer))
-}
-
-/// As [`cut`], for the connections with a blocked network.
-pub(crate) fn cut_network(network: ipnet::IpNet) -> std::io::Result<(u64, u64)> {
-    cut_where(&|connection| network.contains(&connection.peer.ip()))
-}
-
-fn cut_where(is_cut: &dyn Fn(&Connection) -> bool) -> std::io::Result<(u64, u64)> {
+pub fn cut(is_cut: impl Fn(u16, &SocketAddr) -> bool) -> std::io::Result<(u64, u64)> {
     let socket = netlink::open(Some(protocol::SOCK_DIAG), 0)?;
     let (mut cut, mut left) = (0, 0);
     for family in [AddressFamily::INET, AddressFamily::INET6] {
         let family = u8::try_from(family.as_raw()).map_err(|_| Errno::AFNOSUPPORT)?;
         for connection in list(&socket, family)? {
-            if connection.is_within_host() || !is_cut(&connection) {
+            if connection.is_within_host() || !is_cut(connection.local_port, &connection.peer) {
                 continue;
             }
             match destroy(&socket, &connection) {

@@ -6,7 +6,7 @@ use std::path::Path;
 use rustix::process::{PidfdFlags, getpid, pidfd_open};
 use rustix::thread::{CapabilitySet, capabilities};
 
-use super::confined_open::{Fence, open_folder_in};
+use super::confined::{Fence, open_folder_in};
 
 /// `process.kill`.
 pub fn can_kill() -> Result<(), String> {
@@ -32,9 +32,6 @@ pub fn can_read_files() -> Result<(), String> {
 
 /// `scan.yara`, whose child needs seccomp to confine itself before it reads any data.
 pub fn can_scan() -> Result<(), String> {
-    if cfg!(not(feature = "yara")) {
-        return Err("this agent was built without YARA".to_owned());
-    }
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     if !status.lines().any(|line| line.starts_with("Seccomp:")) {
         return Err("this kernel has no seccomp, which confines the scanner".to_owned());

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use rustix::fs::{Mode, OFlags, StatVfs};
 
-use super::confined_open::Refusal;
-use super::links::target_of;
+use super::symlinks::target_of;
+use crate::error::Refusal;
 use crate::threads::FILES;
 
 /// How long a share may take to answer before it counts as gone.
@@ -22,9 +22,20 @@ const REMOTE: &[&str] = &[
     "nfs4", "ocfs2", "orangefs", "pvfs2", "smb3", "smbfs", "virtiofs",
 ];
 
+/// File systems that hold no data of this host: views of the kernel, of images, or of files that are found elsewhere.
+const VIEWS: &[&str] = &[
+    "devpts",
+    "devtmpfs",
+    "hugetlbfs",
+    "mqueue",
+    "nsfs",
+    "overlay",
+    "squashfs",
+];
+
 /// One mount.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Mount {
+pub struct Mount {
     /// Where it is.
     pub point: PathBuf,
     /// The type of its file system.
@@ -35,7 +46,7 @@ pub(crate) struct Mount {
 
 /// A snapshot of the mounts visible to this thread.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Mounts {
+pub struct Mounts {
     all: Arc<[Mount]>,
     /// Mount points that may never answer.
     remote: Arc<[PathBuf]>,
@@ -44,8 +55,15 @@ pub(crate) struct Mounts {
 }
 
 impl Mount {
+    /// Whether the mount holds no data of its own.
+    pub fn is_view(&self) -> bool {
+        VIEWS.contains(&self.kind.as_str())
+            || self.point.starts_with("/proc")
+            || self.point.starts_with("/sys")
+    }
+
     /// Whether access can hang because the machine or process that serves the mount is gone.
-    pub(crate) fn is_remote(&self) -> bool {
+    pub fn is_remote(&self) -> bool {
         REMOTE.contains(&self.kind.as_str()) || self.kind.starts_with("fuse.")
     }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
 
-use super::ActionError;
+use crate::error::ActionError;
 
 /// At most this many globs in one list.
 const GLOBS_MAX: usize = 64;
@@ -18,7 +18,7 @@ const GLOB_BYTES_MAX: usize = 1024;
 /// relative to the root (`home/*/notes.txt`) or the absolute path (`/srv/**/README*`). `*` does not cross a `/`; `**`
 /// does. A trailing `/` matches everything in such folders (`logs/`).
 #[derive(Clone, Debug)]
-pub(crate) struct Patterns {
+pub struct Patterns {
     names: GlobSet,
     paths: GlobSet,
 }

@@ -9,7 +9,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::process::{Child, Command};
 
 use super::document::{NftTransaction, TABLE};
-use crate::actions::ActionError;
+use crate::error::ActionError;
 
 /// Where nft is looked for before PATH: a user's PATH often lacks these.
 const FOLDERS: [&str; 5] = ["/usr/sbin", "/sbin", "/usr/bin", "/bin", "/usr/local/sbin"];
@@ -19,13 +19,13 @@ const WITHIN: Duration = Duration::from_secs(20);
 
 /// The `nft` program of this host.
 #[derive(Clone, Debug)]
-pub(crate) struct Nft {
+pub struct Nft {
     program: PathBuf,
 }
 
 /// A failure of nft.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum NftError {
+pub enum NftError {
     /// Not installed.
     #[error("this host has no `nft` program (looked in {} and PATH): install nftables", FOLDERS.join(", "))]
     Missing,
@@ -100,7 +100,7 @@ impl Nft {
     }
 
     /// The objects of a table, or none if it does not exist.
-    pub(crate) async fn list_table(&self, family: &str, table: &str) -> Result<Option<Vec<Value>>, NftError> {
+    pub async fn list_table(&self, family: &str, table: &str) -> Result<Option<Vec<Value>>, NftError> {
         let listing = match self.run(&["-j", "list", "table", family, table], None).await {
             Err(NftError::Refused(text)) if text.contains("No such file") => return Ok(None),
             other => other?,
@@ -113,11 +113,7 @@ impl Nft {
     }
 
     /// Whether there is a table with such a name.
-    pub(crate) async fn has_table(
-        &self,
-        family: &str,
-        is_such: impl Fn(&str) -> bool,
-    ) -> Result<bool, NftError> {
+    pub async fn has_table(&self, family: &str, is_such: impl Fn(&str) -> bool) -> Result<bool, NftError> {
         let tables = self.run(&["list", "tables", family], None).await?;
         let tables = String::from_utf8_lossy(&tables).into_owned();
         Ok(tables

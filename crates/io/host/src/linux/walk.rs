@@ -16,11 +16,11 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{AtFlags, Dir, FileType, Stat, statat};
 use tokio_util::sync::CancellationToken;
 
-use super::ActionError;
-use super::confined_open::{self, Fence, Refusal, RegularFile};
-use super::links::target_of;
-use super::missing::MissingTargets;
-use super::patterns::Patterns;
+use super::confined::{self, Fence, RegularFile};
+use super::symlinks::target_of;
+use crate::error::{ActionError, Refusal};
+use crate::missing::MissingTargets;
+use crate::patterns::Patterns;
 
 /// Folders nested deeper than this are listed as `too_deep`.
 const DEPTH_MAX: usize = 128;
@@ -54,7 +54,7 @@ pub enum Step<'a> {
 
 /// How a walk ended.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Walked {
+pub struct Walked {
     /// Entries looked at, folders included.
     pub visited: u64,
     /// The visitor, or the limit on entries, ended it early.
@@ -77,7 +77,7 @@ impl Entry<'_> {
     /// # Errors
     /// A refusal code. The file may have been replaced or removed since it was listed.
     pub fn open(&self) -> Result<RegularFile, Refusal> {
-        confined_open::open_file_in(self.folder, self.name)
+        confined::open_file_in(self.folder, self.name)
     }
 }
 
@@ -156,7 +156,7 @@ fn walk_one(
     let mut path = root.as_os_str().as_bytes().to_vec();
     let opened = fence
         .open_folder(root)
-        .and_then(|folder| Dir::new(folder).map_err(confined_open::code));
+        .and_then(|folder| Dir::new(folder).map_err(confined::code));
     let dir = match opened {
         Ok(dir) => dir,
         Err(refusal) => {
@@ -190,7 +190,7 @@ fn walk_one(
                 continue;
             }
             Some(Err(error)) => {
-                let refusal = confined_open::code(error);
+                let refusal = confined::code(error);
                 walked.stopped = visit(Step::Problem(&path, refusal)).is_break();
                 levels.pop();
                 if walked.visited == visited_before {
@@ -241,13 +241,13 @@ fn walk_one(
             {
                 Err("other_mount")
             }
-            FileType::Directory | FileType::Unknown => confined_open::open_folder_in(folder, name),
+            FileType::Directory | FileType::Unknown => confined::open_folder_in(folder, name),
             _ => Err("not_a_folder"),
         };
         let step = match opened {
             Ok(_) if depth >= DEPTH_MAX => visit(Step::Problem(&path, "too_deep")),
             Ok(opened) => match Dir::new(opened) {
-                Err(error) => visit(Step::Problem(&path, confined_open::code(error))),
+                Err(error) => visit(Step::Problem(&path, confined::code(error))),
                 Ok(dir) => {
                     levels.push(Level {
                         dir,
@@ -258,7 +258,7 @@ fn walk_one(
             },
             Err(refusal @ ("not_a_folder" | "symlink")) => {
                 match statat(folder, entry.file_name(), AtFlags::SYMLINK_NOFOLLOW) {
-                    Err(error) => visit(Step::Problem(&path, confined_open::code(error))),
+                    Err(error) => visit(Step::Problem(&path, confined::code(error))),
                     Ok(stat) => match FileType::from_raw_mode(stat.st_mode) {
                         FileType::RegularFile => visit(Step::File(Entry {
                             folder: folder.as_fd(),

@@ -1,0 +1,35 @@
+//! What the agent sees and does on its host: files, mounts, processes and the firewall.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | [`confined`], [`walk`], [`hashing`] | opens, lists and hashes files within the roots of the host's policy |
+//! | [`mounts`], [`symlinks`], [`patterns`] | the mount table, the targets of links, globs |
+//! | [`process`], [`descendants`], [`sockets`] | processes, their children, their connections |
+//! | [`firewall`] | nft, the network's links, and live connections |
+//! | [`boot`], [`privileges`] | this boot and its clock; what the kernel lets the agent do |
+//! | [`tool`], [`threads`], [`lock`] | runs the host's programs, and calls that may never return; locks folders |
+//!
+//! Invariants: no path below a root is opened through a symbolic link. A share that does not answer blocks only a
+//! thread that can be abandoned. Every failure has a stable code: see [`ActionError`] and [`Refusal`].
+//!
+//! Everything that knows the operating system is in the module `linux`, one subject in each file. Another system needs
+//! a module beside it with the same exports.
+//!
+//! Deliberately absent: tasks, parameters and the cluster. The agent decides what is done.
+
+mod error;
+mod exact_path;
+mod missing;
+pub mod patterns;
+pub mod threads;
+
+pub use error::{ActionError, Refusal};
+pub use exact_path::ExactPath;
+pub use missing::MissingTargets;
+
+#[cfg(target_os = "linux")]
+mod linux;
+#[cfg(target_os = "linux")]
+pub use linux::*;
+#[cfg(not(target_os = "linux"))]
+compile_error!("Cordon's agent runs only on Linux");

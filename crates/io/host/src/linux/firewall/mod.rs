@@ -1,0 +1,9 @@
+//! The mechanics of the firewall: nftables and netlink. The agent chooses the rules.
+
+mod bpf;
+pub mod changes;
+pub mod connections;
+pub mod document;
+pub mod links;
+mod netlink;
+pub mod nft;

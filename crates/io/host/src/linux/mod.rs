@@ -1,0 +1,16 @@
+//! The host on Linux.
+
+pub mod boot;
+pub mod confined;
+pub mod descendants;
+pub mod firewall;
+pub mod hashing;
+pub mod lock;
+pub mod mounts;
+pub mod privileges;
+pub mod process;
+mod resolve;
+pub mod sockets;
+pub mod symlinks;
+pub mod tool;
+pub mod walk;
