@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use tokio::process::Command;
 use tokio_util::sync::CancellationToken;
+use values::Redactor;
 
 use crate::backup::Repository;
 
@@ -102,7 +103,7 @@ impl<'a> Restic<'a> {
 
     async fn run(&self, mut command: Command) -> Result<Vec<u8>, ActionError> {
         let mut exited = tool::wait(tool::spawn(&mut command)?, self.cancel).await?;
-        exited.stderr = redact(exited.stderr, &self.variables);
+        exited.stderr = redact(&exited.stderr, &self.variables);
         // restic skips a damaged snapshot and succeeds. An older one would then pass for the last before the point.
         let is_skipped = |line: &&str| {
             [
@@ -217,19 +218,15 @@ fn parse_variable(line: &str) -> Result<(String, String), &'static str> {
     Ok((name.trim().to_owned(), value.to_owned()))
 }
 
-fn redact(text: String, variables: &[(String, String)]) -> String {
+fn redact(text: &str, variables: &[(String, String)]) -> String {
     let values = || variables.iter().map(|(_, value)| value.as_str());
     let in_urls =
         values().filter_map(|url| Some(url.split_once("://")?.1.rsplit_once('@')?.0.split_once(':')?.1));
-    let mut secrets: Vec<_> = values()
-        .chain(in_urls)
-        .filter(|secret| !secret.is_empty())
-        .collect();
-    // One secret may contain another.
-    secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
-    secrets
-        .into_iter()
-        .fold(text, |text, secret| text.replace(secret, "***"))
+    let mut redactor = Redactor::default();
+    for secret in values().chain(in_urls) {
+        redactor.add_any_length(secret);
+    }
+    redactor.hide(text)
 }
 
 /// `--include` takes a glob.
@@ -272,10 +269,10 @@ mod tests {
             "# a=b\r\nexport KEY=\"k3y=\"\r\nEMPTY=\nURL = rest:https://ann:hunter2@backup/a\n",
         )
         .unwrap();
-        let message = "Head https://ann:hunter2@backup/a/config: bad key k3y=".to_owned();
+        let message = "Head https://ann:hunter2@backup/a/config: bad key k3y=";
         assert_eq!(
             redact(message, &variables),
-            "Head https://ann:***@backup/a/config: bad key ***"
+            "Head https://ann:[secret]@backup/a/config: bad key [secret]"
         );
     }
 }

@@ -6,6 +6,7 @@
 //! - [`config`]: durations and sizes in configuration files.
 //! - [`text`]: bytes to text, with byte-order marks and UTF-16.
 //! - [`first_bytes`], [`first_chars`], [`shorten`]: text within a limit.
+//! - [`Redactor`]: text and JSON without secrets.
 //! - [`json`]: JSON in which no name is given twice.
 //!
 //! # Invariants
@@ -21,6 +22,7 @@ mod duration;
 mod hash;
 pub mod json;
 mod name;
+mod redact;
 mod shorten;
 mod size;
 pub mod text;
@@ -31,6 +33,7 @@ use std::borrow::Cow;
 
 pub use defang::{refang, refanged_texts, summarize_refanged};
 pub use duration::{NOT_WHOLE_MILLISECONDS, format_duration, parse_duration};
+pub use redact::Redactor;
 pub use shorten::{first_bytes, first_chars, shorten};
 pub use size::parse_size;
 pub use url::url_with_path;

@@ -3,10 +3,10 @@
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use reqwest::Client;
 use reqwest::header::{AUTHORIZATION, HeaderName, HeaderValue};
+use values::Redactor;
 
 use super::Config;
 use super::oauth::OAuth;
-use crate::redact::Redactor;
 use crate::{CallError, ConfigError, SecretFile, Setup, codes};
 
 pub(super) enum Auth {

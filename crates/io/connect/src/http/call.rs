@@ -9,6 +9,7 @@ use sha2::{Digest as _, Sha256};
 use super::endpoint::{Endpoint, IDEMPOTENCY_KEY};
 use super::path::beneath;
 use super::response::{header, status_error};
+use crate::redact::hide_in;
 use crate::{Call, CallError, codes, error_chain};
 
 pub(super) const FORM: &str = "application/x-www-form-urlencoded";
@@ -52,10 +53,13 @@ pub(super) async fn send(endpoint: &Endpoint, call: &Call<'_>) -> Result<Value, 
     let error = (!is_accepted).then(|| status_error(&response, is_harmless));
     let deadline = call.read_deadline.only_if(is_harmless);
     let output = deadline.limit(read_output(response, is_harmless)).await?;
-    session.redactor.hide_in(match error {
-        Some(error) => Err(error.with_output(output)),
-        None => Ok(output),
-    })
+    hide_in(
+        &session.redactor,
+        match error {
+            Some(error) => Err(error.with_output(output)),
+            None => Ok(output),
+        },
+    )
 }
 
 fn with_body(

@@ -13,6 +13,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 use super::endpoint::{Endpoint, IDEMPOTENCY_KEY, Session};
 use super::response::{is_conclusive, read_body};
 use super::{ACTION, Config, IntegrationConfig};
+use crate::redact::hide_in;
 use crate::{Call, CallError, ConfigError, Connector, ReadDeadline, SecretFile, Setup, codes};
 
 /// The configured part of a connection whose kind is an integration. It outlives versions of the integration.
@@ -78,7 +79,7 @@ impl Connector for Driver {
         let default_rate = self.integration.calls_per_minute.and_then(NonZeroU32::new);
         session.calls_per_minute = session.calls_per_minute.or(default_rate);
         let result = self.drive(&mut session, call).await;
-        session.redactor.hide_in(result)
+        hide_in(&session.redactor, result)
     }
 
     async fn preflight(&self) -> Result<String, CallError> {

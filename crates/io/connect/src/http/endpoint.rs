@@ -6,12 +6,12 @@ use reqwest::header::HOST;
 use reqwest::redirect::Policy;
 use reqwest::{Client, Method, Proxy, Request, RequestBuilder, Response, StatusCode};
 use url::Url;
+use values::Redactor;
 
 use super::auth::{Auth, basic};
 use super::config::{Config, UrlRules};
 use super::rate::RateLimiter;
 use super::response::no_response;
-use crate::redact::Redactor;
 use crate::{CONNECT_MAX, CallError, ConfigError, ReadDeadline, SecretFile, Setup, codes, error_chain};
 
 pub(super) const IDEMPOTENCY_KEY: &str = "idempotency-key";

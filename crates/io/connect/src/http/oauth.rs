@@ -10,11 +10,12 @@ use serde_json::Value;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 use url::form_urlencoded::{Serializer, byte_serialize};
+use values::Redactor;
 
 use super::auth::basic;
 use super::call::FORM;
 use super::response::{no_response, read_body, status_error};
-use crate::redact::Redactor;
+use crate::redact::hide_in_error;
 use crate::{CONNECT_MAX, CallError, ConfigError, SecretFile, Setup, codes};
 
 const TOKEN_RESPONSE_BYTES_MAX: usize = 64 << 10;
@@ -77,7 +78,10 @@ impl OAuth {
             Ok((token, lifetime)) => (Ok(token), lifetime),
             Err(mut error) => {
                 error.message = format!("no OAuth token: {error}");
-                (Err(redactor.hide_in_error(error).inconclusive()), Duration::ZERO)
+                (
+                    Err(hide_in_error(&redactor, error).inconclusive()),
+                    Duration::ZERO,
+                )
             }
         };
         // The margin keeps a token from expiring on its way.
