@@ -49,8 +49,6 @@ use crate::storage::FirstStart;
 
 /// How often the address book is compared with the replicated one.
 const ADDRESS_BOOK_POLL: Duration = Duration::from_millis(500);
-/// How long a leader that stops waits for another to take over.
-const HAND_OVER: Duration = Duration::from_secs(2);
 /// How long sessions get to say goodbye when a node stops.
 const GOODBYE: Duration = Duration::from_millis(300);
 
@@ -412,10 +410,9 @@ async fn transfer(raft: &RaftHandle) {
     let Some(target) = status.transfer_target() else {
         return;
     };
-    match tokio::time::timeout(HAND_OVER, raft.transfer_leader(target)).await {
-        Ok(Ok(())) => tracing::info!(to = target, "handed the leadership over"),
-        Ok(Err(error)) => tracing::info!(%error, "could not hand the leadership over"),
-        Err(_) => tracing::info!(to = target, "the transfer of the leadership timed out"),
+    match raft.transfer_leader(target).await {
+        Ok(()) => tracing::info!(to = target, "handed the leadership over"),
+        Err(error) => tracing::info!(%error, "could not hand the leadership over"),
     }
 }
 

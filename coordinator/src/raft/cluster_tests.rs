@@ -30,6 +30,9 @@ struct Node {
 struct World {
     nodes: BTreeMap<u64, Node>,
     network: VecDeque<PeerMessage>,
+    /// The rounds that a message takes, and the messages under way with the round of their arrival.
+    delay_rounds: u64,
+    delayed: VecDeque<(u64, PeerMessage)>,
     cut: BTreeSet<u64>,
     checkpoint_entries: u64,
     next_id: u64,
@@ -49,6 +52,8 @@ impl World {
         let mut world = World {
             nodes: BTreeMap::new(),
             network: VecDeque::new(),
+            delay_rounds: 0,
+            delayed: VecDeque::new(),
             cut: BTreeSet::new(),
             checkpoint_entries,
             next_id: 0,
@@ -113,7 +118,12 @@ impl World {
     fn drain(&mut self, id: u64) {
         let node = self.nodes.get_mut(&id).unwrap();
         while let Some(output) = node.replica.as_mut().and_then(|r| r.ready().unwrap()) {
-            self.network.extend(output.messages);
+            let arrival = self.rounds + self.delay_rounds;
+            let messages = output.messages.into_iter();
+            match self.delay_rounds {
+                0 => self.network.extend(messages),
+                _ => self.delayed.extend(messages.map(|message| (arrival, message))),
+            }
             if let Some(write) = output.write {
                 write.to_log(&mut node.log).unwrap();
                 node.unsynced.push((write.number, write.install));
@@ -192,6 +202,9 @@ impl World {
     fn round(&mut self) {
         let ids: Vec<u64> = self.nodes.keys().copied().collect();
         self.rounds += 1;
+        while let Some((_, message)) = self.delayed.pop_front_if(|(arrival, _)| *arrival <= self.rounds) {
+            self.network.push_back(message);
+        }
         for &id in &ids {
             let ahead_ms = if self.ahead.contains(&id) { DAY_MS } else { 0 };
             self.step(
@@ -332,6 +345,22 @@ fn a_leader_is_elected_and_replicates() {
     );
     assert!(world.nodes[&follower].replica.as_ref().unwrap().lease_ticks() > 0);
     assert_eq!(world.nodes[&leader].replica.as_ref().unwrap().peers().len(), 2);
+}
+
+#[test]
+fn reads_are_answered_when_a_round_trip_takes_most_of_an_election_timeout() {
+    let mut world = World::new(3, 1_000);
+    world.delay_rounds = 4;
+    let leader = world.await_leader();
+    let proposal = world.propose(leader);
+    world.until("a commit", |w| w.committed.contains_key(&proposal));
+    for id in 1..=3 {
+        world.step(id, Input::Read { id });
+    }
+    world.until("all reads end", |w| w.reads.len() + w.reads_failed.len() == 3);
+    assert_eq!(world.reads_failed, BTreeSet::new());
+    let written = world.committed[&proposal];
+    assert!(world.reads.values().all(|(_, applied)| *applied >= written));
 }
 
 #[test]

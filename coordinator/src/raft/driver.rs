@@ -83,6 +83,7 @@ pub async fn start(
         status: Mutex::new(RaftStatus::default()),
         store: RwLock::new(Some(store.clone())),
         election_timeout: config.election_timeout(),
+        peer_patience: config.peer_patience(),
     });
     let disk = Disk::start(wal, &store, &shared)?;
     drop(store);
@@ -144,7 +145,7 @@ fn open(config: &RaftConfig) -> Result<(Replica, Wal, CheckpointStore, eventstor
     let boot = Boot::load(&mut wal, checkpoint)?;
     let replica = Replica::new(
         ReplicaConfig {
-            clocks_count_for: (4 * config.election_timeout()).max(Duration::from_secs(2)),
+            clocks_count_for: config.peer_patience(),
             election_ticks: config.election_ticks as u32,
             heartbeat_ticks: config.heartbeat_ticks as u32,
             checkpoint_entries: config.checkpoint_entries,

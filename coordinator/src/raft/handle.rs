@@ -93,6 +93,11 @@ impl RaftConfig {
     pub(crate) fn election_timeout(&self) -> Duration {
         Duration::from_millis(self.tick_ms * self.election_ticks as u64)
     }
+
+    /// See [`RaftHandle::peer_patience`].
+    pub(super) fn peer_patience(&self) -> Duration {
+        (4 * self.election_timeout()).max(Duration::from_secs(2))
+    }
 }
 
 /// Why a proposal was not applied, as far as is known.
@@ -251,6 +256,7 @@ pub(super) struct Shared {
     /// Cleared when the node stops, which releases the folder even if a service is still alive.
     pub(super) store: RwLock<Option<CheckpointStore>>,
     pub(super) election_timeout: Duration,
+    pub(super) peer_patience: Duration,
 }
 
 impl Shared {
@@ -385,6 +391,12 @@ impl RaftHandle {
         let shared = &self.shared;
         let now_ms = shared.started.elapsed().as_millis() as u64;
         !shared.is_halted() && now_ms < shared.lease_until_ms.load(Ordering::Acquire)
+    }
+
+    /// How long a member that is up may take to answer, a new connection included. That needs four round trips, and
+    /// the election timeout is the longest round trip that the cluster is configured for.
+    pub(crate) fn peer_patience(&self) -> Duration {
+        self.shared.peer_patience
     }
 
     /// Cluster time, used for deadlines and entry timestamps.

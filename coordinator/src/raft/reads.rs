@@ -1,139 +1,116 @@
-//! Reads waiting for their index. All reads that come in between two rounds share one request to the leader;
-//! a request that raft dropped (no leader yet, a lost message) is made again after some ticks.
+//! Reads that wait for their index.
+//!
+//! Requests to the leader are numbered. An answer counts for every read that came in before its request was sent,
+//! however late it arrives: the leader confirmed its term after those reads began. Raft can drop a request without a
+//! word, so a new one follows every few ticks while reads wait. A new request never cancels an earlier one.
 
 use std::collections::VecDeque;
 
-/// Requests to the leader at the same time; later reads wait for one of them to end.
-const ROUNDS_MAX: usize = 8;
+/// Unanswered requests after which new reads wait for an answer or for the next retry.
+const REQUESTS_MAX: u64 = 8;
 
 /// The caller's id of a read.
 pub type ReadId = u64;
 
+/// A read without an index.
 #[derive(Debug)]
-struct Round {
-    sequence: u64,
-    ticks: u32,
-    reads: Vec<(ReadId, u32)>,
+struct Waiting {
+    id: ReadId,
+    /// The first request that is sent after the read came in. Answers to earlier ones may be stale for it.
+    request: u64,
+    /// The tick at which it came in.
+    since: u64,
 }
 
 /// Every read that has not been answered.
 #[derive(Debug)]
 pub(super) struct Reads {
-    node: u64,
-    /// Differs from one start of the node to the next, so that an answer to an old request is never taken for
-    /// one to a new request.
-    incarnation: u64,
-    sequence: u64,
-    waiting: Vec<(ReadId, u32)>,
-    rounds: VecDeque<Round>,
+    /// The node and its incarnation. They keep requests of other nodes and of earlier starts apart from these.
+    prefix: Vec<u8>,
+    now: u64,
+    /// The number of the last request.
+    sent: u64,
+    sent_at: u64,
+    /// In the order of arrival.
+    waiting: VecDeque<Waiting>,
     /// Reads with a confirmed index that the applied state must still reach.
     confirmed: Vec<(u64, ReadId)>,
-    retry_ticks: u32,
-    timeout_ticks: u32,
+    retry_ticks: u64,
+    timeout_ticks: u64,
 }
 
 impl Reads {
     pub(super) fn new(node: u64, incarnation: u64, retry_ticks: u32, timeout_ticks: u32) -> Reads {
         Reads {
-            node,
-            incarnation,
-            sequence: 0,
-            waiting: Vec::new(),
-            rounds: VecDeque::new(),
+            prefix: [node.to_le_bytes(), incarnation.to_le_bytes()].concat(),
+            now: 0,
+            sent: 0,
+            sent_at: 0,
+            waiting: VecDeque::new(),
             confirmed: Vec::new(),
-            retry_ticks,
-            timeout_ticks,
+            retry_ticks: retry_ticks.into(),
+            timeout_ticks: timeout_ticks.into(),
         }
     }
 
-    pub(super) fn add(&mut self, read: ReadId) {
-        self.waiting.push((read, 0));
+    pub(super) fn add(&mut self, id: ReadId) {
+        self.waiting.push_back(Waiting {
+            id,
+            request: self.sent + 1,
+            since: self.now,
+        });
     }
 
     /// How many reads wait.
     pub(super) fn len(&self) -> usize {
-        self.waiting.len() + self.confirmed.len() + self.rounds.iter().map(|r| r.reads.len()).sum::<usize>()
+        self.waiting.len() + self.confirmed.len()
     }
 
-    /// The context of a new request to the leader, if reads wait for one.
+    /// The context of a new request to the leader, if one is due.
     pub(super) fn begin(&mut self) -> Option<Vec<u8>> {
-        if self.waiting.is_empty() || self.rounds.len() >= ROUNDS_MAX {
+        let (oldest, newest) = (self.waiting.front()?, self.waiting.back()?);
+        let unanswered = self.sent + 1 - oldest.request;
+        let is_needed = newest.request > self.sent && unanswered < REQUESTS_MAX;
+        if !is_needed && self.now - self.sent_at < self.retry_ticks {
             return None;
         }
-        self.sequence += 1;
-        self.rounds.push_back(Round {
-            sequence: self.sequence,
-            ticks: 0,
-            reads: std::mem::take(&mut self.waiting),
-        });
-        Some(self.context(self.sequence))
+        self.sent += 1;
+        self.sent_at = self.now;
+        Some([&self.prefix[..], &self.sent.to_le_bytes()].concat())
     }
 
-    /// The leader answered.
+    /// Takes the leader's answer to a request.
     pub(super) fn confirm(&mut self, context: &[u8], index: u64) {
-        let Some(at) = self
-            .rounds
-            .iter()
-            .position(|r| context == self.context(r.sequence))
-        else {
+        let Some(Ok(number)) = context.strip_prefix(&self.prefix[..]).map(<[u8; 8]>::try_from) else {
             return;
         };
-        let round = self.rounds.remove(at).expect("just found");
-        self.confirmed
-            .extend(round.reads.into_iter().map(|(read, _)| (index, read)));
+        let answered = u64::from_le_bytes(number);
+        while let Some(read) = self.waiting.pop_front_if(|read| read.request <= answered) {
+            self.confirmed.push((index, read.id));
+        }
     }
 
     /// Reads whose index has been applied.
     pub(super) fn take_finished(&mut self, applied: u64) -> Vec<(ReadId, u64)> {
-        let mut finished = Vec::new();
-        self.confirmed.retain(|&(index, read)| {
-            if index <= applied {
-                finished.push((read, applied));
-            }
-            index > applied
-        });
-        finished
+        let finished = self.confirmed.extract_if(.., |(index, _)| *index <= applied);
+        finished.map(|(_, id)| (id, applied)).collect()
     }
 
     /// Abandons all pending reads and returns their ids.
     pub(super) fn give_up(&mut self) -> Vec<ReadId> {
-        let rounds = self.rounds.drain(..).flat_map(|round| round.reads);
-        let waiting = self.waiting.drain(..).chain(rounds).map(|(read, _)| read);
-        let confirmed = self.confirmed.drain(..).map(|(_, read)| read);
-        waiting.chain(confirmed).collect()
-    }
-
-    /// Advances one tick, retries unanswered requests and returns the reads that timed out.
-    pub(super) fn tick(&mut self) -> Vec<ReadId> {
-        let mut again = std::mem::take(&mut self.waiting);
-        for round in &mut self.rounds {
-            round.ticks += 1;
-            if round.ticks >= self.retry_ticks {
-                again.append(&mut round.reads);
-            } else {
-                for (_, age) in &mut round.reads {
-                    *age += 1;
-                }
-            }
-        }
-        self.rounds.retain(|r| !r.reads.is_empty());
-        let mut given_up = Vec::new();
-        again.retain_mut(|(read, age)| {
-            *age += 1;
-            if *age > self.timeout_ticks {
-                given_up.push(*read);
-            }
-            *age <= self.timeout_ticks
-        });
-        self.waiting = again;
-        given_up
-    }
-
-    fn context(&self, sequence: u64) -> Vec<u8> {
-        [self.node, self.incarnation, sequence]
-            .iter()
-            .flat_map(|n| n.to_le_bytes())
+        let waiting = self.waiting.drain(..).map(|read| read.id);
+        waiting
+            .chain(self.confirmed.drain(..).map(|(_, id)| id))
             .collect()
+    }
+
+    /// Advances one tick, and returns the reads that timed out.
+    pub(super) fn tick(&mut self) -> Vec<ReadId> {
+        self.now += 1;
+        let expired = self
+            .waiting
+            .partition_point(|read| self.now - read.since > self.timeout_ticks);
+        self.waiting.drain(..expired).map(|read| read.id).collect()
     }
 }
 
@@ -142,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reads_share_a_round_and_wait_for_their_index() {
+    fn reads_share_a_request_and_wait_for_their_index() {
         let mut reads = Reads::new(1, 1, 2, 10);
         reads.add(1);
         reads.add(2);
@@ -155,22 +132,49 @@ mod tests {
     }
 
     #[test]
-    fn an_old_answer_is_not_taken_after_a_retry_and_reads_are_given_up() {
-        let mut reads = Reads::new(1, 1, 2, 4);
+    fn a_late_answer_counts_only_for_reads_older_than_its_request() {
+        let mut reads = Reads::new(1, 1, 2, 10);
         reads.add(1);
-        let old = reads.begin().unwrap();
-        assert!(reads.tick().is_empty());
-        assert!(reads.tick().is_empty());
-        reads.confirm(&old, 5);
-        assert!(reads.take_finished(9).is_empty(), "the read moved to a new round");
-        assert!(reads.begin().is_some());
-        let given_up: Vec<_> = (0..10)
-            .flat_map(|_| {
-                let up = reads.tick();
-                reads.begin();
-                up
-            })
-            .collect();
-        assert_eq!(given_up, [1]);
+        let first = reads.begin().unwrap();
+        reads.add(2);
+        for _ in 0..6 {
+            assert!(reads.tick().is_empty());
+            reads.begin();
+        }
+        reads.confirm(&first, 5);
+        assert_eq!(reads.take_finished(9), [(1, 9)]);
+        assert_eq!(reads.len(), 1);
+    }
+
+    #[test]
+    fn an_answer_to_an_earlier_incarnation_is_ignored() {
+        let [mut before, mut reads] = [1, 2].map(|incarnation| Reads::new(1, incarnation, 2, 10));
+        before.add(1);
+        reads.add(1);
+        reads.begin();
+        reads.confirm(&before.begin().unwrap(), 5);
+        assert!(reads.take_finished(9).is_empty());
+    }
+
+    #[test]
+    fn lost_requests_are_repeated_until_the_reads_time_out() {
+        let mut reads = Reads::new(1, 1, 2, 4);
+        let sent = (0..20).filter_map(|id| {
+            reads.add(id);
+            reads.begin()
+        });
+        assert_eq!(sent.count() as u64, REQUESTS_MAX);
+        let ticks = [(); 6].map(|()| (reads.tick().len(), reads.begin().is_some()));
+        assert_eq!(
+            ticks,
+            [
+                (0, false),
+                (0, true),
+                (0, false),
+                (0, true),
+                (20, false),
+                (0, false)
+            ]
+        );
     }
 }

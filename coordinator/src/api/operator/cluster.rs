@@ -1,7 +1,5 @@
 //! The cluster and its members, as operators see and change them.
 
-use std::time::Duration;
-
 use engine::Command;
 use engine::access::Party;
 use engine::command::NodeInfo;
@@ -12,17 +10,11 @@ use super::{Operators, parse};
 use crate::error::ApiError;
 use crate::membership_change::{MembershipChange, MembershipError};
 
-/// How long to wait for a linearizable read before falling back to local state.
-const FRESH_WITHIN: Duration = Duration::from_secs(1);
-
 impl Operators {
     pub(super) async fn status(&self, operator: String) -> Result<v1::StatusReply, ApiError> {
         let raft = self.control.raft().status();
         // The link to the leader may work in one direction only. Clients choose a member by this reply.
-        let is_unheard = raft.leader.is_some()
-            && tokio::time::timeout(FRESH_WITHIN, self.control.query(|_| ()))
-                .await
-                .is_err();
+        let is_unheard = raft.leader.is_some() && !self.catch_up().await;
         // Without a leader, this is what the node knew last.
         let reply = |state: &engine::State| v1::StatusReply {
             cluster_id: self.about.cluster.to_string(),
@@ -45,13 +37,21 @@ impl Operators {
         Ok(self.control.local(reply))
     }
 
+    /// Waits for a linearizable read, for the two round trips that it takes. Returns false if none came in time.
+    async fn catch_up(&self) -> bool {
+        let within = self.control.raft().peer_patience() / 2;
+        tokio::time::timeout(within, self.control.query(|_| ()))
+            .await
+            .is_ok()
+    }
+
     pub(super) async fn cluster_status(&self) -> Result<v1::ClusterStatusReply, ApiError> {
         if self.control.raft().status().leader.is_some() {
             // Without a quorum this fails or times out, and the reply shows local state.
-            let _stale = tokio::time::timeout(FRESH_WITHIN, self.control.query(|_| ())).await;
+            self.catch_up().await;
         }
         let this = self.control.node().0;
-        let mut health = self.peers.health(FRESH_WITHIN).await;
+        let mut health = self.peers.health(self.control.raft().peer_patience()).await;
         health.insert(NodeId(this), self.control.problems());
         let raft = self.control.raft().status();
         let leads = raft.leader == Some(this);

@@ -15,8 +15,6 @@ use super::users::{left_running, name};
 use super::{Operators, parse};
 use crate::error::ApiError;
 
-/// How long the other members have to show that they are up.
-const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 /// How far ahead `issued_before` may be, for a client whose clock is fast.
 const AHEAD_MS_MAX: u64 = 5 * 60 * 1000;
 
@@ -50,7 +48,7 @@ impl Operators {
 
     /// A revocation cannot be taken back, so the members that are left must be a majority that answers now.
     async fn check_majority_answers(&self, without: &str) -> Result<(), ApiError> {
-        let answers = self.peers.health(ANSWER_WITHIN).await;
+        let answers = self.peers.health(self.control.raft().peer_patience()).await;
         let members: Vec<_> = self.control.local(|state| state.nodes().cloned().collect());
         let others = members.iter().filter(|member| member.name != without);
         let (up, down): (Vec<_>, Vec<_>) = others
