@@ -248,6 +248,7 @@ impl App {
             config.cluster,
             control.clone(),
             evidence.clone(),
+            actions.outbox.clone(),
             config.evidence.size_bytes_max,
         ));
         let event_store = EventStoreServiceServer::from_arc(peer.clone());

@@ -10,6 +10,7 @@ use certs::tls::{ClientTls, ConnectOptions};
 use engine::command::NodeInfo;
 use engine::id::{Digest, NodeId};
 use engine::{Envelope, Reply};
+use futures::stream::FuturesUnordered;
 use futures::{Stream, StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use proto::v1;
@@ -41,6 +42,15 @@ struct Inner {
     tls: ClientTls,
     book: Mutex<HashMap<NodeId, NodeInfo>>,
     channels: Mutex<HashMap<NodeId, (String, Channel)>>,
+}
+
+/// How far a member has got with a message to people.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Delivery {
+    /// It has not begun, or it failed.
+    None,
+    UnderWay,
+    Done,
 }
 
 /// Why a forwarded command was not carried out, as far as is known.
@@ -139,15 +149,15 @@ impl PeerClients {
     /// The other members that reply in time, each with its health problems.
     pub async fn health(&self, within: Duration) -> HashMap<NodeId, Vec<String>> {
         let asked = self.others().into_iter().map(async |node| {
-            let answer = tokio::time::timeout(within, self.health_of(node)).await;
+            let answer = tokio::time::timeout(within, self.health_of(node, within)).await;
             Some((node, answer.ok()?.ok()?))
         });
         let answers = futures::future::join_all(asked).await;
         answers.into_iter().flatten().collect()
     }
 
-    async fn health_of(&self, node: NodeId) -> Result<Vec<String>, PeerError> {
-        let mut client = self.client(node).await?;
+    async fn health_of(&self, node: NodeId, within: Duration) -> Result<Vec<String>, PeerError> {
+        let mut client = PeerServiceClient::new(self.channel(node, within).await?);
         let request = v1::HealthRequest {
             cluster_id: self.inner.cluster.to_string(),
         };
@@ -156,6 +166,33 @@ impl PeerClients {
             Err(status) if status.code() == tonic::Code::Unimplemented => Ok(Vec::new()),
             answer => Ok(self.answered(node, answer)?.problems),
         }
+    }
+
+    /// The furthest that another member has got with a message. Members that do not answer count as dead.
+    pub(crate) async fn delivery(&self, message_id: &str, term: u64) -> Delivery {
+        let ask = async |node| {
+            let mut client = PeerServiceClient::new(self.channel(node, STAT_TIMEOUT).await?);
+            let mut request = tonic::Request::new(v1::GetDeliveryRequest {
+                cluster_id: self.inner.cluster.to_string(),
+                message_id: message_id.to_owned(),
+                term,
+            });
+            request.set_timeout(STAT_TIMEOUT);
+            self.answered(node, client.get_delivery(request).await)
+        };
+        let mut answers: FuturesUnordered<_> = self.others().into_iter().map(ask).collect();
+        let mut furthest = Delivery::None;
+        while let Some(answer) = answers.next().await {
+            match answer {
+                Ok(answer) if answer.done => return Delivery::Done,
+                Ok(answer) if answer.under_way => furthest = Delivery::UnderWay,
+                Ok(_) => {}
+                Err(error) => {
+                    tracing::info!(message_id, %error, "cannot ask a member whether it sent a message")
+                }
+            }
+        }
+        furthest
     }
 
     /// Proposes on the leader.
@@ -225,7 +262,7 @@ impl PeerClients {
 
     /// The newest blocks of events from `first` to `last` that a peer has, in the store's encoding.
     pub(crate) async fn fetch_blocks(&self, node: NodeId, first: u64, last: u64) -> Result<Bytes, PeerError> {
-        let mut client = EventStoreServiceClient::new(self.channel(node).await?)
+        let mut client = EventStoreServiceClient::new(self.channel(node, CONNECT_TIMEOUT).await?)
             .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX);
         let request = v1::FetchBlocksRequest {
             cluster_id: self.inner.cluster.to_string(),
@@ -315,12 +352,12 @@ impl PeerClients {
     }
 
     async fn client(&self, node: NodeId) -> Result<PeerServiceClient<Channel>, PeerError> {
-        Ok(PeerServiceClient::new(self.channel(node).await?)
+        Ok(PeerServiceClient::new(self.channel(node, CONNECT_TIMEOUT).await?)
             .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX)
             .max_encoding_message_size(PEER_MESSAGE_BYTES_MAX))
     }
 
-    async fn channel(&self, node: NodeId) -> Result<Channel, PeerError> {
+    async fn channel(&self, node: NodeId, connect_timeout: Duration) -> Result<Channel, PeerError> {
         let endpoint = match self.inner.book.lock().get(&node) {
             Some(member) => member.peer_endpoint.clone(),
             None => return Err(PeerError::Unknown(node.0)),
@@ -336,7 +373,7 @@ impl PeerClients {
             Some(channel) => channel,
             None => {
                 let options = ConnectOptions {
-                    connect_timeout: CONNECT_TIMEOUT,
+                    connect_timeout,
                     ..ConnectOptions::default()
                 };
                 let connected =

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use common::{Cluster, PATIENCE, retry, run_to_end};
+use common::{Cluster, retry, run_to_end, until};
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
 use hyper::{Request, Response};
@@ -139,7 +139,7 @@ impl Peer {
             "PUT /api/quarantine/h2" if before == 0 => (429, "{}".to_owned()),
             // It says what it was sent, as some do.
             "POST /api/teapot" => (418, format!(r#"{{"why": "no {authorization}"}}"#)),
-            "PUT /api/slow" | "GET /api/slow" => {
+            "PUT /api/slow" | "GET /api/slow" | "POST /slow" => {
                 while self.hold.load(Ordering::Relaxed) {
                     tokio::time::sleep(Duration::from_millis(10)).await;
                 }
@@ -154,13 +154,17 @@ impl Peer {
             .unwrap())
     }
 
+    async fn await_asked(&self, line: &str, times: usize) {
+        until(line, || self.asked(line).len() >= times).await;
+    }
+
     fn asked(&self, line: &str) -> Vec<Asked> {
         let all = self.asked.lock();
         all.iter().filter(|asked| asked.line == line).cloned().collect()
     }
 }
 
-/// A cluster whose nodes know the peer as `cmdb` and as `chat`.
+/// A cluster whose nodes know the peer as `cmdb`, `chat` and `slow`.
 fn cluster(count: u64, url: &str) -> Cluster {
     let mut cluster = Cluster::start(count);
     for at in 0..count as usize {
@@ -176,7 +180,8 @@ fn cluster(count: u64, url: &str) -> Cluster {
             &format!(
                 "[disk]\nevidence_free_percent_min = 0\nruns_free_percent_min = 0\n\
                  [connections.cmdb]\nurl = \"{url}/api\"\ntoken_file = \"secrets/cmdb.token\"\n\
-                 [connections.chat]\nurl = \"{url}/chat\"\n"
+                 [connections.chat]\nurl = \"{url}/chat\"\n\
+                 [connections.slow]\nurl = \"{url}/slow\"\n"
             ),
         );
         cluster.launch(at);
@@ -280,23 +285,11 @@ async fn a_call_outlives_its_leader_under_the_same_key() {
     let mut cluster = cluster(3, &url);
     peer.hold.store(true, Ordering::Relaxed);
     let run = start(&cluster, 0, SLOW).await;
-    tokio::time::timeout(PATIENCE, async {
-        while peer.asked("PUT /api/slow").is_empty() {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    })
-    .await
-    .expect("the leader makes the call");
+    peer.await_asked("PUT /api/slow", 1).await;
     let leader = cluster.leader().await;
     let before = peer.asked("PUT /api/slow").len();
     cluster.kill(leader);
-    tokio::time::timeout(PATIENCE, async {
-        while peer.asked("PUT /api/slow").len() == before {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    })
-    .await
-    .expect("the next leader makes it again");
+    peer.await_asked("PUT /api/slow", before + 1).await;
     peer.hold.store(false, Ordering::Relaxed);
     let ended = run_to_end(&mut cluster.operator((leader + 1) % 3).await, &run).await;
     assert_eq!(
@@ -311,6 +304,52 @@ async fn a_call_outlives_its_leader_under_the_same_key() {
     );
 }
 
+/// Starts a run with one message, and returns when the receiver has the message but has not answered.
+async fn message_under_way() -> (Arc<Peer>, Cluster, String) {
+    let (peer, url) = Peer::start().await;
+    let cluster = cluster(3, &url);
+    peer.hold.store(true, Ordering::Relaxed);
+    let playbook = "playbook: tell
+version: 1
+steps:
+  tell: {notify: {to: ['webhook:slow'], text: hello}, timeout: {attempt: 5m}}";
+    let run = start(&cluster, 0, playbook).await;
+    peer.await_asked("POST /slow", 1).await;
+    (peer, cluster, run)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_message_is_not_repeated_after_a_change_of_leader() {
+    // The last leader is another member, then the sender itself.
+    for steps in [&[1][..], &[1, 0]] {
+        let (peer, cluster, run) = message_under_way().await;
+        let sender = cluster.leader().await;
+        let mut operator = cluster.operator(sender).await;
+        for step in steps {
+            let raft_id = cluster.members[(sender + step) % 3].raft_id;
+            let request = v1::TransferLeaderRequest { raft_id };
+            retry(async || operator.clone().transfer_leader(request).await).await;
+            // A leader that has finished a later run has also seen the message.
+            let later = start(&cluster, sender, &SLOW.replace("/slow", "/quick")).await;
+            run_to_end(&mut operator, &later).await;
+        }
+        peer.hold.store(false, Ordering::Relaxed);
+        assert_eq!(run_to_end(&mut operator, &run).await.status, "succeeded");
+        assert_eq!(peer.asked("POST /slow").len(), 1);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_message_is_repeated_after_its_sender_died() {
+    let (peer, mut cluster, run) = message_under_way().await;
+    let sender = cluster.leader().await;
+    cluster.kill(sender);
+    peer.hold.store(false, Ordering::Relaxed);
+    let ended = run_to_end(&mut cluster.operator((sender + 1) % 3).await, &run).await;
+    assert_eq!(ended.status, "succeeded");
+    assert_eq!(peer.asked("POST /slow").len(), 2);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_call_whose_time_ran_out_while_nobody_led_is_not_made_again() {
     let (peer, url) = Peer::start().await;
@@ -318,13 +357,7 @@ async fn a_call_whose_time_ran_out_while_nobody_led_is_not_made_again() {
     peer.hold.store(true, Ordering::Relaxed);
     let read = SLOW.replace("PUT", "GET").replace("5m", "2s");
     let run = start(&cluster, 0, &read).await;
-    tokio::time::timeout(PATIENCE, async {
-        while peer.asked("GET /api/slow").is_empty() {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    })
-    .await
-    .expect("the leader makes the call");
+    peer.await_asked("GET /api/slow", 1).await;
     cluster.kill(0);
     peer.hold.store(false, Ordering::Relaxed);
     tokio::time::sleep(Duration::from_secs(2)).await;
@@ -362,13 +395,8 @@ steps:
         .await
         .run_id;
     // Who is slow holds up nobody else.
-    tokio::time::timeout(PATIENCE, async {
-        while peer.asked("PUT /api/slow").len() < 64 || peer.asked("POST /chat").is_empty() {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    })
-    .await
-    .expect("the first calls are made");
+    peer.await_asked("PUT /api/slow", 64).await;
+    peer.await_asked("POST /chat", 1).await;
     tokio::time::sleep(Duration::from_millis(300)).await;
     assert_eq!(peer.asked("PUT /api/slow").len(), 64);
     peer.hold.store(false, Ordering::Relaxed);

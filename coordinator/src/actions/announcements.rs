@@ -27,6 +27,9 @@ pub(crate) async fn announce_approvals(context: &Context) {
 
 async fn serve(context: &Context, to: &str) {
     let mut pause = RETRY_PAUSE_MIN;
+    // An earlier leader may have announced the requests that are there when the term begins.
+    let newest = |state: &State| state.approvals_newest_first().next().map(|approval| approval.id);
+    let inherited = context.control.local(newest);
     loop {
         // Subscribe before reading the state, so that no request is missed.
         let mut effects = context.control.watch();
@@ -39,7 +42,7 @@ async fn serve(context: &Context, to: &str) {
                 .collect()
         });
         for &id in owed.iter().rev() {
-            match announce(context, id, to).await {
+            match announce(context, id, to, Some(id) <= inherited).await {
                 Ok(()) => pause = RETRY_PAUSE_MIN,
                 Err(error) => {
                     tracing::warn!(approval = id.0, to, code = error.code, %error, "approvers were not notified");
@@ -58,7 +61,7 @@ async fn serve(context: &Context, to: &str) {
     }
 }
 
-async fn announce(context: &Context, id: ApprovalId, to: &str) -> Result<(), CallError> {
+async fn announce(context: &Context, id: ApprovalId, to: &str, is_inherited: bool) -> Result<(), CallError> {
     let open = context.control.local(|state| {
         let approval = state.approval(id).filter(|approval| !approval.status.is_end())?;
         Some((
@@ -83,21 +86,21 @@ async fn announce(context: &Context, id: ApprovalId, to: &str) -> Result<(), Cal
         to: to.to_owned(),
         severity: Some("high".to_owned()),
         text,
-        key,
+        key: key.clone(),
         run,
     };
     let limit = Duration::from_millis(NOTIFY_MS_DEFAULT);
-    tokio::time::timeout(
-        limit,
-        notify::send(&context.connections(), &message, &message.key),
-    )
-    .await
-    .map_err(|_| CallError::lost(format!("no answer within {limit:?}"), true))??;
+    let sending = notify::send_within(limit, context.connections(), message, key);
+    let message_id = format!("approval-{id}-{round}/{to}");
+    context
+        .outbox
+        .send_once(message_id, is_inherited, sending)
+        .await?;
     context
         .submit(Command::ApprovalAnnounced {
             approval: id,
             escalated,
-            to: message.to,
+            to: to.to_owned(),
         })
         .await?;
     Ok(())

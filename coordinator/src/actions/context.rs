@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use super::Task;
 use super::incident::tickets::Tickets;
+use super::outbox::Outbox;
 use crate::config::Config;
 use crate::control::Control;
 use crate::events::Events;
@@ -24,6 +25,7 @@ pub struct Context {
     pub(crate) evidence: Evidence,
     pub(crate) events: Events,
     pub(crate) config: Arc<Config>,
+    pub(crate) outbox: Outbox,
     pub(super) intel: Intel,
     pub(super) tickets: Tickets,
     /// The connections, and the revision of the documents whose integrations they know.
@@ -39,6 +41,7 @@ impl Context {
     ) -> Context {
         Context {
             events: Events::new(control.clone(), config.clone()),
+            outbox: Outbox::new(control.clone()),
             control,
             evidence,
             config,

@@ -15,6 +15,7 @@ mod inventory;
 mod mail;
 pub(crate) mod mailbox;
 pub(crate) mod notify;
+pub(crate) mod outbox;
 mod outcome;
 pub(crate) mod plan;
 mod task;

@@ -1,5 +1,7 @@
 //! Messages to people. A recipient is `CHANNEL:ADDRESS`.
 
+use std::time::Duration;
+
 use connect::{Call, CallError, Connections, NOTIFY, codes};
 use engine::id::{ApprovalId, RunId};
 use serde::Deserialize;
@@ -43,7 +45,19 @@ pub(super) async fn notify(context: &Context, task: &Task<'_>) -> Result<Value, 
             }
         });
     }
-    send(&context.connections(), &message, &task.idempotency_key).await?;
+    let token = task.assignment.key.token;
+    let limit = Duration::from_millis(task.assignment.attempt_timeout_ms);
+    let sending = send_within(
+        limit,
+        context.connections(),
+        message,
+        task.idempotency_key.clone(),
+    );
+    let (id, is_inherited) = (
+        format!("{}/{token}", task.key),
+        context.outbox.is_inherited(token),
+    );
+    context.outbox.send_once(id, is_inherited, sending).await?;
     Ok(Value::Null)
 }
 
@@ -52,11 +66,21 @@ pub(crate) fn answer_line(approval: ApprovalId) -> String {
     format!("\nTo review and answer approval {approval}: cordon approval show {approval}")
 }
 
-pub(crate) async fn send(
-    connections: &Connections,
-    message: &Message,
-    idempotency_key: &str,
+/// Sends a message. The future owns all that it needs, so that it can outlive its leader's term.
+pub(super) async fn send_within(
+    limit: Duration,
+    connections: Connections,
+    message: Message,
+    idempotency_key: String,
 ) -> Result<(), CallError> {
+    tokio::time::timeout(limit, send(&connections, &message, &idempotency_key))
+        .await
+        .map_err(|_| {
+            CallError::failed(codes::TIMEOUT, format!("no answer within {limit:?}")).inconclusive()
+        })?
+}
+
+async fn send(connections: &Connections, message: &Message, idempotency_key: &str) -> Result<(), CallError> {
     let Message {
         to,
         severity,

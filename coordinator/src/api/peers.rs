@@ -10,6 +10,7 @@ use proto::v1::forward_reply::Result as Forwarded;
 use proto::v1::peer_service_server::PeerService;
 use tonic::{Request, Response, Status, Streaming};
 
+use crate::actions::outbox::Outbox;
 use crate::api::auth::{self, Caller};
 use crate::control::{Control, SubmitError};
 use crate::error::ApiError;
@@ -17,6 +18,7 @@ use crate::evidence::Evidence;
 use crate::evidence::EvidenceError;
 use crate::evidence::partial::partial_name;
 use crate::membership_change::{MembershipChange, MembershipError};
+use crate::peers::Delivery;
 use crate::raft::ProposeError;
 
 /// The peer service for everything except replication.
@@ -24,16 +26,24 @@ pub(crate) struct Peers {
     cluster: uuid::Uuid,
     pub(super) control: Control,
     evidence: Evidence,
+    outbox: Outbox,
     size_bytes_max: u64,
 }
 
 impl Peers {
     /// Creates the service.
-    pub fn new(cluster: uuid::Uuid, control: Control, evidence: Evidence, size_bytes_max: u64) -> Peers {
+    pub fn new(
+        cluster: uuid::Uuid,
+        control: Control,
+        evidence: Evidence,
+        outbox: Outbox,
+        size_bytes_max: u64,
+    ) -> Peers {
         Peers {
             cluster,
             control,
             evidence,
+            outbox,
             size_bytes_max,
         }
     }
@@ -161,6 +171,19 @@ impl PeerService for Peers {
         self.check(&request, &request.get_ref().cluster_id)?;
         let problems = self.control.problems();
         Ok(Response::new(v1::HealthReply { problems }))
+    }
+
+    async fn get_delivery(
+        &self,
+        request: Request<v1::GetDeliveryRequest>,
+    ) -> Result<Response<v1::GetDeliveryReply>, Status> {
+        let asked = request.get_ref();
+        self.check(&request, &asked.cluster_id)?;
+        let delivery = self.outbox.answer(&asked.message_id, asked.term);
+        Ok(Response::new(v1::GetDeliveryReply {
+            under_way: delivery == Delivery::UnderWay,
+            done: delivery == Delivery::Done,
+        }))
     }
 
     async fn stat_blob(

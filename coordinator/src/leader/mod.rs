@@ -75,6 +75,7 @@ impl LeaderShell {
                 return;
             };
             tracing::info!(term, "this node leads");
+            self.actions.outbox.begin_term(term);
             tokio::select! {
                 _over = self.serve() => {}
                 () = members::promote_learners(&self.control) => {}

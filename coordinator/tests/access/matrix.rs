@@ -30,7 +30,10 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         ("SourceService", "WatchSources" | "SendLines") => return ("agent", "agent-itself other-agent"),
         ("EventStoreService", "FetchBlocks") => return ("peer", "coordinator"),
         ("RaftService", "Messages" | "Snapshot")
-        | ("PeerService", "Forward" | "Reshape" | "Health" | "StatBlob" | "GetBlob" | "PutBlob") => {
+        | (
+            "PeerService",
+            "Forward" | "Reshape" | "Health" | "GetDelivery" | "StatBlob" | "GetBlob" | "PutBlob",
+        ) => {
             return ("peer", "coordinator");
         }
         ("Health" | "ServerReflection", _) | (_, "Status" | "WhoAmI") => {

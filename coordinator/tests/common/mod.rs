@@ -384,6 +384,15 @@ pub async fn retry<T>(mut ask: impl AsyncFnMut() -> Result<tonic::Response<T>, S
     }
 }
 
+/// Waits until something holds.
+pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {
+    let begun = std::time::Instant::now();
+    while !holds() {
+        assert!(begun.elapsed() < PATIENCE, "never: {what}");
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+}
+
 /// Starts a run of a playbook on these hosts.
 pub async fn start_run(
     operator: &mut OperatorServiceClient<Channel>,

@@ -115,6 +115,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.PeerService/Forward", Coordinator),
     ("/cordon.v1.PeerService/Reshape", Coordinator),
     ("/cordon.v1.PeerService/Health", Coordinator),
+    ("/cordon.v1.PeerService/GetDelivery", Coordinator),
     ("/cordon.v1.PeerService/StatBlob", Coordinator),
     ("/cordon.v1.PeerService/GetBlob", Coordinator),
     ("/cordon.v1.PeerService/PutBlob", Coordinator),

@@ -113,7 +113,7 @@ impl CallError {
     }
 
     /// Makes a retry keep the idempotency key.
-    pub(crate) fn inconclusive(mut self) -> CallError {
+    pub fn inconclusive(mut self) -> CallError {
         self.is_conclusive = false;
         self
     }
