@@ -183,18 +183,18 @@ async fn download(
 ) -> Result<Downloaded> {
     let mut first_bytes = Vec::new();
     // The archive begins with the first data, so that a refusal writes nothing.
-    let mut archive = into_archive.then(|| Zip::begin(sha256));
+    let mut archive = into_archive.then(|| Zip::begin(sha256)).transpose()?;
     let write = |data: &[u8]| {
         sink.hash.update(data);
         first_bytes.extend(data.iter().take(TAR_START_BYTES - first_bytes.len()));
         match &mut archive {
-            Some((zip, start)) => sink.write(&[std::mem::take(start), zip.add(data)?].concat()),
+            Some(zip) => sink.write(&zip.add(data)?),
             None => sink.write(data),
         }
     };
     let size_bytes = client.download(sha256, into_archive, write).await?;
-    if let Some((zip, start)) = archive {
-        sink.write(&[start, zip.end()].concat())?;
+    if let Some(zip) = archive {
+        sink.write(&zip.end()?)?;
     }
     Ok(Downloaded {
         size_bytes,
