@@ -244,7 +244,7 @@ impl<'a> Collector<'a> {
                 place.trim_end_matches(", ")
             }
             .to_owned(),
-            text: text.trim().chars().take(QUOTED_CHARS_MAX).collect(),
+            text: values::first_chars(text.trim(), QUOTED_CHARS_MAX).to_owned(),
             reason: reason.to_string(),
         }
     }

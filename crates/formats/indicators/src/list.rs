@@ -66,6 +66,10 @@ pub enum ReadError {
     UnpacksTooLarge,
     #[error("its JSON is not valid: {0}")]
     Json(String),
+    #[error("its XML is not valid in line {0}: {1}; export it again")]
+    Xml(usize, String),
+    #[error("it is a damaged {0} ({1}): get the file again, or save its content as CSV")]
+    Damaged(&'static str, String),
     #[error("it has no column `{name}`; its columns are: {known}")]
     NoColumn { name: String, known: String },
     #[error("a set takes at most {INDICATORS_MAX} indicators, and there are {0}: split the list")]

@@ -1,10 +1,13 @@
 //! Documents, archives and exports as lists, and the count of values that were not read.
 
-use std::io::Write as _;
+use std::io::{Cursor, Write as _};
 
-use flate2::{Compression, Crc, write::DeflateEncoder, write::GzEncoder};
+use flate2::{Compression, write::GzEncoder};
 use indicators::{Kind, List};
 use serde_json::json;
+use zip::unstable::write::FileOptionsExt as _;
+use zip::write::SimpleFileOptions;
+use zip::{CompressionMethod, ZipWriter};
 
 /// Replaces `$A` and `$B` by a SHA-256, and `$H` by half of `$A`.
 fn expand(text: &str) -> String {
@@ -37,35 +40,48 @@ fn check(cases: &[(&str, &str)]) {
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
-fn zip(files: &[(&str, &str)]) -> Vec<u8> {
-    let number = |value: usize| (value as u32).to_le_bytes();
-    let (mut zip, mut directory) = (Vec::new(), Vec::new());
-    for (name, text) in files {
-        let text = expand(text);
-        let (mut crc, mut encoder) = (Crc::new(), DeflateEncoder::new(Vec::new(), Compression::fast()));
-        crc.update(text.as_bytes());
-        encoder.write_all(text.as_bytes()).unwrap();
-        let packed = encoder.finish().unwrap();
-        let sizes = [crc.sum() as usize, packed.len(), text.len(), name.len()]
-            .map(number)
-            .concat();
-        let header = [&[20, 0, 0, 0, 8, 0, 0, 0, 0, 0][..], &sizes].concat();
-        directory.extend(
-            [
-                &b"PK\x01\x02\x14\0"[..],
-                &header,
-                &[0; 10],
-                &number(zip.len()),
-                name.as_bytes(),
-            ]
-            .concat(),
-        );
-        zip.extend([&b"PK\x03\x04"[..], &header, name.as_bytes(), &packed].concat());
+fn zip_with(options: SimpleFileOptions, files: &[(&str, Vec<u8>)]) -> Vec<u8> {
+    let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
+    for (name, content) in files {
+        zip.start_file(*name, options).unwrap();
+        zip.write_all(content).unwrap();
     }
-    let end = [0, files.len() * 0x1_0001, directory.len(), zip.len()]
-        .map(number)
-        .concat();
-    [&zip[..], &directory, b"PK\x05\x06", &end, &[0; 2]].concat()
+    zip.finish().unwrap().into_inner()
+}
+
+fn zip(files: &[(&str, &str)]) -> Vec<u8> {
+    let files: Vec<_> = files
+        .iter()
+        .map(|(name, text)| (*name, expand(text).into()))
+        .collect();
+    zip_with(SimpleFileOptions::DEFAULT, &files)
+}
+
+/// A workbook with the rows of two files. Each sheet is its name and the number of its file.
+fn workbook(sheets: &[(&str, u8)], rows: [&str; 2]) -> Vec<u8> {
+    let sheets = sheets
+        .iter()
+        .map(|(name, file)| format!(r#"<sheet name="{name}" r:id="r{file}"/>"#));
+    let sheets = format!(
+        "<workbook><sheets>{}</sheets></workbook>",
+        String::from_iter(sheets)
+    );
+    let [first, second] = rows.map(|rows| format!("<worksheet><sheetData>{rows}</sheetData></worksheet>"));
+    zip(&[
+        ("xl/workbook.xml", &sheets),
+        (
+            "xl/_rels/workbook.xml.rels",
+            r#"<Relationships><Relationship Id="r1" Type="/worksheet" Target="worksheets/1.xml"/>
+            <Relationship Id="r2" Type="/worksheet" Target="/xl/worksheets/2.xml"/></Relationships>"#,
+        ),
+        (
+            "xl/sharedStrings.xml",
+            "<sst><si><t/></si><si><r><t>$H</t></r><r><t>$H</t></r></si></sst>",
+        ),
+        ("xl/styles.xml", "<styles, which are never read"),
+        ("xl/worksheets/1.xml", &first),
+        ("xl/worksheets/2.xml", &second),
+    ])
 }
 
 #[test]
@@ -254,26 +270,185 @@ fn archives_are_unpacked_and_must_be_whole() {
 }
 
 #[test]
-fn office_files_are_read() {
-    let workbook = zip(&[
-        ("xl/workbook.xml", r#"<sheet name="Files" r:id="r1"/>"#),
-        (
-            "xl/_rels/workbook.xml.rels",
-            r#"<Relationship Id="r1" Target="worksheets/1.xml"/>"#,
-        ),
-        (
-            "xl/sharedStrings.xml",
-            "<si><t/></si><si><r><t>$H</t></r><r><t>$H</t></r></si>",
-        ),
-        (
-            "xl/worksheets/1.xml",
-            r#"<row><c r="B1" t="s"><v>1</v></c></row><row r="7"><c r="B7"><v>$H...</v></c></row>"#,
-        ),
-        (
-            "xl/worksheets/2.xml",
-            r#"<row><c><is><t>192.0.2.1</t></is></c></row><row><c><f>"192.0.2.2"</f><v/></c></row>"#,
-        ),
+fn archives_may_be_zip64() {
+    let options = SimpleFileOptions::DEFAULT.large_file(true);
+    assert_eq!(
+        read(&zip_with(options, &[("a", b"192.0.2.1".into())])),
+        "192.0.2.1"
+    );
+}
+
+#[test]
+fn archives_lose_no_file_in_silence() {
+    let stored = SimpleFileOptions::DEFAULT.compression_method(CompressionMethod::Stored);
+    let files = [
+        ("1.zip", zip(&[("a", "192.0.2.1")])),
+        ("2.zip", zip(&[("a", "192.0.2.2")])),
+    ];
+    let whole = zip_with(stored, &files);
+    assert_eq!(read(&whole), "192.0.2.1 192.0.2.2");
+    assert!((4..whole.len() - 2).all(|end| List::default().read(&whole[..end], &[]).is_err()));
+
+    let mut same_names = whole;
+    for at in 0..same_names.len() {
+        if same_names[at..].starts_with(b"2.zip") {
+            same_names[at] = b'1';
+        }
+    }
+    assert_eq!(read(&same_names), "192.0.2.2 !top level");
+
+    let mut changed = zip_with(stored, &[("a", b"192.0.2.1".into())]);
+    let at = changed.windows(3).position(|bytes| bytes == b"192").unwrap();
+    changed[at] = b'2';
+    assert!(read(&changed).contains("damaged archive"));
+
+    let locked = zip_with(stored.with_deprecated_encryption(b"x").unwrap(), &files);
+    assert!(read(&locked).contains("with a password"));
+}
+
+#[test]
+fn xml_is_read_however_it_is_written() {
+    let both = "192.0.2.1 192.0.2.2";
+    for xml in [
+        r#"<r><i note="a > 8" ip="192.0.2.1"/><i note='"b" />' ip = '192.0.2.2'/></r>"#,
+        "<r><ip>192.0.<!-- <x> -->2.1</ip><ip><![CDATA[192.0]]>.2<?x a>b?>.2</ip></r>",
+        "<r><ip>192&#46;0&#x2e;2.1</ip><i ip='192&#46;0.2.2'/></r>",
+        "<r><ip>192.0.2.1&nbsp;</ip><ip>192&period;0.2.2</ip></r>",
+        "<!DOCTYPE r [<!ELEMENT r ANY><!-- > -->]><r><ip>192.0.2.1</ip><ip>192.0.2.2</ip></r>",
+        "<t:r xmlns:t='http://r.example/'><t:ip>192.0.2.1</t:ip><t:i t:ip='192.0.2.2'/></t:r>",
+        "<r><ips>192.0.2.1<br/>192.0.2.2</ips></r>",
+        "<r><scripts><ip>192.0.2.1</ip></scripts><script>192.0.2.2</script></r>",
+        "<r><i><condition>192.0.2.1</condition></i><i condition='192.0.2.2'/></r>",
+        "<r><i xml_ip='192.0.2.1'/><IndicatorItem ip='192.0.2.2'/></r>",
+        "<r><Attribute>192.0.2.1</Attribute><Attribute>192.0.2.2</Attribute></r>",
+        "<table><row ip='192.0.2.1'/><row ip='192.0.2.2'/></table>",
+        "<r ip='192.0.2.1' ip='192.0.2.2'/>",
+        "<r><ip>192.0.2.1</ip></r>\n<r><ip>192.0.2.2</ip></r >\n<!-- end -->",
+    ] {
+        check(&[(xml, both), (&format!("<?xml version='1.0'?>\n{xml}"), both)]);
+    }
+    let url = "http://a.example/?a=1&b=2;c&d";
+    check(&[
+        (&format!("<r><url>{url}</url></r>"), url),
+        (&format!("<r><i url='{}'/></r>", url.replace('&', "&amp;")), url),
+        (&format!("<r><i url='{url}'/></r>"), url),
     ]);
+}
+
+#[test]
+fn xml_reports_what_stands_outside_of_its_elements() {
+    let declared = r#"<!DOCTYPE r [<!ENTITY copy "a.example"><!ATTLIST i ip CDATA "192.0.2.2">]>
+        <r><ip>192.0.2.1</ip><i domain="&copy;"/><i>&external;</i></r>"#;
+    let report = List::default().read(declared.as_bytes(), &[]).unwrap();
+    let unread: Vec<_> = report.unread.iter().map(|entry| &entry.text).collect();
+    assert_eq!(unread, ["192.0.2.2", "&copy;", "&external;"]);
+
+    let commented = b"<r><ip>192.0.2.1</ip><!-- <ip>192.0.2.2</ip> --></r>";
+    let report = List::default().read(commented, &[]).unwrap();
+    assert_eq!(
+        (report.comments, report.left_out[0].text.as_str()),
+        (1, "192.0.2.2")
+    );
+    assert_eq!(read(commented), "192.0.2.1");
+}
+
+#[test]
+fn xml_must_be_whole_and_well_formed() {
+    let first = "<r><ip>192.0.2.1</ip>";
+    let xml = format!("{first}<!-- a --><i ip='192.0.2.22'/><ip><![CDATA[192.0.2.33]]>&#32;</ip></r>");
+    for end in first.len()..xml.len() {
+        assert!(
+            read(&xml.as_bytes()[..end]).contains("XML is not valid"),
+            "{}",
+            &xml[..end]
+        );
+    }
+    for xml in [
+        "<r>\n<i ip=192.0.2.1 /></r>",
+        "<r>\n<i>192.0.2.1</j></r>",
+        "<?xml?><r/>\n</r>",
+    ] {
+        assert!(
+            read(xml.as_bytes()).contains("XML is not valid in line 2"),
+            "{xml}"
+        );
+    }
+    let nested = |depth| format!("{}192.0.2.1{}", "<r>".repeat(depth), "</r>".repeat(depth));
+    assert_eq!(read(nested(64).as_bytes()), "192.0.2.1");
+    assert!(read(nested(65).as_bytes()).contains("nested too deeply"));
+    assert!(read(&zip(&[("word/document.xml", "<w:p><w:t>192.0.2.1")])).contains("XML is not valid"));
+}
+
+#[test]
+fn html_hides_only_what_browsers_hide() {
+    check(&[
+        (
+            r#"<p title="a > $B">192.0.2.1</p><STYLE>a{b:'$B'}</STYLE><p>a&lsqb;&period;]example</p>"#,
+            "192.0.2.1 a.example",
+        ),
+        (
+            "<html><script src='a'/><noscript><p>192.0.2.1</p></noscript><!-- $B --></html>",
+            "192.0.2.1",
+        ),
+        ("<html><p><![CDATA[192.0.2.1]]></p></html>", "192.0.2.1"),
+        (
+            "<table><tr><th>Note<th>IP<tr><td rowspan=2>x<td>192.0.2.1<tr><td>192.0.2.2</table>",
+            "192.0.2.1 192.0.2.2",
+        ),
+        ("<html><script>\n192.0.2.1\n</html>", "!top level"),
+        ("<html><!--\n192.0.2.1\n</html>", "!top level"),
+        (
+            "<html><p>192.0.2.1<a href='x>\n192.0.2.2</html>",
+            "192.0.2.1 !top level",
+        ),
+        // A chat and Markdown are not markup.
+        ("<jo> 192.0.2.1\n<al> <b>ok</b>", "192.0.2.1"),
+        ("<img src='a'/>\n\n192.0.2.1", "192.0.2.1"),
+    ]);
+}
+
+#[test]
+fn workbook_with_a_far_cell_needs_no_room_for_the_gap() {
+    let rows = r#"<row><c><v>192.0.2.1</v></c></row><row><c r="XFD70000" t="str"><v>192.0.2.2</v></c></row>"#;
+    assert_eq!(read(&workbook(&[("A", 1)], [rows, ""])), "192.0.2.1 192.0.2.2");
+}
+
+#[test]
+fn workbook_cannot_repeat_a_large_sheet_without_end() {
+    let names: Vec<_> = (0..600).map(|number| number.to_string()).collect();
+    let sheets: Vec<_> = names.iter().map(|name| (name.as_str(), 1)).collect();
+    let refusal = read(&workbook(&sheets, [&" ".repeat(1 << 20), ""]));
+    assert!(refusal.contains("unpacks to more than"), "{refusal}");
+}
+
+#[test]
+fn workbook_must_be_whole() {
+    let rows = "<row><c><v>192.0.2.1</v></c></row>";
+    for damaged in [
+        workbook(&[], [rows, rows]),
+        workbook(&[("A", 1), ("A", 2)], [rows, rows]),
+        workbook(&[("A", 1), ("B", 3)], [rows, rows]),
+        workbook(&[("A", 1), ("B", 2)], [rows, "<row><c><is><t>192.0.2.2"]),
+    ] {
+        assert!(read(&damaged).contains("damaged workbook"));
+    }
+}
+
+#[test]
+fn workbook_number_is_no_hash() {
+    let rows = "<row><c><v>192.0.2.1</v></c></row><row><c><v>1.2345E+31</v></c></row>";
+    assert!(read(&workbook(&[("A", 1)], [rows, ""])).starts_with("192.0.2.1"));
+}
+
+#[test]
+fn office_files_are_read() {
+    let workbook = workbook(
+        &[("Files", 1), ("Hosts", 2)],
+        [
+            r#"<row><c r="B1" t="s"><v>1</v></c></row><row r="7"><c r="B7"><v>$H...</v></c></row>"#,
+            r#"<row><c><is><t>192.0.2.1</t></is></c></row><row><c><f>"192.0.2.2"</f><v/></c></row>"#,
+        ],
+    );
     assert_eq!(
         read(&workbook),
         expand("$A 192.0.2.1 192.0.2.2 !sheet Files, line 7")
@@ -314,8 +489,8 @@ fn a_process_name_in_a_sentence_is_unread() {
 fn a_formula_without_a_result_is_unread() {
     let sheet = r#"<row><c><v>192.0.2.1</v></c></row><row><c><f>LOWER(B2)</f><v/></c></row>
         <row><c t="str"><f>LOWER(B3)</f><v/></c></row>"#;
-    let workbook = zip(&[("xl/workbook.xml", ""), ("xl/worksheets/1.xml", sheet)]);
-    assert_eq!(read(&workbook), "192.0.2.1 !sheet xl/worksheets/1.xml, line 2");
+    let workbook = workbook(&[("A", 1)], [sheet, ""]);
+    assert_eq!(read(&workbook), "192.0.2.1 !sheet A, line 2");
 }
 
 #[test]

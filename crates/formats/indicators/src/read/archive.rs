@@ -1,20 +1,14 @@
 //! Unpacks gzip and ZIP in memory.
 
-use std::borrow::Cow;
-use std::io::Read;
+use std::io::{Cursor, Read};
 
-use flate2::Crc;
-use flate2::bufread::{DeflateDecoder, MultiGzDecoder};
+use flate2::bufread::MultiGzDecoder;
+use zip::ZipArchive;
+use zip::result::ZipError;
 
 use super::Part;
+use crate::collector::Collector;
 use crate::{ReadError, UNPACKED_BYTES_MAX};
-
-const DAMAGED: ReadError = ReadError::Format(
-    "a damaged ZIP archive or Office file",
-    "unpack it, or save it as CSV",
-);
-const STORED: usize = 0;
-const DEFLATED: usize = 8;
 
 /// The bytes that may still be unpacked from a file.
 pub(super) struct Budget(usize);
@@ -33,7 +27,7 @@ impl Budget {
         let mut content = Vec::new();
         let result = reader.take(self.0 as u64 + 1).read_to_end(&mut content);
         self.spend(content.len())?;
-        result.map_err(|error| ReadError::Unpack(error.to_string()))?;
+        result.map_err(|error| damaged(&error))?;
         Ok(content)
     }
 }
@@ -42,55 +36,38 @@ pub(super) fn gunzip(content: &[u8], budget: &mut Budget) -> Result<Vec<u8>, Rea
     budget.read(MultiGzDecoder::new(content))
 }
 
-/// The files that the central directory lists. The offsets of its fields are those of PKWARE's APPNOTE.
-pub(super) fn unzip(zip: &[u8], budget: &mut Budget) -> Result<Vec<Part>, ReadError> {
-    let bytes = |at: usize, length: usize| zip.get(at..).and_then(|rest| rest.get(..length)).ok_or(DAMAGED);
-    let number = |at, length| {
-        bytes(at, length).map(|bytes| bytes.iter().rfold(0, |sum, byte| sum << 8 | usize::from(*byte)))
-    };
-    let end = zip
-        .windows(4)
-        .rposition(|magic| magic == b"PK\x05\x06")
-        .ok_or(DAMAGED)?;
-    let mut entry = number(end + 16, 4)?;
-    let mut files = Vec::new();
-    while bytes(entry, 4)? == b"PK\x01\x02" {
-        let (is_encrypted, method) = (number(entry + 8, 2)? & 1 == 1, number(entry + 10, 2)?);
-        let (checksum, packed_bytes) = (number(entry + 16, 4)?, number(entry + 20, 4)?);
-        let name = bytes(entry + 46, number(entry + 28, 2)?)?;
-        let header = number(entry + 42, 4)?;
-        let packed = bytes(
-            header + 30 + number(header + 26, 2)? + number(header + 28, 2)?,
-            packed_bytes,
-        )?;
-        let content = match method {
-            _ if is_encrypted => return Err(ReadError::Format("a ZIP archive with a password", "unpack it")),
-            STORED => budget.read(packed)?,
-            DEFLATED => budget.read(DeflateDecoder::new(packed))?,
-            _ => {
-                return Err(ReadError::Format(
-                    "a ZIP archive with a rare compression",
-                    "unpack it",
-                ));
+/// The files that the central directory lists. The sizes that it states are not trusted.
+pub(super) fn unzip(
+    zip: &[u8],
+    budget: &mut Budget,
+    out: &mut Collector<'_>,
+) -> Result<Vec<Part>, ReadError> {
+    let mut archive = ZipArchive::new(Cursor::new(zip)).map_err(|error| damaged(&error))?;
+    // In an archive that is cut off, the directory of an inner archive may be the last one.
+    if archive.offset() > 0 {
+        return Err(damaged(&"it is cut off, or joined to another"));
+    }
+    if archive.has_duplicate_names() {
+        let reason = "only the last file of each name is read; unpack the archive";
+        out.mark_unread(&"", "files with the same name", reason);
+    }
+    let count = archive.len();
+    let read = |index| {
+        let file = archive.by_index(index).map_err(|error| match error {
+            ZipError::UnsupportedArchive(ZipError::PASSWORD_REQUIRED) => {
+                ReadError::Format("a ZIP archive with a password", "unpack it")
             }
-        };
-        let mut crc = Crc::new();
-        crc.update(&content);
-        if crc.sum() as usize != checksum {
-            return Err(DAMAGED);
-        }
-        files.push((String::from_utf8_lossy(name).into_owned(), content));
-        entry += 46 + name.len() + number(entry + 30, 2)? + number(entry + 32, 2)?;
-    }
-    if files.len() < number(end + 10, 2)? {
-        return Err(DAMAGED);
-    }
-    Ok(files)
+            ZipError::CompressionMethodNotSupported(_) => {
+                ReadError::Format("a ZIP archive with an unsupported compression", "unpack it")
+            }
+            error => damaged(&error),
+        })?;
+        let name = String::from_utf8_lossy(file.name_raw()).into_owned();
+        Ok((name, budget.read(file)?))
+    };
+    (0..count).map(read).collect()
 }
 
-/// The text of a file of an archive. Empty if there is no such file.
-pub(super) fn text_of<'a>(files: &'a [Part], wanted: &str) -> Cow<'a, str> {
-    let file = files.iter().find(|(name, _)| name == wanted);
-    file.map(|(_, content)| values::text::decode_lossy(content))
-        .unwrap_or_default()
+fn damaged(cause: &dyn ToString) -> ReadError {
+    ReadError::Damaged("archive", cause.to_string())
 }

@@ -6,7 +6,7 @@ use std::mem::take;
 use super::Part;
 use super::archive::Budget;
 use super::cells::write_row;
-use super::markup::{Token, attribute, tokens};
+use super::markup::Token;
 use super::suspects::{self, SuspicionLevel};
 use crate::ReadError;
 
@@ -20,55 +20,9 @@ const BLOCKS: &[&str] = &[
 /// OpenDocument repeats an empty cell to the edge of the sheet.
 const SPAN_MAX: usize = 64;
 
-/// The running text, then each table.
-pub(super) fn parts(markup: &str, budget: &mut Budget) -> Result<Vec<Part>, ReadError> {
-    let mut document = Document::default();
-    // Word keeps deleted text and the targets of links in elements.
-    let mut is_hidden = false;
-    // Menus and footers name the publisher's own site and address.
-    let mut is_frame = false;
-    for token in tokens(markup) {
-        let (name, attributes) = match token {
-            Token::Text(_) if is_hidden => continue,
-            Token::Text(text)
-                if is_frame && suspects::find(&text, SuspicionLevel::Unmistakable).is_empty() =>
-            {
-                continue;
-            }
-            Token::Text(text) => {
-                document.target().push_str(&text);
-                continue;
-            }
-            Token::Open(name, attributes) => (name, Some(attributes)),
-            Token::Close(name) => (name, None),
-        };
-        match (name.to_ascii_lowercase().as_str(), attributes) {
-            ("deltext" | "instrtext", _) => is_hidden = attributes.is_some(),
-            ("nav" | "footer", _) => {
-                is_frame = attributes.is_some();
-                document.end_line();
-            }
-            ("table" | "tbl", _) => document.end_table(budget)?,
-            ("tr" | "table-row", _) => document.end_row(budget)?,
-            ("td" | "th" | "tc" | "table-cell" | "covered-table-cell", Some(attributes)) => {
-                document.begin_cell(attributes);
-                budget.spend(SPAN_MAX)?;
-            }
-            ("tab" | "s" | "code", _) => document.target().push(' '),
-            ("nobreakhyphen", None) => document.target().push('-'),
-            (name, _) if BLOCKS.contains(&name) => document.end_line(),
-            _ => {}
-        }
-    }
-    document.end_table(budget)?;
-    document
-        .tables
-        .insert(0, ("text".to_owned(), document.text.into()));
-    Ok(document.tables)
-}
-
+/// Collects the tokens of a document.
 #[derive(Default)]
-struct Document {
+pub(super) struct Document {
     text: String,
     tables: Vec<Part>,
     table: String,
@@ -77,17 +31,62 @@ struct Document {
     row_number: usize,
     /// For each column, the first row that no cell above reaches into.
     covered_until: BTreeMap<usize, usize>,
+    /// Word keeps deleted text and the targets of links in elements.
+    is_hidden: bool,
+    /// Menus and footers name the publisher's own site and address.
+    is_frame: bool,
 }
 
 impl Document {
+    pub(super) fn add(&mut self, token: Token<'_>, budget: &mut Budget) -> Result<(), ReadError> {
+        let (name, attributes) = match token {
+            Token::Text(text) => {
+                let is_frame = self.is_frame && suspects::find(text, SuspicionLevel::Unmistakable).is_empty();
+                if !self.is_hidden && !is_frame {
+                    self.target().push_str(text);
+                }
+                return Ok(());
+            }
+            Token::Open(name, attributes) => (name, Some(attributes)),
+            Token::Close(name) => (name, None),
+        };
+        match (name.to_ascii_lowercase().as_str(), &attributes) {
+            ("deltext" | "instrtext", _) => self.is_hidden = attributes.is_some(),
+            ("nav" | "footer", _) => {
+                self.is_frame = attributes.is_some();
+                self.end_line();
+            }
+            ("table" | "tbl", _) => self.end_table(budget)?,
+            ("tr" | "table-row", _) => self.end_row(budget)?,
+            ("td" | "th" | "tc" | "table-cell" | "covered-table-cell", Some(attributes)) => {
+                self.begin_cell(attributes);
+                budget.spend(SPAN_MAX)?;
+            }
+            ("tab" | "s" | "code", _) => self.target().push(' '),
+            ("nobreakhyphen", None) => self.target().push('-'),
+            (name, _) if BLOCKS.contains(&name) => self.end_line(),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// The running text, then each table.
+    pub(super) fn into_parts(mut self, budget: &mut Budget) -> Result<Vec<Part>, ReadError> {
+        self.end_table(budget)?;
+        self.tables.insert(0, ("text".to_owned(), self.text.into()));
+        Ok(self.tables)
+    }
+
     fn target(&mut self) -> &mut String {
         self.row.last_mut().unwrap_or(&mut self.text)
     }
 
-    fn begin_cell(&mut self, attributes: &str) {
-        let span = |name| {
-            attribute(attributes, name)
-                .and_then(|span| span.parse::<u16>().ok())
+    fn begin_cell(&mut self, attributes: &[(String, String)]) {
+        let span = |wanted| {
+            let mut attributes = attributes.iter();
+            attributes
+                .find(|(name, _)| name.rsplit(':').next() == Some(wanted))
+                .and_then(|(_, span)| span.parse::<u16>().ok())
                 .map_or(1, usize::from)
         };
         while self

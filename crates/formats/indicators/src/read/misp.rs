@@ -14,8 +14,13 @@ const HASH_TYPES: &[&str] = &["md5", "sha1", "sha256"];
 
 /// Whether it is an event, an object or an attribute.
 pub(super) fn is_misp(value: &Value) -> bool {
-    value["Attribute"].is_array()
-        || value["Object"][0]["Attribute"].is_array()
+    // Other XML has elements of this name too.
+    let has_attributes = |value: &Value| {
+        let items = value["Attribute"].as_array();
+        items.is_some_and(|items| items.is_empty() || items.iter().any(|item| item.get("value").is_some()))
+    };
+    has_attributes(value)
+        || has_attributes(&value["Object"][0])
         || (value["Object"].is_array() && value["info"].is_string())
         || (is_attribute(value) && !value["to_ids"].is_null())
 }

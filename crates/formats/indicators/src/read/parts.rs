@@ -1,12 +1,20 @@
 //! Opens mails, archives and documents, and reads each of their parts as a list.
 
 use super::archive::{self, Budget};
-use super::{Part, decode, document, markup, read_text, workbook, xml};
+use super::document::Document;
+use super::{Part, decode, markup, read_text, workbook, xml};
 use crate::collector::Collector;
 use crate::{ReadError, Unpack};
 
 /// Containers may be nested this deep.
 const DEPTH_MAX: usize = 8;
+/// The files with the text of Word and OpenDocument, in the order in which they are read.
+const TEXTS: [&str; 4] = [
+    "word/document.xml",
+    "word/footnotes.xml",
+    "word/endnotes.xml",
+    "content.xml",
+];
 const IMAGES: &[&[u8]] = &[b"\x89PNG", b"\xff\xd8\xff", b"GIF8", b"II*\0", b"MM\0*"];
 
 pub(crate) fn read(
@@ -49,8 +57,9 @@ impl Reader<'_> {
         let text = decode::text(content, out)?;
         if markup::is_html(&text) {
             out.note("of a web page, only the visible text is read, without the targets of links");
-            let parts = document::parts(&text, &mut self.budget)?;
-            read_each(parts, out, |part, out| {
+            let mut page = Document::default();
+            markup::read_html(&text, out, &mut |token| page.add(token, &mut self.budget))?;
+            read_each(page.into_parts(&mut self.budget)?, out, |part, out| {
                 read_text(&decode::text(part, out)?, self.columns, out)
             })
         } else if markup::is_xml(&text) {
@@ -62,21 +71,20 @@ impl Reader<'_> {
 
     /// Office files are ZIP archives of XML.
     fn zip(&mut self, content: &[u8], out: &mut Collector<'_>) -> Result<Vec<Part>, ReadError> {
-        let mut files = archive::unzip(content, &mut self.budget)?;
+        let mut files = archive::unzip(content, &mut self.budget, out)?;
         let has = |wanted: &str| files.iter().any(|(name, _)| name == wanted);
         let mut parts = if has("xl/workbook.xml") {
             workbook::sheets(&files, &mut self.budget, out)?
         } else if has("word/document.xml") || (has("mimetype") && has("content.xml")) {
-            let texts = [
-                "word/document.xml",
-                "word/footnotes.xml",
-                "word/endnotes.xml",
-                "content.xml",
-            ];
-            document::parts(
-                &texts.map(|name| archive::text_of(&files, name)).concat(),
-                &mut self.budget,
-            )?
+            let mut document = Document::default();
+            for (_, content) in TEXTS
+                .iter()
+                .filter_map(|text| files.iter().find(|(name, _)| name == text))
+            {
+                let xml = values::text::decode_lossy(content);
+                markup::read_xml(&xml, out, &mut |token| document.add(token, &mut self.budget))?;
+            }
+            document.into_parts(&mut self.budget)?
         } else if has("[Content_Types].xml") {
             return Err(ReadError::Format(
                 "an Office file of another kind",

@@ -1,15 +1,26 @@
 //! The sheets of an Excel workbook (.xlsx), as tables with tabs.
 
-use std::mem::take;
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::io::{self, Cursor, Read, Seek, SeekFrom, Write};
+
+use calamine::{Data, DataRef, Reader, SheetType, Xlsx, XlsxError, XlsxFormulaMetadata};
+use zip::result::ZipResult;
+use zip::write::SimpleFileOptions;
+use zip::{CompressionMethod, ZipWriter};
 
 use super::Part;
-use super::archive::{Budget, text_of};
+use super::archive::Budget;
 use super::cells::write_row;
-use super::markup::{Token, attribute, tokens};
 use crate::ReadError;
 use crate::collector::Collector;
 
-const DAMAGED: ReadError = ReadError::Format("a damaged workbook", "save its sheets as CSV");
+const SHEETS_MAX: usize = 10_000;
+/// The file that tells where the workbook is in the archive.
+const ROOT: (&str, &str) = (
+    "_rels/.rels",
+    r#"<Relationships><Relationship Type="/relationships/officeDocument" Target="xl/workbook.xml"/></Relationships>"#,
+);
 
 /// All sheets, also hidden ones.
 pub(super) fn sheets(
@@ -17,135 +28,122 @@ pub(super) fn sheets(
     budget: &mut Budget,
     out: &mut Collector<'_>,
 ) -> Result<Vec<Part>, ReadError> {
-    let shared = cells(&text_of(files, "xl/sharedStrings.xml"), "si")
-        .map(|cell| cell.text)
-        .collect::<Vec<_>>();
-    let names = pairs(&text_of(files, "xl/workbook.xml"), "id", "name");
-    let targets = pairs(&text_of(files, "xl/_rels/workbook.xml.rels"), "Id", "Target");
-    let mut sheets = Vec::new();
-    for (path, content) in files {
-        if path.starts_with("xl/worksheets/") && path.ends_with(".xml") {
-            let target = targets
-                .iter()
-                .find(|(_, target)| path.ends_with(target.trim_start_matches('/')));
-            let name = target.and_then(|(wanted, _)| names.iter().find(|(id, _)| id == wanted));
-            let name = format!("sheet {}", name.map_or(path, |(_, name)| name));
-            let xml = values::text::decode_lossy(content);
-            let cells: Vec<_> = cells(&xml, "c").filter(|cell| !cell.text.is_empty()).collect();
-            for cell in cells.iter().filter(|cell| cell.is_uncomputed) {
-                let reason = "a formula without a result; open the workbook and save it again";
-                out.mark_unread(
-                    &format_args!("{name}, line {}", cell.row),
-                    cell.text.trim_matches('"'),
-                    reason,
-                );
-            }
-            sheets.push((name, table(&cells, &shared, budget)?.into()));
+    let archive = repack(files).map_err(damaged)?;
+    let mut workbook = Xlsx::new(Metered(archive, Budget::new())).map_err(damaged)?;
+    let listed = workbook.sheets_metadata().to_vec();
+    if listed.len() > SHEETS_MAX {
+        return Err(ReadError::Format("a workbook with too many sheets", "split it"));
+    }
+    let (mut sheets, mut names) = (Vec::new(), BTreeSet::new());
+    for sheet in &listed {
+        if !names.insert(&sheet.name) {
+            return Err(damaged("two sheets have the same name"));
+        }
+        if !matches!(sheet.typ, SheetType::ChartSheet | SheetType::DialogSheet) {
+            let cells = cells(&mut workbook, &sheet.name, out).map_err(damaged)?;
+            sheets.push((format!("sheet {}", sheet.name), table(&cells, budget)?.into()));
         }
     }
     if sheets.is_empty() {
-        Err(DAMAGED)
-    } else {
-        Ok(sheets)
+        return Err(damaged("it has no sheet"));
+    }
+    Ok(sheets)
+}
+
+fn damaged(cause: impl ToString) -> ReadError {
+    ReadError::Damaged("workbook", cause.to_string())
+}
+
+/// The workbook without compression, so that `calamine` unpacks nothing. Styles and the theme stay out: `calamine`
+/// copies a font for each of its uses, without a bound.
+fn repack(files: &[Part]) -> ZipResult<Cursor<Vec<u8>>> {
+    let options = SimpleFileOptions::DEFAULT.compression_method(CompressionMethod::Stored);
+    let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
+    zip.start_file(ROOT.0, options)?;
+    zip.write_all(ROOT.1.as_bytes())?;
+    for (name, content) in files {
+        let lower = name.to_lowercase();
+        if lower.starts_with("xl/")
+            && (lower.ends_with(".xml") || lower.ends_with(".rels"))
+            && !lower.ends_with("styles.xml")
+            && !lower.ends_with("theme1.xml")
+        {
+            zip.start_file(name, options)?;
+            zip.write_all(values::text::decode_lossy(content).as_bytes())?;
+        }
+    }
+    zip.finish()
+}
+
+/// Bounds all that is read from an archive, because many sheets may name one large file.
+struct Metered(Cursor<Vec<u8>>, Budget);
+
+impl Read for Metered {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let length = self.0.read(buffer)?;
+        self.1.spend(length).map_err(io::Error::other)?;
+        Ok(length)
     }
 }
 
-fn table(cells: &[Cell], shared: &[String], budget: &mut Budget) -> Result<String, ReadError> {
-    let width = cells.iter().map(|cell| cell.column).max().unwrap_or(0);
-    let (mut table, mut previous_row) = (String::new(), 0);
+impl Seek for Metered {
+    fn seek(&mut self, position: SeekFrom) -> io::Result<u64> {
+        self.0.seek(position)
+    }
+}
+
+/// Rows and columns count from 0.
+struct Cell<'a> {
+    row: usize,
+    column: usize,
+    text: Cow<'a, str>,
+}
+
+/// The cells that have a value. They are read one by one, because a range has room for all the empty cells too.
+fn cells<'a>(
+    workbook: &'a mut Xlsx<Metered>,
+    sheet: &str,
+    out: &mut Collector<'_>,
+) -> Result<Vec<Cell<'a>>, XlsxError> {
+    use XlsxFormulaMetadata::{Normal, Shared};
+    let (mut reader, mut cells) = (workbook.worksheet_cells_reader(sheet)?, Vec::new());
+    while let Some(cell) = reader.next_cell_with_formula_metadata()? {
+        let (row, column) = (cell.pos.0 as usize, cell.pos.1 as usize);
+        let text: Cow<'_, str> = match (cell.value, cell.formula) {
+            (DataRef::Empty, Some(Normal { formula } | Shared { formula, .. })) if !formula.is_empty() => {
+                out.mark_unread(
+                    &format_args!("sheet {sheet}, line {}", row + 1),
+                    formula.trim_matches('"'),
+                    "a formula without a result; open the workbook and save it again",
+                );
+                formula.into()
+            }
+            (DataRef::SharedString(text), _) => text.into(),
+            // Written out, a number that has lost digits could pass for a hash.
+            (DataRef::Float(number), _) if number.abs() >= 1e15 => format!("{number:E}").into(),
+            (value, _) => Data::from(value).to_string().into(),
+        };
+        if !text.is_empty() {
+            cells.push(Cell { row, column, text });
+        }
+    }
+    Ok(cells)
+}
+
+fn table(cells: &[Cell<'_>], budget: &mut Budget) -> Result<String, ReadError> {
+    let width = cells.iter().map(|cell| cell.column + 1).max().unwrap_or(0);
+    let (mut table, mut next_row) = (String::new(), 0);
     for cells in cells.chunk_by(|a, b| a.row == b.row && a.column < b.column) {
         // Empty rows are kept, so that messages have the numbers that Excel shows.
-        for _ in previous_row + 1..cells[0].row {
+        for _ in next_row..cells[0].row {
             write_row(&[""], &mut table, budget)?;
         }
-        previous_row = cells[0].row;
+        next_row = cells[0].row + 1;
         let mut row = vec![""; width];
         for cell in cells {
-            row[cell.column - 1] = match cell.is_shared {
-                true => cell
-                    .text
-                    .parse()
-                    .ok()
-                    .and_then(|index: usize| shared.get(index))
-                    .ok_or(DAMAGED)?,
-                false => &cell.text,
-            };
+            row[cell.column] = &cell.text;
         }
         write_row(&row, &mut table, budget)?;
     }
     Ok(table)
-}
-
-/// Rows and columns count from 1.
-struct Cell {
-    row: usize,
-    column: usize,
-    /// The text is an index into the shared strings.
-    is_shared: bool,
-    /// The text is a formula, because the program that wrote it stored no result.
-    is_uncomputed: bool,
-    text: String,
-}
-
-/// The values of the elements of this name, without phonetic guides. A formula that was never computed counts as text.
-fn cells<'a>(xml: &'a str, element: &'a str) -> impl Iterator<Item = Cell> {
-    let (mut row, mut column, mut text) = (0, 0, String::new());
-    let (mut is_shared, mut is_value, mut is_phonetic) = (false, false, false);
-    let (mut is_formula, mut has_text_result, mut formula) = (false, false, String::new());
-    tokens(xml).filter_map(move |token| {
-        match token {
-            Token::Open("row", attributes) => {
-                let number = attribute(attributes, "r").and_then(|number| number.parse::<u32>().ok());
-                (row, column) = (number.map_or(row + 1, |number| number as usize), 0);
-            }
-            Token::Open(name, attributes) if name == element => {
-                column = attribute(attributes, "r")
-                    .and_then(|name| column_of(&name))
-                    .unwrap_or(column + 1);
-                is_shared = attribute(attributes, "t").is_some_and(|kind| kind == "s");
-                has_text_result = attribute(attributes, "t").is_some_and(|kind| kind == "str");
-            }
-            Token::Close(name) if name == element && column > 0 => {
-                let formula = take(&mut formula);
-                let is_uncomputed = text.is_empty() && !has_text_result;
-                if is_uncomputed {
-                    text = formula;
-                }
-                return Some(Cell {
-                    row,
-                    column,
-                    is_shared,
-                    is_uncomputed,
-                    text: take(&mut text).replace("_x000D_", ""),
-                });
-            }
-            Token::Open("t" | "v", _) => is_value = true,
-            Token::Close("t" | "v") => is_value = false,
-            Token::Open("f", _) => is_formula = true,
-            Token::Close("f") => is_formula = false,
-            Token::Open("rPh", _) => is_phonetic = true,
-            Token::Close("rPh") => is_phonetic = false,
-            Token::Text(piece) if is_value && !is_phonetic => text.push_str(&piece),
-            Token::Text(piece) if is_formula => formula.push_str(&piece),
-            _ => {}
-        }
-        None
-    })
-}
-
-/// The column of a cell such as `AB7`.
-fn column_of(name: &str) -> Option<usize> {
-    let letters = name.bytes().take_while(u8::is_ascii_uppercase).take(3);
-    letters
-        .map(|letter| usize::from(letter - b'A') + 1)
-        .reduce(|sum, digit| 26 * sum + digit)
-}
-
-/// The values of two attributes, from each element that has both.
-fn pairs(xml: &str, first: &str, second: &str) -> Vec<(String, String)> {
-    let pair = |token| match token {
-        Token::Open(_, attributes) => attribute(attributes, first).zip(attribute(attributes, second)),
-        _ => None,
-    };
-    tokens(xml).filter_map(pair).collect()
 }

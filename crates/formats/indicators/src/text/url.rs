@@ -81,7 +81,7 @@ pub(super) fn find_in_fields(set: &Set, line: &str, found: &mut Vec<Indicator>) 
 }
 
 fn find_on_site(set: &Set, schemes: &[&str], authority: &str, path: &str, found: &mut Vec<Indicator>) {
-    let path = &path[..path.floor_char_boundary(INDICATOR_BYTES_MAX)];
+    let path = values::first_bytes(path, INDICATOR_BYTES_MAX);
     let without_port = authority.strip_suffix(":443").or(authority.strip_suffix(":80"));
     for authority in [Some(authority), without_port].into_iter().flatten() {
         for scheme in schemes {
