@@ -1,10 +1,9 @@
 //! The `Date` header (RFC 5322, with its obsolete forms). `mail-parser` skips words that it does not know, such as `PM`.
 
-use mail_parser::DateTime;
+use jiff::Timestamp;
+use jiff::civil::{Date, Time};
+use jiff::tz::Offset;
 
-const MONTHS: [&str; 12] = [
-    "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec",
-];
 /// Hours east of UTC: the zones of the RFC, and others that have only one meaning.
 #[rustfmt::skip]
 const ZONES: &[(&str, i8)] = &[
@@ -18,59 +17,54 @@ pub(crate) fn parse(header: &str) -> Option<String> {
     let mut words = text.split_whitespace().peekable();
     // The day of the week adds nothing.
     words.next_if(|word| word.starts_with(char::is_alphabetic));
-    let day = words.next()?.parse().ok()?;
-    let month = words.next()?;
-    let month = MONTHS.iter().position(|name| month.starts_with(name))? as u8 + 1;
-    let year = match words.next()?.parse().ok()? {
+    let (day, month) = (words.next()?, words.next()?.get(..3)?);
+    let year = match words.next()?.parse::<u16>().ok()? {
         year @ 0..50 => year + 2000,
         year @ 50..1000 => year + 1900,
         year => year,
     };
+    let date = Date::strptime("%d %b %Y", format!("{day} {month} {year}")).ok()?;
     let mut time = words
         .next()?
         .splitn(3, ':')
-        .map(|number| number.parse::<u8>().ok());
+        .map(|number| number.parse::<i8>().ok());
     let (hour, minute, second) = (time.next()??, time.next()??, time.next().unwrap_or(Some(0))?);
-    let hour = match words.next_if(|word| matches!(*word, "am" | "pm") && hour <= 12) {
+    let hour = match words.next_if(|word| matches!(*word, "am" | "pm") && (0..=12).contains(&hour)) {
         Some("am") => hour % 12,
         Some(_) => hour % 12 + 12,
         None => hour,
     };
-    let (tz_before_gmt, tz_hour, tz_minute) = zone(&words.collect::<String>())?;
-    rfc3339(&DateTime {
-        year,
-        month,
-        day,
-        hour,
-        minute,
-        second,
-        tz_before_gmt,
-        tz_hour,
-        tz_minute,
-    })
+    let offset = zone(&words.collect::<String>())?;
+    let local = date.to_datetime(Time::new(hour, minute, second, 0).ok()?);
+    rfc3339(offset.to_timestamp(local).ok()?, offset)
 }
 
-/// None for a date that does not exist.
-pub(crate) fn rfc3339(date: &DateTime) -> Option<String> {
-    // `is_valid` allows 31 days in every month.
-    let exists = date.is_valid() && DateTime::from_timestamp(date.to_timestamp_local()).day == date.day;
-    exists.then(|| date.to_rfc3339())
+/// None for a year that no mail has. Outlook writes the years 1601 and 4501 for "no date".
+pub(crate) fn rfc3339(time: Timestamp, offset: Offset) -> Option<String> {
+    (1900..=3000)
+        .contains(&offset.to_datetime(time).year())
+        .then(|| match offset {
+            Offset::UTC => time.to_string(),
+            _ => time.display_with_offset(offset).to_string(),
+        })
 }
 
-/// Whether the zone is west of UTC, and its hours and minutes.
-fn zone(text: &str) -> Option<(bool, u8, u8)> {
+fn zone(text: &str) -> Option<Offset> {
     let Some(("" | "gmt" | "utc", offset)) = text.split_once(['+', '-']) else {
         let (_, hours) = ZONES.iter().find(|(name, _)| *name == text)?;
-        return Some((*hours < 0, hours.unsigned_abs(), 0));
+        return Offset::from_hours(*hours).ok();
     };
     let digits = offset.trim_end_matches(char::is_alphabetic).replace(':', "");
-    let number: u16 = digits.parse().ok()?;
+    let number = i32::from(digits.parse::<u16>().ok()?);
     let (hours, minutes) = if digits.len() > 2 {
         (number / 100, number % 100)
     } else {
         (number, 0)
     };
-    Some((text.contains('-'), hours.try_into().ok()?, minutes as u8))
+    let sign = if text.contains('-') { -1 } else { 1 };
+    Offset::from_seconds(sign * (hours * 3600 + minutes * 60))
+        .ok()
+        .filter(|_| hours < 24 && minutes < 60)
 }
 
 fn without_comments(text: &str) -> String {

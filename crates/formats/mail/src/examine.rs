@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use serde::Serialize;
 use sha2::{Digest as _, Sha256};
+use values::first_bytes;
 
 use crate::MailError;
 use crate::html::Page;
@@ -105,18 +106,15 @@ pub fn examine(file: &[u8], is_report: bool) -> Result<Examined, MailError> {
     }
     let campaign_hash = campaign_hash(&mail, &content.links);
     let (urls, Mail { headers, fields, .. }) = (content.links.urls(), mail);
-    let address = |address: String| cut(&address, ADDRESS_BYTES);
-    let date = headers
-        .date
-        .as_deref()
-        .and_then(mail_parser::DateTime::parse_rfc3339);
+    let address = |address: String| first_bytes(&address, ADDRESS_BYTES).to_owned();
+    let date = headers.date.and_then(|date| date.parse::<jiff::Timestamp>().ok());
     Ok(Examined {
         subject: headers.subject.unwrap_or_default(),
         sender: address(headers.from.unwrap_or_default()),
         sender_name: fields
             .mailboxes("From")
             .first()
-            .map(|(name, _)| cut(name, 256))
+            .map(|(name, _)| first_bytes(name, 256).to_owned())
             .unwrap_or_default(),
         recipients: headers
             .to
@@ -126,12 +124,12 @@ pub fn examine(file: &[u8], is_report: bool) -> Result<Examined, MailError> {
             .collect(),
         reply_to: fields.addresses("Reply-To").map(address).collect(),
         message_id: headers.message_uid.unwrap_or_default(),
-        date_ms: date.map(|date| date.to_timestamp() * 1000),
+        date_ms: date.map(jiff::Timestamp::as_millisecond),
         headers: fields
             .decoded()
             .map(|field| Field {
-                name: cut(&field.name, 256),
-                value: cut(&field.value, 4096),
+                name: first_bytes(&field.name, 256).to_owned(),
+                value: first_bytes(&field.value, 4096).to_owned(),
             })
             .collect(),
         observables: content.observables(&urls),
@@ -145,7 +143,7 @@ pub fn examine(file: &[u8], is_report: bool) -> Result<Examined, MailError> {
             .omissions
             .iter()
             .chain(&headers.notes)
-            .map(|note| cut(note, 256))
+            .map(|note| first_bytes(note, 256).to_owned())
             .collect(),
         truncated: !budget.omissions.is_empty(),
     })
@@ -209,14 +207,15 @@ impl Content {
                 // The end of a long name has the extension.
                 name: file.name[file.name.ceil_char_boundary(file.name.len().saturating_sub(255))..]
                     .to_owned(),
-                media: cut(
+                media: first_bytes(
                     if file.media.is_empty() {
                         "application/octet-stream"
                     } else {
                         &file.media
                     },
                     255,
-                ),
+                )
+                .to_owned(),
                 size_bytes: file.content.len(),
                 content: file.content,
             });
@@ -245,7 +244,7 @@ impl Content {
             .chain(urls.iter().map(|url| ("url", url.as_str())));
         all.map(|(kind, value)| Observable {
             kind,
-            value: cut(value, 4096),
+            value: first_bytes(value, 4096).to_owned(),
         })
         .collect()
     }
@@ -276,10 +275,6 @@ fn campaign_hash(mail: &Mail, links: &Links) -> String {
     hex::encode(Sha256::digest(
         [domain, &subject.join(" "), &hosts.join(" ")].join("\n"),
     ))
-}
-
-fn cut(text: &str, bytes_max: usize) -> String {
-    text[..text.floor_char_boundary(bytes_max)].to_owned()
 }
 
 #[cfg(test)]

@@ -62,7 +62,7 @@ impl Links {
         let base = page
             .base
             .as_ref()
-            .and_then(|base| Url::parse(&base[..base.floor_char_boundary(LINK_BYTES_MAX)]).ok());
+            .and_then(|base| Url::parse(values::first_bytes(base, LINK_BYTES_MAX)).ok());
         for (target, label) in &page.targets {
             let target = target.trim();
             let scheme = match target.as_bytes() {
@@ -93,7 +93,7 @@ impl Links {
         let Some(host) = url.host_str().filter(|host| host.len() <= 253) else {
             return;
         };
-        let text = &url.as_str()[..url.as_str().floor_char_boundary(LINK_BYTES_MAX)];
+        let text = values::first_bytes(url.as_str(), LINK_BYTES_MAX);
         self.is_truncated |= text != url.as_str();
         if !self.seen.contains(text) {
             let rank = self.hosts.get(host).copied().unwrap_or(0);

@@ -6,7 +6,8 @@ mod rtf;
 use std::io::{self, Cursor, Read as _};
 
 use cfb::CompoundFile;
-use mail_parser::DateTime;
+use jiff::Timestamp;
+use jiff::tz::Offset;
 use mail_parser::decoders::charsets::map::charset_decoder;
 
 use crate::{HEADERS_BYTES_MAX, Headers, Part, date, rfc822};
@@ -123,9 +124,12 @@ impl<'a> Message<'a> {
                     .push("the mail has no internet address of its sender".to_owned());
             }
             let sent = self.number(storage, SUBMIT_TIME)?;
-            let sent = sent
-                .map(|steps| DateTime::from_timestamp((steps / 10_000_000) as i64 - SECONDS_1601_TO_1970));
-            headers.date = headers.date.or(sent.as_ref().and_then(date::rfc3339));
+            let sent = sent.and_then(|steps| {
+                Timestamp::from_second((steps / 10_000_000) as i64 - SECONDS_1601_TO_1970).ok()
+            });
+            headers.date = headers
+                .date
+                .or(sent.and_then(|sent| date::rfc3339(sent, Offset::UTC)));
         }
         if headers.to.is_empty() {
             headers.to = self.recipients(storage)?;
