@@ -1,6 +1,8 @@
 //! What the targets begin with: `corpus/TARGET/`, from the playbooks and the engine's golden scripts, and
 //! `playbook.dict`, the words that stand in them.
 
+mod formats;
+mod office;
 #[path = "../../../crates/core/engine/tests/all/world/mod.rs"]
 mod world;
 
@@ -36,6 +38,11 @@ fn main() -> std::io::Result<()> {
     let event = corpus("event")?;
     for (number, text) in EVENTS.iter().enumerate() {
         fs::write(event.join(number.to_string()), text)?;
+    }
+    for (target, seeds) in [("indicators", formats::lists()), ("mapping", formats::mappings())] {
+        for (number, seed) in seeds.iter().enumerate() {
+            fs::write(corpus(target)?.join(number.to_string()), seed)?;
+        }
     }
     let mut words = BTreeSet::new();
     let cacao = corpus("cacao")?;
