@@ -122,7 +122,7 @@ fn a_mail_is_kept_on_two_nodes_and_read_once() {
             (written("page.html", "<p>")?, 6, "application/octet-stream"),
             (written("box.mbox", "damaged")?, 6, "its first line is neither"),
             (large, 6, "of at most 1024"),
-            (written("words.eml", "just words")?, 7, "it is no mail"),
+            (written("words.eml", "just words")?, 7, "it is not a mail"),
         ] {
             let refused = Command::new(executable())
                 .args(["--config", &config, "event", "send", "--submission", "page"])

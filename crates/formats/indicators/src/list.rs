@@ -72,9 +72,9 @@ pub enum ReadError {
     Damaged(&'static str, String),
     #[error("it has no column `{name}`; its columns are: {known}")]
     NoColumn { name: String, known: String },
-    #[error("a set takes at most {INDICATORS_MAX} indicators, and there are {0}: split the list")]
+    #[error("the list has {0} indicators; the limit is {INDICATORS_MAX}: split the list")]
     TooMany(usize),
-    #[error("a set takes at most {SET_BYTES_MAX} bytes, and this one has {0}: split the list")]
+    #[error("the indicators take {0} bytes; the limit is {SET_BYTES_MAX}: split the list")]
     TooLarge(usize),
 }
 

@@ -25,7 +25,7 @@ pub struct Set {
 
 /// The bytes are not a set. The error quotes none of them, because they may be any evidence.
 #[derive(Debug, thiserror::Error)]
-#[error("it is not a set of indicators as `cordon hunt` and `--input NAME=@FILE` make them")]
+#[error("it is not a set of indicators: make one with `cordon hunt` or `--input NAME=@FILE`")]
 pub struct InvalidSet;
 
 impl Set {

@@ -33,7 +33,7 @@ pub struct Hop {
 /// Reads the traces of the mail that [`crate::examine()`] reads.
 ///
 /// # Errors
-/// The file is no mail, or has several.
+/// The file is not a mail, or has several.
 pub fn delivery(file: &[u8], is_report: bool) -> Result<Delivery, MailError> {
     let Suspect {
         mail,

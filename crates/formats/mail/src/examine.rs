@@ -85,7 +85,7 @@ pub struct Observable {
 /// Reads a whole mail. If it `is_report`, reads the mail that it forwards instead, if there is one.
 ///
 /// # Errors
-/// The file is no mail, or has several.
+/// The file is not a mail, or has several.
 pub fn examine(file: &[u8], is_report: bool) -> Result<Examined, MailError> {
     let mut budget = Budget::default();
     let Suspect {

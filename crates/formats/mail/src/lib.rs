@@ -69,14 +69,14 @@ pub struct Headers {
 pub enum MailError {
     /// It has no headers of a mail.
     #[error(
-        "it is no mail (message/rfc822): its beginning has no From, Date, Subject or Message-ID; name what it is with --media"
+        "it is not a mail (message/rfc822): it has no From, Date, Subject or Message-ID header; set its media type with --media"
     )]
     NoHeaders,
     /// A body or an attachment cannot be decoded.
     #[error("a part of the mail is cut off or wrongly encoded: save its text and attachments as files")]
     Damaged,
     /// It is an mbox.
-    #[error("it is an mbox with several mails: submit each by itself, as `cordon event send` does")]
+    #[error("it is an mbox with several mails: submit each mail separately, as `cordon event send` does")]
     Several,
     /// It was a compound file before a program treated it as text.
     #[error(
@@ -84,7 +84,7 @@ pub enum MailError {
     )]
     Converted,
     /// It is a damaged compound file, or one of another program.
-    #[error("it is no readable Outlook mail ({0}): save it again, or name what it is with --media")]
+    #[error("it is not a valid Outlook mail ({0}): save it again, or set its media type with --media")]
     Outlook(#[from] std::io::Error),
 }
 
@@ -99,7 +99,7 @@ pub fn recognize(file: &[u8]) -> Option<&'static str> {
 /// Reads the headers of one mail.
 ///
 /// # Errors
-/// The file is no mail, or has several.
+/// The file is not a mail, or has several.
 pub fn headers(file: &[u8]) -> Result<Headers, MailError> {
     let headers = if file.starts_with(outlook::SIGNATURE) {
         outlook::headers(file)?

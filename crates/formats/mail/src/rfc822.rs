@@ -67,7 +67,9 @@ pub(crate) fn headers(text: &[u8]) -> Option<Headers> {
     }
     let date = message.header_raw(HeaderName::Date).and_then(date::parse);
     if date.is_none() && count(&HeaderName::Date) > 0 {
-        notes.push("the mail's Date is no valid date with a known time zone, and is left out".to_owned());
+        notes.push(
+            "the mail's Date header is left out: it is invalid, or its time zone is unknown".to_owned(),
+        );
     }
     let from_all = addresses(&message, &HeaderName::From);
     if from_all.len() < count(&HeaderName::From) {

@@ -9,7 +9,7 @@ use crate::{INDICATOR_BYTES_MAX, Kind};
 pub(crate) const UNRECOGNISED: &str = "not a hash, address, domain, URL, email address or path";
 pub(super) const WINDOWS_PATH: &str = "a Windows path or registry key; agents run on Linux";
 pub(super) const PORT_IGNORED: &str = "a port was dropped: the host is searched for on every port";
-const EVERY_ADDRESS: &str = "it stands for every address";
+const EVERY_ADDRESS: &str = "it would match every address";
 const EMPTY_HASH: &str = "the hash of every empty file";
 const HASH_CUT: &str = "a hash that was cut short";
 const HASH_LENGTH: &str = "not the length of a SHA-256 (64), SHA-1 (40) or MD5 (32)";

@@ -56,7 +56,7 @@ impl Reader<'_> {
         }
         let text = decode::text(content, out)?;
         if markup::is_html(&text) {
-            out.note("of a web page, only the visible text is read, without the targets of links");
+            out.note("only the visible text of a web page is read, not the targets of its links");
             let mut page = Document::default();
             markup::read_html(&text, out, &mut |token| page.add(token, &mut self.budget))?;
             read_each(page.into_parts(&mut self.budget)?, out, |part, out| {
@@ -87,7 +87,7 @@ impl Reader<'_> {
             document.into_parts(&mut self.budget)?
         } else if has("[Content_Types].xml") {
             return Err(ReadError::Format(
-                "an Office file of another kind",
+                "an unsupported kind of Office file",
                 "save it as .xlsx, .docx or CSV",
             ));
         } else {
