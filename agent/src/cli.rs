@@ -1,4 +1,4 @@
-//! `cordon-agent`: run, hold, enroll, journal, check.
+//! `cordon-agent`: run, hold, enroll, journal, check, check-config.
 //!
 //! Exit codes: 0 done · 1 unexpected · 2 usage · 3 configuration · 4 identity · 5 journal · 6 enrolment
 //! refused · 7 the cluster was not reached.
@@ -12,17 +12,20 @@ use std::time::SystemTime;
 
 use certs::tls::ClientTls;
 use certs::{Identity, Role, Roots};
-use clap::{Parser, Subcommand};
+use clap::{Args, CommandFactory, Parser, Subcommand};
+use program::daemon;
 use tokio_util::sync::CancellationToken;
 
 use crate::abilities::Abilities;
 use crate::addresses::Addresses;
 use crate::cluster::Cluster;
 use crate::cluster::machine::Machine;
-use crate::config::Config;
+use crate::config::{Config, DEFAULT_FILE};
 use crate::enroll::{self, EnrollError, Enrolment};
 use crate::facts::Facts;
+use crate::isolation::IsolationGuard;
 use crate::journal::{FileJournal, Journal, dump};
+use crate::reload;
 use crate::renew::Renewal;
 use crate::runner::Actions;
 use crate::session::driver::{self, AgentError, Parts};
@@ -47,12 +50,8 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Serve the cluster until SIGTERM
-    Run {
-        /// agent.toml
-        #[arg(long)]
-        config: PathBuf,
-    },
+    /// Serve the cluster until SIGTERM; SIGHUP reloads the configuration
+    Run(ConfigFile),
     /// Put this host's isolation back in force after a boot, and hold it until it ends or is released
     Hold {
         /// As in agent.toml
@@ -64,9 +63,8 @@ enum Command {
     },
     /// Turn a join token into this host's identity; safe to repeat
     Enroll {
-        /// agent.toml
-        #[arg(long)]
-        config: PathBuf,
+        #[command(flatten)]
+        config: ConfigFile,
         /// From `cordon enroll-token create`
         #[arg(long, env = "CORDON_ENROLL_TOKEN", hide_env_values = true)]
         token: String,
@@ -82,19 +80,35 @@ enum Command {
     },
     /// Print what this agent did; also while it runs
     Journal {
-        /// agent.toml
-        #[arg(long)]
-        config: PathBuf,
+        #[command(flatten)]
+        config: ConfigFile,
         /// One JSON object per record
         #[arg(long)]
         json: bool,
     },
     /// Check the configuration, the identity and what this host lets the agent do; changes nothing, also beside a running agent
-    Check {
-        /// agent.toml
-        #[arg(long)]
-        config: PathBuf,
-    },
+    Check(ConfigFile),
+    /// Check only the configuration, and name all its problems
+    CheckConfig(ConfigFile),
+    /// Write the man pages into a folder
+    #[command(hide = true)]
+    Manual { dir: PathBuf },
+    /// Print the completions for a shell
+    #[command(hide = true)]
+    Completions { shell: clap_complete::Shell },
+}
+
+#[derive(Args)]
+struct ConfigFile {
+    /// The agent's configuration
+    #[arg(long = "config", value_name = "FILE", default_value = DEFAULT_FILE)]
+    path: PathBuf,
+}
+
+impl ConfigFile {
+    fn load(&self) -> Result<Config, Failed> {
+        Config::load(&self.path).map_err(|error| Failed::new(EXIT_CONFIG, error))
+    }
 }
 
 /// An error with its exit code.
@@ -134,15 +148,8 @@ pub fn main(args: impl Iterator<Item = OsString>) -> ExitCode {
 }
 
 fn command(command: Command) -> Result<(), Failed> {
-    let load = |path: &PathBuf| Config::load(path).map_err(|error| Failed::new(EXIT_CONFIG, error));
     match command {
-        Command::Run { config } => {
-            let status = HostStatus::default();
-            // Start holding the isolation before anything can fail, on its own thread.
-            let _held = Config::state_dir_to_hold(&config)
-                .map(|state_dir| crate::isolation::IsolationGuard::start(&state_dir, status.clone()));
-            run(load(&config)?, status)
-        }
+        Command::Run(config) => run(config),
         Command::Hold { state_dir, once } => hold(&state_dir, once),
         Command::Enroll {
             config,
@@ -150,17 +157,41 @@ fn command(command: Command) -> Result<(), Failed> {
             ca_sha256,
             endpoint,
             hostname,
-        } => enroll(&load(&config)?, token, &ca_sha256, endpoint, hostname),
+        } => enroll(&config.load()?, token, &ca_sha256, endpoint, hostname),
         Command::Journal { config, json } => {
-            let folder = load(&config)?.journal_dir();
+            let folder = config.load()?.journal_dir();
             dump::write(&folder, json, &mut std::io::stdout().lock())
                 .map_err(|error| Failed::new(EXIT_JOURNAL, error))
         }
-        Command::Check { config } => check(&load(&config)?),
+        Command::Check(config) => check(&config.load()?),
+        Command::CheckConfig(config) => {
+            config.load()?;
+            print_line(&serde_json::json!({"ok": true}))
+        }
+        Command::Manual { dir } => std::fs::create_dir_all(&dir)
+            .and_then(|()| clap_mangen::generate_to(Arguments::command(), &dir))
+            .map_err(|error| {
+                Failed::new(
+                    EXIT_UNEXPECTED,
+                    format!("cannot write to {}: {error}", dir.display()),
+                )
+            }),
+        Command::Completions { shell } => {
+            // Not straight to the output: the generator panics on a closed pipe.
+            let mut script = Vec::new();
+            clap_complete::generate(shell, &mut Arguments::command(), "cordon-agent", &mut script);
+            print_line(&String::from_utf8_lossy(&script).trim_end())
+        }
     }
 }
 
-fn run(config: Config, status: HostStatus) -> Result<(), Failed> {
+fn run(file: ConfigFile) -> Result<(), Failed> {
+    let status = HostStatus::default();
+    // Start holding the isolation before anything can fail, on its own thread.
+    let _held = Config::state_dir_to_hold(&file.path)
+        .map(|state_dir| IsolationGuard::start(&state_dir, status.clone()));
+    daemon::log_start(env!("CORDON_VERSION"));
+    let config = file.load()?;
     let (identity, roots) = identity(&config)?;
     if config.coordinators.is_empty() {
         return Err(Failed::new(
@@ -185,6 +216,7 @@ fn run(config: Config, status: HostStatus) -> Result<(), Failed> {
     let tls = ClientTls::with_clock(Some(identity.clone()), &roots, spiffe.trust_domain(), clock)
         .map_err(|error| Failed::new(EXIT_IDENTITY, error))?;
     let seed = rand::random();
+    let (reloaded, reloads) = tokio::sync::mpsc::channel(1);
     let mut parts = Parts {
         agent_id: spiffe.id().to_owned(),
         trust_domain: spiffe.trust_domain().to_owned(),
@@ -201,13 +233,18 @@ fn run(config: Config, status: HostStatus) -> Result<(), Failed> {
         journal: Journal::File(Box::new(journal)),
         executor: Arc::new(Actions),
         facts: Facts::Host(Arc::default()),
-        status,
+        status: status.clone(),
         seed,
+        reloads: Some(reloads),
     };
     runtime()?.block_on(async move {
         let stop = CancellationToken::new();
         stop_on_signals(&stop)?;
+        let requests = daemon::reload_requests().map_err(|error| Failed::new(EXIT_UNEXPECTED, error))?;
+        tokio::spawn(reload::serve(requests, file.path, config, status, reloaded));
         parts.facts = Facts::Host(Arc::new(Abilities::probe(parts.isolation).await));
+        // The agent is ready without a coordinator: absence is normal.
+        daemon::notify_ready();
         if let Err(failed) = ready(spiffe.id()) {
             // A closed pipe or a full disk must not stop the agent.
             tracing::warn!(error = failed.message, "cannot say that the agent is ready");
@@ -355,7 +392,7 @@ fn ready(agent_id: &str) -> Result<(), Failed> {
     print_line(&serde_json::json!({"ready": true, "agent": agent_id}))
 }
 
-fn print_line(value: &serde_json::Value) -> Result<(), Failed> {
+fn print_line(value: &impl std::fmt::Display) -> Result<(), Failed> {
     let mut out = std::io::stdout().lock();
     writeln!(out, "{value}")
         .and_then(|()| out.flush())

@@ -1,18 +1,21 @@
 //! Loads and validates `agent.toml`.
 
-use std::collections::BTreeMap;
+mod table;
+
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use catalogue::RunsOn;
-use serde::Deserialize;
 
+use self::table::Table;
 use crate::addresses::check_endpoint;
 use crate::backup::Repository;
 use crate::context::IsolationMode;
-use crate::guard::{Mode, Policy};
-use crate::peer::Peer;
+use crate::guard::Policy;
 use crate::source_policy::SourcePolicy;
+
+/// Where `agent.toml` is, unless `--config` names another file.
+pub(crate) const DEFAULT_FILE: &str = "/etc/cordon/agent.toml";
 
 /// The file in the state folder that enrolment leaves for agents whose `agent.toml` names no coordinators.
 const COORDINATORS_FILE: &str = "coordinators";
@@ -37,7 +40,7 @@ pub struct Config {
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// The file cannot be read.
-    #[error("cannot read {}: {source}. Give the right file with --config", path.display())]
+    #[error("cannot read {}: {source}. Create it, or name another file with --config", path.display())]
     Read {
         /// The configuration file.
         path: PathBuf,
@@ -45,74 +48,17 @@ pub enum ConfigError {
         #[source]
         source: std::io::Error,
     },
-    /// Other users could modify the file.
+    /// The file is invalid, or others could change it.
     #[error(
-        "{0} could be changed by others (mode {mode:04o}, owner {owner}): the policy of this host is in it. \
-         Mend it with: chown root {0} && chmod go-w {0}", path.display()
+        "cannot use {}:\n  {}\nhelp: docs/reference/configuration.md lists the keys; `cordon-agent check-config` checks the file again",
+        path.display(), problems.join("\n  ")
     )]
-    Loose {
+    Invalid {
         /// The configuration file.
         path: PathBuf,
-        /// The file's permission bits.
-        mode: u32,
-        /// The uid of the file's owner.
-        owner: u32,
+        /// All problems, each with its line.
+        problems: Vec<String>,
     },
-    /// The file is invalid TOML or has an invalid key.
-    #[error(
-        "{}: {problem}\nCorrect it (docs/reference/configuration.md lists the keys); `cordon-agent check --config FILE` tries again",
-        path.display()
-    )]
-    Content {
-        /// The configuration file.
-        path: PathBuf,
-        /// The error, with its line and column.
-        problem: String,
-    },
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Raw {
-    state_dir: PathBuf,
-    #[serde(default)]
-    coordinators: Vec<String>,
-    #[serde(default)]
-    policy: RawPolicy,
-    #[serde(default)]
-    isolation: RawIsolation,
-    #[serde(default)]
-    sources: SourcePolicy,
-    #[serde(default)]
-    backup: BTreeMap<String, Repository>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawPolicy {
-    #[serde(default)]
-    mode: Mode,
-    actions: Option<Vec<String>>,
-    #[serde(default)]
-    roots: Vec<PathBuf>,
-    #[serde(default)]
-    protected_users: Vec<String>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawIsolation {
-    #[serde(default)]
-    mode: RawIsolationMode,
-    allow: Option<Vec<Peer>>,
-}
-
-#[derive(Clone, Copy, Default, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum RawIsolationMode {
-    #[default]
-    Enforce,
-    Check,
 }
 
 impl Config {
@@ -126,76 +72,31 @@ impl Config {
             source,
         };
         let bytes = std::fs::read(path).map_err(read)?;
-        let meta = std::fs::metadata(path).map_err(read)?;
-        let own = rustix::process::geteuid().as_raw();
-        if meta.mode() & 0o022 != 0 || (meta.uid() != 0 && meta.uid() != own) {
-            let mode = meta.mode() & 0o7777;
-            return Err(ConfigError::Loose {
-                path: path.to_owned(),
-                mode,
-                owner: meta.uid(),
-            });
+        let mut problems = Vec::from_iter(loose_access(path).map_err(read)?);
+        let file = std::path::absolute(path).map_err(read)?;
+        let config = values::text::decode(&bytes)
+            .map_err(|error| vec![error.to_string()])
+            .and_then(|text| table::read(&text, |table| read_config(table, &file)));
+        match config {
+            Ok(config) if problems.is_empty() => return Ok(config),
+            other => problems.extend(other.err().into_iter().flatten()),
         }
-        let content = |problem: String| ConfigError::Content {
+        Err(ConfigError::Invalid {
             path: path.to_owned(),
-            problem,
-        };
-        let text = values::text::decode(&bytes).map_err(|error| content(error.to_string()))?;
-        let raw: Raw =
-            toml::from_str(&text).map_err(|error| content(values::text::syntax_error(&text, error)))?;
-        let folder = path.parent().unwrap_or(Path::new("."));
-        let state_dir = std::path::absolute(folder.join(&raw.state_dir)).map_err(read)?;
-        for endpoint in &raw.coordinators {
-            check_endpoint(endpoint).map_err(content)?;
-        }
-        if let Some(relative) = raw.policy.roots.iter().find(|root| !root.is_absolute()) {
-            return Err(content(format!(
-                "policy.roots: {} is not an absolute path",
-                relative.display()
-            )));
-        }
-        if let Some(unknown) =
-            raw.policy.actions.iter().flatten().find(|action| {
-                catalogue::find(action).is_none_or(|known| known.runs_on == RunsOn::Coordinator)
-            })
-        {
-            let names: Vec<&str> = catalogue::all()
-                .iter()
-                .filter(|action| action.runs_on != RunsOn::Coordinator)
-                .map(|action| action.name)
-                .collect();
-            let names = names.join(", ");
-            return Err(content(format!(
-                "policy.actions: agents have no action {unknown:?}; they have {names}"
-            )));
-        }
-        let mut backups = raw.backup;
-        for (name, repository) in &mut backups {
-            repository
-                .resolve(&std::path::absolute(path).map_err(read)?)
-                .map_err(|problem| content(format!("backup.{name}: {problem}")))?;
-        }
-        let mut coordinators = raw.coordinators;
-        if coordinators.is_empty() {
-            coordinators = enrolled_coordinators(&state_dir);
-        }
-        Ok(Config {
-            state_dir,
-            coordinators,
-            policy: Policy {
-                mode: raw.policy.mode,
-                actions: raw.policy.actions,
-                roots: raw.policy.roots,
-                protected_users: raw.policy.protected_users,
-                backups,
-                isolation_allow: raw.isolation.allow,
-                sources: raw.sources,
-            },
-            isolation: match raw.isolation.mode {
-                RawIsolationMode::Enforce => IsolationMode::Enforce,
-                RawIsolationMode::Check => IsolationMode::Check,
-            },
+            problems,
         })
+    }
+
+    /// The keys in which `new` differs, and which take effect only at a start. An isolation rests on each of them.
+    pub(crate) fn needs_restart(&self, new: &Config) -> Vec<&'static str> {
+        let keys = [
+            ("state_dir", self.state_dir != new.state_dir),
+            ("coordinators", self.coordinators != new.coordinators),
+            ("isolation.mode", self.isolation != new.isolation),
+        ];
+        keys.into_iter()
+            .filter_map(|(key, differs)| differs.then_some(key))
+            .collect()
     }
 
     /// Returns the state folder for holding an isolation, even if the rest of the file is invalid. Returns `None` in
@@ -239,6 +140,103 @@ impl Config {
     }
 }
 
+/// Whoever can change the file can change the host's policy.
+fn loose_access(path: &Path) -> std::io::Result<Option<String>> {
+    let meta = std::fs::metadata(path)?;
+    let (mode, owner, path) = (meta.mode() & 0o7777, meta.uid(), path.display());
+    let is_loose = mode & 0o022 != 0 || (owner != 0 && owner != rustix::process::geteuid().as_raw());
+    Ok(is_loose.then(|| {
+        format!("other users can change this host's policy (mode {mode:04o}, owner {owner}): run `chown root {path} && chmod go-w {path}`")
+    }))
+}
+
+/// `file` is the absolute path of `agent.toml`.
+fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
+    let state_dir = beside(file, top.required("state_dir"));
+    let coordinators = top
+        .list("coordinators", |endpoint: &String| check_endpoint(endpoint))
+        .filter(|named| !named.is_empty())
+        .unwrap_or_else(|| enrolled_coordinators(&state_dir));
+    let (isolation, isolation_allow) = top.table("isolation", |table| {
+        (
+            table.optional("mode").unwrap_or_default(),
+            table.list("allow", any),
+        )
+    });
+    let sources = top.table("sources", |table| SourcePolicy {
+        files: table.list("files", any).unwrap_or_default(),
+        journal: table.list("journal", any).unwrap_or_default(),
+        lines_per_second_max: table.optional("lines_per_second_max"),
+    });
+    let backups = top.table("backup", |all| {
+        all.named_tables(|table| read_repository(table, file))
+    });
+    let policy = top.table("policy", |table| Policy {
+        mode: table.optional("mode").unwrap_or_default(),
+        actions: table.list("actions", |name: &String| check_action(name)),
+        roots: table
+            .list("roots", |root: &PathBuf| check_root(root))
+            .unwrap_or_default(),
+        protected_users: table.list("protected_users", any).unwrap_or_default(),
+        backups,
+        isolation_allow,
+        sources,
+    });
+    Config {
+        state_dir,
+        coordinators,
+        policy,
+        isolation,
+    }
+}
+
+fn read_repository(table: &mut Table<'_>, file: &Path) -> Repository {
+    if table.has("repository") == table.has("repository_file") {
+        table.refuse("give either `repository` or `repository_file`");
+    }
+    let resolve = |path| beside(file, path);
+    Repository {
+        repository: table.optional("repository"),
+        repository_file: table.optional("repository_file").map(resolve),
+        password_file: resolve(table.required("password_file")),
+        host: table.optional("host"),
+        environment_file: table.optional("environment_file").map(resolve),
+        ca_file: table.optional("ca_file").map(resolve),
+        program: table.optional("program").map(resolve),
+        config_file: file.to_owned(),
+    }
+}
+
+/// Resolves a path against the folder of `file`.
+fn beside(file: &Path, path: PathBuf) -> PathBuf {
+    file.with_file_name(path).components().collect()
+}
+
+fn any<T>(_: &T) -> Result<(), String> {
+    Ok(())
+}
+
+fn check_root(root: &Path) -> Result<(), String> {
+    match root.is_absolute() {
+        true => Ok(()),
+        false => Err(format!("{} is not an absolute path", root.display())),
+    }
+}
+
+fn check_action(name: &str) -> Result<(), String> {
+    let on_hosts = catalogue::all()
+        .iter()
+        .filter(|action| action.runs_on != RunsOn::Coordinator);
+    let names: Vec<&str> = on_hosts.map(|action| action.name).collect();
+    match names.contains(&name) {
+        true => Ok(()),
+        false => Err(format!(
+            "agents have no action {name:?}; they have {}",
+            names.join(", ")
+        )),
+    }
+}
+
 fn enrolled_coordinators(state_dir: &Path) -> Vec<String> {
     // Without the file the agent has not been enrolled, which `run` says.
     let text = std::fs::read_to_string(state_dir.join(COORDINATORS_FILE)).unwrap_or_default();
@@ -251,28 +249,13 @@ fn enrolled_coordinators(state_dir: &Path) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::guard::Mode;
 
     fn load(text: &str) -> Result<Config, ConfigError> {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("agent.toml");
         std::fs::write(&path, text).unwrap();
         Config::load(&path)
-    }
-
-    #[test]
-    fn a_whole_file_is_understood() {
-        let config = load(
-            "state_dir = \"state\"\ncoordinators = [\"c1:7401\", \"[fd00::1]:7401\"]\n\
-             [policy]\nmode = \"observe-only\"\nactions = [\"host.info\"]\nroots = [\"/srv\"]\n\
-             [isolation]\nmode = \"check\"\nallow = [\"10.0.0.0/8:22\"]\n",
-        )
-        .unwrap();
-        assert!(config.state_dir.is_absolute() && config.state_dir.ends_with("state"));
-        assert_eq!(
-            (config.policy.mode, config.isolation),
-            (Mode::ObserveOnly, IsolationMode::Check)
-        );
-        assert_eq!(config.policy.isolation_allow.map(|allow| allow.len()), Some(1));
     }
 
     #[test]
@@ -294,27 +277,81 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said_with_its_place() {
-        for (text, says) in [
-            (
-                "state_dir = \"s\"\n[backup.a]\npassword_file = \"p\"\n",
-                "backup.a: give either",
-            ),
-            ("state_dir = \"s\"\nstate = 1\n", "line 2"),
-            ("state_dir = \"s\"\ncoordinators = [\"c1\"]\n", "host:port"),
-            ("state_dir = \"s\"\n[policy]\nroots = [\"srv\"]\n", "absolute"),
-            (
-                "state_dir = \"s\"\n[policy]\nactions = [\"host.nuke\"]\n",
-                "host.nuke",
-            ),
-            ("state_dir = \"s\"\n[policy]\nmode = \"all\"\n", "observe-only"),
-            (
-                "state_dir = \"s\"\n[isolation]\nallow = [\"jump\"]\n",
-                "10.0.0.5:22",
-            ),
-        ] {
-            let error = load(text).unwrap_err().to_string();
-            assert!(error.contains(says), "{error}");
+    fn packaged_file_loads_as_it_is_and_with_every_example() {
+        let packaged = include_str!("../../packaging/agent.toml");
+        let config = load(packaged).unwrap();
+        assert_eq!(config.state_dir, Path::new("/var/lib/cordon"));
+        assert_eq!(
+            (config.policy.mode, config.isolation),
+            (Mode::Full, IsolationMode::Enforce)
+        );
+
+        // Explanations begin with `# `, examples with `#` alone.
+        let lines = packaged.lines().filter(|line| !line.starts_with("# "));
+        let examples: Vec<_> = lines.map(|line| line.trim_start_matches('#')).collect();
+        let Config {
+            coordinators,
+            policy,
+            isolation,
+            ..
+        } = load(&examples.join("\n")).unwrap();
+        assert_eq!(
+            (policy.mode, isolation),
+            (Mode::ObserveOnly, IsolationMode::Check)
+        );
+        assert_eq!((coordinators.len(), policy.backups.len()), (3, 2));
+        assert_eq!(policy.isolation_allow.map(|allow| allow.len()), Some(2));
+        assert!(policy.backups["local"].password_file.is_absolute());
+    }
+
+    #[test]
+    fn load_names_every_problem_with_its_line() {
+        let text = r#"state = 1
+coordinators = ["c1", "c2:7401",
+                "c3"]
+sources = 7
+[policy]
+mode = "all"
+roots = ["srv"]
+actions = ["host.nuke"]
+protected_users = "root"
+[isolation]
+allow = ["jump"]
+[backup.a]
+hots = "web"
+"#;
+        let expected = [
+            "line 1: state: unknown key; expected one of state_dir, ",
+            "line 1: state_dir: this key is required",
+            "line 2: coordinators: \"c1\"",
+            "line 3: coordinators: \"c3\"",
+            "line 4: sources: expected a table, found integer",
+            "line 6: policy.mode: unknown variant `all`, expected `full` or `observe-only`",
+            "line 7: policy.roots: srv is not an absolute path",
+            "line 8: policy.actions: agents have no action \"host.nuke\"",
+            "line 9: policy.protected_users: expected a list",
+            "line 11: isolation.allow: \"jump\"",
+            "line 12: backup.a.password_file: this key is required",
+            "line 12: backup.a: give either",
+            "line 13: backup.a.hots: unknown key",
+        ];
+        let Err(ConfigError::Invalid { problems, .. }) = load(text) else {
+            panic!("the file is invalid");
+        };
+        assert_eq!(problems.len(), expected.len(), "{problems:#?}");
+        for (problem, start) in problems.iter().zip(expected) {
+            assert!(problem.starts_with(start), "{problem}");
         }
+    }
+
+    #[test]
+    fn load_names_syntax_errors_without_quoting_secrets() {
+        let text = "state_dir = \n[backup.a]\nrepository = \"rest:https://ann:hunter2@backup\n";
+        let error = load(text).unwrap_err().to_string();
+        assert!(
+            error.contains("line 1: invalid TOML") && error.contains("line 3: invalid TOML"),
+            "{error}"
+        );
+        assert!(!error.contains("hunter2"), "{error}");
     }
 }

@@ -66,7 +66,8 @@ pub struct Environment {
 }
 
 /// Whether this agent may change the host's firewall.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum IsolationMode {
     /// Isolation is real.
     #[default]

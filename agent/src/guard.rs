@@ -89,22 +89,7 @@ impl Policy {
                 format!("agent {version} knows no action {action:?}: upgrade it"),
             );
         };
-        if self.mode == Mode::ObserveOnly && assignment.impact > Impact::Observe {
-            let impact = assignment.impact.as_str();
-            let message = format!("this host's policy is observe-only, and {action} is {impact}");
-            return failure("denied", message);
-        }
-        if let Some(allowed) = &self.actions
-            && !allowed.contains(action)
-        {
-            let message = format!(
-                "this host's policy allows only {}, not {action}",
-                allowed.join(", ")
-            );
-            return failure("denied", message);
-        }
-        if known.opt_in && self.actions.is_none() {
-            let message = format!("{action} is done only where this host's policy names it in `actions`");
+        if let Some(message) = self.denial(assignment) {
             return failure("denied", message);
         }
         if known.runs_on == RunsOn::Coordinator {
@@ -131,6 +116,27 @@ impl Policy {
             None
         } else {
             failure("invalid_parameters", problems.join("; "))
+        }
+    }
+
+    /// Why the policy forbids the assignment's action, whatever its parameters are.
+    pub(crate) fn denial(&self, assignment: &Assignment) -> Option<String> {
+        let action = &assignment.action;
+        if self.mode == Mode::ObserveOnly && assignment.impact > Impact::Observe {
+            let impact = assignment.impact.as_str();
+            return Some(format!(
+                "this host's policy is observe-only, and {action} is {impact}"
+            ));
+        }
+        match &self.actions {
+            Some(allowed) if !allowed.contains(action) => Some(format!(
+                "this host's policy allows only {}, not {action}",
+                allowed.join(", ")
+            )),
+            None if catalogue::find(action).is_some_and(|known| known.opt_in) => Some(format!(
+                "{action} is done only where this host's policy names it in `actions`"
+            )),
+            _ => None,
         }
     }
 }

@@ -16,7 +16,8 @@
 //! | [`addresses`] | the coordinators' addresses, cached in case DNS fails |
 //! | [`enroll`], [`renew`] | obtaining and renewing the agent's identity |
 //! | [`cluster`] | stored cluster state: time, enrolment endpoints, machine identity |
-//! | [`config`], [`facts`], [`abilities`], [`cli`] | `agent.toml`, host facts, ability probes, the command line |
+//! | [`config`], [`reload`] | `agent.toml`, and reading it again on SIGHUP |
+//! | [`facts`], [`abilities`], [`cli`] | host facts, ability probes, the command line |
 //!
 //! Files, processes and the firewall are reached through the crate [`host`].
 //!
@@ -48,6 +49,7 @@ mod killpoint;
 mod ledger;
 pub mod peer;
 pub mod probe;
+mod reload;
 pub mod renew;
 pub mod runner;
 pub mod session;

@@ -9,18 +9,17 @@ use serde::Deserialize;
 const LINES_PER_SECOND_DEFAULT: u32 = 2_000;
 
 /// The logs that a host may send. By default there are none.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
+#[derive(Clone, Debug, Default)]
 pub struct SourcePolicy {
-    files: Vec<FilePattern>,
+    pub(crate) files: Vec<FilePattern>,
     /// Values of `SYSLOG_IDENTIFIER`, or `*`.
-    journal: Vec<String>,
-    lines_per_second_max: Option<NonZeroU32>,
+    pub(crate) journal: Vec<String>,
+    pub(crate) lines_per_second_max: Option<NonZeroU32>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(try_from = "String")]
-struct FilePattern(GlobMatcher);
+pub(crate) struct FilePattern(GlobMatcher);
 
 impl TryFrom<String> for FilePattern {
     type Error = String;
@@ -60,7 +59,7 @@ impl SourcePolicy {
         match denied {
             None => Ok(()),
             Some((key, name)) => Err(format!(
-                "the host's policy does not allow it: add {name:?} to `{key}` under [sources] in agent.toml, and restart the agent"
+                "the host's policy does not allow it: add {name:?} to `{key}` under [sources] in agent.toml, and reload the agent"
             )),
         }
     }

@@ -2,11 +2,13 @@
 
 mod common;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use agent::context::Context;
+use agent::facts::Facts;
 use agent::guard::{Mode, Policy};
 use agent::renew::Renewal;
 use agent::runner::Executor;
@@ -212,4 +214,67 @@ async fn the_certificate_is_renewed_with_a_new_key_and_used_at_once() {
     assert_ne!(second_key, first_key);
     assert_eq!(Identity::load(&kept).unwrap().key_sha256(), second_key);
     agent.abort();
+}
+
+/// Ends each action when the test lets it.
+struct Gated(CancellationToken);
+
+impl Executor for Gated {
+    fn run(&self, _action: String, _context: Context) -> BoxFuture<'static, Result<Value, ActionError>> {
+        let gate = self.0.clone();
+        Box::pin(async move {
+            gate.cancelled().await;
+            Ok(json!({}))
+        })
+    }
+}
+
+#[tokio::test]
+async fn reload_denies_a_task_that_waits_and_spares_one_that_runs() {
+    let authorities = Authorities::new();
+    let mut node = Node::start(&authorities, &Store::default()).await;
+    let gate = CancellationToken::new();
+    let mut parts = parts(
+        &authorities,
+        &authorities.agent(),
+        &[&node],
+        Arc::new(Gated(gate.clone())),
+    );
+    let (reload, reloads) = tokio::sync::mpsc::channel(1);
+    (parts.reloads, parts.settings.normal_slots) = (Some(reloads), 1);
+    tokio::spawn(driver::run(parts, CancellationToken::new()));
+    let (_, say, _) = node.session().await;
+    for (item, action) in [(0, "host.info"), (1, "host.info"), (2, "host.explode")] {
+        tell(&say, assign(item, action, "{}", "observe")).await;
+    }
+    // The refusal of the last shows that the agent has accepted the others.
+    assert_eq!(node.ended().await.0, key(2));
+
+    let policy = Policy {
+        actions: Some(vec!["file.find".to_owned()]),
+        ..Policy::default()
+    };
+    let facts = Facts::Fixed(r#"{"new":true}"#.into());
+    reload.send(driver::Reloaded { policy, facts }).await.unwrap();
+    let new_facts = async {
+        while !matches!(node.next().await, Heard::Message(AgentBody::Heartbeat(beat)) if beat.facts_json.contains("new"))
+        {
+        }
+    };
+    tokio::time::timeout(common::PATIENCE, new_facts)
+        .await
+        .expect("the facts are sent");
+    gate.cancel();
+    // `Node::ended` returns one report of a message, and the others when they are sent again.
+    let mut codes = BTreeMap::new();
+    while !(codes.contains_key(&0) && codes.contains_key(&1)) {
+        let (key, ended) = node.ended().await;
+        codes.insert(key.item, ended.error_code);
+        let committed = v1::ReportsCommitted {
+            ended: vec![key],
+            ..v1::ReportsCommitted::default()
+        };
+        tell(&say, Body::Committed(committed)).await;
+    }
+    assert_eq!((codes[&0].as_str(), codes[&1].as_str()), ("", "denied"));
 }

@@ -1,4 +1,4 @@
-//! `cordon-agent` as a process: enrolment with a lost answer, crashes at each stage, loose files.
+//! `cordon-agent` as a process: enrolment with a lost answer, crashes at each stage, loose files, reloads.
 
 mod common;
 
@@ -9,13 +9,15 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use certs::tls::ServerTls;
-use certs::{Identity, Role, SpiffeId, Validity};
-use common::{Authorities, Node, PATIENCE, Store, TRUST_DOMAIN, assign, key, tell};
+use certs::{Role, SpiffeId, Validity};
+use common::{Authorities, Heard, Node, PATIENCE, Store, TRUST_DOMAIN, assign, key, tell};
 use proto::v1;
+use proto::v1::agent_message::Body as AgentBody;
 use proto::v1::enroll_service_server::{EnrollService, EnrollServiceServer};
 use serde_json::Value;
-use tokio::io::{AsyncBufReadExt, BufReader};
-use tokio::process::{Child, Command};
+use tokio::io::{AsyncBufReadExt, BufReader, Lines};
+use tokio::net::UnixDatagram;
+use tokio::process::{Child, ChildStderr, Command};
 use tonic::{Request, Response, Status};
 
 struct Enrolling {
@@ -273,15 +275,7 @@ async fn loose_files_are_refused_with_the_command_that_mends_them() {
     );
     let path = config.to_str().unwrap();
     let state = folder.path().join("state");
-    certs::files::make_private_folder(&state.join("roots")).unwrap();
-    authorities
-        .coordinators
-        .roots()
-        .unwrap()
-        .save(&state.join("roots/coordinator.pem"))
-        .unwrap();
-    let identity: Identity = authorities.agent();
-    identity.save(&state.join("identity")).unwrap();
+    authorities.enrol(&state);
     assert_eq!(output(&["check", "--config", path]).await.0, Some(0));
     let chmod = |path: PathBuf, mode| {
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).unwrap();
@@ -300,4 +294,224 @@ async fn loose_files_are_refused_with_the_command_that_mends_them() {
     chmod(config.clone(), 0o666);
     let (code, _, err) = output(&["run", "--config", path]).await;
     assert!(code == Some(3) && err.contains("chmod go-w"), "{err}");
+}
+
+/// A running agent, with its log and what it tells systemd.
+struct Daemon {
+    child: Child,
+    config: PathBuf,
+    log: Lines<BufReader<ChildStderr>>,
+    systemd: UnixDatagram,
+}
+
+impl Daemon {
+    /// Returns when the agent has told systemd that it is ready.
+    async fn start(folder: &Path, text: &str) -> Daemon {
+        let (config, socket) = (write_config(folder, text), folder.join("notify"));
+        let systemd = UnixDatagram::bind(&socket).unwrap();
+        let mut child = agent(&config)
+            .env("NOTIFY_SOCKET", socket)
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let log = BufReader::new(child.stderr.take().unwrap()).lines();
+        let daemon = Daemon {
+            child,
+            config,
+            log,
+            systemd,
+        };
+        assert_eq!(daemon.notification().await.trim(), "READY=1");
+        daemon
+    }
+
+    async fn notification(&self) -> String {
+        let mut bytes = [0; 4096];
+        let count = tokio::time::timeout(PATIENCE, self.systemd.recv(&mut bytes)).await;
+        String::from_utf8_lossy(&bytes[..count.expect("a notification").unwrap()]).into_owned()
+    }
+
+    /// Reloads this text, and returns the log up to the line that has `last`.
+    async fn reload(&mut self, text: &str, last: &str) -> String {
+        std::fs::write(&self.config, text).unwrap();
+        let pid = rustix::process::Pid::from_raw(self.child.id().unwrap() as i32).unwrap();
+        rustix::process::kill_process(pid, rustix::process::Signal::HUP).unwrap();
+        let mut log = String::new();
+        while !log.contains(last) {
+            let line = tokio::time::timeout(PATIENCE, self.log.next_line()).await;
+            log += &line.expect(&log).unwrap().expect(&log);
+        }
+        log
+    }
+}
+
+/// Waits for a heartbeat in which the agent reports exactly these problems of its configuration.
+async fn until_problems(node: &mut Node, expected: &[&str]) {
+    let reported = async {
+        loop {
+            if let Heard::Message(AgentBody::Heartbeat(v1::Heartbeat {
+                status: Some(status), ..
+            })) = node.next().await
+            {
+                let codes = status.problems.iter().map(|problem| problem.code.as_str());
+                let own = codes.filter(|code| ["config_not_reloaded", "restart_needed"].contains(code));
+                if own.eq(expected.iter().copied()) {
+                    return;
+                }
+            }
+        }
+    };
+    tokio::time::timeout(PATIENCE, reported)
+        .await
+        .expect("the problems are reported");
+}
+
+#[tokio::test]
+async fn reload_applies_a_good_file_and_keeps_the_old_one_in_place_of_a_bad_one() {
+    let (folder, authorities) = (tempfile::tempdir().unwrap(), Authorities::new());
+    let mut node = Node::start(&authorities, &Store::default()).await;
+    authorities.enrol(&folder.path().join("state"));
+    let start = format!(
+        "state_dir = \"state\"\ncoordinators = [\"{}\"]\n[isolation]\nmode = \"check\"\n",
+        node.addr
+    );
+    let mut daemon = Daemon::start(folder.path(), &start).await;
+    let (_, say, _) = node.session().await;
+    let mut item = 0;
+    let mut act = async |node: &mut Node, action: &str, parameters: Value| {
+        item += 1;
+        tell(&say, assign(item, action, &parameters.to_string(), "observe")).await;
+        loop {
+            let (key, ended) = node.ended().await;
+            let committed = v1::ReportsCommitted {
+                ended: vec![key.clone()],
+                ..v1::ReportsCommitted::default()
+            };
+            tell(&say, v1::coordinator_message::Body::Committed(committed)).await;
+            if key.item == item {
+                return format!("{} {} {}", ended.status, ended.error_code, ended.error_message);
+            }
+        }
+    };
+    let hash = serde_json::json!({"paths": [daemon.config]});
+    let run = serde_json::json!({"program": "/bin/true"});
+    assert!(
+        act(&mut node, "file.hash", hash.clone())
+            .await
+            .starts_with("succeeded")
+    );
+    assert!(
+        act(&mut node, "host.run", run.clone())
+            .await
+            .starts_with("failed denied")
+    );
+
+    let good =
+        format!("{start}[policy]\nactions = [\"host.run\", \"file.hash\"]\nroots = [\"/nonexistent\"]\n");
+    daemon.reload(&good, "configuration reloaded").await;
+    assert_eq!(
+        daemon.notification().await.trim(),
+        "STATUS=configuration reloaded"
+    );
+    assert!(
+        act(&mut node, "file.hash", hash)
+            .await
+            .contains("outside of this host's policy")
+    );
+    assert!(
+        act(&mut node, "host.run", run.clone())
+            .await
+            .starts_with("succeeded")
+    );
+
+    let bad = format!("{start}[policy]\nmode = \"all\"\nroots = [\"srv\"]\n");
+    let log = daemon.reload(&bad, "help:").await;
+    let (code, _, checked) = output(&["check-config", "--config", daemon.config.to_str().unwrap()]).await;
+    assert_eq!(code, Some(3));
+    for said in [log, daemon.notification().await, checked] {
+        assert!(
+            said.contains("line 6: policy.mode") && said.contains("line 7: policy.roots"),
+            "{said}"
+        );
+    }
+    until_problems(&mut node, &["config_not_reloaded"]).await;
+    assert!(
+        act(&mut node, "host.run", run.clone())
+            .await
+            .starts_with("succeeded")
+    );
+
+    let moved = start.replace("\"state\"", "\"elsewhere\"");
+    let log = daemon.reload(&moved, "configuration reloaded").await;
+    assert!(
+        log.contains("restart the agent to apply these keys of agent.toml: state_dir"),
+        "{log}"
+    );
+    until_problems(&mut node, &["restart_needed"]).await;
+    assert!(act(&mut node, "host.run", run).await.starts_with("failed denied"));
+
+    daemon.reload(&start, "configuration reloaded").await;
+    until_problems(&mut node, &[]).await;
+}
+
+#[tokio::test]
+async fn reload_starts_and_stops_a_log_source() {
+    let (folder, authorities) = (tempfile::tempdir().unwrap(), Authorities::new());
+    let log = folder.path().join("auth.log");
+    std::fs::write(&log, "one\n").unwrap();
+    let store = Store {
+        log: Some(log.display().to_string()),
+        ..Store::default()
+    };
+    let mut node = Node::start(&authorities, &store).await;
+    authorities.enrol(&folder.path().join("state"));
+    let start = format!(
+        "state_dir = \"state\"\ncoordinators = [\"{}\"]\n[isolation]\nmode = \"check\"\n",
+        node.addr
+    );
+    let allowing = |pattern: &Path| format!("{start}[sources]\nfiles = [{pattern:?}]\n");
+    let (other, allowed) = (allowing(Path::new("/other.log")), allowing(&log));
+    let mut daemon = Daemon::start(folder.path(), &other).await;
+    let (_, say, _) = node.session().await;
+    tell(&say, v1::coordinator_message::Body::Mark(Default::default())).await;
+    assert!(node.batch().await.problem.contains("does not allow"));
+
+    daemon.reload(&allowed, "configuration reloaded").await;
+    assert_eq!(node.batch().await.lines, ["one"]);
+
+    daemon.reload(&other, "configuration reloaded").await;
+    std::fs::write(&log, "one\ntwo\n").unwrap();
+    let batch = node.batch().await;
+    assert!(
+        batch.lines.is_empty() && batch.problem.contains("does not allow"),
+        "{batch:?}"
+    );
+
+    daemon.reload(&allowed, "configuration reloaded").await;
+    assert_eq!(node.batch().await.lines, ["two"]);
+}
+
+#[tokio::test]
+async fn agent_is_ready_without_a_coordinator() {
+    let folder = tempfile::tempdir().unwrap();
+    Authorities::new().enrol(&folder.path().join("state"));
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let silent = silent.local_addr().unwrap();
+    let text =
+        format!("state_dir = \"state\"\ncoordinators = [\"{silent}\"]\n[isolation]\nmode = \"check\"\n");
+    let mut daemon = Daemon::start(folder.path(), &text).await;
+    let log = daemon.reload(&text, "configuration reloaded").await;
+    assert!(log.contains(env!("CORDON_VERSION")), "{log}");
+}
+
+#[tokio::test]
+async fn manual_and_completions_name_the_commands_and_the_default_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let pages = folder.path().join("man1");
+    assert_eq!(output(&["manual", pages.to_str().unwrap()]).await.0, Some(0));
+    for command in ["run", "enroll", "journal", "check", "check-config"] {
+        let page = std::fs::read_to_string(pages.join(format!("cordon-agent-{command}.1"))).unwrap();
+        assert!(page.contains("/etc/cordon/agent.toml"), "{page}");
+    }
+    assert!(output(&["completions", "bash"]).await.1.contains("check-config"));
 }

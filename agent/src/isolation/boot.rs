@@ -1,5 +1,5 @@
 //! Holds an isolation independently of the agent: through shutdown, and after a boot before the network comes up. A
-//! systemd unit runs `cordon-agent hold`. The unit exists only while the host is isolated.
+//! systemd unit runs `cordon-agent hold`. The unit is part of the boot only while the host is isolated.
 
 use std::ffi::OsStr;
 use std::io::ErrorKind;
@@ -10,8 +10,16 @@ use std::time::Duration;
 
 use tokio::process::Command;
 
-/// Where administrators' units are.
+/// Where administrators' units are. They take the place of packaged units with the same name.
 const UNITS: &str = "/etc/systemd/system";
+
+/// Where packages put their units.
+const PACKAGED_UNITS: &str = "/usr/lib/systemd/system";
+
+/// The packaged unit, and the paths in it.
+const PACKAGED: &str = include_str!("../../../packaging/systemd/cordon-isolation.service");
+const PACKAGED_PROGRAM: &str = "/usr/bin/cordon-agent";
+const PACKAGED_STATE_DIR: &str = "/var/lib/cordon";
 
 /// The unit's name.
 const UNIT: &str = "cordon-isolation.service";
@@ -32,25 +40,34 @@ pub(crate) fn arrange(state_dir: &Path) -> std::io::Result<bool> {
         other => return Ok(!other.is_some_and(|init| OTHER_INITS.contains(&init))),
     }
     let text = unit(&on_disk(std::env::current_exe()?)?, state_dir);
-    let (unit, link) = paths();
-    if std::fs::read_to_string(&unit).is_ok_and(|present| present == text) && link.exists() {
-        return Ok(true);
+    install(&text, Path::new(UNITS), Path::new(PACKAGED_UNITS)).map(|()| true)
+}
+
+/// Links the packaged unit into the boot if it has this text, and otherwise a unit that is written for the purpose.
+fn install(text: &str, units: &Path, packaged_units: &Path) -> std::io::Result<()> {
+    let has_text = |unit: &Path| std::fs::read_to_string(unit).is_ok_and(|present| present == text);
+    let (own, link) = paths(units);
+    let wants = units.join(WANTED_BY);
+    std::fs::create_dir_all(&wants)?;
+    let mut unit = packaged_units.join(UNIT);
+    if own.exists() || !has_text(&unit) {
+        unit = own;
     }
     // The next boot may follow a loss of power, so the unit and its link are synced.
-    let wants = Path::new(UNITS).join(WANTED_BY);
-    std::fs::create_dir_all(&wants)?;
-    certs::files::replace(&unit, text.as_bytes(), certs::files::PUBLIC_MODE)
-        .map_err(std::io::Error::other)?;
-    match std::os::unix::fs::symlink(&unit, &link) {
-        Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(error),
-        _ => std::fs::File::open(wants)?.sync_all()?,
+    if !has_text(&unit) {
+        certs::files::replace(&unit, text.as_bytes(), certs::files::PUBLIC_MODE)
+            .map_err(std::io::Error::other)?;
     }
-    Ok(true)
+    // A link that is there serves: systemd finds the unit by the link's name.
+    match std::os::unix::fs::symlink(&unit, &link) {
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
+        linked => linked.and_then(|()| std::fs::File::open(wants)?.sync_all()),
+    }
 }
 
 /// Starts the unit. During shutdown it outlives both the agent and the service that flushes the firewall.
 pub async fn start() {
-    if init().as_deref() != Some("systemd") || !paths().0.exists() {
+    if init().as_deref() != Some("systemd") || !paths(Path::new(UNITS)).1.is_symlink() {
         return;
     }
     let started = Command::new("systemctl")
@@ -82,12 +99,16 @@ fn on_disk(running: PathBuf) -> std::io::Result<PathBuf> {
     Err(std::io::Error::new(ErrorKind::NotFound, message))
 }
 
-/// Removes the unit.
+/// Takes the unit out of the boot. A packaged unit stays on the disk.
 pub fn cancel() -> std::io::Result<()> {
     if init().as_deref() != Some("systemd") {
         return Ok(());
     }
-    let (unit, link) = paths();
+    uninstall(Path::new(UNITS))
+}
+
+fn uninstall(units: &Path) -> std::io::Result<()> {
+    let (unit, link) = paths(units);
     for path in [link, unit] {
         match std::fs::remove_file(&path) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
@@ -97,8 +118,8 @@ pub fn cancel() -> std::io::Result<()> {
     Ok(())
 }
 
-fn paths() -> (PathBuf, PathBuf) {
-    let units = Path::new(UNITS);
+/// The unit that the agent writes, and the link that makes a unit part of the boot.
+fn paths(units: &Path) -> (PathBuf, PathBuf) {
     (units.join(UNIT), units.join(WANTED_BY).join(UNIT))
 }
 
@@ -112,25 +133,13 @@ fn init() -> Option<String> {
     Some(std::fs::read_to_string("/proc/1/comm").ok()?.trim().to_owned())
 }
 
-/// The unit file. It neither conflicts with shutdown nor requires the state folder's mount, so the unit runs until the
-/// last processes are killed.
+/// The packaged unit, with these paths in place of its own.
 fn unit(program: &Path, state_dir: &Path) -> String {
-    let mounts = mounts(state_dir);
-    let (program, state_dir) = (quoted(program), quoted(state_dir));
-    format!(
-        "# Written by cordon-agent while this host is isolated; it goes with the isolation.\n\
-         [Unit]\n\
-         Description=Hold this host's network isolation until it ends or is released\n\
-         DefaultDependencies=no\n\
-         After=local-fs.target {mounts}nftables.service ufw.service\n\
-         Before=network-pre.target\n\
-         Wants=network-pre.target\n\
-         \n\
-         [Service]\n\
-         ExecStartPre={program} hold --once --state-dir {state_dir}\n\
-         ExecStart={program} hold --state-dir {state_dir}\n\
-         Restart=on-failure\n"
-    )
+    let packaged_dir = Path::new(PACKAGED_STATE_DIR);
+    PACKAGED
+        .replace(&mounts(packaged_dir), &mounts(state_dir))
+        .replace(&quoted(packaged_dir), &quoted(state_dir))
+        .replace(&quoted(Path::new(PACKAGED_PROGRAM)), &quoted(program))
 }
 
 /// The mount unit names for this folder and its ancestors, each followed by a space. A name is the escaped path
@@ -165,13 +174,34 @@ mod tests {
 
     #[test]
     fn the_unit_comes_before_the_network() {
-        let text = unit(Path::new("/opt/cordon agent/100%"), Path::new("/var/lib/cordon"));
-        assert!(
-            text.contains("ExecStart=\"/opt/cordon agent/100%%\" hold --state-dir \"/var/lib/cordon\"\n")
-        );
+        let text = unit(Path::new("/opt/cordon agent/100%"), Path::new("/srv/state"));
+        assert!(text.contains("ExecStart=\"/opt/cordon agent/100%%\" hold --state-dir \"/srv/state\"\n"));
         assert!(text.contains("Before=network-pre.target"));
-        assert!(text.contains("After=local-fs.target var-lib-cordon.mount var-lib.mount var.mount nftables"));
+        assert!(text.contains("After=local-fs.target srv-state.mount srv.mount nftables"));
+        assert!(!text.contains(PACKAGED_PROGRAM) && !text.contains(PACKAGED_STATE_DIR));
         assert_eq!(mounts(Path::new("/.a/b-c")), "\\x2ea-b\\x2dc.mount \\x2ea.mount ");
+    }
+
+    #[test]
+    fn install_links_the_packaged_unit_only_if_it_fits() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let (units, packaged) = (folder.path().join("etc"), folder.path().join(UNIT));
+        let (own, link) = paths(&units);
+        let linked = |text: &str| {
+            install(text, &units, folder.path()).expect("installed");
+            install(text, &units, folder.path()).expect("installed again");
+            assert_eq!(std::fs::read_to_string(&link).expect("linked"), text);
+            let target = std::fs::read_link(&link).expect("a link");
+            uninstall(&units).expect("removed");
+            assert!(!own.exists() && !link.is_symlink());
+            target
+        };
+        assert_eq!(linked(PACKAGED), own);
+        std::fs::write(&packaged, PACKAGED).expect("written");
+        let program = Path::new(PACKAGED_PROGRAM);
+        assert_eq!(linked(&unit(program, Path::new(PACKAGED_STATE_DIR))), packaged);
+        assert_eq!(linked(&unit(program, Path::new("/srv/state"))), own);
+        assert_eq!(std::fs::read_to_string(&packaged).expect("it stays"), PACKAGED);
     }
 
     #[test]

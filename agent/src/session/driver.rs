@@ -17,9 +17,10 @@ use proto::v1::agent_message::Body;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::AbortHandle;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::connection::Event;
-use super::event::{DurableRecord, Input, Notice, Now, Output};
+use super::event::{DurableRecord, Input, Notice, Now, Outcome, Output, Status};
 use super::last_coordinator::LastCoordinator;
 use super::machine::{Machine, Settings};
 use super::shared_connection::Current;
@@ -36,6 +37,7 @@ use crate::killpoint::KillPoint;
 use crate::probe::Probe;
 use crate::renew::Renewal;
 use crate::runner::{self, Executor};
+use crate::sources;
 use crate::status::HostStatus;
 
 /// The capacity of the event queue. Senders wait when it is full.
@@ -81,6 +83,16 @@ pub struct Parts {
     pub status: HostStatus,
     /// The seed for all jitter.
     pub seed: u64,
+    /// New configurations; `None` for an agent without a file.
+    pub reloads: Option<mpsc::Receiver<Reloaded>>,
+}
+
+/// The parts that a running agent can replace.
+pub struct Reloaded {
+    /// Applies to log sources at once, and to each attempt that has not begun.
+    pub policy: Policy,
+    /// Sent with the next heartbeat.
+    pub facts: Facts,
 }
 
 /// Why an agent ended, other than by being stopped.
@@ -99,12 +111,7 @@ pub enum AgentError {
 /// # Errors
 /// When the journal fails.
 pub async fn run(parts: Parts, stop: CancellationToken) -> Result<(), AgentError> {
-    let driver = Driver::new(parts)?;
-    let _sources = {
-        let sources = crate::sources::run(driver.recorded.clone(), driver.policy.clone());
-        tokio_util::task::AbortOnDropHandle::new(tokio::spawn(sources))
-    };
-    Box::pin(driver.run(stop)).await
+    Box::pin(Driver::new(parts)?.run(stop)).await
 }
 
 /// The writer thread's result: the journal, the records, and whether they were written.
@@ -126,7 +133,8 @@ struct Driver {
     executor: Arc<dyn Executor>,
     facts: Facts,
     facts_sent: String,
-    facts_read: Instant,
+    /// When the facts were read; `None` if they must be read again.
+    facts_read: Option<Instant>,
     status: HostStatus,
     /// The version of the status that was sent last.
     status_sent: u64,
@@ -134,6 +142,9 @@ struct Driver {
     current: Current,
     /// The same connection, once the cluster has recorded the session. A refused copy of this machine sends no logs.
     recorded: Current,
+    /// The task that follows the log sources.
+    sources: AbortOnDropHandle<()>,
+    reloads: Option<mpsc::Receiver<Reloaded>>,
 
     machine: Machine,
     began: Instant,
@@ -179,7 +190,8 @@ impl Driver {
         } = parts;
         settings.endpoints = endpoints.len();
         settings.first = parts.last.among(&endpoints);
-        let current = Current::default();
+        let (current, recorded) = (Current::default(), Current::default());
+        let sources = sources::start(recorded.clone(), parts.policy.clone());
         let environment = Environment {
             agent_id: parts.agent_id.clone(),
             state_dir: parts.state_dir,
@@ -227,12 +239,14 @@ impl Driver {
             executor: parts.executor,
             facts: parts.facts,
             facts_sent: String::new(),
-            facts_read: Instant::now(),
+            facts_read: None,
             status: parts.status,
             status_sent: 0,
             environment: Arc::new(environment),
             current,
-            recorded: Current::default(),
+            recorded,
+            sources,
+            reloads: parts.reloads,
             machine: Machine::new(settings, recovered, parts.seed, now),
             began: Instant::now(),
             events,
@@ -267,6 +281,7 @@ impl Driver {
             tokio::select! {
                 written = finished(&mut self.writing) => self.written(written)?,
                 Some(event) = self.events.recv() => self.event(event),
+                Some(reloaded) = next(&mut self.reloads) => self.reload(reloaded),
                 () = stop.cancelled(), if !stopping => {
                     stopping = true;
                     self.input(Input::Shutdown);
@@ -274,6 +289,19 @@ impl Driver {
                 () = sleep_until(wake) => self.wake(),
             }
         }
+    }
+
+    /// Attempts that run keep the environment with which they began.
+    fn reload(&mut self, Reloaded { policy, facts }: Reloaded) {
+        let environment = Arc::make_mut(&mut self.environment);
+        environment.isolation_allow.clone_from(&policy.isolation_allow);
+        environment.roots.clone_from(&policy.roots);
+        environment.protected_users.clone_from(&policy.protected_users);
+        environment.backups.clone_from(&policy.backups);
+        // The new followers read on from the committed cursors.
+        self.sources = sources::start(self.recorded.clone(), policy.clone());
+        (self.policy, self.facts, self.facts_read) = (policy, facts, None);
+        tracing::info!("configuration reloaded");
     }
 
     fn now(&self) -> Now {
@@ -417,6 +445,12 @@ impl Driver {
             }
             Output::Recall(key) => self.to_recall.push(key),
             Output::Run(assignment) => {
+                // The policy may have been reloaded while the attempt waited.
+                if let Some(message) = self.policy.denial(&assignment) {
+                    let outcome = Outcome::not_run(Status::Failed, "denied", message, now_ms());
+                    let key = assignment.key;
+                    return self.input(Input::Ended { key, outcome });
+                }
                 let cancel = CancellationToken::new();
                 let key = assignment.key.clone();
                 self.running.insert(key.clone(), cancel.clone());
@@ -482,6 +516,10 @@ async fn finished<T>(written: &mut Option<oneshot::Receiver<T>>) -> Result<T, on
         Some(written) => written.await,
         None => std::future::pending().await,
     }
+}
+
+async fn next<T>(queue: &mut Option<mpsc::Receiver<T>>) -> Option<T> {
+    queue.as_mut()?.recv().await
 }
 
 async fn sleep_until(wake: Option<Instant>) {

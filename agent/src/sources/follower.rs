@@ -150,7 +150,7 @@ impl Follower {
             batch,
         };
         let current = self.current.clone();
-        let call = self.runtime.spawn(async move {
+        let call = async move {
             let _turn = SENDING.acquire().await;
             let call = current.with_connection(|channel| async move {
                 tokio::time::timeout(
@@ -165,7 +165,12 @@ impl Follower {
                     .map_err(|status| status.message().to_owned()),
                 Some(Err(_)) | None => Err("the coordinator did not answer".to_owned()),
             }
-        });
-        futures::executor::block_on(call).map_err(|error| error.to_string())?
+        };
+        // A batch that waits for a connection must not leave once the policy has withdrawn its source.
+        let call = self
+            .runtime
+            .spawn(self.stop.clone().run_until_cancelled_owned(call));
+        let reply = futures::executor::block_on(call).map_err(|error| error.to_string())?;
+        reply.ok_or("the source was stopped")?
     }
 }

@@ -15,6 +15,7 @@ use std::time::Duration;
 use proto::v1;
 use proto::v1::source_service_client::SourceServiceClient;
 use tokio_util::sync::DropGuard;
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::guard::Policy;
 use crate::session::shared_connection::Current;
@@ -42,8 +43,12 @@ struct Batch {
     loss: Option<String>,
 }
 
-/// Follows the sources that the cluster chooses for this host, until the future is dropped.
-pub(crate) async fn run(current: Current, policy: Policy) {
+/// Follows the sources that the cluster chooses for this host, until the handle is dropped.
+pub(crate) fn start(current: Current, policy: Policy) -> AbortOnDropHandle<()> {
+    AbortOnDropHandle::new(tokio::spawn(run(current, policy)))
+}
+
+async fn run(current: Current, policy: Policy) {
     let mut followers = Vec::new();
     loop {
         let ended = current.with_connection(|channel| async {

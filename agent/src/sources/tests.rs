@@ -9,7 +9,7 @@ use proto::v1::host_source::Log as WantedLog;
 
 use super::Log;
 use super::file::FileLog;
-use crate::source_policy::SourcePolicy;
+use crate::source_policy::{FilePattern, SourcePolicy};
 
 /// A log, its rotation and its follower. Files are dated in the past, so the follower never waits for quiet.
 struct Host {
@@ -212,7 +212,11 @@ fn links_and_parent_folders_are_refused() {
 
 #[test]
 fn the_policy_allows_only_what_it_names() {
-    let policy: SourcePolicy = toml::from_str("files = ['/var/log/*.log']\njournal = ['sshd']").unwrap();
+    let policy = SourcePolicy {
+        files: vec!["/var/log/*.log".to_owned().try_into().unwrap()],
+        journal: vec!["sshd".to_owned()],
+        lines_per_second_max: None,
+    };
     let journal = |names: &[&str]| {
         WantedLog::Journal(v1::JournalLog {
             identifiers: names.iter().map(ToString::to_string).collect(),
@@ -229,7 +233,7 @@ fn the_policy_allows_only_what_it_names() {
         assert_eq!(policy.check(&log).is_ok(), is_allowed, "{log:?}");
         assert!(SourcePolicy::default().check(&log).is_err());
     }
-    assert!(toml::from_str::<SourcePolicy>("files = ['auth.log']").is_err());
+    assert!(FilePattern::try_from("auth.log".to_owned()).is_err());
 }
 
 #[test]

@@ -25,6 +25,7 @@ use proto::v1;
 use proto::v1::agent_message::Body as AgentBody;
 use proto::v1::agent_service_server::{AgentService, AgentServiceServer};
 use proto::v1::coordinator_message::Body;
+use proto::v1::source_service_server::{SourceService, SourceServiceServer};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
@@ -68,6 +69,14 @@ impl Authorities {
         )
     }
 
+    /// Fills a state folder as an enrolment does.
+    pub fn enrol(&self, state: &std::path::Path) {
+        certs::files::make_private_folder(&state.join("roots")).unwrap();
+        let roots = self.coordinators.roots().unwrap();
+        roots.save(&state.join("roots/coordinator.pem")).unwrap();
+        self.agent().save(&state.join("identity")).unwrap();
+    }
+
     pub fn client_tls(&self, identity: &Identity) -> ClientTls {
         let roots = self.coordinators.roots().unwrap();
         ClientTls::new(Some(identity.clone()), &roots, TRUST_DOMAIN).unwrap()
@@ -83,6 +92,7 @@ pub enum Heard {
         say: mpsc::Sender<v1::CoordinatorMessage>,
     },
     Message(AgentBody),
+    Batch(v1::LineBatch),
 }
 
 /// One coordinator: it lives until it is dropped or killed.
@@ -92,15 +102,19 @@ pub struct Node {
     stop: CancellationToken,
 }
 
-/// Evidence, shared by the nodes as a cluster shares it.
+/// Evidence and a log source, shared by the nodes as a cluster shares them.
 #[derive(Clone, Default)]
 pub struct Store {
-    partial: Arc<Mutex<BTreeMap<String, Vec<u8>>>>,
+    /// The file that agents are asked to follow.
+    pub log: Option<String>,
+    pub committed: Arc<Mutex<v1::SendLinesReply>>,
+    pub partial: Arc<Mutex<BTreeMap<String, Vec<u8>>>>,
     /// The next upload is broken off after this many chunks.
     pub break_after: Arc<Mutex<Option<u32>>>,
     pub offsets: Arc<Mutex<Vec<u64>>>,
 }
 
+#[derive(Clone)]
 struct Service {
     heard: mpsc::UnboundedSender<Heard>,
     store: Store,
@@ -129,6 +143,7 @@ impl Node {
         let incoming = certs::tls::incoming(listener, tls);
         tokio::spawn(
             tonic::transport::Server::builder()
+                .add_service(SourceServiceServer::new(service.clone()))
                 .add_service(AgentServiceServer::new(service))
                 .serve_with_incoming_shutdown(incoming, stopped),
         );
@@ -167,6 +182,18 @@ impl Node {
             tell(&say, Body::Welcome(welcome)).await;
             return (hello, say, key_sha256);
         }
+    }
+
+    /// The next batch of a log source.
+    pub async fn batch(&mut self) -> v1::LineBatch {
+        let batch = async {
+            loop {
+                if let Heard::Batch(batch) = self.next().await {
+                    return batch;
+                }
+            }
+        };
+        tokio::time::timeout(PATIENCE, batch).await.expect("a batch")
     }
 
     /// The next end of an attempt.
@@ -237,6 +264,7 @@ pub fn parts(
         facts: Facts::Fixed(r#"{"hostname":"web-1"}"#.into()),
         status: agent::status::HostStatus::default(),
         seed: 1,
+        reloads: None,
     }
 }
 
@@ -330,5 +358,49 @@ impl AgentService for Service {
             }
         }
         Err(Status::aborted("no trailer"))
+    }
+}
+
+#[tonic::async_trait]
+impl SourceService for Service {
+    type WatchSourcesStream = BoxStream<'static, Result<v1::HostSources, Status>>;
+
+    async fn watch_sources(
+        &self,
+        _: Request<v1::WatchSourcesRequest>,
+    ) -> Result<Response<Self::WatchSourcesStream>, Status> {
+        let path = self
+            .store
+            .log
+            .clone()
+            .ok_or_else(|| Status::unimplemented("this node has no source"))?;
+        let sources = vec![v1::HostSource {
+            log: Some(v1::host_source::Log::File(path)),
+            from_beginning: true,
+            lines_per_second: 1_000,
+            ..v1::HostSource::default()
+        }];
+        let lists =
+            futures::stream::iter([Ok(v1::HostSources { sources })]).chain(futures::stream::pending());
+        Ok(Response::new(
+            lists.take_until(self.stop.clone().cancelled_owned()).boxed(),
+        ))
+    }
+
+    async fn send_lines(
+        &self,
+        request: Request<v1::SendLinesRequest>,
+    ) -> Result<Response<v1::SendLinesReply>, Status> {
+        let mut committed = self.store.committed.lock().unwrap();
+        if let Some(batch) = request
+            .into_inner()
+            .batch
+            .filter(|batch| batch.sequence == committed.sequence)
+        {
+            committed.sequence += 1;
+            committed.cursor.clone_from(&batch.cursor);
+            let _ = self.heard.send(Heard::Batch(batch));
+        }
+        Ok(Response::new(committed.clone()))
     }
 }

@@ -185,6 +185,7 @@ impl Swarm {
                 executor: Arc::new(executor),
                 facts: Facts::Fixed(json!({"hostname": id, "os": "linux"}).to_string().into()),
                 status: agent::status::HostStatus::default(),
+                reloads: None,
                 seed: number as u64,
             };
             self.running.spawn(driver::run(parts, self.stop.clone()));

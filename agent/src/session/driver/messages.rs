@@ -80,7 +80,7 @@ impl Driver {
         let body = match message {
             OutgoingMessage::Hello { running } => {
                 self.facts_sent = self.facts.read();
-                self.facts_read = Instant::now();
+                self.facts_read = Some(Instant::now());
                 // Read before the status: a change in between is sent again with the next heartbeat.
                 self.status_sent = self.status.version();
                 Body::Hello(v1::Hello {
@@ -137,10 +137,10 @@ impl Driver {
 
     /// Returns the facts if they changed since they were last sent, otherwise an empty string.
     fn changed_facts(&mut self) -> String {
-        if self.facts_read.elapsed() < FACTS_EVERY {
+        if self.facts_read.is_some_and(|read| read.elapsed() < FACTS_EVERY) {
             return String::new();
         }
-        self.facts_read = Instant::now();
+        self.facts_read = Some(Instant::now());
         self.addresses.refresh(&self.endpoints);
         let facts = self.facts.read();
         if facts == self.facts_sent {
