@@ -184,11 +184,13 @@ impl Node {
         }
     }
 
-    /// The next batch of a log source.
+    /// The next batch of a log source that has lines or a problem.
     pub async fn batch(&mut self) -> v1::LineBatch {
         let batch = async {
             loop {
-                if let Heard::Batch(batch) = self.next().await {
+                if let Heard::Batch(batch) = self.next().await
+                    && !(batch.lines.is_empty() && batch.problem.is_empty())
+                {
                     return batch;
                 }
             }

@@ -62,18 +62,9 @@ async fn end(deployment: &Deployment, run_id: &str) -> anyhow::Result<End> {
     Ok(End { run, task, journal })
 }
 
-fn needs_kill_points() -> bool {
-    if !cfg!(debug_assertions) {
-        eprintln!("SKIPPED: kill points exist in debug builds only");
-    }
-    cfg!(debug_assertions)
-}
-
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "needs the kill points of a debug build")]
 fn before_the_intent_the_task_is_simply_done_later() {
-    if !needs_kill_points() {
-        return;
-    }
     in_world(async |world| {
         let deployment = Deployment::start(world, 1, 1).await?;
         let end = killed_at(
@@ -89,10 +80,8 @@ fn before_the_intent_the_task_is_simply_done_later() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "needs the kill points of a debug build")]
 fn after_the_intent_of_what_cannot_be_repeated_the_task_is_unknown() {
-    if !needs_kill_points() {
-        return;
-    }
     in_world(async |world| {
         let deployment = Deployment::start(world, 1, 1).await?;
         let kill = json!({"processes": [{"pid": 999_999, "start_ticks": 1}], "signal": "KILL"});
@@ -109,10 +98,8 @@ fn after_the_intent_of_what_cannot_be_repeated_the_task_is_unknown() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "needs the kill points of a debug build")]
 fn after_the_outcome_it_is_reported_and_not_done_again() {
-    if !needs_kill_points() {
-        return;
-    }
     in_world(async |world| {
         let deployment = Deployment::start(world, 1, 1).await?;
         let end = killed_at(
@@ -176,9 +163,6 @@ enum Meanwhile {
 
 /// A task is handed out, its agent dies before the intent, and comes back after the task has ended `unknown`.
 fn check_never_begun(meanwhile: Meanwhile, status: &'static str) {
-    if !needs_kill_points() {
-        return;
-    }
     in_world(async move |world| {
         let deployment = Deployment::start(world, 1, 1).await?;
         let (agent, operator) = (&deployment.agents[0], &deployment.operator);
@@ -225,25 +209,26 @@ async fn next_mark(file: &Path, before: &str) -> anyhow::Result<String> {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "needs the kill points of a debug build")]
 fn a_task_that_never_began_is_cancelled_when_its_host_is_back() {
     check_never_begun(Meanwhile::Nothing, "cancelled");
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "needs the kill points of a debug build")]
 fn a_new_journal_does_not_prove_that_a_task_never_began() {
     check_never_begun(Meanwhile::JournalLost, "unknown");
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "needs the kill points of a debug build")]
 fn a_copy_does_not_prove_that_a_task_never_began() {
     check_never_begun(Meanwhile::OlderMark, "unknown");
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "needs the kill points of a debug build")]
 fn a_probe_on_the_host_finds_out_what_an_interrupted_task_did() {
-    if !needs_kill_points() {
-        return;
-    }
     in_world(async |world| {
         let deployment = Deployment::start(world, 1, 1).await?;
         let probe =

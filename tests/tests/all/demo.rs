@@ -52,7 +52,12 @@ fn check(document: &Value, agents: usize) {
                 .all(|probe| probe["when"] == "during" && probe["target"] == "other")
         );
     } else {
-        eprintln!("SKIPPED in part: no namespaces here, so isolation was not real");
+        let is_required = crate::support::needs::all_are_required();
+        assert!(!is_required, "real isolation needs namespaces and nft");
+        assert!(
+            probes.iter().all(|probe| probe["reachable"] == true),
+            "{probes:?}"
+        );
     }
     let evidence = document["evidence"].as_array().expect("evidence");
     assert!(!evidence.is_empty());

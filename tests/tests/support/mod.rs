@@ -2,6 +2,8 @@
 
 #![allow(dead_code, reason = "each test file uses its own part of this")]
 
+pub mod needs;
+
 use std::future::Future;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -26,13 +28,14 @@ where
     run(reality.is_real(), reality, test);
 }
 
-/// The same, for a test that means nothing without namespaces: it is skipped loudly where there are none.
+/// The same, for a test that means nothing without namespaces. Only the program `namespaces` shows it as
+/// ignored where there are none; in any other it fails.
 pub fn in_real_world<F>(test: impl FnOnce(World) -> F + Send + 'static)
 where
     F: Future<Output = anyhow::Result<()>>,
 {
     match namespace::survey_with(&executable(), false) {
-        IsolationSupport::Loopback { why, .. } => eprintln!("SKIPPED: needs root, namespaces and nft: {why}"),
+        IsolationSupport::Loopback { why, .. } => needs::unmet(format!("root, namespaces and nft: {why}")),
         reality => run(true, reality, test),
     }
 }

@@ -382,50 +382,6 @@ mod tests {
         assert_eq!(problems.get("/proc"), Some(&"pseudo_filesystem"));
     }
 
-    /// Simulates an unreachable share, on which every access blocks forever.
-    #[test]
-    fn a_mount_that_never_answers_holds_up_no_walk() {
-        if !rustix::process::geteuid().is_root() || !Path::new("/dev/fuse").exists() {
-            eprintln!("SKIPPED: it needs root and FUSE to mount what nobody serves");
-            return;
-        }
-        let folder = tempfile::tempdir().expect("a folder");
-        let (root, share) = (folder.path().join("root"), folder.path().join("root/share"));
-        std::fs::create_dir_all(&share).expect("made");
-        std::fs::write(root.join("file"), b"x").expect("written");
-        symlink(share.join("data"), root.join("link")).expect("linked");
-        symlink("link", root.join("link2")).expect("linked");
-        let walked = std::thread::spawn(move || {
-            use rustix::thread::UnshareFlags;
-            // A private mount namespace, which ends with this thread.
-            #[expect(deprecated, reason = "no other thread relies on what this one shares no more")]
-            rustix::thread::unshare(UnshareFlags::NEWNS | UnshareFlags::FS).expect("a namespace");
-            use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_change};
-            mount_change("/", MountPropagationFlags::PRIVATE | MountPropagationFlags::REC).expect("private");
-            // No daemon serves this FUSE mount.
-            let fuse = std::fs::File::options()
-                .read(true)
-                .write(true)
-                .open("/dev/fuse")
-                .expect("FUSE");
-            let options = format!(
-                "fd={},rootmode=40000,user_id=0,group_id=0",
-                std::os::fd::AsRawFd::as_raw_fd(&fuse)
-            );
-            let options = std::ffi::CString::new(options).expect("no zero");
-            mount("none", &share, "fuse", MountFlags::empty(), options.as_c_str()).expect("mounted");
-            let (files, problems) = look(&Fence::new(&[]), &root, &nothing());
-            let problems: Vec<_> = problems
-                .into_iter()
-                .map(|(path, code)| (path.rsplit('/').next().unwrap_or("").to_owned(), code))
-                .collect();
-            (files, problems)
-        });
-        let (files, problems) = walked.join().expect("walks");
-        assert_eq!(files, ["file"]);
-        assert_eq!(problems, [("share".to_owned(), "other_mount")]);
-    }
-
     #[test]
     fn what_lies_too_deep_is_listed() {
         let folder = tempfile::tempdir().expect("a folder");

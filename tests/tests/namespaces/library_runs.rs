@@ -8,7 +8,6 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::support::{Deployment, RUN_MAX, in_real_world};
 use anyhow::Context as _;
 use proto::v1;
 use serde_json::{Value, json};
@@ -17,6 +16,11 @@ use testbed::{
     AgentProcess, Cluster, Launch, Machine, OperatorClient, World, WorldError, all_online, has_ended, level,
     request_id, run_summary_line,
 };
+
+use crate::needs::{Test, tests};
+use crate::support::{Deployment, RUN_MAX, in_real_world};
+
+pub const TESTS: &[Test] = tests![the_library_does_what_its_pages_say,];
 
 const PORT: u16 = 8080;
 const HOSTS: usize = 3;
@@ -47,7 +51,6 @@ struct Stage {
     hosts: Vec<Host>,
 }
 
-#[test]
 fn the_library_does_what_its_pages_say() {
     in_real_world(async |world| {
         let stage = Stage::set(world).await?;

@@ -1,44 +1,65 @@
 //! What looks at a host does it in a process of its own, and no network share whose server is gone holds it up: the share
 //! is left out and named.
 //!
-//! The share is a FUSE mount that this test serves for as long as it takes to start a program from it. This test is its own
-//! executable's `main`, because what looks is the same executable started again.
-#![cfg(target_os = "linux")]
-
-mod support;
+//! The share is a FUSE mount that this test serves for as long as it takes to start a program from it.
 
 use std::fs::File;
 use std::io::{Read, Write};
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitCode};
+use std::process::{Child, Command};
 use std::sync::{Arc, Mutex};
 
 use agent::runner::{Actions, Executor};
 use host::ActionError;
 use rustix::fs::OFlags;
-use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_change};
-use rustix::thread::UnshareFlags;
+use rustix::mount::{MountFlags, mount};
 use serde_json::{Value, json};
-use support::{Shelf, context, environment};
 
-fn main() -> ExitCode {
-    if let Some(exit) = agent::child::run_if_child() {
-        return exit;
-    }
-    if std::env::args().any(|argument| argument == "--list") {
-        return ExitCode::SUCCESS;
-    }
-    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
-    runtime.block_on(a_long_list_becomes_evidence());
-    drop(runtime);
-    if !rustix::process::geteuid().is_root() || !Path::new("/dev/fuse").exists() {
-        eprintln!("SKIPPED: it needs root and FUSE to mount a share");
-        return ExitCode::SUCCESS;
-    }
+use crate::mounts::with_own_mounts;
+use crate::needs::{Test, require, tests};
+use crate::support::{Shelf, context, environment};
+
+pub const TESTS: &[Test] = tests![
+    a_dead_share_holds_up_no_action,
+    a_mount_that_never_answers_holds_up_no_walk,
+    a_long_list_becomes_evidence,
+];
+
+fn a_dead_share_holds_up_no_action() {
+    with_fuse(look_at_a_dead_share);
+}
+
+/// No program serves this mount, so every access to it blocks forever.
+fn a_mount_that_never_answers_holds_up_no_walk() {
+    with_fuse(|root| {
+        let share = root.join("share");
+        let _device = mount_fuse(&share);
+        std::fs::write(root.join("file"), b"x").expect("written");
+        symlink(share.join("data"), root.join("link")).expect("linked");
+        symlink("link", root.join("link2")).expect("linked");
+        let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+        let output = runtime
+            .block_on(act("file.find", json!({"roots": [root]})))
+            .expect("finds");
+        assert_eq!(output["matches"].as_array().map(Vec::len), Some(1), "{output:#}");
+        assert_eq!(output["errors"], json!([{"path": share, "code": "other_mount"}]));
+    });
+}
+
+/// Runs `test` with a folder in which it can mount.
+fn with_fuse(test: fn(&Path)) {
+    require(
+        File::options().write(true).open("/dev/fuse").is_ok(),
+        "root and /dev/fuse",
+    );
     let folder = tempfile::tempdir().expect("a folder");
-    let root = folder.path().join("work");
+    with_own_mounts(|| test(folder.path()));
+}
+
+fn look_at_a_dead_share(folder: &Path) {
+    let root = folder.join("work");
     let share = Share::mount(&root.join("our share"));
     std::fs::write(root.join("note.txt"), b"x").expect("written");
     std::fs::create_dir(root.join("links")).expect("made");
@@ -51,7 +72,6 @@ fn main() -> ExitCode {
     tokio::runtime::Runtime::new()
         .expect("a runtime")
         .block_on(look_and_kill(&root, &share.path, &mut sleeper));
-    ExitCode::SUCCESS
 }
 
 async fn look_and_kill(root: &Path, share: &Path, sleeper: &mut Child) {
@@ -109,7 +129,7 @@ async fn look_and_kill(root: &Path, share: &Path, sleeper: &mut Child) {
     sleeper.wait().expect("is reaped");
 }
 
-async fn a_long_list_becomes_evidence() {
+fn a_long_list_becomes_evidence() {
     let folder = tempfile::tempdir().expect("a folder");
     for number in 0..600 {
         let name = format!("{number}-{}", "long".repeat(50));
@@ -117,7 +137,10 @@ async fn a_long_list_becomes_evidence() {
     }
     let shelf = Arc::new(Shelf::default());
     let context = context(environment(&[], &shelf), json!({"roots": [folder.path()]}));
-    let output = Actions.run("file.find".to_owned(), context).await.expect("finds");
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    let output = runtime
+        .block_on(Actions.run("file.find".to_owned(), context))
+        .expect("finds");
     assert_eq!(output["whole_list"]["entries"], 600);
     let taken = shelf.taken.lock().expect("not poisoned");
     assert_eq!(taken[0].1.iter().filter(|byte| **byte == b'\n').count(), 600);
@@ -147,6 +170,31 @@ fn code_of(output: &Value, path: &Path) -> String {
     problem["code"].as_str().expect("a code").to_owned()
 }
 
+/// Returns the device from which a server would read the requests.
+fn mount_fuse(path: &Path) -> File {
+    std::fs::create_dir_all(path).expect("made");
+    let device = File::options()
+        .read(true)
+        .write(true)
+        .custom_flags(OFlags::NONBLOCK.bits() as i32)
+        .open("/dev/fuse")
+        .expect("FUSE");
+    let options = format!(
+        "fd={},rootmode=40000,user_id=0,group_id=0,allow_other",
+        device.as_raw_fd()
+    );
+    let options = std::ffi::CString::new(options).expect("no zero");
+    mount(
+        "files:/export",
+        path,
+        "fuse.sshfs",
+        MountFlags::empty(),
+        options.as_c_str(),
+    )
+    .expect("mounted");
+    device
+}
+
 /// A share with one file, `sleep`. Its answers may not be kept by the kernel, so that it asks each time.
 struct Share {
     path: PathBuf,
@@ -156,31 +204,8 @@ struct Share {
 }
 
 impl Share {
-    /// Mounts it where only this process and its children see it.
     fn mount(path: &Path) -> Share {
-        std::fs::create_dir_all(path).expect("made");
-        #[expect(deprecated, reason = "there is one thread so far")]
-        rustix::thread::unshare(UnshareFlags::NEWNS).expect("a namespace");
-        mount_change("/", MountPropagationFlags::PRIVATE | MountPropagationFlags::REC).expect("private");
-        let device = File::options()
-            .read(true)
-            .write(true)
-            .custom_flags(OFlags::NONBLOCK.bits() as i32)
-            .open("/dev/fuse")
-            .expect("FUSE");
-        let options = format!(
-            "fd={},rootmode=40000,user_id=0,group_id=0,allow_other",
-            device.as_raw_fd()
-        );
-        let options = std::ffi::CString::new(options).expect("no zero");
-        mount(
-            "files:/export",
-            path,
-            "fuse.sshfs",
-            MountFlags::empty(),
-            options.as_c_str(),
-        )
-        .expect("mounted");
+        let device = mount_fuse(path);
         let is_dead = Arc::new(Mutex::new(false));
         let server = Server {
             device: device.try_clone().expect("cloned"),

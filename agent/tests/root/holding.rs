@@ -1,12 +1,19 @@
 //! An isolation is held against everybody else on the host: reloaded firewalls, new links, raw frames.
-#![cfg(target_os = "linux")]
-
-mod network;
-mod support;
 
 use agent::status::HostStatus;
-use network::frames::Frames;
-use network::{COORDINATOR, Namespace, OTHER, OTHER_UDP, World, until};
+
+use crate::needs::{Test, require, tests};
+use crate::network::frames::Frames;
+use crate::network::{COORDINATOR, Namespace, OTHER, OTHER_UDP, World, until};
+
+pub const TESTS: &[Test] = tests![
+    a_reloaded_firewall_lets_nothing_out_and_is_reported,
+    a_host_is_isolated_while_its_firewall_is_flushed_all_the_time,
+    the_end_of_the_lease_is_reported_and_tidied_up,
+    a_link_that_appears_is_guarded,
+    frames_between_a_host_and_its_switch_pass_and_no_others,
+    nothing_from_outside_reaches_a_macvlan,
+];
 
 /// `01:80:c2:00:00:0x`, where a host speaks to the switch at the other end of its cable.
 const fn reserved(last: u8) -> [u8; 6] {
@@ -23,9 +30,8 @@ fn problems(status: &HostStatus) -> Vec<String> {
         .collect()
 }
 
-#[test]
 fn a_reloaded_firewall_lets_nothing_out_and_is_reported() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     let status = HostStatus::default();
     world.isolate("1h");
     let _held = world.hold(&status);
@@ -62,13 +68,12 @@ fn a_reloaded_firewall_lets_nothing_out_and_is_reported() {
     assert!(world.host.reaches(OTHER) && !world.has_our_tables());
 }
 
-#[test]
 fn a_host_is_isolated_while_its_firewall_is_flushed_all_the_time() {
-    let Some(world) = World::new() else { return };
-    if !world.can_own_tables() {
-        eprintln!("SKIPPED: tables have owners from nft 1.0 and Linux 5.12 on");
-        return;
-    }
+    let world = World::new();
+    require(
+        world.can_own_tables(),
+        "nft 1.0 and Linux 5.12, for tables with an owner",
+    );
     let _held = world.hold(&HostStatus::default());
     let flusher = world.host.run(|_| {
         let endless = "while nft flush ruleset; do sleep 0.01; done";
@@ -91,9 +96,8 @@ impl Drop for Killed {
     }
 }
 
-#[test]
 fn the_end_of_the_lease_is_reported_and_tidied_up() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     let status = HostStatus::default();
     world.isolate("3s");
     let _held = world.hold(&status);
@@ -102,13 +106,12 @@ fn the_end_of_the_lease_is_reported_and_tidied_up() {
     assert!(world.host.reaches(OTHER) && !world.has_our_tables());
 }
 
-#[test]
 fn a_link_that_appears_is_guarded() {
-    let Some(world) = World::new() else { return };
-    if !world.can_guard_sent_frames() {
-        eprintln!("SKIPPED: frames that leave are judged from nft 1.0.1 and Linux 5.16 on");
-        return;
-    }
+    let world = World::new();
+    require(
+        world.can_guard_sent_frames(),
+        "nft 1.0.1 and Linux 5.16, to filter frames that leave",
+    );
     world.isolate("1h");
     let _held = world.hold(&HostStatus::default());
     let late = Namespace::new();
@@ -131,13 +134,12 @@ fn a_link_that_appears_is_guarded() {
     assert_eq!(frames.count(0x88b5), 0, "a raw frame");
 }
 
-#[test]
 fn frames_between_a_host_and_its_switch_pass_and_no_others() {
-    let Some(world) = World::new() else { return };
-    if !world.can_guard_sent_frames() {
-        eprintln!("SKIPPED: frames that leave are judged from nft 1.0.1 and Linux 5.16 on");
-        return;
-    }
+    let world = World::new();
+    require(
+        world.can_guard_sent_frames(),
+        "nft 1.0.1 and Linux 5.16, to filter frames that leave",
+    );
     world.isolate("1h");
     let (sender, frames) = (Frames::listen(&world.host), Frames::listen(&world.other));
     let arp = |bytes| {
@@ -182,9 +184,8 @@ fn frames_between_a_host_and_its_switch_pass_and_no_others() {
     }
 }
 
-#[test]
 fn nothing_from_outside_reaches_a_macvlan() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     let aside = Namespace::new();
     world.host.ip(&format!(
         "link add mv0 link ho netns {} type macvlan mode bridge",

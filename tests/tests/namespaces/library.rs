@@ -3,11 +3,15 @@
 
 use std::time::Duration;
 
-use crate::support::{Deployment, RUN_MAX, in_real_world, one_step};
 use proto::v1;
 use serde_json::{Value, json};
 use sha2::Digest as _;
 use testbed::{OperatorClient, WorldError, level, request_id, run_summary_line};
+
+use crate::needs::{Test, tests};
+use crate::support::{Deployment, RUN_MAX, in_real_world, one_step};
+
+pub const TESTS: &[Test] = tests![what_is_planted_on_one_host_is_found_there_cut_off_and_let_go,];
 
 /// How long a level that comes by itself may take on a busy machine.
 const LEVEL_MAX: Duration = Duration::from_secs(60);
@@ -68,7 +72,6 @@ async fn approved(people: &[&OperatorClient], id: &str) -> Result<(), WorldError
     Ok(())
 }
 
-#[test]
 fn what_is_planted_on_one_host_is_found_there_cut_off_and_let_go() {
     in_real_world(async |world| {
         let deployment = Deployment::start(world, 1, 2).await?;

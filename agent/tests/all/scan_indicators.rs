@@ -1,7 +1,4 @@
 //! `scan.indicators` on real files, processes, sockets and logs.
-#![cfg(target_os = "linux")]
-
-mod support;
 
 use std::io::{Read, Write};
 use std::path::Path;
@@ -11,7 +8,8 @@ use std::sync::Arc;
 use host::ActionError;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
-use support::{Shelf, context, environment, run};
+
+use crate::support::{Shelf, context, environment, run};
 
 /// The SHA-256, SHA-1 and MD5 of `abc` (FIPS 180-2, RFC 1321).
 const ABC: &str = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad\n\

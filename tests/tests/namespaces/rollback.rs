@@ -4,10 +4,14 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::support::{Deployment, RUN_MAX, in_real_world, same_state_everywhere};
 use anyhow::Context as _;
 use serde_json::{Value, json};
 use testbed::{AgentProcess, Machine, level, run_summary_line};
+
+use crate::needs::{Test, tests};
+use crate::support::{Deployment, RUN_MAX, in_real_world, same_state_everywhere};
+
+pub const TESTS: &[Test] = tests![a_rollback_outlives_the_leader_and_releases_each_host_once,];
 
 const PORT: u16 = 8080;
 /// How long a level that comes by itself may take on a busy machine.
@@ -22,7 +26,6 @@ steps:
   cut: {needs: [look], targets: all, do: host.isolate, with: {mode: network, ttl: 1h, confirm_within: 10s}}
 ";
 
-#[test]
 fn a_rollback_outlives_the_leader_and_releases_each_host_once() {
     in_real_world(async |mut world| {
         let other = world.machine("other").await?;

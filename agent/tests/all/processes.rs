@@ -1,14 +1,12 @@
 //! `process.*` on processes that the tests start.
-#![cfg(target_os = "linux")]
-
-mod support;
 
 use std::path::Path;
 use std::process::{Child, Command};
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use support::{Shelf, context, environment, run, run_in};
+
+use crate::support::{Shelf, context, environment, run, run_in};
 
 /// A process that is ended with the test.
 struct Sleeper(Child);

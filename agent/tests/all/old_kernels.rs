@@ -1,9 +1,6 @@
 //! Actions on kernels, and in services, that lack system calls: they work in another safe way, or say so.
 //!
 //! Each test starts itself again as a child, which has a filter answer the calls as such a kernel does.
-#![cfg(target_os = "linux")]
-
-mod support;
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::symlink;
@@ -12,7 +9,8 @@ use std::sync::Arc;
 
 use seccompiler::{BpfProgram, SeccompAction, SeccompFilter, TargetArch};
 use serde_json::{Value, json};
-use support::{Shelf, context, environment, run, run_in};
+
+use crate::support::{Shelf, context, environment, run, run_in};
 
 /// In the child: how the calls are answered.
 const ERRNO: &str = "CORDON_TEST_ERRNO";
@@ -38,7 +36,7 @@ fn without(test: &str, call: i64, answers: &[i32], work: impl AsyncFn()) {
     }
     for errno in answers {
         let child = Command::new(std::env::current_exe().expect("known"))
-            .args(["--exact", test, "--nocapture"])
+            .args(["--exact", &format!("old_kernels::{test}"), "--nocapture"])
             .env(ERRNO, errno.to_string())
             .output()
             .expect("starts");

@@ -1,21 +1,31 @@
 //! `host.isolate` and `host.release` with the real nft, in network namespaces.
-#![cfg(target_os = "linux")]
-
-mod blocks;
-mod network;
-mod support;
 
 use agent::context::{Environment, IsolationMode};
 use agent::isolation::Restored;
 use agent::status::HostStatus;
-use network::{
-    COORDINATOR, COORDINATOR_V6, Namespace, OTHER, OTHER_UDP, OTHER_V6, World, echoes, programs, until,
-};
 use serde_json::{Value, json};
 
-#[test]
+use crate::needs::{Test, tests};
+use crate::network::{
+    COORDINATOR, COORDINATOR_V6, Namespace, OTHER, OTHER_UDP, OTHER_V6, World, echoes, programs, until,
+};
+
+pub const TESTS: &[Test] = tests![
+    an_isolated_host_reaches_its_coordinators_and_nobody_else,
+    the_kernel_ends_the_isolation_with_its_lease,
+    without_confirmation_the_rules_are_taken_back,
+    foreign_edits_are_told,
+    a_confirmed_isolation_survives_a_crash_and_a_reboot,
+    undoing_the_second_run_puts_back_what_the_first_one_ordered,
+    undoing_the_first_run_leaves_the_second_one_its_time,
+    what_a_run_lets_through_ends_with_its_time,
+    a_jump_host_comes_in_and_a_patch_server_is_reached,
+    programs_that_carry_packets_past_the_firewall_are_not_passed_over,
+    a_check_changes_nothing,
+];
+
 fn an_isolated_host_reaches_its_coordinators_and_nobody_else() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     let host = &world.host;
     host.nft("add table inet mine");
     host.nft("add chain inet mine output { type filter hook output priority 0 ; policy accept ; }");
@@ -89,9 +99,8 @@ fn an_isolated_host_reaches_its_coordinators_and_nobody_else() {
     );
 }
 
-#[test]
 fn the_kernel_ends_the_isolation_with_its_lease() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     world.isolate("3s");
     // Nobody does anything from here on: no agent, no timer of ours.
     until("the end of the lease", || world.host.reaches(OTHER));
@@ -104,9 +113,8 @@ fn the_kernel_ends_the_isolation_with_its_lease() {
     assert!(!world.has_our_tables());
 }
 
-#[test]
 fn without_confirmation_the_rules_are_taken_back() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     let live = world.host.connect(OTHER).expect("connects");
     let wrong = world.environment(&["10.9.1.77:7401"]);
     let parameters = json!({"mode": "network", "ttl": "1h", "confirm_within": "2s"});
@@ -126,9 +134,8 @@ fn without_confirmation_the_rules_are_taken_back() {
     assert_eq!(world.release()["was_isolated"], true);
 }
 
-#[test]
 fn foreign_edits_are_told() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     world.isolate("1h");
     world
         .host
@@ -142,9 +149,8 @@ fn foreign_edits_are_told() {
     assert!(edits.contains("deleted by somebody else"), "{edits}");
 }
 
-#[test]
 fn a_confirmed_isolation_survives_a_crash_and_a_reboot() {
-    let Some(mut world) = World::new() else { return };
+    let mut world = World::new();
     world.isolate("1h");
     assert_eq!(world.restore(), Ok(Restored::Kept));
     // In the same boot nothing but a release ends it: whoever took the tables away did not mean that.
@@ -176,9 +182,8 @@ fn a_confirmed_isolation_survives_a_crash_and_a_reboot() {
 
 const JUMP_HOST: &str = "10.9.2.0/24:22";
 
-#[test]
 fn undoing_the_second_run_puts_back_what_the_first_one_ordered() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     let status = HostStatus::default();
     let _held = world.hold(&status);
     let jump_host_comes_in = || world.other.reaches("10.9.2.2:22");
@@ -208,9 +213,8 @@ fn undoing_the_second_run_puts_back_what_the_first_one_ordered() {
     assert!(world.host.reaches(OTHER) && !world.has_our_tables());
 }
 
-#[test]
 fn undoing_the_first_run_leaves_the_second_one_its_time() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     let status = HostStatus::default();
     world.isolate_by("first", "24h", &["coordinator"]);
     world.isolate_by("second", "30m", &["coordinator", JUMP_HOST]);
@@ -230,9 +234,8 @@ fn undoing_the_first_run_leaves_the_second_one_its_time() {
     assert!(world.host.reaches(OTHER) && !world.has_our_tables());
 }
 
-#[test]
 fn what_a_run_lets_through_ends_with_its_time() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     let _held = world.hold(&HostStatus::default());
     world.isolate_by("first", "24h", &["coordinator"]);
     world.isolate_by("second", "5s", &["coordinator", JUMP_HOST]);
@@ -243,9 +246,8 @@ fn what_a_run_lets_through_ends_with_its_time() {
     assert_eq!(world.undo("first")["released"], true);
 }
 
-#[test]
 fn a_jump_host_comes_in_and_a_patch_server_is_reached() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     let output = world.isolate_but("1h", &["coordinator", "10.9.2.0/24:22", "10.9.2.1:9000/udp"]);
     assert!(
         output["allowed"].to_string().contains("10.9.2.0/24:22"),
@@ -270,9 +272,8 @@ fn a_jump_host_comes_in_and_a_patch_server_is_reached() {
     assert_eq!(world.act("host.isolate", bounded, parameters), Err("denied"));
 }
 
-#[test]
 fn programs_that_carry_packets_past_the_firewall_are_not_passed_over() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     world.host.command("tc", "qdisc add dev ho clsact");
     let redirect =
         "filter add dev ho ingress protocol ip u32 match u32 0 0 action mirred egress redirect dev hc";
@@ -296,9 +297,8 @@ fn programs_that_carry_packets_past_the_firewall_are_not_passed_over() {
     assert_eq!(world.warnings(&world.isolate("1h")), [""; 0]);
 }
 
-#[test]
 fn a_check_changes_nothing() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     let check = || Environment {
         isolation: IsolationMode::Check,
         ..world.environment(&[COORDINATOR])

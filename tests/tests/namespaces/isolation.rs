@@ -5,13 +5,19 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::support::{Deployment, RUN_MAX, in_real_world, one_step};
 use serde_json::json;
 use testbed::{AgentProcess, Launch, Machine, level};
 
+use crate::needs::{Test, tests};
+use crate::support::{Deployment, RUN_MAX, in_real_world, one_step};
+
+pub const TESTS: &[Test] = tests![
+    everything_but_the_coordinators_is_cut_until_the_lease_ends,
+    an_isolation_that_cuts_off_the_coordinators_is_taken_back,
+];
+
 const PORT: u16 = 8080;
 
-#[test]
 fn everything_but_the_coordinators_is_cut_until_the_lease_ends() {
     in_real_world(async |mut world| {
         let other = world.machine("other").await?;
@@ -83,7 +89,6 @@ fn everything_but_the_coordinators_is_cut_until_the_lease_ends() {
     });
 }
 
-#[test]
 fn an_isolation_that_cuts_off_the_coordinators_is_taken_back() {
     in_real_world(async |mut world| {
         let other = world.machine("other").await?;

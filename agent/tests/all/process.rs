@@ -1,7 +1,5 @@
 //! `cordon-agent` as a process: enrolment with a lost answer, crashes at each stage, loose files, reloads.
 
-mod common;
-
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -10,7 +8,6 @@ use std::time::Duration;
 
 use certs::tls::ServerTls;
 use certs::{Role, SpiffeId, Validity};
-use common::{Authorities, Heard, Node, PATIENCE, Store, TRUST_DOMAIN, assign, key, tell};
 use proto::v1;
 use proto::v1::agent_message::Body as AgentBody;
 use proto::v1::enroll_service_server::{EnrollService, EnrollServiceServer};
@@ -19,6 +16,8 @@ use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::net::UnixDatagram;
 use tokio::process::{Child, ChildStderr, Command};
 use tonic::{Request, Response, Status};
+
+use crate::common::{Authorities, Heard, Node, PATIENCE, Store, TRUST_DOMAIN, assign, key, tell};
 
 struct Enrolling {
     authorities: Arc<Authorities>,

@@ -1,57 +1,40 @@
 //! The YARA rules of the library's playbooks, in the engine that the agent uses: each compiles, finds what its page says
-//! it finds, and leaves alone what only looks like it. This test is its own executable's `main`, because the scan's child
-//! is the same executable started again.
-#![cfg(target_os = "linux")]
-#![cfg_attr(not(feature = "yara"), allow(dead_code, unused_imports))]
-
-mod support;
+//! it finds, and leaves alone what only looks like it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::process::ExitCode;
 use std::sync::Arc;
 
 use playbook::yaml::{Data, Node};
 use serde_json::json;
-use support::{Shelf, context, environment, run};
+
+use crate::needs::{Test, tests};
+use crate::support::{Shelf, context, environment, run};
+
+pub const TESTS: &[Test] = tests![library_rules_find_their_samples_and_nothing_else,];
 
 /// An address that somebody logs in from.
 const ADDRESS: &str = "203.0.113.9";
 
-fn main() -> ExitCode {
-    if let Some(exit) = agent::child::run_if_child() {
-        return exit;
-    }
-    if std::env::args().any(|argument| argument == "--list") {
-        return ExitCode::SUCCESS;
-    }
-    #[cfg(feature = "yara")]
-    {
-        let runtime = tokio::runtime::Runtime::new().expect("a runtime");
-        let mut expected = samples();
-        for (name, text) in playbook::library::all() {
-            let rules = rules_of(text);
-            let samples = expected.remove(name).unwrap_or_default();
-            eprintln!(
-                "test {name}: {} texts of rules, {} samples",
-                rules.len(),
-                samples.len()
-            );
-            assert_eq!(
-                rules.is_empty(),
-                samples.is_empty(),
-                "{name} has rules or samples, and not both"
-            );
-            if !rules.is_empty() {
-                runtime.block_on(find(name, &rules.join("\n"), &samples));
-            }
-        }
-        assert!(
-            expected.is_empty(),
-            "no playbook has these: {:?}",
-            expected.keys()
+fn library_rules_find_their_samples_and_nothing_else() {
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    let mut expected = samples();
+    for (name, text) in playbook::library::all() {
+        let rules = rules_of(text);
+        let samples = expected.remove(name).unwrap_or_default();
+        assert_eq!(
+            rules.is_empty(),
+            samples.is_empty(),
+            "{name} has rules or samples, and not both"
         );
+        if !rules.is_empty() {
+            runtime.block_on(find(name, &rules.join("\n"), &samples));
+        }
     }
-    ExitCode::SUCCESS
+    assert!(
+        expected.is_empty(),
+        "no playbook has these: {:?}",
+        expected.keys()
+    );
 }
 
 /// A file, and the rules that match it.
@@ -162,7 +145,7 @@ fn samples() -> BTreeMap<&'static str, Vec<Sample>> {
                 sample("manual.txt", "How to decrypt your own backups, and where the key is published.", &[]),
                 sample(
                     "page.md",
-                    include_str!("../../docs/reference/library/ransomware-contain.md"),
+                    include_str!("../../../docs/reference/library/ransomware-contain.md"),
                     &[],
                 ),
             ]

@@ -1,28 +1,25 @@
 //! Kills of its agent, firewall reloads and reboots of an isolated host: no packet leaves it, and it is never stranded.
 //!
 //! A short run by default; `CORDON_SOAK=500,200,50` says how many kills, firewall reloads and reboots there are.
-#![cfg(target_os = "linux")]
-
-mod common;
-mod network;
-mod support;
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Child, Command, Stdio};
 
-use network::frames::Frames;
-use network::{COORDINATOR, OTHER, OTHER_UDP, World, until};
+use crate::needs::{Test, require, tests};
+use crate::network::frames::Frames;
+use crate::network::{COORDINATOR, OTHER, OTHER_UDP, World, until};
+
+pub const TESTS: &[Test] = tests![an_isolated_host_stays_isolated_and_reachable,];
 
 const SHORT: [usize; 3] = [20, 10, 2];
 
-#[test]
 fn an_isolated_host_stays_isolated_and_reachable() {
-    let Some(mut world) = World::new() else { return };
-    if !world.can_own_tables() {
-        eprintln!("SKIPPED: with nft before 1.0 packets pass for a moment");
-        return;
-    }
+    let mut world = World::new();
+    require(
+        world.can_own_tables(),
+        "nft 1.0 and Linux 5.12, for tables with an owner",
+    );
     let [kills, reloads, reboots] = counts();
     enrol(&world);
     world.isolate("10h");
@@ -67,7 +64,7 @@ fn an_isolated_host_stays_isolated_and_reachable() {
 /// Gives the host what `cordon-agent run` needs to start. What listens for it at the coordinator's address never greets
 /// it: an agent holds the isolation alone.
 fn enrol(world: &World) {
-    let authorities = common::Authorities::new();
+    let authorities = crate::common::Authorities::new();
     let state = world.state.path();
     std::fs::set_permissions(state, Permissions::from_mode(0o700)).expect("set");
     authorities.agent().save(&state.join("identity")).expect("saved");

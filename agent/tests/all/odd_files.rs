@@ -1,7 +1,4 @@
 //! Names that are not UTF-8, sparse files, growing files and large files.
-#![cfg(target_os = "linux")]
-
-mod support;
 
 use std::ffi::OsStr;
 use std::fs::{self, File};
@@ -13,7 +10,8 @@ use std::sync::Arc;
 
 use agent::evidence::content::Content;
 use serde_json::{Value, json};
-use support::{context, environment, run, run_in};
+
+use crate::support::{context, environment, run, run_in};
 
 /// A process that ends with the test.
 struct Running(Child);

@@ -5,12 +5,15 @@ use std::time::Duration;
 
 use testbed::{Cluster, Launch};
 
+use crate::needs::{Test, tests};
+
+pub const TESTS: &[Test] = tests![a_node_with_a_full_disk_loses_nothing_and_comes_back,];
+
 /// The small disk: some segments of the log fit, the filler takes the rest.
 const DISK_BYTES: u64 = 320 << 20;
 /// Writes while the disk is full: more than a segment's worth.
 const WRITES: usize = 200;
 
-#[test]
 fn a_node_with_a_full_disk_loses_nothing_and_comes_back() {
     crate::support::in_real_world(async |mut world| {
         let mut cluster = Cluster::prepare(&mut world, 3).await?;

@@ -1,7 +1,4 @@
 //! A disk that is full to the last byte: what is done is written down all the same. Each test has a small disk of its own.
-#![cfg(target_os = "linux")]
-
-mod common;
 
 use std::io::Write;
 use std::path::Path;
@@ -12,25 +9,24 @@ use agent::journal::{FileJournal, Record};
 use agent::session::event::{Intent, Outcome, Status};
 use agent::status::HostStatus;
 use catalogue::Impact;
-use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_change};
+use rustix::mount::{MountFlags, mount};
+
+use crate::mounts::with_own_mounts;
+use crate::needs::{Test, tests};
+
+pub const TESTS: &[Test] = tests![
+    the_journal_goes_on_after_a_restart_too,
+    what_must_be_written_takes_the_room_that_was_kept_and_the_disk_is_reported,
+    a_renewed_identity_is_kept,
+];
 
 /// Runs the test with a disk that only its thread sees, and that ends with it.
 fn with_disk(size: &'static std::ffi::CStr, test: impl FnOnce(&Path) + Send + 'static) {
-    if !rustix::process::geteuid().is_root() {
-        eprintln!("SKIPPED: it needs root to mount a disk");
-        return;
-    }
     let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().to_owned();
-    let ended = std::thread::spawn(move || {
-        use rustix::thread::UnshareFlags;
-        #[expect(deprecated, reason = "no other thread relies on what this one shares no more")]
-        rustix::thread::unshare(UnshareFlags::NEWNS | UnshareFlags::FS).expect("a namespace");
-        mount_change("/", MountPropagationFlags::PRIVATE | MountPropagationFlags::REC).expect("private");
-        mount("none", &path, "tmpfs", MountFlags::empty(), size).expect("mounted");
-        test(&path);
+    with_own_mounts(|| {
+        mount("none", folder.path(), "tmpfs", MountFlags::empty(), size).expect("mounted");
+        test(folder.path());
     });
-    ended.join().expect("passes");
 }
 
 fn fill(disk: &Path) {
@@ -67,7 +63,6 @@ fn records(number: u32) -> [Record; 2] {
     [Record::intent(&intent), ended]
 }
 
-#[test]
 fn the_journal_goes_on_after_a_restart_too() {
     with_disk(c"size=8m", |disk| {
         let folder = disk.join("journal");
@@ -86,7 +81,6 @@ fn the_journal_goes_on_after_a_restart_too() {
     });
 }
 
-#[test]
 fn what_must_be_written_takes_the_room_that_was_kept_and_the_disk_is_reported() {
     with_disk(c"size=48m", |disk| {
         let status = HostStatus::default();
@@ -107,10 +101,9 @@ fn what_must_be_written_takes_the_room_that_was_kept_and_the_disk_is_reported() 
     });
 }
 
-#[test]
 fn a_renewed_identity_is_kept() {
     with_disk(c"size=8m", |disk| {
-        let authorities = common::Authorities::new();
+        let authorities = crate::common::Authorities::new();
         let (old, new) = (authorities.agent(), authorities.agent());
         let folder = disk.join("identity");
         old.save(&folder).expect("saved");

@@ -1,7 +1,5 @@
 //! The agent against coordinators of the test's, over real TLS.
 
-mod common;
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -14,7 +12,6 @@ use agent::renew::Renewal;
 use agent::runner::Executor;
 use agent::session::driver;
 use certs::{Identity, Role};
-use common::{Authorities, Heard, Node, Store, assign, in_the_past, key, parts, tell};
 use futures::future::BoxFuture;
 use host::ActionError;
 use proto::v1;
@@ -22,6 +19,8 @@ use proto::v1::agent_message::Body as AgentBody;
 use proto::v1::coordinator_message::Body;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
+
+use crate::common::{Authorities, Heard, Node, Store, assign, in_the_past, key, parts, tell};
 
 /// Counts what it is asked to do.
 #[derive(Default)]
@@ -104,7 +103,7 @@ async fn a_task_runs_once_and_its_report_survives_the_node() {
     };
     tell(&say, Body::Committed(committed)).await;
     stop.cancel();
-    tokio::time::timeout(common::PATIENCE, agent)
+    tokio::time::timeout(crate::common::PATIENCE, agent)
         .await
         .expect("it stops")
         .unwrap()
@@ -261,7 +260,7 @@ async fn reload_denies_a_task_that_waits_and_spares_one_that_runs() {
         {
         }
     };
-    tokio::time::timeout(common::PATIENCE, new_facts)
+    tokio::time::timeout(crate::common::PATIENCE, new_facts)
         .await
         .expect("the facts are sent");
     gate.cancel();

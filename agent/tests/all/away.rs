@@ -1,7 +1,5 @@
 //! An agent whose certificate ended while it was away comes back by itself.
 
-mod common;
-
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -12,7 +10,6 @@ use agent::session::driver;
 use certs::expired_renewal::LapsedVerifier;
 use certs::tls::ServerTls;
 use certs::{Identity, Role, SpiffeId, Validity};
-use common::{Authorities, Node, Store, TRUST_DOMAIN, parts};
 use futures::future::BoxFuture;
 use host::ActionError;
 use proto::v1;
@@ -20,6 +17,8 @@ use proto::v1::enroll_service_server::{EnrollService, EnrollServiceServer};
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status};
+
+use crate::common::{Authorities, Node, Store, TRUST_DOMAIN, parts};
 
 const DAY: Duration = Duration::from_secs(86_400);
 

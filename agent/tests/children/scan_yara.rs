@@ -1,20 +1,32 @@
-//! `scan.yara` with its real child. This test is its own executable's `main`, because the child is the
-//! same executable started again.
-#![cfg(target_os = "linux")]
-#![cfg_attr(not(feature = "yara"), allow(dead_code, unused_imports))]
-
-mod support;
+//! `scan.yara` with its real child.
 
 use std::os::fd::AsFd;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 use std::sync::Arc;
 
-use agent::context::Environment;
+use agent::context::{Context, Environment};
 use confine::sandbox::{Limits, enter};
 use host::ActionError;
 use serde_json::{Value, json};
-use support::{Shelf, context, environment, run};
+
+use crate::needs::{Test, tests};
+use crate::support::{Shelf, context, environment, run};
+
+pub const TESTS: &[Test] = tests![
+    matches_are_reported_with_their_place,
+    wrong_rules_are_reported_with_their_place,
+    only_an_empty_folder_needs_no_scanned_file,
+    files_that_do_not_fit_are_listed,
+    a_limit_that_is_hit_is_named,
+    rules_know_the_file,
+    rules_that_are_evidence_are_fetched_once,
+    the_memory_of_processes_is_scanned,
+    one_file_that_kills_its_child_hides_no_other,
+    a_cancelled_scan_ends_with_its_child,
+    a_file_that_shrinks_is_scanned_again,
+    the_sandbox_holds,
+];
 
 const MARKER_RULE: &str = r#"
 rule cordon_marker : marker test {
@@ -24,81 +36,18 @@ rule cordon_marker : marker test {
     $marker
 }"#;
 
-fn main() -> ExitCode {
-    if std::env::args().nth(1).as_deref() == Some("__try-sandbox") {
-        return try_sandbox();
-    }
-    if let Some(exit) = agent::child::run_if_child() {
-        return exit;
-    }
-    if std::env::args().any(|argument| argument == "--list") {
-        return ExitCode::SUCCESS;
-    }
-    #[cfg(feature = "yara")]
-    for (name, test) in TESTS {
-        eprintln!("test {name} ...");
-        tokio::runtime::Runtime::new()
-            .expect("a runtime")
-            .block_on(async { test() });
-        eprintln!("test {name} ... ok");
-    }
-    ExitCode::SUCCESS
-}
-
-const TESTS: &[(&str, fn())] = &[
-    (
-        "matches_are_reported_with_their_place",
-        matches_are_reported_with_their_place,
-    ),
-    (
-        "wrong_rules_are_reported_with_their_place",
-        wrong_rules_are_reported_with_their_place,
-    ),
-    (
-        "only_an_empty_folder_needs_no_scanned_file",
-        only_an_empty_folder_needs_no_scanned_file,
-    ),
-    (
-        "files_that_do_not_fit_are_listed",
-        files_that_do_not_fit_are_listed,
-    ),
-    (
-        "a_file_that_shrinks_is_scanned_again",
-        a_file_that_shrinks_is_scanned_again,
-    ),
-    ("a_limit_that_is_hit_is_named", a_limit_that_is_hit_is_named),
-    (
-        "a_cancelled_scan_ends_with_its_child",
-        a_cancelled_scan_ends_with_its_child,
-    ),
-    ("the_sandbox_holds", the_sandbox_holds),
-    ("rules_know_the_file", rules_know_the_file),
-    (
-        "rules_that_are_evidence_are_fetched_once",
-        rules_that_are_evidence_are_fetched_once,
-    ),
-    (
-        "the_memory_of_processes_is_scanned",
-        the_memory_of_processes_is_scanned,
-    ),
-    (
-        "one_file_that_kills_its_child_hides_no_other",
-        one_file_that_kills_its_child_hides_no_other,
-    ),
-];
-
 fn scan_with(roots: &[&Path], parameters: Value) -> Result<Value, ActionError> {
     scan_in(environment(roots, &Arc::new(Shelf::default())), parameters)
 }
 
 fn scan_in(environment: Environment, parameters: Value) -> Result<Value, ActionError> {
-    let context = context(environment, parameters);
-    futures::executor::block_on(async {
-        let handle = tokio::runtime::Handle::current();
-        std::thread::spawn(move || handle.block_on(run("scan.yara", context)))
-            .join()
-            .expect("did not panic")
-    })
+    scan(context(environment, parameters))
+}
+
+fn scan(context: Context) -> Result<Value, ActionError> {
+    tokio::runtime::Runtime::new()
+        .expect("a runtime")
+        .block_on(run("scan.yara", context))
 }
 
 fn matches_are_reported_with_their_place() {
@@ -349,8 +298,7 @@ fn a_cancelled_scan_ends_with_its_child() {
     let parameters = json!({"rules": slow, "roots": [folder.path()]});
     let context = context(environment(&[], &Arc::new(Shelf::default())), parameters);
     let cancel = context.cancel.clone();
-    let handle = tokio::runtime::Handle::current();
-    let scan = std::thread::spawn(move || handle.block_on(run("scan.yara", context)));
+    let scan = std::thread::spawn(move || scan(context));
     // Until its child is there.
     while children().is_empty() {
         std::thread::yield_now();
@@ -369,8 +317,7 @@ fn a_file_that_shrinks_is_scanned_again() {
         "rule r { condition: filesize == 5 or for all i in (0..2000000000) : (uint8(i % filesize) < 2) }";
     let parameters = json!({"rules": rules, "roots": [folder.path()]});
     let context = context(environment(&[], &Arc::new(Shelf::default())), parameters);
-    let handle = tokio::runtime::Handle::current();
-    let scan = std::thread::spawn(move || handle.block_on(run("scan.yara", context)));
+    let scan = std::thread::spawn(move || scan(context));
     // After a second of processor time, the child is in the rule's loop.
     let is_busy = |pid: &String| {
         let stat = procfs::process::Process::new(pid.parse().expect("an id")).and_then(|child| child.stat());
@@ -405,7 +352,7 @@ fn the_sandbox_holds() {
 }
 
 /// Tries, confined, what a child must not be able to do.
-fn try_sandbox() -> ExitCode {
+pub fn try_sandbox() -> ExitCode {
     let mine = std::fs::File::open("/proc/self/exe").expect("opens before");
     enter(Limits {
         memory_bytes_max: 256 << 20,

@@ -1,9 +1,8 @@
 //! Real networks for tests: namespaces of the test's own, in which `host` has a link to `coordinator` and one to
-//! `other`. Needs root; skips loudly without.
+//! `other`.
 //!
 //! A namespace is a thread that left the machine's: it vanishes with the thread, and nothing of the
 //! machine's own network is ever touched.
-#![allow(dead_code, reason = "each test file uses its own part")]
 
 pub mod frames;
 pub mod programs;
@@ -11,7 +10,6 @@ pub mod programs;
 use std::future::Future;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
-use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -27,6 +25,7 @@ use host::ActionError;
 use rustix::thread::{UnshareFlags, gettid};
 use serde_json::{Value, json};
 
+use crate::needs::{require, unmet};
 use crate::support::{Shelf, context, environment, run};
 
 /// Long enough to get an answer over a virtual link, short enough to wait for none.
@@ -51,9 +50,9 @@ impl Namespace {
                 deprecated,
                 reason = "only the flags for files and file systems make it unsafe"
             )]
-            rustix::thread::unshare(UnshareFlags::NEWNET).expect("a network namespace");
+            let entered = rustix::thread::unshare(UnshareFlags::NEWNET);
             say_tid
-                .send(gettid().as_raw_nonzero().get())
+                .send(entered.map(|()| gettid().as_raw_nonzero().get()))
                 .expect("the test waits");
             let runtime = tokio::runtime::Builder::new_current_thread()
                 .enable_all()
@@ -63,10 +62,9 @@ impl Namespace {
                 job(&runtime);
             }
         });
-        let namespace = Namespace {
-            jobs,
-            tid: tid.recv().expect("started"),
-        };
+        let tid = tid.recv().expect("started");
+        let tid = tid.unwrap_or_else(|error| unmet(format!("root, for a network namespace: {error}")));
+        let namespace = Namespace { jobs, tid };
         namespace.ip("link set lo up");
         namespace
     }
@@ -234,15 +232,12 @@ pub const OTHER_V6: &str = "[fd00:9:2::1]:80";
 pub const OTHER_UDP: &str = "10.9.2.1:9000";
 
 impl World {
-    /// None: not here, and said so.
-    pub fn new() -> Option<Self> {
-        let nft = ["/usr/sbin/nft", "/sbin/nft", "/usr/bin/nft"]
-            .iter()
-            .any(|path| Path::new(path).exists());
-        if !rustix::process::geteuid().is_root() || !nft {
-            eprintln!("SKIPPED: isolation needs root and nft");
-            return None;
-        }
+    pub fn new() -> Self {
+        let is_installed = |program| Command::new(program).arg("-V").output().is_ok();
+        require(
+            is_installed("nft") && is_installed("ip"),
+            "root, and nft and ip on PATH",
+        );
         let world = World {
             host: Namespace::new(),
             coordinator: Namespace::new(),
@@ -264,7 +259,7 @@ impl World {
         for address in [COORDINATOR, COORDINATOR_V6, OTHER, OTHER_V6] {
             until(address, || world.host.reaches(address));
         }
-        Some(world)
+        world
     }
 
     /// Gives the host its links, under these names.

@@ -4,8 +4,18 @@ use agent::context::IsolationMode;
 use agent::status::HostStatus;
 use serde_json::{Value, json};
 
+use crate::needs::{Test, tests};
 use crate::network::{COORDINATOR, COORDINATOR_V6, OTHER, OTHER_V6, World, echoes, until};
 use crate::support::context;
+
+pub const TESTS: &[Test] = tests![
+    a_block_stops_new_and_established_traffic_in_every_direction,
+    the_kernel_ends_a_block_and_no_repeat_shortens_one,
+    a_rollback_lifts_only_its_own_block,
+    a_block_outlasts_an_isolation_and_a_flush,
+    a_table_that_was_switched_off_or_brought_back_is_corrected,
+    coordinators_loopback_and_hosts_that_only_check_are_left_alone,
+];
 
 const ADDRESS: &str = "10.9.2.1";
 
@@ -25,9 +35,8 @@ fn unblock(world: &World, undone_run: Option<&str>, address: &str) -> Result<Val
     world.act_in("net.unblock", context)
 }
 
-#[test]
 fn a_block_stops_new_and_established_traffic_in_every_direction() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     let own = world.host.connect(OTHER).unwrap();
     let forwarded = world.other.connect(COORDINATOR).unwrap();
     assert_eq!(block(&world, "a", ADDRESS, "1h").unwrap()["was_blocked"], false);
@@ -44,9 +53,8 @@ fn a_block_stops_new_and_established_traffic_in_every_direction() {
     assert!(!world.has_our_tables());
 }
 
-#[test]
 fn the_kernel_ends_a_block_and_no_repeat_shortens_one() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     block(&world, "a", ADDRESS, "1h").unwrap();
     for (run, address) in [
         ("a", ADDRESS),
@@ -60,9 +68,8 @@ fn the_kernel_ends_a_block_and_no_repeat_shortens_one() {
     assert!(!world.host.reaches(OTHER));
 }
 
-#[test]
 fn a_rollback_lifts_only_its_own_block() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     for (run, address) in [("a", ADDRESS), ("b", ADDRESS), ("c", "10.9.2.0/23")] {
         block(&world, run, address, "1h").unwrap();
     }
@@ -80,9 +87,8 @@ fn a_rollback_lifts_only_its_own_block() {
     assert!(world.host.reaches(OTHER));
 }
 
-#[test]
 fn a_block_outlasts_an_isolation_and_a_flush() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     world.isolate("1h");
     block(&world, "a", ADDRESS, "1h").unwrap();
     assert_eq!(world.release()["foreign_edits"], json!([]));
@@ -93,9 +99,8 @@ fn a_block_outlasts_an_isolation_and_a_flush() {
     until("the block's return", || !world.host.reaches(OTHER));
 }
 
-#[test]
 fn a_table_that_was_switched_off_or_brought_back_is_corrected() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     block(&world, "a", ADDRESS, "1h").unwrap();
     let saved = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&saved, world.host.nft("list table inet cordon_block")).unwrap();
@@ -115,9 +120,8 @@ fn a_table_that_was_switched_off_or_brought_back_is_corrected() {
     until("the end of the old block", || world.host.reaches(OTHER));
 }
 
-#[test]
 fn coordinators_loopback_and_hosts_that_only_check_are_left_alone() {
-    let Some(world) = World::new() else { return };
+    let world = World::new();
     for address in ["10.9.1.1", "10.9.0.0/16", "fd00:9::/32", "127.0.0.1", "::1"] {
         assert_eq!(block(&world, "a", address, "1h"), Err("protected"), "{address}");
     }

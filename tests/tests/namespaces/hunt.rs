@@ -4,8 +4,17 @@ use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use crate::support::{Deployment, RUN_MAX, executable, in_real_world};
 use serde_json::{Value, json};
+
+use crate::needs::{Test, tests};
+use crate::support::{Deployment, RUN_MAX, executable, in_real_world};
+
+pub const TESTS: &[Test] = tests![
+    a_hunt_reports_matches_and_gaps_within_a_scope,
+    inputs_come_from_files_and_are_refused_by_name,
+    an_absent_host_holds_back_no_match,
+    what_was_not_searched_for_is_never_not_found,
+];
 
 /// The MD5 of `abc` (RFC 1321).
 const MD5: &str = "900150983cd24fb0d6963f7d28e17f72";
@@ -51,7 +60,6 @@ impl Shell {
     }
 }
 
-#[test]
 fn a_hunt_reports_matches_and_gaps_within_a_scope() {
     in_real_world(async |world| {
         let deployment = Deployment::start(world, 1, 2).await?;
@@ -116,7 +124,6 @@ fn a_hunt_reports_matches_and_gaps_within_a_scope() {
     });
 }
 
-#[test]
 fn inputs_come_from_files_and_are_refused_by_name() {
     in_real_world(async |world| {
         let deployment = Deployment::start(world, 1, 1).await?;
@@ -181,7 +188,6 @@ fn inputs_come_from_files_and_are_refused_by_name() {
     });
 }
 
-#[test]
 fn an_absent_host_holds_back_no_match() {
     in_real_world(async |world| {
         let deployment = Deployment::start(world, 1, 2).await?;
@@ -221,7 +227,6 @@ fn an_absent_host_holds_back_no_match() {
     });
 }
 
-#[test]
 fn what_was_not_searched_for_is_never_not_found() {
     in_real_world(async |world| {
         let deployment = Deployment::start(world, 1, 1).await?;

@@ -1,13 +1,11 @@
 //! `host.run` with real programs.
-#![cfg(target_os = "linux")]
-
-mod support;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
-use support::{Shelf, context, environment, run, run_in};
+
+use crate::support::{Shelf, context, environment, run, run_in};
 
 #[tokio::test]
 async fn arguments_are_no_shell_words_and_input_is_read() {

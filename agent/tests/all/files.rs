@@ -1,7 +1,4 @@
 //! `file.*` and `host.info` on real folders.
-#![cfg(target_os = "linux")]
-
-mod support;
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
@@ -10,7 +7,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use support::{Shelf, context, environment, run, run_in};
+
+use crate::support::{Shelf, context, environment, run, run_in};
 
 const ABC_SHA256: &str = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
 

@@ -1,0 +1,18 @@
+//! The agent's tests that run on every computer.
+
+#[path = "../common/mod.rs"]
+mod common;
+#[path = "../support/mod.rs"]
+mod support;
+
+mod away;
+mod driver;
+mod files;
+mod machine;
+mod odd_files;
+mod old_kernels;
+mod process;
+mod processes;
+mod programs;
+mod runner;
+mod scan_indicators;

@@ -1,0 +1,37 @@
+//! Tests of work that the agent does in a child, which is this program started again. Each module lists its tests.
+
+#[path = "../support/mounts.rs"]
+mod mounts;
+#[path = "../../../tests/tests/support/needs.rs"]
+mod needs;
+#[path = "../support/mod.rs"]
+mod support;
+
+mod dead_share;
+#[cfg(feature = "yara")]
+mod library_rules;
+#[cfg(feature = "yara")]
+mod scan_yara;
+
+use std::process::ExitCode;
+
+fn main() -> ExitCode {
+    if let Some(exit) = agent::child::run_if_child() {
+        return exit;
+    }
+    #[cfg(feature = "yara")]
+    if std::env::args().nth(1).as_deref() == Some("__try-sandbox") {
+        return scan_yara::try_sandbox();
+    }
+    let mut arguments = libtest_mimic::Arguments::from_args();
+    // Some tests look at all children of this process.
+    arguments.test_threads = Some(1);
+    let modules = [
+        dead_share::TESTS,
+        #[cfg(feature = "yara")]
+        library_rules::TESTS,
+        #[cfg(feature = "yara")]
+        scan_yara::TESTS,
+    ];
+    needs::run(&arguments, &modules)
+}

@@ -1,0 +1,28 @@
+//! The agent's tests that need root: isolation in network namespaces, and full disks. Each module lists its tests.
+
+#[path = "../common/mod.rs"]
+mod common;
+#[path = "../support/mounts.rs"]
+mod mounts;
+#[path = "../../../tests/tests/support/needs.rs"]
+mod needs;
+#[path = "../support/mod.rs"]
+mod support;
+
+mod blocks;
+mod full_disk;
+mod holding;
+mod isolation;
+mod network;
+mod soak;
+
+fn main() -> std::process::ExitCode {
+    let modules = [
+        blocks::TESTS,
+        full_disk::TESTS,
+        holding::TESTS,
+        isolation::TESTS,
+        soak::TESTS,
+    ];
+    needs::run(&libtest_mimic::Arguments::from_args(), &modules)
+}

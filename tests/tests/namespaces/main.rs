@@ -1,0 +1,32 @@
+//! End-to-end tests that need root, namespaces and nft. Each module lists its tests.
+
+#[path = "../harness/mod.rs"]
+#[expect(unused_imports, reason = "no test here runs on the loopback")]
+mod harness;
+#[path = "../support/mod.rs"]
+mod support;
+
+mod children;
+mod disk_full;
+mod hunt;
+mod inventory;
+mod isolation;
+mod library;
+mod library_runs;
+mod rollback;
+
+use support::needs;
+
+fn main() -> std::process::ExitCode {
+    let modules = [
+        children::TESTS,
+        disk_full::TESTS,
+        hunt::TESTS,
+        inventory::TESTS,
+        isolation::TESTS,
+        library::TESTS,
+        library_runs::TESTS,
+        rollback::TESTS,
+    ];
+    needs::run(&libtest_mimic::Arguments::from_args(), &modules)
+}

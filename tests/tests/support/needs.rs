@@ -1,0 +1,65 @@
+//! Tests that need more than every computer has, such as root or nft.
+//!
+//! Rust's own harness cannot ignore a test at run time, so their programs have `harness = false`. In such a program
+//! `#[test]` does nothing: list each test with [`tests!`].
+#![allow(
+    dead_code,
+    unused_macros,
+    unused_imports,
+    reason = "each test program uses its own part of this"
+)]
+
+use std::panic::{catch_unwind, resume_unwind};
+use std::process::ExitCode;
+
+use libtest_mimic::{Arguments, Completion, Trial};
+
+/// A test's path, which begins with its program's name, and its function.
+pub type Test = (&'static str, fn());
+
+/// Lists functions of this module as tests.
+macro_rules! tests {
+    ($($test:ident),* $(,)?) => {
+        &[$((concat!(module_path!(), "::", stringify!($test)), $test)),*]
+    };
+}
+pub(crate) use tests;
+
+/// What the computer lacks for a test.
+struct Unmet(String);
+
+/// Whether a test that cannot run must fail.
+pub fn all_are_required() -> bool {
+    std::env::var_os("CORDON_REQUIRE_ALL_TESTS").is_some_and(|value| value == "1")
+}
+
+/// Ends the test as ignored, or as failed if all tests are required. Call it on the test's own thread.
+pub fn unmet(need: impl std::fmt::Display) -> ! {
+    assert!(
+        !all_are_required(),
+        "CORDON_REQUIRE_ALL_TESTS=1, but this test needs {need}"
+    );
+    resume_unwind(Box::new(Unmet(format!("needs {need}"))))
+}
+
+/// As [`unmet`], unless the need is met.
+pub fn require(is_met: bool, need: &str) {
+    if !is_met {
+        unmet(need);
+    }
+}
+
+/// Runs the tests that the command line selects.
+pub fn run(arguments: &Arguments, modules: &[&[Test]]) -> ExitCode {
+    let trials = modules.concat().into_iter().map(|(path, test)| {
+        let name = path.split_once("::").map_or(path, |(_program, name)| name);
+        Trial::ignorable_test(name, move || match catch_unwind(test) {
+            Ok(()) => Ok(Completion::Completed),
+            Err(payload) => match payload.downcast::<Unmet>() {
+                Ok(unmet) => Ok(Completion::ignored_with(unmet.0)),
+                Err(panic) => resume_unwind(panic),
+            },
+        })
+    });
+    libtest_mimic::run(arguments, trials.collect()).exit_code()
+}
