@@ -234,7 +234,7 @@ fn only_raft_names_rafts_types() {
 
 #[test]
 fn only_the_edges_name_the_wires_types() {
-    // `app.rs` only joins the services to their listeners; the three of `raft/` are its transport.
+    // `app` only joins the services to their listeners; the three of `raft/` are its transport.
     let edges = [
         "api",
         "error.rs",
@@ -243,7 +243,7 @@ fn only_the_edges_name_the_wires_types() {
         "raft/transport.rs",
         "raft/message.rs",
         "raft/peers.rs",
-        "app.rs",
+        "app",
     ];
     inside_coordinator_only(&edges, &["proto::v1", "use proto"]);
 }

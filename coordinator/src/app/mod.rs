@@ -1,13 +1,15 @@
 //! Assembles a running node from its configuration and listeners.
 
+mod error;
+mod listeners;
+mod members;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use certs::tls::ServerTls;
-use connect::{ConnectionError, Connections};
-use engine::access;
-use engine::command::NodeInfo;
+use connect::Connections;
 use futures::TryStreamExt;
 use proto::v1::agent_service_server::AgentServiceServer;
 use proto::v1::enroll_service_server::EnrollServiceServer;
@@ -22,6 +24,9 @@ use tokio_util::sync::CancellationToken;
 use tonic::transport::server::Router;
 use tower::layer::util::{Identity, Stack};
 
+pub use self::error::StartError;
+pub use self::listeners::Listeners;
+use self::members::{raft_members, revoked, sync_address_book};
 use crate::api::agents::Agents;
 use crate::api::auth::Authorizer;
 use crate::api::enroll::Enroll;
@@ -47,97 +52,8 @@ use crate::raft::{self, Halted, PeerDirectory, RaftConfig, RaftHandle};
 use crate::sources::Sources;
 use crate::storage::FirstStart;
 
-/// How often the address book is compared with the replicated one.
-const ADDRESS_BOOK_POLL: Duration = Duration::from_millis(500);
 /// How long sessions get to say goodbye when a node stops.
 const GOODBYE: Duration = Duration::from_millis(300);
-
-/// The listeners. They are bound first, so a port conflict is reported before the disk is touched.
-pub struct Listeners {
-    operator: TcpListener,
-    agent: TcpListener,
-    peer: TcpListener,
-    enroll: TcpListener,
-    hooks: Option<TcpListener>,
-}
-
-/// An error that prevents a node from starting or stops it.
-#[derive(Debug, thiserror::Error)]
-pub enum StartError {
-    /// An address cannot be listened on.
-    #[error(
-        "cannot listen for {party}s on {addr}: {source}\n  mend: stop what uses the port (`ss -ltnp` shows it), or change {} in coordinator.toml",
-        listen_key(party)
-    )]
-    Port {
-        /// The kind of client that the listener serves.
-        party: &'static str,
-        /// The listen address.
-        addr: SocketAddr,
-        /// The underlying error.
-        source: std::io::Error,
-    },
-    /// The node's credentials are unusable.
-    #[error(transparent)]
-    Identity(#[from] CredentialsError),
-    /// A connection to another system cannot be used.
-    #[error("{0}\n  mend: correct [connections] in coordinator.toml, or the file that it names")]
-    Connection(#[from] ConnectionError),
-    /// The data folder is refused.
-    #[error("{0}")]
-    Data(String),
-    /// Anything else.
-    #[error("{0}")]
-    Internal(String),
-}
-
-fn listen_key(party: &str) -> String {
-    match party {
-        "hook" => "hooks.listen".to_owned(),
-        party => format!("listen.{party}"),
-    }
-}
-
-impl StartError {
-    /// The process's exit code.
-    pub fn exit_code(&self) -> u8 {
-        match self {
-            StartError::Port { .. } => crate::cli::EXIT_PORT,
-            StartError::Identity(_) => crate::cli::EXIT_IDENTITY,
-            StartError::Connection(_) => crate::cli::EXIT_USAGE,
-            StartError::Data(_) => crate::cli::EXIT_DATA,
-            StartError::Internal(_) => crate::cli::EXIT_INTERNAL,
-        }
-    }
-}
-
-impl Listeners {
-    /// Binds all of them.
-    pub async fn bind(config: &Config) -> Result<Listeners, StartError> {
-        let bind =
-            |party, addr| certs::tls::listen(addr).map_err(|source| StartError::Port { party, addr, source });
-        Ok(Listeners {
-            operator: bind("operator", config.listen.operator)?,
-            agent: bind("agent", config.listen.agent)?,
-            peer: bind("peer", config.listen.peer)?,
-            enroll: bind("enroll", config.listen.enroll)?,
-            hooks: config
-                .hooks
-                .as_ref()
-                .map(|hooks| bind("hook", hooks.listen))
-                .transpose()?,
-        })
-    }
-
-    fn addresses(&self) -> std::io::Result<[SocketAddr; 4]> {
-        Ok([
-            self.operator.local_addr()?,
-            self.agent.local_addr()?,
-            self.peer.local_addr()?,
-            self.enroll.local_addr()?,
-        ])
-    }
-}
 
 /// A running node.
 pub(crate) struct App {
@@ -472,52 +388,6 @@ fn spawn(
         work.await;
         name
     });
-}
-
-/// Keeps the peer clients in sync with the replicated address book.
-async fn sync_address_book(control: Control, peers: PeerClients, directory: PeerDirectory) {
-    let mut known: Vec<NodeInfo> = Vec::new();
-    let mut every = tokio::time::interval(ADDRESS_BOOK_POLL);
-    every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    loop {
-        every.tick().await;
-        // A revoked member is sent neither the log nor evidence.
-        let book: Vec<NodeInfo> = control.local(|state| {
-            state
-                .nodes()
-                .filter(|node| !is_revoked(state, &node.name))
-                .cloned()
-                .collect()
-        });
-        // An empty address book has not been replicated yet, so keep the configured one.
-        if !book.is_empty() && book != known {
-            peers.replace_book(book.iter().cloned());
-            directory.set(raft_members(&book));
-            known = book;
-        }
-    }
-}
-
-fn is_revoked(state: &engine::State, name: &str) -> bool {
-    state.is_revoked_for_good(access::Party::Coordinator, name)
-}
-
-/// Completes once this node is revoked and has had time to reply to the revocation request.
-async fn revoked(raft: &RaftHandle, name: &str) {
-    loop {
-        let is_revoked = raft.with_state(|state| is_revoked(state, name));
-        tokio::time::sleep(ADDRESS_BOOK_POLL).await;
-        if is_revoked {
-            return;
-        }
-    }
-}
-
-fn raft_members(members: &[NodeInfo]) -> Vec<(u64, String, String)> {
-    members
-        .iter()
-        .map(|member| (member.node.0, member.name.clone(), member.peer_endpoint.clone()))
-        .collect()
 }
 
 fn raft_config(config: &Config) -> RaftConfig {
