@@ -11,14 +11,15 @@
 
 use std::ffi::OsString;
 use std::io::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory as _, Parser, Subcommand};
 use tracing_subscriber::EnvFilter;
 
-use crate::app::{self, App, Listeners, StartError};
-use crate::config::Config;
+use crate::app::{self, App, StartError};
+use crate::config::{Config, ConfigError};
+use crate::identity::Credentials;
 
 /// Wrong arguments or configuration.
 pub const EXIT_USAGE: u8 = 2;
@@ -37,7 +38,7 @@ pub(crate) const EXIT_INTERNAL: u8 = 70;
 struct Arguments {
     #[command(subcommand)]
     command: Option<Verb>,
-    /// The configuration.
+    /// The configuration file.
     #[arg(
         long,
         value_name = "FILE",
@@ -56,12 +57,18 @@ struct Arguments {
     log: String,
 }
 
-#[derive(Clone, Copy, Debug, Subcommand)]
+#[derive(Debug, Subcommand)]
 enum Verb {
-    /// Runs the node; what happens without a command too.
+    /// Runs the coordinator. This is the default. SIGHUP reloads its configuration.
     Run,
-    /// Checks the configuration and the identity, and starts nothing.
+    /// Checks the configuration, the secrets and certificates that it names, and the identity. Starts nothing.
     Check,
+    /// Writes the man pages into a folder.
+    #[command(hide = true)]
+    Manual { dir: PathBuf },
+    /// Prints the completions for a shell.
+    #[command(hide = true)]
+    Completions { shell: clap_complete::Shell },
 }
 
 /// Runs the program; the first argument is its name.
@@ -77,75 +84,104 @@ pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
             return ExitCode::from(code);
         }
     };
-    let config = match Config::load(&arguments.config) {
-        Ok(config) => config,
-        Err(error) => return fail(EXIT_USAGE, &error),
+    let outcome = match arguments.command.unwrap_or(Verb::Run) {
+        Verb::Run => run(&arguments.config, &arguments.log),
+        Verb::Check => check(&arguments.config),
+        Verb::Manual { dir } => write_manual(&dir),
+        Verb::Completions { shell } => print_completions(shell),
     };
-    match arguments.command.unwrap_or(Verb::Run) {
-        Verb::Check => match check_config(&config) {
-            Ok(()) => {
-                let written = writeln!(
-                    std::io::stdout(),
-                    "{} is good: node {} (raft id {}) of cluster {}",
-                    arguments.config.display(),
-                    config.name,
-                    config.node.0,
-                    config.cluster
-                );
-                match written {
-                    Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
-                        fail(EXIT_INTERNAL, &error)
-                    }
-                    _ => ExitCode::SUCCESS,
-                }
-            }
-            Err(error) => fail(error.exit_code(), &error),
-        },
-        Verb::Run => {
-            if let Err(error) = start_logging(&arguments.log) {
-                return fail(EXIT_USAGE, &error);
-            }
-            run(config)
-        }
+    let Err(Failure(code, message)) = outcome else {
+        return ExitCode::SUCCESS;
+    };
+    // If stderr is closed, there is nowhere to report the error.
+    let _ = writeln!(std::io::stderr(), "cordon-coordinator: {message}");
+    ExitCode::from(code)
+}
+
+/// An exit code and its message.
+struct Failure(u8, String);
+
+impl From<StartError> for Failure {
+    fn from(error: StartError) -> Failure {
+        Failure(error.exit_code(), error.to_string())
     }
 }
 
-/// Whether everything that the configuration names is there and can be used.
-fn check_config(config: &Config) -> Result<(), StartError> {
-    crate::identity::Credentials::load(config)?;
-    connect::Connections::load(&config.home, &config.connections)?;
-    Ok(())
+impl From<ConfigError> for Failure {
+    fn from(error: ConfigError) -> Failure {
+        let code = if error.is_about_credentials() {
+            EXIT_IDENTITY
+        } else {
+            EXIT_USAGE
+        };
+        Failure(code, error.to_string())
+    }
 }
 
-fn run(config: Config) -> ExitCode {
-    let runtime = match app::runtime() {
-        Ok(runtime) => runtime,
-        Err(error) => return fail(EXIT_INTERNAL, &error),
-    };
+fn run(file: &Path, log: &str) -> Result<(), Failure> {
+    start_logging(log).map_err(|error| Failure(EXIT_USAGE, error))?;
+    let config = Config::load(file)?;
+    program::daemon::log_start(env!("CORDON_VERSION"));
+    let runtime = app::runtime().map_err(|error| Failure(EXIT_INTERNAL, error.to_string()))?;
     let outcome = runtime.block_on(async {
-        let stop = app::stop_signal().map_err(StartError::Internal)?;
-        let listeners = Listeners::bind(&config).await?;
-        let app = App::start(config, listeners).await?;
+        let app = App::start(config).await?;
         // Keep serving even if stdout is closed.
         let _ = writeln!(std::io::stdout(), "{}", app.ready_line());
-        app.run(stop).await
+        program::daemon::notify_ready();
+        app.run(file).await
     });
     runtime.shutdown_timeout(std::time::Duration::from_secs(2));
-    match outcome {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => fail(error.exit_code(), &error),
-    }
+    Ok(outcome?)
 }
 
-fn fail(code: u8, error: &dyn std::fmt::Display) -> ExitCode {
-    // If stderr is closed, there is nowhere to report the error.
-    let _ = writeln!(std::io::stderr(), "cordon-coordinator: {error}");
-    ExitCode::from(code)
+fn check(file: &Path) -> Result<(), Failure> {
+    let config = Config::load(file)?;
+    Credentials::load(&config).map_err(StartError::from)?;
+    let Config {
+        name, node, cluster, ..
+    } = config;
+    let line = format!(
+        "{} is good: node {name} (raft id {}) of cluster {cluster}\n",
+        file.display(),
+        node.0
+    );
+    print(line.as_bytes())
+}
+
+fn write_manual(dir: &Path) -> Result<(), Failure> {
+    std::fs::create_dir_all(dir)
+        .and_then(|()| clap_mangen::generate_to(Arguments::command(), dir))
+        .map_err(|error| {
+            Failure(
+                EXIT_USAGE,
+                format!("cannot write man pages to {}: {error}", dir.display()),
+            )
+        })
+}
+
+fn print_completions(shell: clap_complete::Shell) -> Result<(), Failure> {
+    let mut script = Vec::new();
+    clap_complete::generate(
+        shell,
+        &mut Arguments::command(),
+        "cordon-coordinator",
+        &mut script,
+    );
+    print(&script)
+}
+
+fn print(bytes: &[u8]) -> Result<(), Failure> {
+    match std::io::stdout().write_all(bytes) {
+        Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
+            Err(Failure(EXIT_INTERNAL, error.to_string()))
+        }
+        _ => Ok(()),
+    }
 }
 
 fn start_logging(filter: &str) -> Result<(), String> {
     let filter = EnvFilter::try_new(filter).map_err(|error| {
-        format!("--log {filter:?}: {error}\n  mend: give a level such as info, or module=level pairs")
+        format!("--log {filter:?}: {error}\n  help: give a level such as info, or module=level pairs")
     })?;
     let started = tracing_subscriber::fmt()
         .with_env_filter(filter)

@@ -9,6 +9,7 @@ use certs::tls::{ClientTls, DenialHook, ServerTls};
 use certs::{Identity, IssuingCa, Leaf, Role, Roots, SpiffeId};
 use engine::access::{Certificate, Party};
 use engine::id::Digest;
+use parking_lot::Mutex;
 
 use crate::config::Config;
 use crate::hooks::credentials::Sealer;
@@ -55,19 +56,19 @@ pub struct Credentials {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CredentialsError {
     /// A file is missing, invalid or has loose permissions.
-    #[error("{}: {problem}\n  mend: {mend}", path.display())]
+    #[error("{}: {problem}\n  help: {help}", path.display())]
     File {
         /// Which file or folder.
         path: PathBuf,
         /// What is wrong with it.
         problem: String,
         /// The suggested fix.
-        mend: &'static str,
+        help: &'static str,
     },
     /// The certificate is somebody else's.
     #[error(
         "the certificate in {} is of {found}, but this node is {expected} by its configuration\n  \
-         mend: use the folder that `cordon init` made for this node, or correct [node] name and [cluster] trust_domain",
+         help: use the folder that `cordon init` made for this node, or correct [node] name and [cluster] trust_domain",
         folder.display()
     )]
     Other {
@@ -80,7 +81,7 @@ pub(crate) enum CredentialsError {
     },
     /// The certificate has expired and cannot be renewed.
     #[error(
-        "the certificate in {} has expired, and cannot be renewed: {problem}\n  mend: `cordon coordinator issue` makes a new one",
+        "the certificate in {} has expired, and cannot be renewed: {problem}\n  help: `cordon coordinator issue` makes a new one",
         folder.display()
     )]
     Expired {
@@ -91,12 +92,9 @@ pub(crate) enum CredentialsError {
     },
     /// The node's name is on the denylist.
     #[error(
-        "the coordinator {0} was revoked\n  mend: remove it with `cordon cluster remove`, and add a member with another name"
+        "the coordinator {0} was revoked\n  help: remove it with `cordon cluster remove`, and add a member with another name"
     )]
     Revoked(String),
-    /// The certificate that `[hooks]` names is unusable.
-    #[error("{0}\n  mend: correct cert_file and key_file under [hooks] in coordinator.toml")]
-    Hooks(String),
     /// The credentials do not form a valid TLS configuration.
     #[error("TLS cannot be configured: {0}")]
     Tls(String),
@@ -145,7 +143,7 @@ impl Credentials {
             ServerTls::with_denial(identity.clone(), roots, role, &config.trust_domain, Some(hook))
                 .map_err(|error| CredentialsError::Tls(error.to_string()))
         };
-        let credentials = Credentials {
+        let mut credentials = Credentials {
             operator: server(Some(roots("operator")?), Some(Role::Operator))?,
             agent: server(Some(agent_roots.clone()), Some(Role::Agent))?,
             peer: server(Some(coordinator_roots.clone()), Some(Role::Coordinator))?,
@@ -159,12 +157,15 @@ impl Credentials {
             identity,
             folder,
             hosts: own_hosts(config),
-            hook_hosts: config.hook_hosts(),
-            hooks: ListenerCertificate::new(config.hooks.as_ref().and_then(|hooks| hooks.files.clone()))
-                .map_err(CredentialsError::Hooks)?,
+            hook_hosts: Vec::new(),
+            hooks: Arc::default(),
             denies,
         };
-        credentials.issue_for_hosts().map_err(CredentialsError::Tls)?;
+        let for_operators = credentials
+            .issue_for(&credentials.hosts)
+            .map_err(CredentialsError::Tls)?;
+        credentials.operator.replace_with_hosts(&for_operators);
+        credentials.configure_hooks(config)?;
         Ok(credentials)
     }
 
@@ -178,16 +179,24 @@ impl Credentials {
         Sealer::new(&self.coordinator_issuer)
     }
 
-    /// Makes the certificates for ordinary TLS clients. They stay in memory, and have the dates of the node's own.
-    fn issue_for_hosts(&self) -> Result<(), String> {
+    /// Sets the certificate of the listener for hooks. An error changes nothing.
+    pub(crate) fn configure_hooks(&mut self, config: &Config) -> Result<(), CredentialsError> {
+        let hosts = config.hook_hosts();
+        self.hooks
+            .offer(&self.issue_for(&hosts).map_err(CredentialsError::Tls)?);
+        self.hooks
+            .configure(config.hooks.as_ref().and_then(|hooks| hooks.certificate.clone()));
+        self.hook_hosts = hosts;
+        Ok(())
+    }
+
+    /// Makes a certificate for ordinary TLS clients. It stays in memory, and has the dates of the node's own.
+    fn issue_for(&self, hosts: &[String]) -> Result<Identity, String> {
         let validity = Validity {
             not_before: self.identity.not_before(),
             not_after: self.identity.not_after(),
         };
-        let issue = |hosts| issue(&self.coordinator_issuer, self.identity.spiffe(), hosts, validity);
-        self.operator.replace_with_hosts(&issue(&self.hosts)?);
-        self.hooks.offer(&issue(&self.hook_hosts)?);
-        Ok(())
+        issue(&self.coordinator_issuer, self.identity.spiffe(), hosts, validity)
     }
 
     /// Whether this certificate is revoked but the node's name is not, so that a new key restores access.
@@ -197,27 +206,16 @@ impl Credentials {
         })
     }
 
-    /// Renews this node's key and certificate at half their lifetime. Only new handshakes use them. Never returns.
-    pub(crate) async fn keep_renewed(mut self, raft: RaftHandle) {
-        loop {
-            let date = raft.date();
-            // Peers would reject a misdated certificate and could then no longer supply the right date. Until a
-            // majority confirms the date, renew only an unusable certificate.
-            let is_confirmed = raft.status().clock_ahead_ms.is_some();
-            if self.has_ended(date)
-                || self.is_revoked(&raft)
-                || (is_confirmed && self.should_be_renewed(date))
-            {
-                match self.renew(date) {
-                    Ok(()) => tracing::info!("renewed this node's certificate"),
-                    Err(problem) => {
-                        tracing::warn!(problem, "cannot renew this node's certificate");
-                        tokio::time::sleep(RENEWAL_PAUSE).await;
-                    }
-                }
-            }
-            tokio::time::sleep(RENEWAL_POLL).await;
+    fn renew_if_due(&mut self, raft: &RaftHandle) -> Result<(), String> {
+        let date = raft.date();
+        // Peers would reject a misdated certificate and could then no longer supply the right date. Until a
+        // majority confirms the date, renew only an unusable certificate.
+        let is_confirmed = raft.status().clock_ahead_ms.is_some();
+        if self.has_ended(date) || self.is_revoked(raft) || (is_confirmed && self.should_be_renewed(date)) {
+            self.renew(date)?;
+            tracing::info!("renewed this node's certificate");
         }
+        Ok(())
     }
 
     fn has_ended(&self, date: SystemTime) -> bool {
@@ -238,7 +236,21 @@ impl Credentials {
         }
         self.client.replace(&identity);
         self.identity = identity;
-        self.issue_for_hosts()
+        self.operator.replace_with_hosts(&self.issue_for(&self.hosts)?);
+        self.hooks.offer(&self.issue_for(&self.hook_hosts)?);
+        Ok(())
+    }
+}
+
+/// Renews this node's key and certificate at half their lifetime. Only new handshakes use them. Never returns.
+pub(crate) async fn keep_renewed(credentials: Arc<Mutex<Credentials>>, raft: RaftHandle) {
+    loop {
+        let renewed = credentials.lock().renew_if_due(&raft);
+        if let Err(problem) = renewed {
+            tracing::warn!(problem, "cannot renew this node's certificate");
+            tokio::time::sleep(RENEWAL_PAUSE).await;
+        }
+        tokio::time::sleep(RENEWAL_POLL).await;
     }
 }
 
@@ -299,6 +311,6 @@ fn file(path: &Path, error: &dyn std::error::Error) -> CredentialsError {
     CredentialsError::File {
         path: path.to_owned(),
         problem: error.to_string(),
-        mend: REMAKE,
+        help: REMAKE,
     }
 }

@@ -3,7 +3,7 @@
 //! ```text
 //! api, hub --Envelope--> control --> raft (fsync, majority) --> engine::State --effects--> hub, leader, watchers
 //! ```
-//! - `cli`, `app`, `config`, `identity`: the process. Config -> App -> run, with the listeners injected.
+//! - `cli`, `app`, `config`, `identity`: the process. Config -> App -> run; SIGHUP reloads the Config.
 //! - `control`: proposals, reads and watches. `peers`: clients for other nodes. `attempt`, `clock`,
 //!   `protocol`: shared types and limits.
 //! - `api`: operators, agents, enrolment, peers; who may call (`api::auth`); conversion at the edge.

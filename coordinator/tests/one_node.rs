@@ -207,7 +207,7 @@ async fn a_port_in_use_is_reported_with_its_exit_code() {
     assert_eq!(output.status.code(), Some(4));
     let reported = String::from_utf8(output.stderr).unwrap();
     assert!(
-        reported.contains("cannot listen for operators on 127.") && reported.contains("mend:"),
+        reported.contains("cannot listen for operators on 127.") && reported.contains("help:"),
         "{reported}"
     );
 }

@@ -1,6 +1,6 @@
 //! Tells the recipients of `[approvals] notify` about each open approval request, and again when it escalates.
 //!
-//! The log records each delivery. A leader that dies just before that leaves one repeat, which has the same key.
+//! The log records each delivery. A coordinator that dies just before that leaves one repeat, which has the same key.
 
 use std::time::Duration;
 
@@ -20,17 +20,19 @@ const RETRY_PAUSE_MAX: Duration = Duration::from_secs(60);
 
 /// Never returns. Each recipient has its own loop, so one that is down delays no other.
 pub(crate) async fn announce_approvals(context: &Context) {
-    let recipients = context.config.approvals.notify.iter();
-    futures::future::join_all(recipients.map(|to| serve(context, to))).await;
-    std::future::pending::<()>().await;
+    let run = |to: String| async move { serve(context, &to).await };
+    context
+        .for_each_configured(|config| config.approvals.notify.clone(), run)
+        .await;
 }
 
+/// Ends when the recipient is no longer configured.
 async fn serve(context: &Context, to: &str) {
     let mut pause = RETRY_PAUSE_MIN;
     // An earlier leader may have announced the requests that are there when the term begins.
     let newest = |state: &State| state.approvals_newest_first().next().map(|approval| approval.id);
     let inherited = context.control.local(newest);
-    loop {
+    while position(context, to).is_some() {
         // Subscribe before reading the state, so that no request is missed.
         let mut effects = context.control.watch();
         let owed: Vec<ApprovalId> = context.control.local(|state| {
@@ -70,18 +72,12 @@ async fn announce(context: &Context, id: ApprovalId, to: &str, is_inherited: boo
             state.run(&approval.run).map(|run| run.id),
         ))
     });
-    let Some((text, escalated, run)) = open else {
+    let (Some((text, escalated, run)), Some(recipient)) = (open, position(context, to)) else {
         return Ok(());
     };
     let round = u8::from(escalated);
-    let recipient = context
-        .config
-        .approvals
-        .notify
-        .iter()
-        .take_while(|other| *other != to)
-        .count();
-    let key = format!("{}/approval-{id}-{round}/{recipient}", context.config.cluster);
+    let cluster = context.config.borrow().cluster;
+    let key = format!("{cluster}/approval-{id}-{round}/{recipient}");
     let message = Message {
         to: to.to_owned(),
         severity: Some("high".to_owned()),
@@ -104,6 +100,17 @@ async fn announce(context: &Context, id: ApprovalId, to: &str, is_inherited: boo
         })
         .await?;
     Ok(())
+}
+
+/// The recipient's place in the configuration.
+fn position(context: &Context, to: &str) -> Option<usize> {
+    context
+        .config
+        .borrow()
+        .approvals
+        .notify
+        .iter()
+        .position(|other| other == to)
 }
 
 /// Names no host and no parameter, because a channel has more readers than the request has.

@@ -1,5 +1,6 @@
 //! What actions work with.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use connect::intel::Intel;
@@ -7,13 +8,15 @@ use connect::{Call, CallError, Connections, codes};
 use engine::command::DocumentKind;
 use engine::state::Document;
 use engine::{Actor, Command, Envelope, Reply};
+use futures::FutureExt as _;
+use futures::stream::{FuturesUnordered, StreamExt as _};
 use parking_lot::Mutex;
 use serde_json::Value;
 
 use super::Task;
 use super::incident::tickets::Tickets;
 use super::outbox::Outbox;
-use crate::config::Config;
+use crate::config::{Config, LiveConfig};
 use crate::control::Control;
 use crate::events::Events;
 use crate::evidence::Evidence;
@@ -24,21 +27,22 @@ pub struct Context {
     pub(crate) control: Control,
     pub(crate) evidence: Evidence,
     pub(crate) events: Events,
-    pub(crate) config: Arc<Config>,
+    pub(crate) config: LiveConfig,
     pub(crate) outbox: Outbox,
     pub(super) intel: Intel,
     pub(super) tickets: Tickets,
-    /// The connections, and the revision of the documents whose integrations they know.
-    connections: Arc<Mutex<(Connections, u64)>>,
+    connections: Arc<Mutex<Option<CachedConnections>>>,
+}
+
+/// The connections of a configuration, with the integrations of a revision of the documents.
+struct CachedConnections {
+    config: Arc<Config>,
+    revision: u64,
+    connections: Connections,
 }
 
 impl Context {
-    pub(crate) fn new(
-        control: Control,
-        evidence: Evidence,
-        config: Arc<Config>,
-        connections: Connections,
-    ) -> Context {
+    pub(crate) fn new(control: Control, evidence: Evidence, config: LiveConfig) -> Context {
         Context {
             events: Events::new(control.clone(), config.clone()),
             outbox: Outbox::new(control.clone()),
@@ -47,34 +51,67 @@ impl Context {
             config,
             intel: Intel::default(),
             tickets: Tickets::default(),
-            connections: Arc::new(Mutex::new((connections, 0))),
+            connections: Arc::default(),
         }
     }
 
     /// This node's connections, with the integrations that are published now.
     pub(crate) fn connections(&self) -> Connections {
         let mut cached = self.connections.lock();
-        let (connections, revision) = &mut *cached;
-        let changed: Option<Vec<Document>> = self.control.local(|state| {
-            let is_outdated = std::mem::replace(revision, state.documents_revision()) != *revision;
-            is_outdated.then(|| state.documents(DocumentKind::Integration).cloned().collect())
-        });
-        if let Some(documents) = changed {
-            let in_use = documents
-                .into_iter()
-                .filter(|document| !connections.of_kind(&document.name).is_empty());
-            let compiled = in_use.map(|Document { name, text, .. }| {
-                let integration = integration::compile(&text).map(Arc::new);
-                (
-                    name,
-                    integration.map_err(|problems| {
-                        format!("this version cannot compile its integration: {problems}")
-                    }),
-                )
-            });
-            *connections = connections.with_published(compiled.collect());
+        let config = self.config.borrow().clone();
+        let revision = self.control.local(engine::State::documents_revision);
+        if let Some(cached) = &*cached
+            && Arc::ptr_eq(&cached.config, &config)
+            && cached.revision == revision
+        {
+            return cached.connections.clone();
         }
-        connections.clone()
+        let in_use: Vec<Document> = self.control.local(|state| {
+            let is_used = |document: &&Document| !config.connections.of_kind(&document.name).is_empty();
+            state
+                .documents(DocumentKind::Integration)
+                .filter(is_used)
+                .cloned()
+                .collect()
+        });
+        let compiled = in_use.into_iter().map(|Document { name, text, .. }| {
+            let failed = |problems| format!("this version cannot compile its integration: {problems}");
+            (name, integration::compile(&text).map(Arc::new).map_err(failed))
+        });
+        let connections = config.connections.with_published(compiled.collect());
+        cached
+            .insert(CachedConnections {
+                config,
+                revision,
+                connections,
+            })
+            .connections
+            .clone()
+    }
+
+    /// Runs a loop for each name that the configuration has now or gains by a reload. A loop must end by itself when
+    /// its name is gone, so that a reload never cuts a call short. Never returns.
+    pub(super) async fn for_each_configured<F: Future<Output = ()>>(
+        &self,
+        names: fn(&Config) -> Vec<String>,
+        run: impl Fn(String) -> F,
+    ) {
+        let mut config = self.config.clone();
+        let (mut running, mut loops) = (BTreeSet::new(), FuturesUnordered::new());
+        loop {
+            for name in names(&config.borrow_and_update()) {
+                if running.insert(name.clone()) {
+                    loops.push(run(name.clone()).map(|()| name));
+                }
+            }
+            tokio::select! {
+                Some(name) = loops.next() => {
+                    running.remove(&name);
+                }
+                Ok(()) = config.changed() => {}
+                else => std::future::pending().await,
+            }
+        }
     }
 
     /// Calls an action on a connection of any kind, as a part of `task`.

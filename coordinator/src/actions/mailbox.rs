@@ -16,6 +16,7 @@ use serde_json::json;
 
 use super::artifact::ARTIFACT_BYTES_MAX;
 use super::{Context, request_id_of};
+use crate::config::Config;
 use crate::evidence::EvidenceError;
 use crate::evidence::submitted::Origin;
 use crate::intake::{Batch, Intake, Sender};
@@ -44,7 +45,7 @@ enum PollError {
 
 struct Poller<'a> {
     context: &'a Context,
-    intake: Intake,
+    intake: &'a Intake,
     connection: &'a str,
     imap: &'a Imap,
     settings: &'a ReportMailbox,
@@ -52,28 +53,51 @@ struct Poller<'a> {
 
 /// Polls every report mailbox. Never returns.
 pub(crate) async fn poll_all(context: &Context) {
-    let connections = &context.connections();
-    let polls = connections
-        .of_kind("imap")
-        .into_iter()
-        .map(|connection| async move {
-            if let Ok(imap) = connections.module::<Imap>(&connection)
-                && let Some(settings) = imap.report_mailbox()
-            {
-                let intake = Intake::new(context.control.clone());
-                Poller {
-                    context,
-                    intake,
-                    connection: &connection,
-                    imap: &imap,
-                    settings,
-                }
-                .run()
-                .await;
+    let run = |name: String| async move { keep_polling(context, &name).await };
+    context.for_each_configured(report_mailboxes, run).await;
+}
+
+fn report_mailboxes(config: &Config) -> Vec<String> {
+    let mut names = config.connections.of_kind("imap");
+    names.retain(|name| {
+        config
+            .connections
+            .module::<Imap>(name)
+            .is_ok_and(|imap| imap.report_mailbox().is_some())
+    });
+    names
+}
+
+/// Ends when the connection is no longer a report mailbox. A reload takes effect between two polls.
+async fn keep_polling(context: &Context, connection: &str) {
+    let (mut config, intake) = (context.config.clone(), Intake::new(context.control.clone()));
+    let mut pause = Duration::ZERO;
+    loop {
+        let Ok(imap) = config.borrow_and_update().connections.module::<Imap>(connection) else {
+            return;
+        };
+        let Some(settings) = imap.report_mailbox() else {
+            return;
+        };
+        let poller = Poller {
+            context,
+            intake: &intake,
+            connection,
+            imap: &imap,
+            settings,
+        };
+        pause = match Box::pin(poller.poll()).await {
+            Ok(()) => settings.poll,
+            Err(error) => {
+                tracing::warn!(connection, %error, "reported mails wait in their mailbox");
+                (2 * pause).min(MAILBOX_PAUSE_MAX).max(settings.poll)
             }
-        });
-    futures::future::join_all(polls).await;
-    std::future::pending::<()>().await;
+        };
+        tokio::select! {
+            () = tokio::time::sleep(pause) => {}
+            Ok(()) = config.changed() => pause = Duration::ZERO,
+        }
+    }
 }
 
 /// Whether this mail came from a report mailbox.
@@ -85,20 +109,6 @@ pub(super) fn is_report(state: &State, mail: Digest) -> bool {
 }
 
 impl Poller<'_> {
-    async fn run(&self) {
-        let mut pause = self.settings.poll;
-        loop {
-            pause = match Box::pin(self.poll()).await {
-                Ok(()) => self.settings.poll,
-                Err(error) => {
-                    tracing::warn!(connection = self.connection, %error, "reported mails wait in their mailbox");
-                    (2 * pause).min(MAILBOX_PAUSE_MAX).max(self.settings.poll)
-                }
-            };
-            tokio::time::sleep(pause).await;
-        }
-    }
-
     async fn poll(&self) -> Result<(), PollError> {
         let mut inbox = self.imap.open_inbox(self.settings).await?;
         for uid in inbox.waiting().await? {
@@ -129,7 +139,8 @@ impl Poller<'_> {
 
     fn can_start_runs(&self, state: &State) -> bool {
         let mut enabled = state.triggers().armed();
-        state.emergency_stop().is_none() &&         enabled.any(|trigger| matches!(&trigger.declared.on, TriggerOn::Submission { name } if *name == self.settings.submission))
+        let is_ours = |on: &TriggerOn| matches!(on, TriggerOn::Submission { name } if *name == self.settings.submission);
+        state.emergency_stop().is_none() && enabled.any(|trigger| is_ours(&trigger.declared.on))
     }
 
     async fn submit(&self, mail: Bytes, file: &str) -> Result<(), PollError> {

@@ -2,8 +2,6 @@
 
 use std::net::SocketAddr;
 
-use connect::ConnectionError;
-
 use crate::identity::CredentialsError;
 
 /// An error that prevents a node from starting or stops it.
@@ -11,12 +9,13 @@ use crate::identity::CredentialsError;
 pub enum StartError {
     /// An address cannot be listened on.
     #[error(
-        "cannot listen for {party}s on {addr}: {source}\n  mend: stop what uses the port (`ss -ltnp` shows it), or change {} in coordinator.toml",
-        listen_key(party)
+        "cannot listen for {party}s on {addr}: {source}\n  help: stop what uses the port (`ss -ltnp` shows it), or change {key} in coordinator.toml"
     )]
     Port {
         /// The kind of client that the listener serves.
         party: &'static str,
+        /// The key that names the address.
+        key: &'static str,
         /// The listen address.
         addr: SocketAddr,
         /// The underlying error.
@@ -25,9 +24,6 @@ pub enum StartError {
     /// The node's credentials are unusable.
     #[error(transparent)]
     Identity(#[from] CredentialsError),
-    /// A connection to another system cannot be used.
-    #[error("{0}\n  mend: correct [connections] in coordinator.toml, or the file that it names")]
-    Connection(#[from] ConnectionError),
     /// The data folder is refused.
     #[error("{0}")]
     Data(String),
@@ -36,20 +32,20 @@ pub enum StartError {
     Internal(String),
 }
 
-fn listen_key(party: &str) -> String {
-    match party {
-        "hook" => "hooks.listen".to_owned(),
-        party => format!("listen.{party}"),
-    }
-}
-
 impl StartError {
+    pub(super) fn data(error: impl ToString) -> StartError {
+        StartError::Data(error.to_string())
+    }
+
+    pub(super) fn internal(error: impl ToString) -> StartError {
+        StartError::Internal(error.to_string())
+    }
+
     /// The process's exit code.
     pub fn exit_code(&self) -> u8 {
         match self {
             StartError::Port { .. } => crate::cli::EXIT_PORT,
             StartError::Identity(_) => crate::cli::EXIT_IDENTITY,
-            StartError::Connection(_) => crate::cli::EXIT_USAGE,
             StartError::Data(_) => crate::cli::EXIT_DATA,
             StartError::Internal(_) => crate::cli::EXIT_INTERNAL,
         }

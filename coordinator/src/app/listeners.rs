@@ -8,7 +8,7 @@ use super::StartError;
 use crate::config::Config;
 
 /// The listeners. They are bound first, so a port conflict is reported before the disk is touched.
-pub struct Listeners {
+pub(super) struct Listeners {
     pub(super) operator: TcpListener,
     pub(super) agent: TcpListener,
     pub(super) peer: TcpListener,
@@ -18,19 +18,13 @@ pub struct Listeners {
 
 impl Listeners {
     /// Binds all of them.
-    pub async fn bind(config: &Config) -> Result<Listeners, StartError> {
-        let bind =
-            |party, addr| certs::tls::listen(addr).map_err(|source| StartError::Port { party, addr, source });
+    pub fn bind(config: &Config) -> Result<Listeners, StartError> {
         Ok(Listeners {
-            operator: bind("operator", config.listen.operator)?,
-            agent: bind("agent", config.listen.agent)?,
-            peer: bind("peer", config.listen.peer)?,
-            enroll: bind("enroll", config.listen.enroll)?,
-            hooks: config
-                .hooks
-                .as_ref()
-                .map(|hooks| bind("hook", hooks.listen))
-                .transpose()?,
+            operator: bind("operator", "listen.operator", config.listen.operator)?,
+            agent: bind("agent", "listen.agent", config.listen.agent)?,
+            peer: bind("peer", "listen.peer", config.listen.peer)?,
+            enroll: bind("enrolment", "listen.enroll", config.listen.enroll)?,
+            hooks: bind_hooks(config)?,
         })
     }
 
@@ -42,4 +36,20 @@ impl Listeners {
             self.enroll.local_addr()?,
         ])
     }
+}
+
+pub(super) fn bind_hooks(config: &Config) -> Result<Option<TcpListener>, StartError> {
+    config
+        .hook_address()
+        .map(|addr| bind("hook", "hooks.listen", addr))
+        .transpose()
+}
+
+fn bind(party: &'static str, key: &'static str, addr: SocketAddr) -> Result<TcpListener, StartError> {
+    certs::tls::listen(addr).map_err(|source| StartError::Port {
+        party,
+        key,
+        addr,
+        source,
+    })
 }

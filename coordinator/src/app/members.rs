@@ -6,14 +6,13 @@ use engine::access;
 use engine::command::NodeInfo;
 
 use crate::control::Control;
-use crate::peers::PeerClients;
 use crate::raft::{PeerDirectory, RaftHandle};
 
 /// How often the address book is compared with the replicated one.
 const ADDRESS_BOOK_POLL: Duration = Duration::from_millis(500);
 
 /// Keeps the peer clients in sync with the replicated address book.
-pub(super) async fn sync_address_book(control: Control, peers: PeerClients, directory: PeerDirectory) {
+pub(super) async fn sync_address_book(control: Control, directory: PeerDirectory) {
     let mut known: Vec<NodeInfo> = Vec::new();
     let mut every = tokio::time::interval(ADDRESS_BOOK_POLL);
     every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -29,7 +28,7 @@ pub(super) async fn sync_address_book(control: Control, peers: PeerClients, dire
         });
         // An empty address book has not been replicated yet, so keep the configured one.
         if !book.is_empty() && book != known {
-            peers.replace_book(book.iter().cloned());
+            control.peers().replace_book(book.iter().cloned());
             directory.set(raft_members(&book));
             known = book;
         }

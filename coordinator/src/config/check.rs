@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use connect::{ConfigError, ConnectionConfig};
+use connect::{ConfigError, Connection, Connections};
 use engine::command::NodeInfo;
 use engine::id::NodeId;
 use toml::Spanned;
@@ -28,7 +28,8 @@ pub(super) struct Check<'a> {
 }
 
 impl Check<'_> {
-    pub(super) fn config(&mut self, home: PathBuf, raw: RawConfig) -> Option<Config> {
+    pub(super) fn config(&mut self, folder: PathBuf, raw: RawConfig) -> Option<Config> {
+        let home = raw.home.as_ref().map(|home| folder.join(home)).unwrap_or(folder);
         let name = self.name("node.name", &raw.node.name);
         let node = self.raft_id("node.raft_id", &raw.node.raft_id);
         let cluster = self.cluster_id(&raw.cluster.id);
@@ -53,7 +54,7 @@ impl Check<'_> {
         let disk = self.disk(raw.disk);
         let leader = self.leader(raw.leader);
         let approvals = self.approvals(raw.approvals);
-        let connections = self.connections(raw.connections);
+        let connections = self.connections(&home, raw.connections);
         Some(Config {
             data: home.join(raw.data),
             home,
@@ -255,30 +256,25 @@ impl Check<'_> {
         for to in &raw.get_ref().notify {
             let (kind, address) = to.split_once(':').unwrap_or_default();
             if !CHANNELS.contains(&kind) || address.is_empty() || !seen.insert(to) {
-                let mend = format!(
+                let help = format!(
                     "name each recipient once, as KIND:ADDRESS with one of {}",
                     CHANNELS.join(", ")
                 );
-                self.add_in(&raw, "approvals.notify", format!("{to:?} cannot be used"), &mend);
+                self.add_in(&raw, "approvals.notify", format!("{to:?} cannot be used"), &help);
             }
         }
         raw.into_inner()
     }
 
-    fn connections(
-        &mut self,
-        raw: BTreeMap<String, Spanned<toml::Table>>,
-    ) -> BTreeMap<String, ConnectionConfig> {
-        let mut connections = BTreeMap::new();
+    fn connections(&mut self, home: &Path, raw: BTreeMap<String, Spanned<toml::Table>>) -> Connections {
+        let mut connections = Vec::new();
         for (name, table) in raw {
             let parsed = match engine::id::AgentId::from_str(&name) {
-                Ok(_) => ConnectionConfig::parse(table.get_ref().clone()),
+                Ok(_) => Connection::open(&name, home, table.get_ref().clone()),
                 Err(_) => Err(ConfigError::new("", "the name is not 1 to 63 of a-z, 0-9 and -")),
             };
             match parsed {
-                Ok(connection) => {
-                    connections.insert(name, connection);
-                }
+                Ok(connection) => connections.push((name, connection)),
                 Err(error) => self.add_at(
                     self.line_of_key(&table, &error.key),
                     "connections",
@@ -287,7 +283,7 @@ impl Check<'_> {
                 ),
             }
         }
-        connections
+        connections.into_iter().collect()
     }
 
     fn evidence(&mut self, raw: Option<Spanned<RawEvidence>>) -> Evidence {
@@ -361,12 +357,12 @@ impl Check<'_> {
         key: &'static str,
         value: u64,
         bounds: RangeInclusive<u64>,
-        mend: &str,
+        help: &str,
     ) -> bool {
         let good = bounds.contains(&value);
         if !good {
             let what = format!("{value} is not from {} to {}", bounds.start(), bounds.end());
-            self.add_in(section, key, what, mend);
+            self.add_in(section, key, what, help);
         }
         good
     }
@@ -461,14 +457,14 @@ impl Check<'_> {
         None
     }
 
-    pub(super) fn add<T>(&mut self, at: &Spanned<T>, key: &'static str, what: impl Into<String>, mend: &str) {
-        self.add_at(self.line(at.span().start), key, what, mend);
+    pub(super) fn add<T>(&mut self, at: &Spanned<T>, key: &'static str, what: impl Into<String>, help: &str) {
+        self.add_at(self.line(at.span().start), key, what, help);
     }
 
     /// Records a problem at the key's line, or at the section's line if the key is absent or the section is inline.
-    fn add_in<T>(&mut self, section: &Spanned<T>, key: &'static str, what: impl Into<String>, mend: &str) {
+    fn add_in<T>(&mut self, section: &Spanned<T>, key: &'static str, what: impl Into<String>, help: &str) {
         let name = key.rsplit_once('.').map_or(key, |(_, name)| name);
-        self.add_at(self.line_of_key(section, name), key, what, mend);
+        self.add_at(self.line_of_key(section, name), key, what, help);
     }
 
     fn line_of_key<T>(&self, section: &Spanned<T>, name: &str) -> usize {
@@ -485,17 +481,17 @@ impl Check<'_> {
     }
 
     /// The line of a byte, from 1.
-    fn line(&self, at: usize) -> usize {
+    pub(super) fn line(&self, at: usize) -> usize {
         let before = &self.text.as_bytes()[..at.min(self.text.len())];
         before.iter().filter(|byte| **byte == b'\n').count() + 1
     }
 
-    fn add_at(&mut self, line: usize, key: &'static str, what: impl Into<String>, mend: &str) {
+    pub(super) fn add_at(&mut self, line: usize, key: &str, what: impl Into<String>, help: &str) {
         self.problems.push(Problem {
             line,
-            key,
+            key: key.to_owned(),
             what: what.into(),
-            mend: mend.to_owned(),
+            help: help.to_owned(),
         });
     }
 }

@@ -8,6 +8,10 @@ use toml::Spanned;
 
 use super::Config;
 use super::check::Check;
+use crate::hooks::tls::CertificateFiles;
+
+/// The key of the problem that the certificate's files are unusable.
+pub(super) const CERTIFICATE_KEYS: &str = "hooks.cert_file, key_file";
 
 /// The listener for hooks.
 #[derive(Clone, Debug)]
@@ -16,8 +20,8 @@ pub struct HookListener {
     pub listen: SocketAddr,
     /// DNS names and addresses at which senders reach it, such as that of a load balancer.
     pub names: Vec<String>,
-    /// The files of a certificate chain and of its key. None: the cluster's CA issues the certificate.
-    pub files: Option<(PathBuf, PathBuf)>,
+    /// The configured certificate. None: the cluster's CA issues one.
+    pub(crate) certificate: Option<CertificateFiles>,
 }
 
 #[derive(Deserialize)]
@@ -46,16 +50,26 @@ impl Check<'_> {
                 "give both, or neither to use the cluster's CA",
             );
         }
-        let path = |file: Spanned<PathBuf>| home.join(file.into_inner());
+        let certificate = raw.cert_file.zip(raw.key_file).and_then(|(chain, key)| {
+            let help = "name a certificate chain and its unencrypted key, both in PEM";
+            CertificateFiles::load(home.join(chain.get_ref()), home.join(key.get_ref()))
+                .map_err(|problem| self.add(&chain, CERTIFICATE_KEYS, problem, help))
+                .ok()
+        });
         Some(HookListener {
             listen: self.address("hooks.listen", &raw.listen)?,
             names: raw.names.into_iter().map(Spanned::into_inner).collect(),
-            files: raw.cert_file.map(path).zip(raw.key_file.map(path)),
+            certificate,
         })
     }
 }
 
 impl Config {
+    /// Where hooks are received, if they are.
+    pub(crate) fn hook_address(&self) -> Option<SocketAddr> {
+        self.hooks.as_ref().map(|hooks| hooks.listen)
+    }
+
     /// The names and addresses of the listener for hooks, the preferred one first.
     pub(crate) fn hook_hosts(&self) -> Vec<String> {
         let Some(hooks) = &self.hooks else {

@@ -1,31 +1,36 @@
 //! Loads and validates `coordinator.toml`. Every problem is reported with its line and a fix.
+//!
+//! Loading also reads the secrets and certificates that the file names, so a start, `check` and a reload find the same
+//! problems.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use connect::ConnectionConfig;
+use connect::Connections;
 use engine::command::NodeInfo;
 use engine::id::NodeId;
 use serde::Deserialize;
 use toml::Spanned;
 
 use self::check::Check;
+pub use self::events::EventLimits;
+pub(crate) use self::events::STORE_BYTES_MIN;
 pub use self::hooks::HookListener;
+pub(crate) use self::reload::LiveConfig;
 use crate::storage::DiskLimits;
 
 mod check;
 mod events;
-
-pub use events::EventLimits;
-pub(crate) use events::STORE_BYTES_MIN;
 mod hooks;
+mod reload;
+mod shape;
 
 /// A checked configuration. Every path in it is absolute or relative to the working directory.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The configuration file's folder, which holds `identity/`, `roots/` and `issuers/`.
+    /// The folder that holds `identity/`, `roots/` and `issuers/`. By default it is that of the file.
     pub home: PathBuf,
     /// The data folder.
     pub data: PathBuf,
@@ -62,11 +67,11 @@ pub struct Config {
     /// The recipients of notifications about approval requests.
     pub approvals: Approvals,
     /// Other systems, by the names that playbooks use.
-    pub connections: BTreeMap<String, ConnectionConfig>,
+    pub connections: Connections,
 }
 
 /// The gRPC listeners, one per role.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Listen {
     /// Operators.
     pub operator: SocketAddr,
@@ -79,7 +84,7 @@ pub struct Listen {
 }
 
 /// Raft timing. The election timeout is randomised between `tick_ms * election_ticks` and twice that.
-#[derive(Clone, Copy, Debug, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Raft {
     /// Length of a tick.
@@ -92,7 +97,7 @@ pub struct Raft {
 }
 
 /// Timing of agent sessions and certificate renewal.
-#[derive(Clone, Copy, Debug, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Agents {
     /// The interval between an agent's heartbeats.
@@ -110,7 +115,7 @@ pub struct Agents {
 }
 
 /// Bounds of evidence.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Evidence {
     /// The size limit of one object, even if a task allows more.
     pub size_bytes_max: u64,
@@ -125,7 +130,7 @@ pub struct Approvals {
 }
 
 /// How a leader begins its term.
-#[derive(Clone, Copy, Debug, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Leader {
     /// How long a new leader waits for agents to report running attempts before it dispatches. This can be short:
@@ -179,15 +184,15 @@ impl Default for Leader {
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// The file cannot be read.
-    #[error("cannot read {}: {source}\n  mend: give the path of a coordinator.toml with --config; `cordon init` writes one per node", file.display())]
+    #[error("cannot read {}: {source}\n  help: give the path of a coordinator.toml with --config; `cordon init` writes one per node", file.display())]
     Read {
         /// The configuration file.
         file: PathBuf,
         /// The underlying error.
         source: std::io::Error,
     },
-    /// The file is not TOML of the right shape.
-    #[error("{}: {message}\n  mend: correct the line shown; docs/reference/configuration.md lists the keys, and `cordon-coordinator check --config FILE` tries again", file.display())]
+    /// The file is not TOML.
+    #[error("{}: {message}\n  help: correct the line shown, then run `cordon-coordinator check`", file.display())]
     Syntax {
         /// The configuration file.
         file: PathBuf,
@@ -209,12 +214,20 @@ pub enum ConfigError {
 pub struct Problem {
     /// The line number, starting at 1.
     pub line: usize,
-    /// The offending key.
-    pub key: &'static str,
+    /// The offending key. Empty if a key is missing.
+    pub key: String,
     /// What is wrong with it.
     pub what: String,
     /// The suggested fix.
-    pub mend: String,
+    pub help: String,
+}
+
+impl ConfigError {
+    /// Whether nothing is wrong but the certificate for hooks.
+    pub(crate) fn is_about_credentials(&self) -> bool {
+        let is_certificate = |problem: &Problem| problem.key == hooks::CERTIFICATE_KEYS;
+        matches!(self, ConfigError::Invalid { problems, .. } if problems.iter().all(is_certificate))
+    }
 }
 
 impl Config {
@@ -231,9 +244,9 @@ impl Config {
         Config::parse(file, &text)
     }
 
-    /// Checks the text of a file.
+    /// Checks the text of a file, and reads the files that it names.
     pub fn parse(file: &Path, text: &str) -> Result<Config, ConfigError> {
-        let raw: RawConfig = toml::from_str(text).map_err(|error| ConfigError::Syntax {
+        let document = toml::de::DeTable::parse(text).map_err(|error| ConfigError::Syntax {
             file: file.to_owned(),
             message: values::text::syntax_error(text, error),
         })?;
@@ -241,11 +254,11 @@ impl Config {
             text,
             problems: Vec::new(),
         };
-        let home = match file.parent() {
+        let folder = match file.parent() {
             Some(folder) if !folder.as_os_str().is_empty() => folder.to_owned(),
             _ => PathBuf::from("."),
         };
-        let config = check.config(home, raw);
+        let config = check.shape(document).and_then(|raw| check.config(folder, raw));
         match config {
             Some(config) if check.problems.is_empty() => Ok(config),
             _ => {
@@ -268,6 +281,7 @@ impl Config {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RawConfig {
+    home: Option<PathBuf>,
     #[serde(default = "default_data")]
     data: PathBuf,
     node: RawNode,
@@ -353,14 +367,17 @@ impl fmt::Display for Problems<'_> {
             if n > 0 {
                 writeln!(f)?;
             }
+            let Problem {
+                line,
+                key,
+                what,
+                help,
+            } = problem;
+            let colon = if key.is_empty() { "" } else { ": " };
             write!(
                 f,
-                "{}:{}: {}: {}\n  mend: {}",
-                self.0.display(),
-                problem.line,
-                problem.key,
-                problem.what,
-                problem.mend
+                "{}:{line}: {key}{colon}{what}\n  help: {help}",
+                self.0.display()
             )?;
         }
         Ok(())
@@ -486,6 +503,70 @@ enroll = "0.0.0.0:7403"
                 "{text}"
             );
         }
+    }
+
+    #[test]
+    fn unknown_keys_wrong_types_and_missing_secrets_are_reported_at_once() {
+        insta::assert_snapshot!(problems(&[
+            ("data = ", "dta = "),
+            (
+                "[listen]",
+                "zone = 'a'\n[raft]\ntick = 5\nelection_ticks = 'ten'\n[raaft]\nx = 1\n[listen]"
+            ),
+            (
+                "[cluster]",
+                "[connections.a]\nurl = 'ftp://a.test'\n[connections.b]\nurl_file = '/nonexistent/b'\n[cluster]"
+            ),
+        ]));
+    }
+
+    #[test]
+    fn a_required_key_of_a_wrong_type_is_reported_once() {
+        let message = problems(&[("raft_id = 1\n[cluster]", "raft_id = 'one'\n[cluster]")]);
+        assert_eq!(message.lines().count(), 2, "{message}");
+        assert!(message.contains(":4: node.raft_id: invalid type"), "{message}");
+    }
+
+    #[test]
+    fn the_packaged_example_parses_and_shows_the_defaults() {
+        let example = include_str!("../../../packaging/coordinator.toml");
+        let parse = |text: &str| Config::parse(Path::new("/etc/cordon/coordinator.toml"), text);
+        let config = parse(example).unwrap();
+        assert_eq!(config.data, Path::new("/var/lib/cordon-coordinator/data"));
+
+        let keys = example
+            .lines()
+            .filter(|line| !line.starts_with("# ") && *line != "#");
+        let all: String = keys
+            .flat_map(|line| [line.trim_start_matches('#'), "\n"])
+            .collect();
+        let defaults = parse(all.split_once("[approvals]").unwrap().0).unwrap();
+        assert_eq!(format!("{defaults:?}"), format!("{config:?}"));
+
+        // Only the files that the examples name are missing.
+        let Err(ConfigError::Invalid { problems, .. }) = parse(&all.replace("/var/lib", "/nonexistent"))
+        else {
+            panic!("the examples' files cannot exist");
+        };
+        assert_eq!(problems.len(), 3, "{problems:?}");
+        assert!(
+            problems
+                .iter()
+                .all(|problem| problem.what.contains("/nonexistent/")),
+            "{problems:?}"
+        );
+    }
+
+    #[test]
+    fn a_reload_keeps_the_keys_that_need_a_restart() {
+        let parse = |more| Config::parse(Path::new("coordinator.toml"), &format!("{GOOD}{more}")).unwrap();
+        let running = parse("[hooks]\nlisten = '127.0.0.1:7443'");
+        let new =
+            parse("[hooks]\nlisten = '0.0.0.0:7443'\n[raft]\ntick_ms = 5\n[events]\nretention_days = 9");
+        let (config, waiting) = running.reloaded(new);
+        assert_eq!(waiting, ["hooks.listen", "[raft]"]);
+        assert_eq!(config.hook_address(), running.hook_address());
+        assert_eq!((config.raft.tick_ms, config.events.retention_days), (50, 9));
     }
 
     #[test]

@@ -129,7 +129,8 @@ impl Events {
 
     /// What the store may keep now. It waits for the disk.
     fn retention(&self) -> Retention {
-        let limits = self.config.events;
+        let config = self.config.borrow().clone();
+        let limits = config.events;
         // Without a leader this node has only its own clock, and a wrong clock must not delete events.
         let has_leader = self.control.raft().role().borrow().leader.is_some();
         let now = if has_leader {
@@ -137,8 +138,8 @@ impl Events {
         } else {
             self.control.local(engine::State::now)
         };
-        let free_percent = crate::storage::free_percent(&self.config.data);
-        let is_disk_low = free_percent.is_ok_and(|free| !self.config.disk.has_room_for_evidence(free));
+        let free_percent = crate::storage::free_percent(&config.data);
+        let is_disk_low = free_percent.is_ok_and(|free| !config.disk.has_room_for_evidence(free));
         let mut frozen = self.frozen_bytes.lock();
         *frozen =
             is_disk_low.then(|| frozen.unwrap_or_else(|| self.store().size_bytes().max(STORE_BYTES_MIN)));

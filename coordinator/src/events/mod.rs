@@ -17,7 +17,7 @@ use engine::id::AgentId;
 use eventstore::{Head, Store};
 use tokio::sync::Semaphore;
 
-use crate::config::Config;
+use crate::config::LiveConfig;
 use crate::control::Control;
 
 pub(crate) use search::Search;
@@ -30,14 +30,14 @@ const CONCURRENT_SEARCHES_MAX: usize = 4;
 #[derive(Clone)]
 pub(crate) struct Events {
     control: Control,
-    config: Arc<Config>,
+    config: LiveConfig,
     searching: Arc<Semaphore>,
     /// The store's size when the disk became nearly full. It stays there, to leave the rest to runs.
     frozen_bytes: Arc<parking_lot::Mutex<Option<u64>>>,
 }
 
 impl Events {
-    pub(crate) fn new(control: Control, config: Arc<Config>) -> Events {
+    pub(crate) fn new(control: Control, config: LiveConfig) -> Events {
         Events {
             control,
             config,

@@ -9,6 +9,7 @@ use std::pin::{Pin, pin};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use futures::future::OptionFuture;
 use hyper::server::conn::{http1, http2};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use parking_lot::Mutex;
@@ -17,6 +18,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, interval, sleep, sleep_until, timeout};
 use tokio_rustls::TlsAcceptor;
+use tokio_util::sync::CancellationToken;
 
 use super::Hooks;
 use super::tls::ListenerCertificate;
@@ -44,6 +46,8 @@ pub(super) struct Client {
     chain: OnceLock<Vec<CertificateDer<'static>>>,
     accepted_at: Instant,
     authenticated_at: Mutex<Option<Instant>>,
+    /// Cancelled when its listener is replaced.
+    closing: CancellationToken,
 }
 
 impl Client {
@@ -64,14 +68,21 @@ impl Client {
 
 impl Hooks {
     /// Serves until it is dropped.
-    pub(crate) async fn serve(self: Arc<Self>, listener: TcpListener, certificate: Arc<ListenerCertificate>) {
+    pub(crate) async fn serve(self: Arc<Self>, certificate: Arc<ListenerCertificate>) {
         let acceptor = certificate.clone().acceptor();
         let mut connections = JoinSet::new();
         let mut open = Vec::new();
         let mut reload = interval(RELOAD_EVERY);
+        let mut listeners = self.listener.subscribe();
+        let mut closing = CancellationToken::new();
+        let mut listener = listeners.borrow_and_update().clone();
         loop {
             tokio::select! {
-                accepted = listener.accept() => match accepted {
+                Ok(()) = listeners.changed() => {
+                    listener = listeners.borrow_and_update().clone();
+                    std::mem::take(&mut closing).cancel();
+                }
+                Some(accepted) = OptionFuture::from(listener.as_deref().map(TcpListener::accept)) => match accepted {
                     Ok((stream, address)) => {
                         make_room(&mut open);
                         let client = Arc::new(Client {
@@ -79,6 +90,7 @@ impl Hooks {
                             chain: OnceLock::new(),
                             accepted_at: Instant::now(),
                             authenticated_at: Mutex::default(),
+                            closing: closing.clone(),
                         });
                         let serving = self.clone().connection(acceptor.clone(), stream, client.clone());
                         open.push((client, connections.spawn(serving)));
@@ -163,6 +175,7 @@ async fn until_idle<C: Future<Output = hyper::Result<()>>>(
         tokio::select! {
             ended = serving.as_mut() => return ended.map_err(std::io::Error::other),
             () = sleep_until(client.deadline()) => {}
+            () = client.closing.cancelled() => break,
         }
     }
     close(serving.as_mut());

@@ -27,10 +27,12 @@ use engine::State;
 use engine::command::{HookCredential, HookSettings};
 use engine::time::Timestamp;
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
+use tokio::net::TcpListener;
+use tokio::sync::{Semaphore, watch};
 
 use self::credentials::Sealer;
 use self::quota::Allowance;
+use crate::config::LiveConfig;
 use crate::control::Control;
 use crate::intake::Intake;
 
@@ -42,8 +44,8 @@ pub struct Hooks {
     control: Control,
     pub(crate) intake: Intake,
     pub(crate) sealer: Sealer,
-    /// The host and port of the listener, if there is one.
-    authority: Option<String>,
+    config: LiveConfig,
+    listener: watch::Sender<Option<Arc<TcpListener>>>,
     allowances: Mutex<HashMap<String, Arc<Allowance>>>,
     lookups: Semaphore,
 }
@@ -69,26 +71,32 @@ impl Hook {
 }
 
 impl Hooks {
-    pub(crate) fn new(
-        control: Control,
-        intake: Intake,
-        sealer: Sealer,
-        authority: Option<String>,
-    ) -> Arc<Hooks> {
+    pub(crate) fn new(control: Control, intake: Intake, sealer: Sealer, config: LiveConfig) -> Arc<Hooks> {
         Arc::new(Hooks {
             control,
             intake,
             sealer,
-            authority,
+            config,
+            listener: watch::Sender::default(),
             allowances: Mutex::default(),
             lookups: Semaphore::new(LOOKUPS_MAX),
         })
     }
 
+    /// Replaces the listener. The connections of the previous one finish their requests and close.
+    pub(crate) fn listen_on(&self, listener: Option<TcpListener>) {
+        self.listener.send_replace(listener.map(Arc::new));
+    }
+
     /// A hook's URL on this node. Empty without a listener.
     pub(crate) fn url(&self, name: &str) -> String {
-        self.authority
+        let address = self
+            .listener
+            .borrow()
             .as_ref()
+            .and_then(|listener| listener.local_addr().ok());
+        address
+            .and_then(|address| self.config.borrow().hook_authority(address.port()))
             .map(|authority| format!("https://{authority}/hooks/{name}"))
             .unwrap_or_default()
     }

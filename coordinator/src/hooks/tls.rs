@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use parking_lot::RwLock;
+use parking_lot::{RwLock, RwLockUpgradableReadGuard};
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{
     CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
@@ -16,43 +16,23 @@ use rustls::sign::CertifiedKey;
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, ServerConfig, SignatureScheme};
 use tokio_rustls::TlsAcceptor;
 
-/// The listener's certificate. Replacing it does not affect open connections.
-#[derive(Debug)]
-pub(crate) struct ListenerCertificate {
-    /// The files of the chain and of the key. None: the cluster's CA issues the certificate.
-    files: Option<(PathBuf, PathBuf)>,
-    current: RwLock<Option<Arc<CertifiedKey>>>,
+/// A certificate chain and its key, as last read from their files.
+#[derive(Clone, Debug)]
+pub(crate) struct CertificateFiles {
+    chain_file: PathBuf,
+    key_file: PathBuf,
+    certified: Arc<CertifiedKey>,
 }
 
-impl ListenerCertificate {
-    pub(crate) fn new(files: Option<(PathBuf, PathBuf)>) -> Result<Arc<ListenerCertificate>, String> {
-        let certificate = ListenerCertificate {
-            files,
-            current: RwLock::default(),
-        };
-        certificate.reload()?;
-        Ok(Arc::new(certificate))
-    }
-
-    /// Uses a certificate of the cluster's CA, unless files are configured.
-    pub(crate) fn offer(&self, identity: &certs::Identity) {
-        if self.files.is_none() {
-            *self.current.write() = Some(identity.certified().clone());
-        }
-    }
-
-    /// Reads the files again. After an error the previous certificate stays in use.
-    pub(super) fn reload(&self) -> Result<(), String> {
-        let Some((chain_file, key_file)) = &self.files else {
-            return Ok(());
-        };
+impl CertificateFiles {
+    pub(crate) fn load(chain_file: PathBuf, key_file: PathBuf) -> Result<CertificateFiles, String> {
         let read = |path: &Path| {
             let bytes = certs::files::read_public(path).map_err(|error| error.to_string())?;
             Ok::<_, String>(certs::text::pem_text(&bytes))
         };
-        let chain = certificates(&read(chain_file)?)
+        let chain = certificates(&read(&chain_file)?)
             .map_err(|problem| format!("{}: {problem}", chain_file.display()))?;
-        let key = PrivateKeyDer::from_pem_slice(read(key_file)?.as_bytes())
+        let key = PrivateKeyDer::from_pem_slice(read(&key_file)?.as_bytes())
             .map_err(|_| format!("{} holds no unencrypted private key in PEM", key_file.display()))?;
         let certified = CertifiedKey::from_der(chain, key, &provider()).map_err(|error| {
             format!(
@@ -61,7 +41,40 @@ impl ListenerCertificate {
                 chain_file.display()
             )
         })?;
-        *self.current.write() = Some(Arc::new(certified));
+        Ok(CertificateFiles {
+            chain_file,
+            key_file,
+            certified: Arc::new(certified),
+        })
+    }
+}
+
+/// The listener's certificate. Replacing it does not affect open connections.
+#[derive(Debug, Default)]
+pub(crate) struct ListenerCertificate {
+    /// It takes precedence over the issued one.
+    configured: RwLock<Option<CertificateFiles>>,
+    issued: RwLock<Option<Arc<CertifiedKey>>>,
+}
+
+impl ListenerCertificate {
+    /// Sets the certificate that the configuration names.
+    pub(crate) fn configure(&self, files: Option<CertificateFiles>) {
+        *self.configured.write() = files;
+    }
+
+    /// Sets the certificate from the cluster's CA.
+    pub(crate) fn offer(&self, identity: &certs::Identity) {
+        *self.issued.write() = Some(identity.certified().clone());
+    }
+
+    /// Reads the configured files again. After an error the previous certificate stays in use.
+    pub(super) fn reload(&self) -> Result<(), String> {
+        let configured = self.configured.upgradable_read();
+        if let Some(files) = configured.clone() {
+            let files = CertificateFiles::load(files.chain_file, files.key_file)?;
+            *RwLockUpgradableReadGuard::upgrade(configured) = Some(files);
+        }
         Ok(())
     }
 
@@ -82,7 +95,12 @@ impl ListenerCertificate {
 
 impl ResolvesServerCert for ListenerCertificate {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        self.current.read().clone()
+        let configured = self
+            .configured
+            .read()
+            .as_ref()
+            .map(|files| files.certified.clone());
+        configured.or_else(|| self.issued.read().clone())
     }
 }
 

@@ -21,7 +21,6 @@ use tokio::sync::broadcast::error::{RecvError, TryRecvError};
 use tokio::time::Instant;
 
 use crate::actions;
-use crate::config::Config;
 use crate::control::Control;
 use crate::raft::ProposeError;
 use jobs::BackgroundTasks;
@@ -39,7 +38,6 @@ pub(crate) type LoadList =
 #[derive(Clone)]
 pub struct LeaderShell {
     control: Control,
-    config: Arc<Config>,
     actions: actions::Context,
     load_list: LoadList,
 }
@@ -49,15 +47,9 @@ struct LeadershipLost;
 
 impl LeaderShell {
     /// A leader that acts through this node.
-    pub fn new(
-        control: Control,
-        config: Arc<Config>,
-        actions: actions::Context,
-        load_list: LoadList,
-    ) -> LeaderShell {
+    pub fn new(actions: actions::Context, load_list: LoadList) -> LeaderShell {
         LeaderShell {
-            control,
-            config,
+            control: actions.control.clone(),
             actions,
             load_list,
         }
@@ -165,17 +157,18 @@ impl LeaderShell {
     }
 
     fn settings(&self) -> Settings {
+        let config = self.actions.config.borrow();
         // A joining node never bootstraps a cluster.
-        let founding = (!self.config.join).then(|| Command::Bootstrap {
-            cluster: self.config.cluster,
-            trust_domain: self.config.trust_domain.clone(),
-            nodes: self.config.members.clone(),
-            admin: self.config.admin.clone(),
+        let founding = (!config.join).then(|| Command::Bootstrap {
+            cluster: config.cluster,
+            trust_domain: config.trust_domain.clone(),
+            nodes: config.members.clone(),
+            admin: config.admin.clone(),
         });
         Settings {
             founding,
-            grace_ms: self.config.leader.grace_ms,
-            node_lost_ms: self.config.leader.node_lost_ms,
+            grace_ms: config.leader.grace_ms,
+            node_lost_ms: config.leader.node_lost_ms,
             runs_are_calls: false,
         }
     }

@@ -24,7 +24,7 @@ pub struct FirstStart {
 pub enum FirstStartError {
     /// There is no log, and the first-start marker is gone.
     #[error(
-        "{} holds no log, and this member has been started before (its first start removed {}): what it voted and acknowledged is forgotten, and under its old raft id it could undo what the cluster has committed\n  mend: if the folder was moved, say where with the key `data`; otherwise {REPLACE}",
+        "{} holds no log, and this member has been started before (its first start removed {}): what it voted and acknowledged is forgotten, and under its old raft id it could undo what the cluster has committed\n  help: if the folder was moved, say where with the key `data`; otherwise {REPLACE}",
         data.display(), file.display()
     )]
     Forgotten {
@@ -37,7 +37,7 @@ pub enum FirstStartError {
     #[error(transparent)]
     Storage(#[from] StorageError),
     /// The marker file could not be checked or removed.
-    #[error("cannot {what} {}: {source}\n  mend: the coordinator's user needs to remove that file once, from a folder that it may write to", path.display())]
+    #[error("cannot {what} {}: {source}\n  help: the coordinator's user needs to remove that file once, from a folder that it may write to", path.display())]
     Io {
         /// The failed operation.
         what: &'static str,

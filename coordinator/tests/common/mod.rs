@@ -28,6 +28,8 @@ pub const PATIENCE: Duration = Duration::from_secs(60);
 pub struct Cluster {
     folder: tempfile::TempDir,
     pub members: Vec<Member>,
+    /// Where nodes that start from now on send what is meant for systemd.
+    pub notify_socket: Option<PathBuf>,
     nodes: Vec<Option<Child>>,
 }
 
@@ -57,6 +59,7 @@ impl Cluster {
         let mut cluster = Cluster {
             folder,
             members,
+            notify_socket: None,
             nodes,
         };
         for at in 0..cluster.members.len() {
@@ -89,7 +92,9 @@ impl Cluster {
         let mut command = Command::new(env!("CARGO_BIN_EXE_cordon-coordinator"));
         command
             .arg("--config")
-            .arg(self.home(at).join("coordinator.toml"));
+            .arg(self.home(at).join("coordinator.toml"))
+            .env_remove("NOTIFY_SOCKET")
+            .envs(self.notify_socket.iter().map(|socket| ("NOTIFY_SOCKET", socket)));
         command
     }
 
@@ -131,10 +136,13 @@ impl Cluster {
 
     /// SIGTERM, and the exit code.
     pub fn stop(&mut self, at: usize) -> Option<i32> {
-        let mut child = self.nodes[at].take().unwrap();
-        let pid = rustix::process::Pid::from_child(&child);
-        rustix::process::kill_process(pid, rustix::process::Signal::TERM).unwrap();
-        child.wait().unwrap().code()
+        self.signal(at, rustix::process::Signal::TERM);
+        self.nodes[at].take().unwrap().wait().unwrap().code()
+    }
+
+    pub fn signal(&self, at: usize, signal: rustix::process::Signal) {
+        let pid = rustix::process::Pid::from_child(self.nodes[at].as_ref().unwrap());
+        rustix::process::kill_process(pid, signal).unwrap();
     }
 
     /// The exit code of a node that has ended by itself.

@@ -234,7 +234,7 @@ fn only_raft_names_rafts_types() {
 
 #[test]
 fn only_the_edges_name_the_wires_types() {
-    // `app` only joins the services to their listeners; the three of `raft/` are its transport.
+    // `app/servers.rs` only joins the services to their listeners; the three of `raft/` are its transport.
     let edges = [
         "api",
         "error.rs",
@@ -243,7 +243,7 @@ fn only_the_edges_name_the_wires_types() {
         "raft/transport.rs",
         "raft/message.rs",
         "raft/peers.rs",
-        "app",
+        "app/servers.rs",
     ];
     inside_coordinator_only(&edges, &["proto::v1", "use proto"]);
 }
@@ -304,7 +304,7 @@ fn what_the_hub_decides_needs_no_io() {
 
 #[test]
 fn only_storage_and_evidence_write_files() {
-    // The configuration is read, never written; identities are written by `certs`.
+    // The configuration is read, never written; identities are written by `certs`. `cli.rs` writes man pages.
     let writes = [
         "File::create",
         "fs::write",
@@ -314,7 +314,7 @@ fn only_storage_and_evidence_write_files() {
         "OpenOptions",
         "set_len(",
     ];
-    inside_coordinator_only(&["storage", "evidence"], &writes);
+    inside_coordinator_only(&["storage", "evidence", "cli.rs"], &writes);
 }
 
 #[test]

@@ -84,8 +84,11 @@ pub(super) async fn update_for(context: &Context, id: IncidentId, task: &Task<'_
 }
 
 pub(super) async fn keep_updated(context: &Context) {
+    let mut config = context.config.clone();
     loop {
         tokio::time::sleep(INTERVAL).await;
+        // A reload may have repaired a connection, so it ends the pauses after failures.
+        let is_reloaded = config.borrow_and_update().has_changed();
         let behind: Vec<_> = context.control.local(|state| {
             state
                 .incidents()
@@ -93,11 +96,9 @@ pub(super) async fn keep_updated(context: &Context) {
                 .map(|incident| incident.id)
                 .collect()
         });
-        context
-            .tickets
-            .0
-            .lock()
-            .retain(|id, slot| Arc::strong_count(slot) > 1 || behind.binary_search(id).is_ok());
+        context.tickets.0.lock().retain(|id, slot| {
+            Arc::strong_count(slot) > 1 || (!is_reloaded && behind.binary_search(id).is_ok())
+        });
         futures::stream::iter(behind)
             .for_each_concurrent(CONCURRENT_TICKETS, |id| update(context, id))
             .await;

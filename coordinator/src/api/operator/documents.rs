@@ -115,7 +115,7 @@ fn validate_integration(name: &str, text: &str) -> Result<(), String> {
             integration.name
         ));
     }
-    if connect::ConnectionConfig::is_module(name) {
+    if connect::is_module(name) {
         return Err(format!(
             "{name} is a built-in kind of connection: choose another name"
         ));

@@ -47,7 +47,7 @@ pub struct Setup<'a> {
 }
 
 impl Setup<'_> {
-    /// The secret that `key` names. It is read once now, so that a missing one is reported at startup.
+    /// The secret that `key` names. It is read once now, so that a missing one is reported with the configuration.
     pub fn secret(&self, key: &str, file: &Path) -> Result<SecretFile, ConfigError> {
         let secret =
             SecretFile::open(self.home.join(file)).map_err(|error| ConfigError::new(key, error.message))?;
@@ -84,14 +84,12 @@ impl ConfigError {
 }
 
 /// A checked connection whose files have not been read.
-#[derive(Clone, Debug)]
-pub struct ConnectionConfig {
+pub(crate) struct ConnectionConfig {
     pub(crate) kind: String,
     pub(crate) transport: Transport,
     pub(crate) keys: Keys,
 }
 
-#[derive(Clone, Debug)]
 pub(crate) enum Keys {
     Module(Arc<dyn ModuleConfig>),
     Integration(Arc<http::Config>, http::IntegrationConfig),
@@ -129,11 +127,11 @@ impl ConnectionConfig {
             keys,
         })
     }
+}
 
-    /// Whether a kind is written in Rust, so that no integration can have its name.
-    pub fn is_module(kind: &str) -> bool {
-        MODULES.iter().any(|(name, _)| *name == kind)
-    }
+/// Whether a kind is written in Rust, so that no integration can have its name.
+pub fn is_module(kind: &str) -> bool {
+    MODULES.iter().any(|(name, _)| *name == kind)
 }
 
 fn integration_keys(mut table: Table, transport: &Transport) -> Result<Keys, ConfigError> {

@@ -2,15 +2,18 @@
 
 use std::any::Any;
 use std::collections::BTreeMap;
+use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
 use integration::Integration;
 use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+use toml::Table;
 
-use crate::config::Keys;
+use crate::config::{ConnectionConfig, Keys};
 use crate::http::{self, Account, Download, Endpoint};
-use crate::{Call, CallError, ConfigError, ConnectionConfig, Connector, Setup, codes};
+use crate::{Call, CallError, ConfigError, Connector, Setup, codes};
 
 /// Published integrations by name: each compiled, or why this version cannot compile it. They hide those of the library.
 pub type Integrations = BTreeMap<String, Result<Arc<Integration>, String>>;
@@ -22,73 +25,100 @@ pub struct Connections {
     published: Arc<Integrations>,
 }
 
-struct Connection {
+/// One connection, ready for use.
+#[derive(Clone)]
+pub struct Connection {
     kind: String,
     backend: Backend,
+    /// Equal for two connections that behave alike. It depends on secrets, so it never leaves the process.
+    fingerprint: [u8; 32],
 }
 
+#[derive(Clone)]
 enum Backend {
     Module(Arc<dyn Connector>),
     /// The integration is looked up for each call, because it can be published at any time.
     Integration(Arc<Account>),
 }
 
-/// A connection that cannot be set up.
-#[derive(Debug, thiserror::Error)]
-#[error("connection {name}: {error}")]
-pub struct ConnectionError {
-    /// The connection's name.
-    pub name: String,
-    /// What is wrong.
-    pub error: ConfigError,
+impl Connection {
+    /// Checks a table, builds its client and reads each of its secrets once. It uses no network.
+    pub fn open(name: &str, home: &Path, table: Table) -> Result<Connection, ConfigError> {
+        let fingerprint = fingerprint(home, &table);
+        let ConnectionConfig {
+            kind,
+            transport,
+            keys,
+        } = ConnectionConfig::parse(table)?;
+        let setup = Setup {
+            name,
+            home,
+            transport: &transport,
+        };
+        let backend = match keys {
+            Keys::Module(module) => Backend::Module(module.build(&setup)?),
+            Keys::Integration(endpoint, keys) => {
+                Backend::Integration(Arc::new(Account::new(&endpoint, &keys, &setup)?))
+            }
+        };
+        Ok(Connection {
+            kind,
+            backend,
+            fingerprint,
+        })
+    }
+}
+
+/// Hashes a table with the files that are read only when a connection is opened. Other secrets are read at each use.
+fn fingerprint(home: &Path, table: &Table) -> [u8; 32] {
+    let files = ["ca_file", "cert_file", "key_file", "proxy_password_file"].map(|key| {
+        // Opening the connection reports a file that cannot be read.
+        let content = certs::files::read_public(&home.join(table.get(key)?.as_str()?));
+        content.ok().map(Sha256::digest)
+    });
+    Sha256::digest(format!("{:?}", (home, table, files))).into()
+}
+
+impl FromIterator<(String, Connection)> for Connections {
+    fn from_iter<I: IntoIterator<Item = (String, Connection)>>(named: I) -> Connections {
+        Connections {
+            by_name: Arc::new(named.into_iter().collect()),
+            published: Arc::default(),
+        }
+    }
+}
+
+impl fmt::Debug for Connections {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.names()).finish()
+    }
 }
 
 impl Connections {
-    /// Builds the clients and reads every secret once. It uses no network.
-    pub fn load(
-        home: &Path,
-        configured: &BTreeMap<String, ConnectionConfig>,
-    ) -> Result<Connections, ConnectionError> {
-        let mut by_name = BTreeMap::new();
-        for (name, config) in configured {
-            let setup = Setup {
-                name,
-                home,
-                transport: &config.transport,
-            };
-            let backend = match &config.keys {
-                Keys::Module(module) => module.build(&setup).map(Backend::Module),
-                Keys::Integration(endpoint, keys) => Account::new(endpoint, keys, &setup)
-                    .map(Arc::new)
-                    .map(Backend::Integration),
-            };
-            let backend = backend.map_err(|error| ConnectionError {
-                name: name.clone(),
-                error,
-            })?;
-            let kind = config.kind.clone();
-            by_name.insert(name.clone(), Connection { kind, backend });
-        }
-        Ok(Connections {
-            by_name: Arc::new(by_name),
-            published: Arc::default(),
-        })
+    /// Opens connections from TOML with a table `[NAME]` for each.
+    pub fn from_toml(home: &Path, text: &str) -> Result<Connections, ConfigError> {
+        let tables: BTreeMap<String, Table> =
+            toml::from_str(text).map_err(|error| ConfigError::new("", error.to_string()))?;
+        let open =
+            |(name, table): (String, Table)| Connection::open(&name, home, table).map(|open| (name, open));
+        tables.into_iter().map(open).collect()
     }
 
-    /// Loads connections from TOML with a table `[NAME]` for each.
-    pub fn from_toml(home: &Path, text: &str) -> Result<Connections, ConnectionError> {
-        let invalid = |name: &str, error| ConnectionError {
-            name: name.to_owned(),
-            error,
+    /// Takes each connection that has not changed from `before`, with its tokens, rate limit and loaded list.
+    pub fn keeping_unchanged(&self, before: &Connections) -> Connections {
+        let keep = |(name, new): (&String, &Connection)| {
+            let old = before
+                .by_name
+                .get(name)
+                .filter(|old| old.fingerprint == new.fingerprint);
+            (name.clone(), old.unwrap_or(new).clone())
         };
-        let tables: BTreeMap<String, toml::Table> =
-            toml::from_str(text).map_err(|error| invalid("", ConfigError::new("", error.to_string())))?;
-        let mut configured = BTreeMap::new();
-        for (name, table) in tables {
-            let config = ConnectionConfig::parse(table).map_err(|error| invalid(&name, error))?;
-            configured.insert(name, config);
-        }
-        Connections::load(home, &configured)
+        self.by_name.iter().map(keep).collect()
+    }
+
+    /// A value that changes when the connection is configured anew.
+    pub(crate) fn fingerprint(&self, name: &str) -> Option<[u8; 32]> {
+        Some(self.by_name.get(name)?.fingerprint)
     }
 
     /// The same connections with these published integrations.
@@ -193,7 +223,7 @@ impl Connections {
         self.by_name.get(name).ok_or_else(|| {
             CallError::failed(codes::NO_CONNECTION, format!(
                 "this coordinator has no connection {name:?}; add [connections.{name}] to every coordinator.toml, \
-                 and restart the coordinators one after another"
+                 and reload the coordinators"
             ))
         })
     }
@@ -217,5 +247,34 @@ impl Connections {
                 "connection {name:?} has the kind {kind}, which does not provide {what}; see `cordon connection list`"
             ),
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    use super::*;
+
+    #[test]
+    fn keeping_unchanged_replaces_a_connection_whose_table_or_files_changed() {
+        let home = tempfile::tempdir().unwrap();
+        std::fs::set_permissions(&home, std::fs::Permissions::from_mode(0o700)).unwrap();
+        let open = |path: &str, password: &str| {
+            certs::files::replace(&home.path().join("proxy"), password.as_bytes(), 0o600).unwrap();
+            let text = format!(
+                "[tool]\nurl = 'https://a.test/{path}'\n\
+                 proxy = 'http://127.0.101.1'\nproxy_user = 'u'\nproxy_password_file = 'proxy'"
+            );
+            Connections::from_toml(home.path(), &text).unwrap()
+        };
+        let before = open("v1", "one");
+        let is_kept = |new: Connections| {
+            let new = new.keeping_unchanged(&before);
+            Arc::ptr_eq(&new.get("tool").unwrap(), &before.get("tool").unwrap())
+        };
+        assert!(is_kept(open("v1", "one")));
+        assert!(!is_kept(open("v2", "one")));
+        assert!(!is_kept(open("v1", "two")));
     }
 }

@@ -30,8 +30,8 @@ mod secret;
 mod smtp;
 mod transport;
 
-pub use config::{ConfigError, ConnectionConfig, ModuleConfig, Setup};
-pub use connections::{ConnectionError, Connections, Integrations};
+pub use config::{ConfigError, ModuleConfig, Setup, is_module};
+pub use connections::{Connection, Connections, Integrations};
 pub use connector::{Call, Connector, NOTIFY};
 pub use deadline::ReadDeadline;
 pub(crate) use error::error_chain;

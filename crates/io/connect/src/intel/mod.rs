@@ -147,7 +147,14 @@ impl Intel {
             )),
             // A list is in memory, and a stored answer would hide its refresh.
             Some(list::KIND) => call.await,
-            Some(_) => self.0.get_or_ask(&key, question.age_max, call).await,
+            Some(_) => {
+                // A reload may have given the name to another provider.
+                let stored = format!(
+                    "{key}/{}",
+                    hex::encode(connections.fingerprint(provider).unwrap_or_default())
+                );
+                self.0.get_or_ask(&stored, question.age_max, call).await
+            }
         }
     }
 }

@@ -1,0 +1,183 @@
+//! The parts of a node, from its disk upwards, and their background work.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+use super::members::{raft_members, sync_address_book};
+use super::{StartError, Tasks};
+use crate::actions;
+use crate::api::auth::Authorizer;
+use crate::config::{Config, LiveConfig};
+use crate::control::Control;
+use crate::evidence::Evidence;
+use crate::evidence::store::Store;
+use crate::hooks::Hooks;
+use crate::hub::Hub;
+use crate::hub::presence::{self, Presence};
+use crate::hub::reports::{self, Reports};
+use crate::identity::{self, Credentials};
+use crate::intake::Intake;
+use crate::leader::{LeaderShell, LoadList};
+use crate::peers::PeerClients;
+use crate::raft::{self, PeerDirectory, RaftConfig, RaftService};
+use crate::sources::Sources;
+use crate::storage::FirstStart;
+
+/// What the servers and a reload work with.
+pub(super) struct Node {
+    /// The configuration in force.
+    pub config: watch::Sender<Arc<Config>>,
+    pub credentials: Arc<Mutex<Credentials>>,
+    pub control: Control,
+    pub authorizer: Authorizer,
+    pub evidence: Evidence,
+    pub hooks: Arc<Hooks>,
+    pub sources: Sources,
+    pub actions: actions::Context,
+    pub hub: Hub,
+}
+
+impl Node {
+    /// Opens the data folder and starts all work except the servers. Also returns the service for Raft's messages.
+    pub async fn start(config: &Arc<Config>, tasks: &mut Tasks) -> Result<(Node, RaftService), StartError> {
+        let (reloads, live) = watch::channel(config.clone());
+        let credentials = Credentials::load(config)?;
+        let (control, replication) = start_replication(config, &credentials, tasks).await?;
+        let authorizer = start_authorizer(&control, &credentials, tasks);
+        let evidence = start_evidence(config, &control, tasks)?;
+        let (hooks, sources) = start_intake(&live, &control, &credentials, tasks);
+        let actions = start_leader(&live, &control, &evidence, tasks);
+        let hub = start_hub(config, &control, &credentials, tasks);
+        let node = Node {
+            config: reloads,
+            credentials: start_renewal(credentials, &control, tasks),
+            control,
+            authorizer,
+            evidence,
+            hooks,
+            sources,
+            actions,
+            hub,
+        };
+        Ok((node, replication))
+    }
+}
+
+async fn start_replication(
+    config: &Config,
+    credentials: &Credentials,
+    tasks: &mut Tasks,
+) -> Result<(Control, RaftService), StartError> {
+    let tls = &credentials.client;
+    let directory = PeerDirectory::new(tls.clone(), raft_members(&config.members));
+    let raft_config = raft_config(config);
+    let first_start = FirstStart::check(&config.home, &raft_config.data_dir).map_err(StartError::data)?;
+    let (raft, service) = raft::start(raft_config, directory.clone())
+        .await
+        .map_err(StartError::data)?;
+    first_start.spend().map_err(StartError::data)?;
+    let peers = PeerClients::new(config.node, config.cluster, tls.clone(), &config.members);
+    let control = Control::new(config.node, raft, peers);
+    tasks.spawn("the address book", sync_address_book(control.clone(), directory));
+    Ok((control, service))
+}
+
+fn raft_config(config: &Config) -> RaftConfig {
+    let voters = config.members.iter().map(|member| member.node.0).collect();
+    RaftConfig {
+        tick_ms: config.raft.tick_ms,
+        election_ticks: config.raft.election_ticks,
+        heartbeat_ticks: config.raft.heartbeat_ticks,
+        disk: config.disk,
+        ..RaftConfig::new(
+            config.node.0,
+            config.cluster,
+            config.data.join("raft"),
+            (!config.join).then_some(voters),
+        )
+    }
+}
+
+fn start_authorizer(control: &Control, credentials: &Credentials, tasks: &mut Tasks) -> Authorizer {
+    let authorizer = Authorizer::new(control.clone());
+    credentials.deny_by(authorizer.denial_hook());
+    tasks.spawn("authorisation", authorizer.clone().run());
+    authorizer
+}
+
+fn start_evidence(config: &Config, control: &Control, tasks: &mut Tasks) -> Result<Evidence, StartError> {
+    let store = Store::open(&config.data.join("evidence"), config.disk).map_err(StartError::data)?;
+    let (peers, size_bytes_max) = (control.peers().clone(), config.evidence.size_bytes_max);
+    let evidence = Evidence::new(config.node, store, control.clone(), peers, size_bytes_max);
+    tasks.spawn("evidence upkeep", evidence.clone().run_repairs());
+    Ok(evidence)
+}
+
+fn start_intake(
+    config: &LiveConfig,
+    control: &Control,
+    credentials: &Credentials,
+    tasks: &mut Tasks,
+) -> (Arc<Hooks>, Sources) {
+    let intake = Intake::new(control.clone());
+    let hooks = Hooks::new(
+        control.clone(),
+        intake.clone(),
+        credentials.hook_sealer(),
+        config.clone(),
+    );
+    tasks.spawn(
+        "the listener for hooks",
+        hooks.clone().serve(credentials.hooks.clone()),
+    );
+    let sources = Sources::new(control.clone(), intake);
+    tasks.spawn("log sources", sources.clone().run());
+    (hooks, sources)
+}
+
+/// Starts what a leader does, and keeps the events and lists that it needs ready on every node.
+fn start_leader(
+    config: &LiveConfig,
+    control: &Control,
+    evidence: &Evidence,
+    tasks: &mut Tasks,
+) -> actions::Context {
+    let actions = actions::Context::new(control.clone(), evidence.clone(), config.clone());
+    tasks.spawn("the event store", actions.events.clone().run_upkeep());
+    tasks.spawn(
+        "lists of indicators",
+        actions::intel::keep_lists_fresh(config.clone()),
+    );
+    let evidence = evidence.clone();
+    let load_list: LoadList = Arc::new(move |request| {
+        let evidence = evidence.clone();
+        Box::pin(async move { evidence.load_list(request).await })
+    });
+    tasks.spawn(
+        "the leader's work",
+        LeaderShell::new(actions.clone(), load_list).run(),
+    );
+    actions
+}
+
+fn start_hub(config: &Config, control: &Control, credentials: &Credentials, tasks: &mut Tasks) -> Hub {
+    let (presence, queue) = Presence::new();
+    tasks.spawn("presence", presence::run(queue, control.clone()));
+    let (reports, queue) = Reports::new();
+    tasks.spawn("reports", reports::run(queue, control.clone()));
+    let (issuer, name) = (credentials.agent_issuer.clone(), config.name.clone());
+    let hub = Hub::new(control.clone(), presence, reports, issuer, name, config.agents);
+    tasks.spawn("the hub", hub.clone().run());
+    hub
+}
+
+fn start_renewal(credentials: Credentials, control: &Control, tasks: &mut Tasks) -> Arc<Mutex<Credentials>> {
+    let credentials = Arc::new(Mutex::new(credentials));
+    tasks.spawn(
+        "certificate renewal",
+        identity::keep_renewed(credentials.clone(), control.raft().clone()),
+    );
+    credentials
+}

@@ -1,0 +1,128 @@
+//! Joins the gRPC services to their listeners: one server for each kind of client.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::TryStreamExt;
+use proto::v1::agent_service_server::AgentServiceServer;
+use proto::v1::enroll_service_server::EnrollServiceServer;
+use proto::v1::event_store_service_server::EventStoreServiceServer;
+use proto::v1::operator_service_server::OperatorServiceServer;
+use proto::v1::peer_service_server::PeerServiceServer;
+use proto::v1::raft_service_server::RaftServiceServer;
+use proto::v1::source_service_server::SourceServiceServer;
+use tokio_util::sync::CancellationToken;
+use tonic::service::Routes;
+
+use super::node::Node;
+use super::{Listeners, StartError, Tasks};
+use crate::api::agents::Agents;
+use crate::api::enroll::Enroll;
+use crate::api::limits::{self, Party};
+use crate::api::operator::{NodeMetadata, Operators};
+use crate::api::peers::Peers;
+use crate::api::sizes::NamedLimit;
+use crate::api::sources::{self, HostSources};
+use crate::config::Config;
+use crate::identity::Credentials;
+use crate::protocol;
+use crate::raft::RaftService;
+
+/// Starts the servers. Cancelling the returned token closes their listeners.
+pub(super) fn start(
+    node: &Node,
+    config: &Config,
+    replication: RaftService,
+    listeners: Listeners,
+    tasks: &mut Tasks,
+) -> Result<CancellationToken, StartError> {
+    let tls = node.credentials.lock();
+    let operator = operator_routes(node, config, &tls, tasks)?;
+    let (agent, peer) = (agent_routes(node), peer_routes(node, config, replication));
+    let enroll = enroll_routes(node, config, &tls)?;
+    let closing = CancellationToken::new();
+    for (party, routes, listener, tls) in [
+        (Party::Operator, operator, listeners.operator, &tls.operator),
+        (Party::Agent, agent, listeners.agent, &tls.agent),
+        (Party::Peer, peer, listeners.peer, &tls.peer),
+        (Party::Enroll, enroll, listeners.enroll, &tls.enroll),
+    ] {
+        let authorizer = node.authorizer.clone();
+        let router = limits::server(party).layer(authorizer.clone()).add_routes(routes);
+        let incoming =
+            certs::tls::incoming(listener, tls.clone()).map_ok(move |stream| authorizer.supervise(stream));
+        let serving = router.serve_with_incoming_shutdown(incoming, closing.clone().cancelled_owned());
+        tasks.spawn("a gRPC server", async move {
+            if let Err(error) = serving.await {
+                tracing::error!(?party, %error, "a server failed");
+            }
+        });
+    }
+    node.hooks.listen_on(listeners.hooks);
+    Ok(closing)
+}
+
+fn operator_routes(
+    node: &Node,
+    config: &Config,
+    credentials: &Credentials,
+    tasks: &mut Tasks,
+) -> Result<Routes, StartError> {
+    let (standard, health) =
+        crate::api::standard::services(node.control.raft().clone()).map_err(StartError::internal)?;
+    tasks.spawn("the health service", health);
+    let about = NodeMetadata {
+        cluster: config.cluster,
+        trust_domain: config.trust_domain.clone(),
+        node_name: config.name.clone(),
+        ca_sha256: credentials.coordinator_roots.pin(),
+    };
+    let operators = Operators::new(
+        node.control.clone(),
+        node.evidence.clone(),
+        node.control.peers().clone(),
+        node.actions.clone(),
+        node.hooks.clone(),
+        node.authorizer.clone(),
+        about,
+    );
+    let operators =
+        OperatorServiceServer::new(operators).max_decoding_message_size(limits::REQUEST_BYTES_MAX);
+    Ok(standard.add_service(NamedLimit(operators)))
+}
+
+fn agent_routes(node: &Node) -> Routes {
+    let agents = Agents::new(node.hub.clone(), node.evidence.clone(), node.control.clone());
+    let agents = AgentServiceServer::new(agents).max_decoding_message_size(protocol::CHUNK_MESSAGE_BYTES_MAX);
+    let sources = SourceServiceServer::new(HostSources {
+        control: node.control.clone(),
+        sources: node.sources.clone(),
+    });
+    Routes::new(NamedLimit(agents)).add_service(sources.max_decoding_message_size(sources::MESSAGE_BYTES_MAX))
+}
+
+fn peer_routes(node: &Node, config: &Config, replication: RaftService) -> Routes {
+    let peers = Arc::new(Peers::new(
+        config.cluster,
+        node.control.clone(),
+        node.evidence.clone(),
+        node.actions.outbox.clone(),
+        config.evidence.size_bytes_max,
+    ));
+    let events = EventStoreServiceServer::from_arc(peers.clone());
+    let peers = PeerServiceServer::from_arc(peers)
+        .max_decoding_message_size(protocol::PEER_MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(protocol::PEER_MESSAGE_BYTES_MAX);
+    let replication = RaftServiceServer::new(replication)
+        .max_decoding_message_size(protocol::RAFT_MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(protocol::RAFT_MESSAGE_BYTES_MAX);
+    Routes::new(peers).add_service(events).add_service(replication)
+}
+
+fn enroll_routes(node: &Node, config: &Config, credentials: &Credentials) -> Result<Routes, StartError> {
+    let grace = Duration::from_secs(config.agents.renewal_grace_days * 86_400);
+    let enroll = EnrollServiceServer::new(Enroll::new(node.control.clone(), credentials, grace)?);
+    Ok(Routes::new(NamedLimit(
+        enroll.max_decoding_message_size(64 << 10),
+    )))
+}
