@@ -50,7 +50,7 @@ impl FromStr for Role {
         Role::ALL
             .into_iter()
             .find(|role| role.as_str() == text)
-            .ok_or_else(|| SpiffeError::Role(clip(text)))
+            .ok_or_else(|| SpiffeError::Role(escaped(text)))
     }
 }
 
@@ -105,12 +105,12 @@ impl FromStr for SpiffeId {
     fn from_str(text: &str) -> Result<SpiffeId, SpiffeError> {
         let rest = text
             .strip_prefix("spiffe://")
-            .ok_or_else(|| SpiffeError::Scheme(clip(text)))?;
+            .ok_or_else(|| SpiffeError::Scheme(escaped(text)))?;
         let mut parts = rest.split('/');
         let (Some(trust_domain), Some(role), Some(id), None) =
             (parts.next(), parts.next(), parts.next(), parts.next())
         else {
-            return Err(SpiffeError::Shape(clip(text)));
+            return Err(SpiffeError::Shape(escaped(text)));
         };
         check_trust_domain(trust_domain)?;
         SpiffeId::new(trust_domain, role.parse()?, id)
@@ -142,7 +142,7 @@ pub fn check_id(id: &str) -> Result<(), SpiffeError> {
     if (1..=ID_LENGTH_MAX).contains(&id.len()) && id.bytes().all(is_label_byte) {
         Ok(())
     } else {
-        Err(SpiffeError::Id(clip(id)))
+        Err(SpiffeError::Id(escaped(id)))
     }
 }
 
@@ -157,7 +157,7 @@ pub(crate) fn check_trust_domain(domain: &str) -> Result<(), SpiffeError> {
     if labels_hold && domain.len() <= TRUST_DOMAIN_LENGTH_MAX {
         Ok(())
     } else {
-        Err(SpiffeError::TrustDomain(clip(domain)))
+        Err(SpiffeError::TrustDomain(escaped(domain)))
     }
 }
 
@@ -166,8 +166,8 @@ fn is_label_byte(byte: u8) -> bool {
 }
 
 /// Makes a text safe for errors in logs and on terminals: it may come from an attacker's certificate.
-fn clip(text: &str) -> String {
-    text.chars().take(80).flat_map(char::escape_default).collect()
+fn escaped(text: &str) -> String {
+    format!("{text:.80}").escape_default().to_string()
 }
 
 #[cfg(test)]

@@ -1,19 +1,13 @@
 //! The local wall clock, read only here, and the cluster time that replication last reported (docs/design/adr/0014).
 
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::Instant;
 
 use engine::Timestamp;
 
 /// The local wall clock, which may be wrong. Shared cluster state uses [`ClusterClock::now`].
 pub fn wall() -> Timestamp {
-    Timestamp(unix_ms(SystemTime::now()))
-}
-
-/// A date in Unix milliseconds; 0 for one before 1970.
-pub(crate) fn unix_ms(date: SystemTime) -> u64 {
-    date.duration_since(UNIX_EPOCH)
-        .map_or(0, |since| since.as_millis() as u64)
+    Timestamp(program::now_ms())
 }
 
 /// Cluster time, advanced by the monotonic clock between updates.

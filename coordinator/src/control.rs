@@ -191,10 +191,9 @@ impl Control {
                     TryError::Again(SubmitError::NoLeader)
                 }
                 ForwardError::Busy => TryError::Again(SubmitError::Busy),
-                ForwardError::DiskFull(nodes) if nodes.is_empty() => {
-                    TryError::Final(self.disk_full(&[leader.0]))
+                ForwardError::DiskFull(nodes) => {
+                    TryError::Final(self.disk_full(&crate::compat::full_disks(nodes, leader.0)))
                 }
-                ForwardError::DiskFull(nodes) => TryError::Final(self.disk_full(&nodes)),
                 ForwardError::OutcomeUnknown(_) => TryError::Again(SubmitError::OutcomeUnknown),
                 ForwardError::TooLarge => TryError::Final(SubmitError::TooLarge),
             })

@@ -303,7 +303,7 @@ pub(crate) fn for_denylist(leaf: &Leaf) -> Option<Certificate> {
         id: leaf.spiffe.id().to_owned(),
         key: Digest(leaf.key_sha256),
         serial: leaf.serial.to_string(),
-        issued_at_ms: crate::clock::unix_ms(leaf.not_before + BACK_DATED),
+        issued_at_ms: program::unix_ms(leaf.not_before + BACK_DATED),
     })
 }
 

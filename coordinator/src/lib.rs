@@ -5,7 +5,7 @@
 //! ```
 //! - `cli`, `app`, `config`, `identity`: the process. Config -> App -> run; SIGHUP reloads the Config.
 //! - `control`: proposals, reads and watches. `peers`: clients for other nodes. `attempt`, `clock`,
-//!   `protocol`: shared types and limits.
+//!   `protocol`: shared types and limits. `compat`: what older versions need.
 //! - `api`: operators, agents, enrolment, peers; who may call (`api::auth`); conversion at the edge.
 //! - `intake`: the one way in for events. `hooks`: the HTTPS listener for other products.
 //! - `hub`: the sessions of this node's agents. `leader`: the IO of [`engine::leader::Leader`], on the leader only.
@@ -24,6 +24,7 @@ mod app;
 mod attempt;
 pub mod cli;
 mod clock;
+mod compat;
 pub mod config;
 pub mod control;
 pub mod error;

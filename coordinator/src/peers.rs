@@ -18,6 +18,7 @@ use proto::v1::event_store_service_client::EventStoreServiceClient;
 use proto::v1::peer_service_client::PeerServiceClient;
 use tonic::transport::Channel;
 
+use crate::compat;
 use crate::membership_change::{MembershipChange, MembershipError};
 use crate::protocol::PEER_MESSAGE_BYTES_MAX;
 
@@ -62,8 +63,7 @@ pub enum ForwardError {
     /// The leader is at capacity.
     #[error("the leader is busy")]
     Busy,
-    /// Too few members have disk space for new runs. Lists the full ones. An older leader sends an empty list, which
-    /// means its own disk.
+    /// Too few members have disk space for new runs. Lists the full ones.
     #[error("too little of the members' disks is free for a new run")]
     DiskFull(Vec<u64>),
     /// It may have been carried out.
@@ -161,11 +161,9 @@ impl PeerClients {
         let request = v1::HealthRequest {
             cluster_id: self.inner.cluster.to_string(),
         };
-        match client.health(request).await {
-            // The peer's version predates this RPC.
-            Err(status) if status.code() == tonic::Code::Unimplemented => Ok(Vec::new()),
-            answer => Ok(self.answered(node, answer)?.problems),
-        }
+        Ok(self
+            .answered(node, compat::or_empty(client.health(request).await))?
+            .problems)
     }
 
     /// The furthest that another member has got with a message. Members that do not answer count as dead.
@@ -178,7 +176,7 @@ impl PeerClients {
                 term,
             });
             request.set_timeout(STAT_TIMEOUT);
-            self.answered(node, client.get_delivery(request).await)
+            self.answered(node, compat::or_empty(client.get_delivery(request).await))
         };
         let mut answers: FuturesUnordered<_> = self.others().into_iter().map(ask).collect();
         let mut furthest = Delivery::None;

@@ -95,7 +95,7 @@ async fn send(connections: &Connections, message: &Message, idempotency_key: &st
         return Ok(());
     };
     let first_line = text.trim_start().lines().next().unwrap_or_default();
-    let subject: String = first_line.chars().take(SUBJECT_CHARS_MAX).collect();
+    let subject = values::first_chars(first_line, SUBJECT_CHARS_MAX).to_owned();
     let mut parameters = json!({"to": address, "subject": subject, "text": text, "key": key});
     for (name, value) in [
         ("severity", severity.clone()),

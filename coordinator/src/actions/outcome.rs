@@ -56,7 +56,7 @@ pub(super) async fn conclude(
         |CallError {
              code, mut message, ..
          }| {
-            message.truncate(message.floor_char_boundary(engine::limits::MESSAGE_BYTES_MAX));
+            message.truncate(values::first_bytes(&message, engine::limits::MESSAGE_BYTES_MAX).len());
             TaskError { code, message }
         },
     );

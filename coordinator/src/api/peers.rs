@@ -88,7 +88,7 @@ impl Peers {
         let digest: Digest = first
             .sha256
             .parse()
-            .map_err(|_| EvidenceError::UploadId(first.sha256.chars().take(80).collect()))?;
+            .map_err(|_| EvidenceError::UploadId(values::first_chars(&first.sha256, 80).to_owned()))?;
         if first.size_bytes > self.size_bytes_max {
             return Err(EvidenceError::TooLarge {
                 limit: self.size_bytes_max,

@@ -290,14 +290,6 @@ impl Check<'_> {
         let Some(raw) = raw else {
             return Evidence::default();
         };
-        if raw.get_ref().free_percent_min.is_some() {
-            self.add_in(
-                &raw,
-                "evidence.free_percent_min",
-                "this key has moved",
-                "use evidence_free_percent_min in the section [disk]",
-            );
-        }
         let evidence = Evidence::default();
         let size_bytes_max = raw.get_ref().size_bytes_max.unwrap_or(evidence.size_bytes_max);
         self.within(

@@ -311,8 +311,6 @@ struct RawConfig {
 struct RawEvidence {
     #[serde(default, deserialize_with = "values::config::bytes")]
     size_bytes_max: Option<u64>,
-    /// An obsolete key from earlier versions.
-    free_percent_min: Option<toml::Value>,
 }
 
 #[derive(Deserialize)]

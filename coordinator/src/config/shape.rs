@@ -24,8 +24,10 @@ impl Check<'_> {
                 return None;
             }
             let path = missing.map_or_else(|| remove(document.get_mut(), at), |_| None);
-            let help = "docs/reference/configuration.md lists the keys";
-            self.add_at(self.line(at), path.as_deref().unwrap_or_default(), what, help);
+            let key = path.as_deref().unwrap_or_default();
+            let help =
+                crate::compat::moved_key(key).unwrap_or("docs/reference/configuration.md lists the keys");
+            self.add_at(self.line(at), key, what, help);
             removed.extend(path?.rsplit('.').next().map(str::to_owned));
         }
     }

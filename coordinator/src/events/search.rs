@@ -189,7 +189,7 @@ impl Criteria {
     pub fn of(search: &Search, now: Timestamp) -> Result<Criteria, CallError> {
         let invalid = |message| CallError::failed(codes::PARAMETERS, message);
         let class = playbook::ocsf::class_uid(&search.class).ok_or_else(|| {
-            let name: String = search.class.chars().take(100).collect();
+            let name = values::first_chars(&search.class, 100).to_owned();
             let hint = playbook::nearest::hint(&name, playbook::ocsf::CLASSES.iter().map(|(_, name)| *name));
             invalid(format!("`{name}` is not an OCSF class; {hint}"))
         })?;
@@ -215,7 +215,8 @@ impl Criteria {
 
     pub fn matches(&self, event: &Value) -> bool {
         self.condition.holds(event).unwrap_or_else(|why| {
-            self.failure.get_or_init(|| why.chars().take(500).collect());
+            self.failure
+                .get_or_init(|| values::first_chars(&why, 500).to_owned());
             false
         })
     }

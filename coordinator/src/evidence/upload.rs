@@ -211,6 +211,8 @@ fn upload_name(agent: &AgentId, upload_id: &str) -> Result<String, EvidenceError
     // Upload ids and agent ids have the same grammar.
     match upload_id.parse::<AgentId>() {
         Ok(_) => Ok(partial_name(&["upload", agent.as_str(), upload_id])),
-        Err(_) => Err(EvidenceError::UploadId(upload_id.chars().take(80).collect())),
+        Err(_) => Err(EvidenceError::UploadId(
+            values::first_chars(upload_id, 80).to_owned(),
+        )),
     }
 }

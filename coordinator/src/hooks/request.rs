@@ -153,7 +153,7 @@ impl Hooks {
             Err(failure) => Some(failure.to_string()),
         };
         if let Some(mut problem) = problem {
-            problem.truncate(problem.floor_char_boundary(engine::limits::MESSAGE_BYTES_MAX));
+            problem.truncate(values::first_bytes(&problem, engine::limits::MESSAGE_BYTES_MAX).len());
             *allowance.last_problem.lock() = Some((hook.now, format!("from {}: {problem}", client.address)));
         }
         let report = result?;

@@ -6,7 +6,6 @@ use engine::Assignment;
 use engine::Timestamp;
 use engine::command::{HostStatus, Problem, ReportedIsolation, ShownMachine};
 use engine::id::{AttemptKey, Digest};
-use engine::state::machines::BOOT;
 use proto::v1;
 use proto::v1::coordinator_message::Body;
 use sha2::{Digest as _, Sha256};
@@ -33,19 +32,15 @@ pub(crate) fn host_status(status: v1::HostStatus) -> HostStatus {
     }
 }
 
-/// Converts the data that distinguishes a machine from its clones. `boot_id` substitutes for `life`, which older agents
-/// do not send. `next_mark` is empty if no mark is issued.
+/// Converts the data that distinguishes a machine from its clones. `next_mark` is empty if no mark is issued.
 pub fn machine(machine: v1::Machine, boot_id: &str, addr: SocketAddr, next_mark: &str) -> ShownMachine {
-    let cut = |text: String| text.chars().take(MACHINE_CHARS_MAX).collect::<String>();
+    let bounded = |text: &str| values::first_chars(text, MACHINE_CHARS_MAX).to_owned();
     ShownMachine {
-        life: cut(match machine.life.is_empty() {
-            true => format!("{BOOT}{boot_id}"),
-            false => machine.life,
-        }),
+        life: bounded(&crate::compat::machine_life(machine.life, boot_id)),
         mark: hashed(&machine.mark),
         next_mark: hashed(next_mark),
-        hardware: cut(machine.hardware),
-        hostname: cut(machine.hostname),
+        hardware: bounded(&machine.hardware),
+        hostname: bounded(&machine.hostname),
         address: addr.ip().to_canonical().to_string(),
     }
 }

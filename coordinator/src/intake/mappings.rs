@@ -33,7 +33,7 @@ impl Intake {
             self.mappings.lock().remove(name);
             return Err(ApiError::NotFound {
                 what: "mapping",
-                name: name.chars().take(80).collect(),
+                name: values::first_chars(name, 80).to_owned(),
             });
         };
         let mapping = self.compile(text).await?;

@@ -108,7 +108,7 @@ impl Preview {
                 _ => return Outcome::Deduplicated,
             },
         };
-        let why = reason[..reason.floor_char_boundary(engine::limits::MESSAGE_BYTES_MAX)].to_owned();
+        let why = values::first_bytes(&reason, engine::limits::MESSAGE_BYTES_MAX).to_owned();
         self.apply(None, Command::NotFired { firing, why });
         Outcome::Refused(reason)
     }

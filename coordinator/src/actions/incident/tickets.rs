@@ -199,7 +199,7 @@ impl TicketSystem<'_> {
     /// Sends the next entry of the timeline. Its number is in the key, so a repeated call has the same key and text.
     async fn comment(&self, incident: &Incident, key: &str, ticket: Ticket) -> Result<Ticket, CallError> {
         let (entry, entries) = (&incident.timeline[ticket.entries], ticket.entries + 1);
-        let text = &entry.text[..entry.text.floor_char_boundary(COMMENT_BYTES)];
+        let text = values::first_bytes(&entry.text, COMMENT_BYTES);
         // A closed ticket may take no more comments, so only the last one closes it.
         let closure = incident
             .closure

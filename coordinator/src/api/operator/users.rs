@@ -10,7 +10,6 @@ use proto::v1;
 
 use super::Operators;
 use super::hosts::trimmed;
-use crate::clock::unix_ms;
 use crate::error::ApiError;
 
 impl Operators {
@@ -23,7 +22,7 @@ impl Operators {
             admins: state.admins(),
             key_sha256: hex::encode(leaf.key_sha256),
             serial: leaf.serial.to_string(),
-            expires_at_ms: unix_ms(leaf.not_after),
+            expires_at_ms: program::unix_ms(leaf.not_after),
         }))
     }
 

@@ -109,7 +109,7 @@ fn outcome(ended: v1::Ended, action: Option<&'static catalogue::Action>) -> Resu
     };
     let error = (status != OutcomeStatus::Succeeded).then(|| TaskError {
         code: code(&ended.error_code),
-        message: cut(&ended.error_message, ERROR_MESSAGE_BYTES_MAX).to_owned(),
+        message: values::first_bytes(&ended.error_message, ERROR_MESSAGE_BYTES_MAX).to_owned(),
     });
     Ok(Outcome {
         status,
@@ -167,7 +167,7 @@ fn bad_output(problem: &str, json: &str, status: OutcomeStatus) -> Outcome {
             code: BAD_OUTPUT.into(),
             message: format!(
                 "the agent's output was not taken: {} (SHA-256 of it: {sha256})",
-                cut(problem, 1_024)
+                values::first_bytes(problem, 1_024)
             ),
         }),
     }
@@ -181,15 +181,6 @@ fn code(code: &str) -> String {
     } else {
         "unnamed".to_owned()
     }
-}
-
-/// Truncates to at most `bytes_max` bytes, at a character boundary.
-fn cut(text: &str, bytes_max: usize) -> &str {
-    let mut end = text.len().min(bytes_max);
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
-    &text[..end]
 }
 
 #[cfg(test)]

@@ -307,6 +307,6 @@ fn failure(error: tokio_postgres::Error) -> CallError {
         (_, Some("08" | "40" | "53" | "57")) => (codes::UNAVAILABLE, ""),
         _ => (codes::REFUSED, ""),
     };
-    let message: String = refusal.message().chars().take(300).collect();
+    let message = values::first_chars(refusal.message(), 300).to_owned();
     CallError::failed(code, format!("PostgreSQL: {message}{advice}"))
 }

@@ -123,7 +123,7 @@ impl Dns {
                 return None;
             }
         };
-        result.mail_from = sender.chars().take(320).collect();
+        result.mail_from = values::first_chars(&sender, 320).to_owned();
         let domain = domain_of(&sender).unwrap_or_default();
         let parameters = SpfParameters::new(hop.ip, &domain, &hop.helo, "unknown", &sender);
         let output = self.authenticator.check_host(Parameters::new(parameters)).await;
@@ -158,7 +158,7 @@ fn without_weak_pass(output: DkimOutput<'_>) -> DkimOutput<'_> {
 impl Authentication {
     /// Adds a note, cut to the length that the output allows.
     pub fn note(&mut self, text: &str) {
-        self.notes.push(text.chars().take(500).collect());
+        self.notes.push(values::first_chars(&text, 500).to_owned());
     }
 
     fn add_dkim(&mut self, delivery: &Delivery, signatures: &[DkimOutput<'_>]) {

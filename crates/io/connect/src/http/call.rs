@@ -149,7 +149,7 @@ async fn read_output(mut response: Response, is_harmless: bool) -> Result<Value,
                 output["json"] = value;
                 return Ok(output);
             }
-            Err(error) => output["json_error"] = error[..error.floor_char_boundary(256)].into(),
+            Err(error) => output["json_error"] = values::first_bytes(&error, 256).into(),
         }
     }
     let decoded = values::text::decode(&kept).unwrap_or_else(|_| String::from_utf8_lossy(&kept));

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use integration::{Context, Failure, Input, Integration, Next, PREFLIGHT, RESPONSE_BYTES_MAX};
+use program::now_ms;
 use serde_json::{Map, Value, json};
 use tokio::runtime::{Handle, RuntimeFlavor};
 
@@ -223,8 +224,4 @@ fn call_error(failure: Failure) -> CallError {
         retry_after: failure.retry_after_ms.map(Duration::from_millis),
         ..error
     }
-}
-
-fn now_ms() -> u64 {
-    UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
 }

@@ -100,22 +100,24 @@ impl Answer {
         };
         answer.error = std::mem::take(&mut answer.maybe_unread).then(|| super::INCOMPLETE.to_owned());
         answer.tags.truncate(TAGS_KEPT);
-        answer.tags.iter_mut().for_each(|tag| shorten(tag, TAG_BYTES));
+        answer
+            .tags
+            .iter_mut()
+            .for_each(|tag| *tag = values::first_bytes(tag, TAG_BYTES).to_owned());
         answer
             .message
             .iter_mut()
             .chain(&mut answer.matched)
-            .for_each(|text| shorten(text, TEXT_BYTES));
+            .for_each(|text| *text = values::first_bytes(text, TEXT_BYTES).to_owned());
         answer.link.take_if(|link| link.len() > TEXT_BYTES);
         answer.last_seen_ms.take_if(|ms| *ms < 0);
         Ok(answer)
     }
 
-    pub(super) fn failure(mut error: CallError) -> Answer {
-        shorten(&mut error.message, TEXT_BYTES);
+    pub(super) fn failure(error: CallError) -> Answer {
         Answer {
             error: Some(error.code),
-            message: Some(error.message),
+            message: Some(values::first_bytes(&error.message, TEXT_BYTES).to_owned()),
             retry_after: error.retry_after,
             ..Answer::default()
         }
@@ -190,10 +192,6 @@ fn unanswered(answers: &[Answer]) -> CallError {
         retry_after: answers.iter().filter_map(|answer| answer.retry_after).max(),
         ..CallError::failed(code, format!("no provider answered; {}", reasons.join("; ")))
     }
-}
-
-fn shorten(text: &mut String, bytes_max: usize) {
-    text.truncate(text.floor_char_boundary(bytes_max));
 }
 
 #[cfg(test)]

@@ -60,7 +60,7 @@ impl Connector for Directory {
             ),
             _ => ("enabled", self.enable(&mut session, &account).await?),
         };
-        let user_id: String = account.dn.chars().take(256).collect();
+        let user_id = values::first_chars(&account.dn, 256).to_owned();
         Ok(json!({"user": user, "user_id": user_id, done: true, "was_disabled": was_disabled}))
     }
 

@@ -1,0 +1,32 @@
+//! What only agents, members and configurations of older versions need.
+
+use engine::state::machines::BOOT;
+
+/// The `life` of an agent's machine. An older agent sends none, so its boot id stands in.
+pub(crate) fn machine_life(life: String, boot_id: &str) -> String {
+    match life.is_empty() {
+        true => format!("{BOOT}{boot_id}"),
+        false => life,
+    }
+}
+
+/// The members whose disks are full. An older leader names none, and means its own.
+pub(crate) fn full_disks(named: Vec<u64>, leader: u64) -> Vec<u64> {
+    if named.is_empty() { vec![leader] } else { named }
+}
+
+/// Reads the answer of a member that predates an RPC as an empty one.
+pub(crate) fn or_empty<T: Default>(
+    answer: Result<tonic::Response<T>, tonic::Status>,
+) -> Result<tonic::Response<T>, tonic::Status> {
+    match answer {
+        Err(status) if status.code() == tonic::Code::Unimplemented => Ok(tonic::Response::new(T::default())),
+        answer => answer,
+    }
+}
+
+/// The help for a key of `coordinator.toml` that has moved.
+pub(crate) fn moved_key(path: &str) -> Option<&'static str> {
+    (path == "evidence.free_percent_min")
+        .then_some("this key has moved: use evidence_free_percent_min in the section [disk]")
+}
