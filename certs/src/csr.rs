@@ -102,11 +102,11 @@ fn proven_key_der(csr_der: &[u8]) -> Result<Vec<u8>, CsrError> {
 /// Why a request is refused.
 #[derive(Debug, thiserror::Error)]
 pub enum CsrError {
-    #[error("the certificate request has {0} bytes; at most {CSR_LENGTH_MAX} are read")]
+    #[error("the certificate request has {0} bytes; the limit is {CSR_LENGTH_MAX}")]
     TooLong(usize),
     #[error("the certificate request is not well-formed PKCS#10")]
     Malformed,
-    #[error("the certificate request's key is not ECDSA P-256 with SHA-256; no other is issued for")]
+    #[error("the certificate request's key is not supported: expected ECDSA P-256 with SHA-256")]
     Algorithm,
     #[error("the certificate request's signature does not verify: its sender does not hold the key")]
     Signature,

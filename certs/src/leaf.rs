@@ -142,7 +142,7 @@ pub enum LeafError {
     NotUri,
     #[error("the certificate's name is refused: {0}")]
     Name(#[from] SpiffeError),
-    #[error("the certificate is of a CA, which cannot identify anybody")]
+    #[error("the certificate is a CA certificate: expected an end-entity certificate")]
     Authority,
     #[error("the certificate's key usage is not `digital signature` alone")]
     KeyUsage,

@@ -135,6 +135,6 @@ pub enum RootsError {
     Count(usize),
     #[error("a CA certificate is not well-formed X.509")]
     Malformed,
-    #[error("one of the root certificates is not of a CA")]
+    #[error("one of the root certificates is not a CA certificate")]
     NotAuthority,
 }

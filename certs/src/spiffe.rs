@@ -122,7 +122,7 @@ impl FromStr for SpiffeId {
 pub enum SpiffeError {
     #[error("`{0}` is not a SPIFFE name: it must start with `spiffe://`")]
     Scheme(String),
-    #[error("`{0}` must be `spiffe://<trust-domain>/<role>/<id>`, three parts and no more")]
+    #[error("`{0}` must have the form `spiffe://<trust-domain>/<role>/<id>`")]
     Shape(String),
     #[error("`{0}` is not a role: use `operator`, `agent` or `coordinator`")]
     Role(String),

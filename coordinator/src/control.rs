@@ -41,7 +41,7 @@ struct Inner {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitError {
     /// This node or the leader has reached its limit of proposals in flight.
-    #[error("the cluster is busy: more is proposed than its disks take")]
+    #[error("the cluster is busy: changes arrive faster than its disks can write them")]
     Busy,
     /// Too few members have room on their disks for new runs. Nothing was proposed.
     #[error("new runs are refused: the disk of {nodes} is nearly full")]

@@ -176,11 +176,7 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
             "not_enrolled",
             "enrol the agent again with a new token; a revoked agent stays revoked",
         ),
-        ApiError::Invalid { .. } => (
-            Code::InvalidArgument,
-            "invalid",
-            "correct the field that is named",
-        ),
+        ApiError::Invalid { .. } => (Code::InvalidArgument, "invalid", "correct that field"),
         ApiError::Playbook(_) => (
             Code::InvalidArgument,
             "playbook",
@@ -214,7 +210,7 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
         ApiError::NotFound { .. } => (
             Code::NotFound,
             "not_found",
-            "check the name; the list commands show what there is",
+            "check the name with the matching `list` command",
         ),
         ApiError::TooMany => (
             Code::ResourceExhausted,
@@ -230,12 +226,12 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
         ApiError::RequestTooLarge { .. } => (
             Code::OutOfRange,
             "too_large",
-            "send less at once; `cordon hunt FILE` takes long lists of indicators, and docs/reference/limits.md has all limits",
+            "send a smaller request; `cordon hunt FILE` takes long lists of indicators, and docs/reference/limits.md has all limits",
         ),
         ApiError::AnswerTooLarge { .. } => (
             Code::OutOfRange,
             "too_large",
-            "ask for less at once: a shorter page, or a plan for fewer hosts",
+            "request a shorter page, or a plan for fewer hosts",
         ),
         ApiError::Refused(refusal) => describe_refusal(refusal),
         ApiError::Submit(error) => describe_submit(error),
@@ -246,7 +242,7 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
         ApiError::Reshape(_) => (
             Code::FailedPrecondition,
             "membership",
-            "`cordon cluster status` shows the members and who leads; change one at a time",
+            "`cordon cluster status` shows the members and the leader; change one member at a time",
         ),
         ApiError::Issue(_) => (
             Code::Internal,
@@ -289,7 +285,7 @@ fn describe_submit(error: &SubmitError) -> (Code, &'static str, &'static str) {
         SubmitError::OutcomeUnknown => (
             Code::Aborted,
             "outcome_unknown",
-            "try again with the same request id: it is carried out once at most",
+            "retry with the same request id: the request runs at most once",
         ),
         SubmitError::TooLarge => (
             Code::ResourceExhausted,
@@ -315,7 +311,7 @@ fn describe_refusal(refusal: &Refusal) -> (Code, &'static str, &'static str) {
         Refusal::NotFound { .. } => (
             Code::NotFound,
             "not_found",
-            "check the name; the list commands show what there is",
+            "check the name with the matching `list` command",
         ),
         Refusal::Exists { what, .. } if what == "agent" => (
             Code::AlreadyExists,
@@ -341,7 +337,7 @@ fn describe_refusal(refusal: &Refusal) -> (Code, &'static str, &'static str) {
         Refusal::Limit { .. } => (
             Code::ResourceExhausted,
             "limit",
-            "stay under the limit that is named",
+            "stay within the limit; docs/reference/limits.md lists all limits",
         ),
         Refusal::Stale => (Code::Aborted, "stale", "send it again"),
         Refusal::Full(_) => (
@@ -385,13 +381,17 @@ fn describe_refusal(refusal: &Refusal) -> (Code, &'static str, &'static str) {
             "own_role",
             "ask another administrator: `cordon role grant` by somebody else",
         ),
-        Refusal::Invalid(_) => (Code::InvalidArgument, "invalid", "correct what is named"),
+        Refusal::Invalid(_) => (
+            Code::InvalidArgument,
+            "invalid",
+            "correct the problem above, then try again",
+        ),
     }
 }
 
 fn describe_denial(denial: &Denial) -> (Code, &'static str, &'static str) {
     let (stable, hint) = match denial {
-        Denial::Revoked(_) => ("revoked", "ask an admin why, and for a new certificate"),
+        Denial::Revoked(_) => ("revoked", "ask an admin for a new certificate"),
         Denial::Role { .. } => (
             "not_allowed",
             "an admin gives roles with `cordon user grant`; `cordon auth whoami` names the admins",
@@ -474,7 +474,7 @@ fn describe_evidence(error: &EvidenceError) -> (Code, &'static str, &'static str
             "raise max_bytes of the step, or collect less",
         ),
         EvidenceError::Mismatch { .. } => (Code::DataLoss, "mismatch", "upload it again from the beginning"),
-        EvidenceError::TakenOver => (Code::Aborted, "taken_over", "go on with the newer stream"),
+        EvidenceError::TakenOver => (Code::Aborted, "taken_over", "continue on the newer stream"),
         EvidenceError::DiskLow { .. } => (
             Code::ResourceExhausted,
             "disk_low",
@@ -489,7 +489,7 @@ fn describe_evidence(error: &EvidenceError) -> (Code, &'static str, &'static str
         EvidenceError::NotFound(_) => (
             Code::NotFound,
             "not_found",
-            "`cordon evidence list` shows what there is",
+            "`cordon evidence list` shows the stored evidence",
         ),
         EvidenceError::Unreachable(_) => (
             Code::Unavailable,

@@ -67,7 +67,7 @@ pub(crate) enum CredentialsError {
     },
     /// The certificate is somebody else's.
     #[error(
-        "the certificate in {} is of {found}, but this node is {expected} by its configuration\n  \
+        "the certificate in {} names {found}, but the configuration expects {expected}\n  \
          help: use the folder that `cordon init` made for this node, or correct [node] name and [cluster] trust_domain",
         folder.display()
     )]
@@ -100,8 +100,7 @@ pub(crate) enum CredentialsError {
     Tls(String),
 }
 
-const REMAKE: &str =
-    "`cordon init` makes it; keys are 0600 in a folder that is 0700 and owned by the user that runs this";
+const REMAKE: &str = "`cordon init` creates it; keys need the mode 0600, in a folder with 0700 that the coordinator's user owns";
 
 impl Credentials {
     /// Loads and checks everything below the configuration's folder. Loose permissions are refused.

@@ -64,7 +64,7 @@ pub enum ForwardError {
     #[error("the leader is busy")]
     Busy,
     /// Too few members have disk space for new runs. Lists the full ones.
-    #[error("too little of the members' disks is free for a new run")]
+    #[error("the members have too little free disk space for a new run")]
     DiskFull(Vec<u64>),
     /// It may have been carried out.
     #[error("the outcome is unknown: {0}")]

@@ -421,7 +421,10 @@ async fn a_connection_that_cannot_be_used_is_reported_at_the_start() {
         ("url = \"http://switch.test/\"", "allow_plain"),
         ("url = \"ftp://switch.test/\"", "neither https:// nor http://"),
         ("url = \"https://u:p@switch.test/\"", "no user and no password"),
-        ("url = \"https://switch.test/\"\nuser = \"u\"", "go together"),
+        (
+            "url = \"https://switch.test/\"\nuser = \"u\"",
+            "must be set together",
+        ),
         (
             "url = \"https://switch.test/\"\ntoken_file = \"secrets/none\"",
             "secrets",

@@ -117,7 +117,10 @@ async fn what_lies_or_is_too_large_is_refused() {
         (refused.code(), code(&refused)),
         (Code::InvalidArgument, "invalid")
     );
-    assert!(refused.message().contains("names another"), "{refused:?}");
+    assert!(
+        refused.message().contains("does not match the certificate"),
+        "{refused:?}"
+    );
 
     let mut session = agent.attach(&endpoint).await;
     let huge = v1::Heartbeat {
@@ -497,7 +500,7 @@ async fn a_rollback_does_what_was_shown_or_nothing() {
             .rollback_run(roll_back(plan, revision))
             .await
             .unwrap_err();
-        assert!(refused.message().contains("look again"), "{refused:?}");
+        assert!(refused.message().contains("review it again"), "{refused:?}");
     }
 
     let asked = roll_back(now.0, now.1);
@@ -520,5 +523,5 @@ async fn a_rollback_does_what_was_shown_or_nothing() {
     );
     assert_eq!(run.steps[1].about, "look");
     let nothing = operator.rollback_run(roll_back(now.0, now.1)).await.unwrap_err();
-    assert!(nothing.message().contains("nothing of run"), "{nothing:?}");
+    assert!(nothing.message().contains("nothing to undo"), "{nothing:?}");
 }

@@ -173,7 +173,9 @@ async fn reload_starts_the_loops_of_new_recipients_lists_and_mailboxes() {
     );
     let gate = "{approve: {roles: [responder], quorum: 1, expires: 1h}}";
     daemon
-        .start_run(&format!("{{notify: {{to: ['log:x'], text: x}}, gate: {gate}}}"))
+        .start_run(&format!(
+            "{{do: http.call, with: {{connection: chat, method: GET, path: /}}, gate: {gate}}}"
+        ))
         .await;
     daemon.write_secret("password", "pw");
     daemon.apply(&format!(

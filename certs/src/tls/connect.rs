@@ -210,7 +210,7 @@ pub enum ConnectError {
         #[source]
         source: io::Error,
     },
-    #[error("{0} does not speak HTTP/2: it is not a listener of Cordon")]
+    #[error("{0} does not speak HTTP/2: it is not a Cordon listener")]
     NotHttp2(String),
     #[error("{endpoint} is `{found}`, where `{expected}` was expected")]
     Id {

@@ -52,7 +52,7 @@ fn in_words(error: &rustls::Error) -> String {
         ),
         rustls::Error::AlertReceived(alert) => alert_in_words(*alert),
         rustls::Error::NoApplicationProtocol => {
-            "the other side does not speak HTTP/2: it is not a listener of Cordon".to_owned()
+            "the other side does not speak HTTP/2: it is not a Cordon listener".to_owned()
         }
         rustls::Error::NoCertificatesPresented => "the client showed no certificate".to_owned(),
         rustls::Error::PeerIncompatible(
@@ -93,13 +93,13 @@ fn alert_in_words(alert: AlertDescription) -> String {
         }
         AlertDescription::CertificateRevoked => "the server says that this certificate has been revoked".to_owned(),
         AlertDescription::UnknownCA | AlertDescription::DecryptError => {
-            "the server does not trust the CA of this certificate: it is of another cluster, or for another port".to_owned()
+            "the server does not trust the CA of this certificate: it belongs to another cluster, or to another port".to_owned()
         }
         AlertDescription::CertificateRequired => "the server asks for a certificate, and none was shown".to_owned(),
         AlertDescription::CertificateUnknown | AlertDescription::BadCertificate | AlertDescription::UnsupportedCertificate | AlertDescription::AccessDenied => {
             "the server refuses this certificate: it is not for this port, or it breaks a rule".to_owned()
         }
-        AlertDescription::NoApplicationProtocol => "the server refuses the protocol: it is not a listener of Cordon".to_owned(),
+        AlertDescription::NoApplicationProtocol => "the server refuses the protocol: it is not a Cordon listener".to_owned(),
         AlertDescription::ProtocolVersion => "the server does not speak TLS 1.3".to_owned(),
         other => format!("the other side ended the handshake ({other:?})"),
     }

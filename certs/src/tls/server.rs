@@ -113,7 +113,7 @@ impl ServerTls {
 /// Why a listener's configuration is not valid.
 #[derive(Debug, thiserror::Error)]
 pub enum ServerTlsError {
-    #[error("client roots and a role go together: one without the other would trust too much")]
+    #[error("client roots and a role must be set together")]
     HalfTrust,
     #[error("the client verifier could not be created: {0}")]
     Verifier(#[from] rustls::server::VerifierBuilderError),

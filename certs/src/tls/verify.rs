@@ -37,12 +37,12 @@ pub(crate) enum RefusedPeer {
     Leaf(#[from] LeafError),
     #[error("the certificate is for the role `{found}`, and this connection is for `{expected}`")]
     Role { expected: Role, found: Role },
-    #[error("the certificate is of the trust domain `{found}`, not of `{expected}`")]
+    #[error("the certificate has the trust domain `{found}`, expected `{expected}`")]
     TrustDomain { expected: String, found: String },
     #[error("the peer sent {0} certificates besides its own; at most {INTERMEDIATES_MAX} are allowed")]
     ChainLength(usize),
     #[error(
-        "none of the certificates that the server sent has the pinned CA key: this is another cluster, or someone between"
+        "none of the certificates that the server sent has the pinned CA key: this is another cluster, or a man in the middle"
     )]
     Pin,
 }

@@ -90,7 +90,7 @@ pub(super) fn require_access(
     context.control.local(|state| {
         let run = state
             .run(&task.assignment.key.task.run)
-            .ok_or_else(|| internal("the run is gone"))?;
+            .ok_or_else(|| internal("the run no longer exists"))?;
         let checked = state.view_of(&run.requester).check_evidence(&artifact);
         checked.map_err(|denial| CallError::failed(codes::DENIED, denial.to_string()))?;
         match state.held().any(|(sha256, ..)| *sha256 == artifact) {

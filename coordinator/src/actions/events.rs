@@ -39,7 +39,7 @@ pub(super) async fn search(context: &Context, task: &Task<'_>) -> Result<Value, 
             scope: state.scope_below(run.id).clone(),
         })
     });
-    let search = search.ok_or_else(|| CallError::failed(codes::NOT_FOUND, "the run is gone"))?;
+    let search = search.ok_or_else(|| CallError::failed(codes::NOT_FOUND, "the run no longer exists"))?;
     let mut findings = context.events.search(search, &context.connections()).await?;
     // Playbooks test the size of `events`, so an empty list must mean that there is none.
     if let Some(reason) = findings

@@ -70,8 +70,12 @@ pub(super) async fn find(context: &Context, task: &Task<'_>) -> Result<Value, Ca
         let answer = context
             .call(&connection, "inventory.find", &task.parameters, task)
             .await?;
-        let malformed =
-            |_| CallError::failed(codes::BAD_ANSWER, format!("{connection} gave no list `hosts`"));
+        let malformed = |_| {
+            CallError::failed(
+                codes::BAD_ANSWER,
+                format!("the output of {connection} has no list `hosts`"),
+            )
+        };
         found.merge(serde_json::from_value(answer).map_err(malformed)?);
     }
     found.fit_into_output();
@@ -117,7 +121,7 @@ impl Search {
         {
             return Err(CallError::failed(
                 codes::PARAMETERS,
-                "`mac` is no hardware address: write 00:00:5e:00:53:01",
+                "`mac` is not a valid hardware address: expected a value such as 00:00:5e:00:53:01",
             ));
         }
         Ok(Search {

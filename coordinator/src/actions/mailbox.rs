@@ -184,7 +184,7 @@ impl Poller<'_> {
                 .any(|matched| matched.triggers + matched.waits > 0)
         {
             true => Ok(()),
-            false => Err(unusable("the condition of no trigger holds for it")),
+            false => Err(unusable("it matches no trigger's condition")),
         }
     }
 

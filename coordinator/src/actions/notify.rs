@@ -130,7 +130,10 @@ pub(super) fn route(connections: &Connections, to: &str) -> Result<Option<String
         ("webhook", name) => name,
         (channel, address) if CHANNELS.contains(&channel) => choose(connections, channel, address)?,
         _ => {
-            let message = format!("{to:?} is not KIND:ADDRESS with one of {}", CHANNELS.join(", "));
+            let message = format!(
+                "{to:?} is not a valid recipient: expected KIND:ADDRESS, where KIND is one of {}",
+                CHANNELS.join(", ")
+            );
             return Err(CallError::failed(codes::PARAMETERS, message));
         }
     };

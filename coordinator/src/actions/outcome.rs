@@ -79,7 +79,10 @@ async fn fit(
     mut output: Value,
 ) -> Result<Value, CallError> {
     if let Some(problem) = action.check_output(&output).first() {
-        let message = format!("the output does not fit {}: {problem}", action.name);
+        let message = format!(
+            "the output does not match the schema of {}: {problem}",
+            action.name
+        );
         return Err(CallError::failed(codes::BAD_ANSWER, message));
     }
     let size = output.to_string().len();
@@ -87,7 +90,8 @@ async fn fit(
         return Ok(output);
     }
     let Some(list) = tokio::task::block_in_place(|| LongList::take(action, &mut output)) else {
-        let message = format!("the output has {size} bytes, of at most {OUTPUT_BYTES_MAX}: ask for less");
+        let message =
+            format!("the output has {size} bytes; the limit is {OUTPUT_BYTES_MAX}: narrow the request");
         return Err(CallError::failed(codes::TOO_LARGE, message));
     };
     let size_bytes = list.lines.len();

@@ -109,7 +109,7 @@ impl AgentService for Agents {
         let header = header(
             first
                 .header
-                .ok_or_else(|| invalid("header", "the first message has none"))?,
+                .ok_or_else(|| invalid("header", "it is missing from the first message"))?,
         )?;
         let mut upload = self
             .evidence
@@ -124,7 +124,7 @@ impl AgentService for Agents {
                     let chunk = chunks
                         .message()
                         .await?
-                        .ok_or_else(|| invalid("trailer", "the upload ended without one"))?;
+                        .ok_or_else(|| invalid("trailer", "it is missing at the end of the upload"))?;
                     (chunk.data, chunk.trailer)
                 }
             };
@@ -139,7 +139,7 @@ impl AgentService for Agents {
             }
         };
         let receipt = upload.complete(parse_trailer(trailer)?).await.map_err(|error| {
-            tracing::info!(%error, "an upload was not taken");
+            tracing::info!(%error, "an upload was refused");
             ApiError::from(error)
         })?;
         Ok(Response::new(v1::EvidenceReceipt {
@@ -155,7 +155,7 @@ const PATH_BYTES_MAX: usize = 4_096;
 
 fn header(header: v1::EvidenceHeader) -> Result<UploadHeader, ApiError> {
     if header.path.is_empty() || header.path.len() > PATH_BYTES_MAX {
-        return Err(invalid("header.path", "a path has 1 to 4096 bytes"));
+        return Err(invalid("header.path", "it must have 1 to 4096 bytes"));
     }
     Ok(UploadHeader {
         attempt: attempt(header.key.as_ref())?,

@@ -67,7 +67,9 @@ impl Enroll {
         if asked.token.len() > TOKEN_BYTES_MAX || asked.hostname.len() > HOSTNAME_BYTES_MAX {
             return Err(ApiError::Invalid {
                 field: "token, hostname",
-                problem: format!("at most {TOKEN_BYTES_MAX} and {HOSTNAME_BYTES_MAX} bytes"),
+                problem: format!(
+                    "the token must have at most {TOKEN_BYTES_MAX} bytes, and the host name at most {HOSTNAME_BYTES_MAX}"
+                ),
             });
         }
         let key = certs::key_sha256_of_csr(&asked.csr_der).map_err(|error| ApiError::Invalid {
@@ -154,7 +156,7 @@ impl Enroll {
             Reply::Refused(refusal) => return Err(refusal.into()),
             other => {
                 return Err(ApiError::Internal(format!(
-                    "enrolment was answered with {other:?}"
+                    "unexpected reply to an enrolment: {other:?}"
                 )));
             }
         };

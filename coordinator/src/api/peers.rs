@@ -159,7 +159,7 @@ impl PeerService for Peers {
             Some(Reshape::Lead(id)) => MembershipChange::Lead(id),
             None => Err(ApiError::Invalid {
                 field: "reshape",
-                problem: "it asks for no change that this node knows".into(),
+                problem: "unknown membership change: upgrade this node".into(),
             })?,
         };
         let changed = self.control.reshape_here(reshape).await;

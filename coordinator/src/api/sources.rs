@@ -108,7 +108,7 @@ fn from_wire(batch: v1::LineBatch) -> Result<Lines, ApiError> {
         return Err(ApiError::Invalid {
             field: "batch",
             problem: format!(
-                "it has at most {SOURCE_BATCH_LINES_MAX} lines, {CURSOR_BYTES_MAX} bytes of cursor, and a day of offset"
+                "it must have at most {SOURCE_BATCH_LINES_MAX} lines, a cursor of {CURSOR_BYTES_MAX} bytes, and a time offset of one day"
             ),
         });
     }

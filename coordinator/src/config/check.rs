@@ -176,7 +176,7 @@ impl Check<'_> {
                     raw,
                     key,
                     format!("two listeners share {address}"),
-                    "each role has a port of its own",
+                    "give each listener its own port",
                 );
             }
         }
@@ -201,10 +201,10 @@ impl Check<'_> {
                 &raw,
                 "raft.election_ticks",
                 format!(
-                    "{} election ticks with {} heartbeat ticks cannot work",
+                    "{} election ticks are not valid with {} heartbeat ticks",
                     raft.election_ticks, raft.heartbeat_ticks
                 ),
-                "heartbeat_ticks at least 1, election_ticks greater (10 and 2 are the defaults)",
+                "heartbeat_ticks must be at least 1, and election_ticks greater than that and at most 1000; the defaults are 2 and 10",
             );
         }
         raft
@@ -225,10 +225,10 @@ impl Check<'_> {
                 &raw,
                 "agents.lease_ms",
                 format!(
-                    "a lease of {} ms does not outlast two heartbeats of {} ms, or lasts more than four hours",
+                    "must be between two heartbeats and four hours, found {} ms with heartbeats of {} ms",
                     agents.lease_ms, agents.heartbeat_ms
                 ),
-                "at least twice heartbeat_ms (5000 and 10000 are the defaults)",
+                "use at least twice heartbeat_ms; the defaults are 10000 and 5000",
             );
         }
         self.within(
@@ -236,7 +236,7 @@ impl Check<'_> {
             "agents.leaderless_ms",
             agents.leaderless_ms,
             100..=HOUR_MS,
-            "longer than an election takes: 5000 is the default",
+            "it must be longer than an election; the default is 5000",
         );
         self.within(
             &raw,
@@ -260,7 +260,12 @@ impl Check<'_> {
                     "name each recipient once, as KIND:ADDRESS with one of {}",
                     CHANNELS.join(", ")
                 );
-                self.add_in(&raw, "approvals.notify", format!("{to:?} cannot be used"), &help);
+                self.add_in(
+                    &raw,
+                    "approvals.notify",
+                    format!("{to:?} is not a valid recipient, or is listed twice"),
+                    &help,
+                );
             }
         }
         raw.into_inner()
@@ -271,7 +276,10 @@ impl Check<'_> {
         for (name, table) in raw {
             let parsed = match engine::id::AgentId::from_str(&name) {
                 Ok(_) => Connection::open(&name, home, table.get_ref().clone()),
-                Err(_) => Err(ConfigError::new("", "the name is not 1 to 63 of a-z, 0-9 and -")),
+                Err(_) => Err(ConfigError::new(
+                    "",
+                    "the name must have 1 to 63 characters of a-z, 0-9 and -",
+                )),
             };
             match parsed {
                 Ok(connection) => connections.push((name, connection)),
@@ -337,7 +345,7 @@ impl Check<'_> {
             "leader.node_lost_ms",
             leader.node_lost_ms,
             100..=HOUR_MS,
-            "longer than an election takes: 5000 is the default",
+            "it must be longer than an election; the default is 5000",
         );
         leader
     }
@@ -353,7 +361,11 @@ impl Check<'_> {
     ) -> bool {
         let good = bounds.contains(&value);
         if !good {
-            let what = format!("{value} is not from {} to {}", bounds.start(), bounds.end());
+            let what = format!(
+                "must be between {} and {}, found {value}",
+                bounds.start(),
+                bounds.end()
+            );
             self.add_in(section, key, what, help);
         }
         good
@@ -368,7 +380,7 @@ impl Check<'_> {
         self.add(
             raw,
             key,
-            format!("{name:?} is not 1 to 63 of a-z, 0-9 and -"),
+            format!("{name:?} is not a valid name: expected 1 to 63 characters of a-z, 0-9 and -"),
             "use the name that the node's certificate holds, such as c1",
         );
         None
@@ -376,7 +388,7 @@ impl Check<'_> {
 
     fn raft_id(&mut self, key: &'static str, raw: &Spanned<u64>) -> Option<NodeId> {
         if *raw.get_ref() == 0 {
-            self.add(raw, key, "0 means \"no node\" to raft", "count from 1");
+            self.add(raw, key, "0 is not a valid raft id", "count from 1");
             return None;
         }
         Some(NodeId(*raw.get_ref()))
@@ -409,7 +421,7 @@ impl Check<'_> {
         self.add(
             raw,
             "cluster.trust_domain",
-            format!("{domain:?} is not 1 to 255 of a-z, 0-9, '.', '-' and '_'"),
+            format!("{domain:?} is not a valid trust domain: expected 1 to 255 characters of a-z, 0-9, '.', '-' and '_'"),
             "use the domain in the node's certificate, such as cordon.internal",
         );
         None

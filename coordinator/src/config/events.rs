@@ -29,13 +29,13 @@ impl Default for EventLimits {
 fn retention_days<'de, D: serde::Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
     match values::config::days(from)? {
         days @ 1..=3_650 => Ok(days),
-        _ => Err(serde::de::Error::custom("give 1 to 3650 days")),
+        _ => Err(serde::de::Error::custom("must be between 1 and 3650 days")),
     }
 }
 
 fn size_bytes<'de, D: serde::Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
     match values::config::bytes(from)? {
         bytes @ STORE_BYTES_MIN.. => Ok(bytes),
-        _ => Err(serde::de::Error::custom("give at least 64MiB")),
+        _ => Err(serde::de::Error::custom("must be at least 64 MiB")),
     }
 }

@@ -46,7 +46,7 @@ impl Check<'_> {
             self.add(
                 alone,
                 "hooks.cert_file",
-                "cert_file and key_file go together",
+                "cert_file and key_file must be set together",
                 "give both, or neither to use the cluster's CA",
             );
         }

@@ -31,7 +31,7 @@ impl Events {
             let written =
                 self.with_store(move |store| store.trim(events.retention()).and(store.write_due(now.0)));
             if let Err(error) = written.await {
-                tracing::warn!(%error, "events wait in memory");
+                tracing::warn!(%error, "cannot write events to disk; they stay in memory");
                 sleep(FAILURE_PAUSE).await;
             }
         }

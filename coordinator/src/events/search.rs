@@ -134,7 +134,7 @@ impl Events {
         // The state shows a block just before the store has it. A second read waits for that.
         self.control.query(|_| ()).await.map_err(unavailable)?;
         let repaired = tokio::time::timeout(REPAIR_WAIT, self.repair(head, criteria.since.0)).await;
-        tracing::debug!(?repaired, "a search met a gap");
+        tracing::debug!(?repaired, "a search found a gap in the stored events");
         self.read_store(criteria.clone(), head, hosts).await
     }
 
@@ -195,7 +195,7 @@ impl Criteria {
         })?;
         if !(1..=FOUND_EVENTS_MAX).contains(&search.limit) || search.connections.len() > CONNECTIONS_MAX {
             return Err(invalid(format!(
-                "ask for 1 to {FOUND_EVENTS_MAX} events, from at most {CONNECTIONS_MAX} connections"
+                "a search must ask for 1 to {FOUND_EVENTS_MAX} events, from at most {CONNECTIONS_MAX} connections"
             )));
         }
         let condition = Condition::new(

@@ -144,7 +144,7 @@ impl Evidence {
             if mended == REPAIRS_MAX {
                 tracing::info!(
                     mended,
-                    "more copies of evidence are missing; they follow at the next look"
+                    "more copies of evidence are missing; the next repair continues"
                 );
                 break;
             }
@@ -218,7 +218,7 @@ impl Evidence {
             self.record_custody(Command::SubmitEvidence(Box::new(handed_in)))
                 .await?;
         }
-        tracing::info!(%digest, ?nodes, "copied evidence whose other holder is no member any more");
+        tracing::info!(%digest, ?nodes, "copied evidence whose other holder has left the cluster");
         Ok(true)
     }
 }

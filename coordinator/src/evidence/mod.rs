@@ -94,10 +94,10 @@ pub enum EvidenceError {
     #[error("the evidence {0} is in quarantine, because it may be malware")]
     Quarantined(Digest),
     /// The upload id is malformed.
-    #[error("{0:?} is no upload id: 1 to 63 of a-z, 0-9 and -")]
+    #[error("{0:?} is not a valid upload id: expected 1 to 63 characters of a-z, 0-9 and -")]
     UploadId(String),
     /// The upload's offset differs from the size of this node's partial file.
-    #[error("the upload goes on at byte {have}, not at {asked}")]
+    #[error("the upload must resume at byte {have}, not at {asked}")]
     Offset {
         /// The number of bytes that this node holds.
         have: u64,
@@ -105,7 +105,7 @@ pub enum EvidenceError {
         asked: u64,
     },
     /// More bytes than the task, or this cluster, allows.
-    #[error("more than the {limit} bytes that are allowed")]
+    #[error("the evidence exceeds the limit of {limit} bytes")]
     TooLarge {
         /// The bound that was hit.
         limit: u64,
@@ -121,7 +121,7 @@ pub enum EvidenceError {
         expected: String,
     },
     /// Another stream has taken over this upload.
-    #[error("the same upload was taken up by another stream")]
+    #[error("another stream has taken over this upload")]
     TakenOver,
     /// The disk is too full.
     #[error(
@@ -140,7 +140,7 @@ pub enum EvidenceError {
     #[error("there is no evidence {0}")]
     NotFound(Digest),
     /// There is a record, but no node that answers holds it.
-    #[error("no node that can be reached holds {0}")]
+    #[error("no reachable node holds {0}")]
     Unreachable(Digest),
     /// A stored copy does not match its digest.
     #[error("the copy of {digest} on node {node} is damaged: {problem}")]

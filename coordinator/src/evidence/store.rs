@@ -90,7 +90,7 @@ impl Store {
     /// Refuses when too little of the disk is free.
     pub fn check_room(&self) -> Result<(), EvidenceError> {
         let free_percent = free_percent(&self.folder).map_err(|error| EvidenceError::Io {
-            what: "ask how full the disk is",
+            what: "measure the free disk space",
             source: std::io::Error::other(error),
         })?;
         if !self.limits.has_room_for_evidence(free_percent) {

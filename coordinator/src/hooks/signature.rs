@@ -20,7 +20,7 @@ pub(crate) fn check(scheme: &HookSignature) -> Result<(), String> {
     }
     if scheme.signed.len() > SETTING_BYTES_MAX || scheme.signed.matches("{body}").count() != 1 {
         return Err(format!(
-            "the signed text has {{body}} once, and at most {SETTING_BYTES_MAX} bytes"
+            "the signed text must contain {{body}} once, and have at most {SETTING_BYTES_MAX} bytes"
         ));
     }
     if scheme.signed.contains("{timestamp}") != scheme.timestamp_header.is_some() {
@@ -111,7 +111,7 @@ fn algorithm(name: &str) -> Result<hmac::Algorithm, &'static str> {
         "sha256" => Ok(hmac::HMAC_SHA256),
         "sha384" => Ok(hmac::HMAC_SHA384),
         "sha512" => Ok(hmac::HMAC_SHA512),
-        _ => Err("the algorithm is sha1, sha256, sha384 or sha512"),
+        _ => Err("the algorithm must be sha1, sha256, sha384 or sha512"),
     }
 }
 

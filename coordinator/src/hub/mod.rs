@@ -191,7 +191,7 @@ impl Hub {
                 if sessions > 0 && matches!(update, Update::Close(_)) {
                     tracing::warn!(
                         sessions,
-                        "no word from a leader, or a disk that does not answer: sending this node's agents elsewhere"
+                        "no contact with a leader, or the disk does not answer: sending this node's agents elsewhere"
                     );
                 }
                 self.tell_all(&update);

@@ -156,7 +156,7 @@ impl Attached {
             Output::NoteRefused(opened) => {
                 let envelope = refused_session(inner.control.node(), *opened);
                 if let Err(error) = inner.control.submit(envelope).await {
-                    tracing::warn!(%agent, %error, "a former key was shown, and the cluster could not note it");
+                    tracing::warn!(%agent, %error, "cannot record that an agent used a former key");
                 }
             }
             Output::Send(_) | Output::End(_) => unreachable!("the stream itself carries these out"),

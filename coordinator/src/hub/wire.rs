@@ -72,7 +72,7 @@ pub fn attempt(key: &v1::AttemptKey) -> Result<NamedAttempt, String> {
             .bytes()
             .all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || matches!(b, b'_' | b'-'));
     if !step_is_name {
-        return Err("the step's name is outside its grammar".into());
+        return Err("the step's name is not valid".into());
     }
     if key.attempt == 0 || key.token == 0 {
         return Err("attempts and tokens count from 1".into());

@@ -155,7 +155,7 @@ impl Intake {
                 reply => return CommittedBatch::new(request, reply, matched, None),
             }
         }
-        Err(Refusal::Full("what listens to events changes without a pause".to_owned()).into())
+        Err(Refusal::Full("the triggers and waits for events keep changing".to_owned()).into())
     }
 
     async fn commit(
@@ -214,7 +214,7 @@ impl Intake {
         });
         running
             .await
-            .map_err(|error| ApiError::Internal(format!("the work was not finished: {error}")))
+            .map_err(|error| ApiError::Internal(format!("a background task failed: {error}")))
     }
 }
 

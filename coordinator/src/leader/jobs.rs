@@ -56,9 +56,9 @@ impl BackgroundTasks {
         let (id, control) = (request.id(), self.context.control.clone());
         self.done.spawn(async move {
             let drafted = make_plan(&control, request).await;
-            JobResult::Drafted(Box::new(drafted.unwrap_or_else(|error| {
-                id.not_drafted(&format!("its plan was not drawn: {error}"))
-            })))
+            JobResult::Drafted(Box::new(
+                drafted.unwrap_or_else(|error| id.not_drafted(&format!("planning failed: {error}"))),
+            ))
         });
     }
 

@@ -76,7 +76,7 @@ impl LeaderShell {
                 () = Box::pin(actions::incident::maintain(&self.actions)) => {}
                 _gone = role.wait_for(|role| !role.is_leader || role.term != term) => {}
             }
-            tracing::info!(term, "this node leads no more");
+            tracing::info!(term, "this node no longer leads");
             if role
                 .wait_for(|role| !role.is_leader || role.term != term)
                 .await

@@ -398,7 +398,7 @@ impl Driver {
                 tracing::warn!(
                     member,
                     ahead_ms,
-                    "the clock of a member is off what a majority says: it does not lead until it is set"
+                    "the clock of a member differs from the majority's: it does not lead until it is set"
                 );
             }
         }

@@ -110,10 +110,10 @@ pub enum ProposeError {
         leader: Option<u64>,
     },
     /// Not proposed: too many proposals are in flight.
-    #[error("too much is under way")]
+    #[error("too many requests are in progress")]
     Busy,
     /// Not proposed: a new run, for which too few members have room on their disks.
-    #[error("too little of the disk is free for a new run")]
+    #[error("too little free disk space for a new run")]
     DiskFull {
         /// The members without room.
         nodes: Vec<u64>,
@@ -122,7 +122,7 @@ pub enum ProposeError {
     #[error("leadership was lost while it was under way")]
     OutcomeUnknown,
     /// Not proposed: the entry exceeds the size limit.
-    #[error("the command takes {size_bytes} bytes; an entry has at most {limit_bytes}")]
+    #[error("the command has {size_bytes} bytes; the limit of a log entry is {limit_bytes}")]
     TooLarge {
         /// The size of the encoded entry.
         size_bytes: usize,
@@ -144,7 +144,7 @@ pub enum ReadError {
     #[error("the disk of this node does not answer")]
     DiskHangs,
     /// Too many reads wait.
-    #[error("too much is under way")]
+    #[error("too many requests are in progress")]
     Busy,
     /// This node has stopped.
     #[error("this node has halted")]
@@ -193,7 +193,7 @@ pub enum TransferError {
     },
     /// The target did not take over in time.
     #[error(
-        "node {0} did not take over, though asked several times: is it a voter, up and caught up, and does `cordon cluster status` name no problem of it?"
+        "node {0} did not take over the leadership in time: check with `cordon cluster status` that it is a healthy voter and has caught up"
     )]
     Timeout(u64),
     /// This node has stopped.

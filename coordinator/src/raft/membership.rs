@@ -55,7 +55,7 @@ pub enum ChangeRefused {
     #[error("a cluster has at most {MEMBERS_MAX} members")]
     TooMany,
     /// Ids are numbers from 1.
-    #[error("0 is no node id")]
+    #[error("0 is not a valid node id")]
     Zero,
 }
 

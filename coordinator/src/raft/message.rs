@@ -26,7 +26,7 @@ pub struct PeerMessage {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadMessage {
     /// A type that this version does not know, or that only a node itself may step.
-    #[error("message type {0} is not taken from a peer")]
+    #[error("message type {0} is not accepted from a peer")]
     Type(u32),
     /// An entry type that this version does not know.
     #[error("entry type {0} is not known: upgrade this node")]

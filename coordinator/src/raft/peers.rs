@@ -87,7 +87,7 @@ impl PeerDirectory {
                 id,
                 name,
                 endpoint,
-                "a member speaks that this node's address book does not have yet"
+                "accepted a member that is not in this node's address book yet"
             );
             let (name, endpoint) = (name.to_owned(), endpoint.to_owned());
             heard.insert(id, Member { name, endpoint });

@@ -108,7 +108,7 @@ impl RaftService {
         for message in frame.messages {
             if message.from != caller || message.to != self.node_id {
                 return Err(Status::permission_denied(
-                    "a message from or to another node than its frame's",
+                    "a message's sender or receiver differs from its frame's",
                 ));
             }
             match PeerMessage::from_wire(message) {
@@ -177,7 +177,7 @@ fn coordinator<T>(request: &Request<T>) -> Result<SpiffeId, Status> {
     let name = name.ok_or_else(|| Status::unauthenticated("no certificate"))?;
     match name.role() {
         CertificateRole::Coordinator => Ok(name),
-        _ => Err(Status::permission_denied(format!("{name} is no coordinator"))),
+        _ => Err(Status::permission_denied(format!("{name} is not a coordinator"))),
     }
 }
 

@@ -91,7 +91,7 @@ impl Definition {
         let check_rate = |rate: &u32| {
             require(
                 (1..=LINES_PER_SECOND_MAX).contains(rate),
-                &format!("give 1 to {LINES_PER_SECOND_MAX}"),
+                &format!("must be between 1 and {LINES_PER_SECOND_MAX}"),
             )
         };
         Ok(Definition {

@@ -86,7 +86,7 @@ impl Wal {
             return Err(corrupt(
                 &first,
                 0,
-                "no file of the log is there, and the checkpoint is",
+                "the checkpoint exists, but all log files are missing",
             ));
         }
         let mut replay = Replay::default();
@@ -347,7 +347,7 @@ fn read_segment(
             return Err(corrupt(
                 &segment.path,
                 at,
-                "a record is damaged, and a good one stands behind it",
+                "a record is damaged, and a valid one follows it",
             ));
         }
         if is_last {

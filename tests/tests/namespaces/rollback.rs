@@ -148,7 +148,7 @@ fn a_rollback_outlives_the_leader_and_releases_each_host_once() {
         assert!(shown.contains("undo-cut (about cut)"), "{shown}");
         let again = cordon(&["run", "rollback", &id, "--reason", "again", "--confirm"]);
         let why = again.err().context("nothing is left")?.to_string();
-        assert!(why.contains("nothing of run"), "{why}");
+        assert!(why.contains("nothing to undo"), "{why}");
         let audit = operator.audit(&id, 0).await?;
         for (verb, times) in [("run.rollback", 1), ("run.undo", 1), ("run.end", 2)] {
             let found = audit.iter().filter(|record| record.verb == verb).count();

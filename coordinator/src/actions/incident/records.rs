@@ -116,7 +116,7 @@ async fn read(context: &Context, sha256: Digest) -> Result<RunRecord, String> {
     };
     let chunks = tokio::time::timeout(READ_TIMEOUT, chunks)
         .await
-        .map_err(|_| "no copy came in time")?;
+        .map_err(|_| "timed out while fetching a copy")?;
     let chunks = chunks.map_err(|error| error.to_string())?;
     off_thread(move || serde_json::from_slice(&chunks.concat()).map_err(|error| error.to_string())).await
 }

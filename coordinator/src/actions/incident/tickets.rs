@@ -191,7 +191,7 @@ impl TicketSystem<'_> {
             }),
             _ => Err(CallError::failed(
                 codes::BAD_ANSWER,
-                format!("{} gave no `id` of a ticket", self.connection),
+                format!("the output of {} has no valid ticket `id`", self.connection),
             )),
         }
     }

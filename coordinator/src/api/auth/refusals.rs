@@ -49,7 +49,7 @@ impl Refusals {
         }
         let tally = tallies.entry(key).or_default();
         tally.count = tally.count.saturating_add(1);
-        tally.why = values::first_chars(&why, REASON_MAX).to_owned();
+        tally.why = values::first_chars(why, REASON_MAX).to_owned();
         tally
             .hosts
             .extend(host.filter(|_| tally.hosts.len() < HOSTS_MAX).cloned());

@@ -125,7 +125,11 @@ impl Operators {
         };
         let becomes = match self.submit(operator, &asked.request_id, command).await? {
             Reply::Enrolled { agent, .. } => agent,
-            other => return Err(ApiError::Internal(format!("a split was answered with {other:?}"))),
+            other => {
+                return Err(ApiError::Internal(format!(
+                    "unexpected reply to a split: {other:?}"
+                )));
+            }
         };
         let machine = self
             .control

@@ -18,7 +18,7 @@ impl Operators {
         if asked.step.is_empty() && !asked.task.is_empty() {
             return Err(ApiError::Invalid {
                 field: "step",
-                problem: "a task belongs to a step: name the step too".to_owned(),
+                problem: "a task needs its step: name the step too".to_owned(),
             });
         }
         // An item's value may look like a host name. If no host matches, look it up literally.

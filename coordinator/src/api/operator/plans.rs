@@ -120,7 +120,7 @@ pub(super) async fn run_blocking<R: Send + 'static>(
 ) -> Result<R, ApiError> {
     tokio::task::spawn_blocking(work)
         .await
-        .map_err(|error| ApiError::Internal(format!("the work was not finished: {error}")))?
+        .map_err(|error| ApiError::Internal(format!("a background task failed: {error}")))?
 }
 
 fn bind(playbook_yaml: &str, inputs_json: &str, config: Value) -> Result<BoundPlaybook, ApiError> {

@@ -110,7 +110,7 @@ fn left_valid(state: &State, revocation: &Revocation) -> Vec<String> {
     valid
         .map(|used| {
             format!(
-                "{} still gets in with the certificate {}: `--issued-before now` revokes all",
+                "{} can still connect with the certificate {}: `--issued-before now` revokes all",
                 used.id, used.serial
             )
         })

@@ -82,12 +82,13 @@ impl Operators {
         };
         if let Some((plan, failed)) = self.control.query(plan).await? {
             if plan.iter().all(|undo| undo.action.is_none()) {
-                let why = failed
-                    .map(|why| format!("run {run} was rolled back, and not all of it was undone: {why}"));
+                let why = failed.map(|why| format!("run {run} was only partly rolled back: {why}"));
                 return Err(Refusal::State(why.unwrap_or_else(|| nothing_to_undo(run, &plan))).into());
             }
             if hash_of(&plan) != asked.plan_sha256 {
-                let why = format!("a rollback of run {run} would not do what plan_sha256 names: look again");
+                let why = format!(
+                    "the rollback plan of run {run} has changed and no longer matches plan_sha256: review it again"
+                );
                 return Err(Refusal::State(why).into());
             }
         }
@@ -104,9 +105,9 @@ impl Operators {
 fn nothing_to_undo(run: RunId, plan: &[UndoView]) -> String {
     let left: Vec<&str> = plan.iter().map(|undo| undo.step.as_str()).collect();
     match left.is_empty() {
-        true => format!("nothing of run {run} is to be undone"),
+        true => format!("run {run} has nothing to undo"),
         false => format!(
-            "nothing of run {run} can be undone: the catalogue has no inverse of {}, and the playbook no `compensate`",
+            "run {run} has nothing to undo automatically: the catalogue has no inverse of {}, and the playbook no `compensate`",
             left.join(", ")
         ),
     }

@@ -34,7 +34,11 @@ impl Operators {
         let command = Command::StartRun(Box::new(start));
         let run = match self.submit(operator, &asked.request_id, command).await? {
             Reply::RunStarted { run } => run,
-            other => return Err(ApiError::Internal(format!("a run was started with {other:?}"))),
+            other => {
+                return Err(ApiError::Internal(format!(
+                    "unexpected reply to the start of a run: {other:?}"
+                )));
+            }
         };
         // A repeated request is answered with the first one's run, whatever was resolved this time.
         let started = self

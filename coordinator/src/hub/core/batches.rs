@@ -144,7 +144,7 @@ impl<S> Batch<S> for Reports<S> {
             }
             Ok(Reply::Refused(refusal)) => return self.refused(&refusal.to_string()),
             Ok(other) => {
-                tracing::error!(?other, "a batch of reports got an answer that is none");
+                tracing::error!(?other, "unexpected reply to a batch of reports");
                 Vec::new()
             }
             Err(SubmitError::TooLarge) if self.items.len() > 1 => {

@@ -20,7 +20,7 @@ pub(super) fn check(hello: &v1::Hello, agent: &AgentId, trust_domain: &str) -> R
         tracing::warn!(%agent, "ALARM: an agent's claimed identity differs from its certificate; refused");
         return Err(invalid(
             "identity",
-            format!("the certificate is of agent {agent} in {trust_domain}, and Hello names another"),
+            format!("Hello does not match the certificate, which names agent {agent} in {trust_domain}"),
         ));
     }
     if hello.protocol != wire::PROTOCOL {
@@ -36,7 +36,7 @@ pub(super) fn check(hello: &v1::Hello, agent: &AgentId, trust_domain: &str) -> R
     if hello.agent_version.len() > TEXT_BYTES_MAX || hello.boot_id.len() > TEXT_BYTES_MAX {
         return Err(invalid(
             "hello",
-            format!("agent_version and boot_id have at most {TEXT_BYTES_MAX} bytes"),
+            format!("agent_version and boot_id must have at most {TEXT_BYTES_MAX} bytes"),
         ));
     }
     if hello.running.len() > RUNNING_MAX {
@@ -54,15 +54,16 @@ pub(super) fn check_facts(json: &str) -> Result<(), ApiError> {
         return Err(invalid(
             "facts",
             format!(
-                "facts_json has {} bytes, more than the {FACTS_BYTES_MAX} that are allowed",
+                "facts_json has {} bytes; the limit is {FACTS_BYTES_MAX}",
                 json.len()
             ),
         ));
     }
     match serde_json::from_str::<serde_json::Map<String, serde_json::Value>>(json) {
-        Err(error) if !json.is_empty() => {
-            Err(invalid("facts", format!("facts_json is no JSON object: {error}")))
-        }
+        Err(error) if !json.is_empty() => Err(invalid(
+            "facts",
+            format!("facts_json is not a JSON object: {error}"),
+        )),
         _ => Ok(()),
     }
 }

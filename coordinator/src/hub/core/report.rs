@@ -70,7 +70,7 @@ pub(super) fn check(
     report: v1::Report,
 ) -> Result<CheckedReport, String> {
     let ReportedAttempt { attempt, key, action } = found;
-    let (body, weight) = match report.body.ok_or("it says nothing of the attempt")? {
+    let (body, weight) = match report.body.ok_or("it has no body")? {
         Body::Started(_) => (ReportBody::Started, 0),
         Body::Ended(ended) => {
             let weight = ended.output_json.len() + ended.error_message.len();
@@ -101,7 +101,7 @@ fn outcome(ended: v1::Ended, action: Option<&'static catalogue::Action>) -> Resu
         "failed" => OutcomeStatus::Failed,
         "cancelled" => OutcomeStatus::Cancelled,
         "unknown" => OutcomeStatus::Unknown,
-        _ => return Err("its status is none of succeeded, failed, cancelled, unknown".into()),
+        _ => return Err("its status must be succeeded, failed, cancelled or unknown".into()),
     };
     let output = match output(&ended.output_json, status, action) {
         Ok(output) => output,
@@ -125,7 +125,7 @@ fn output(
 ) -> Result<Value, String> {
     if json.len() > OUTPUT_BYTES_MAX {
         return Err(format!(
-            "it has {} bytes, more than the {OUTPUT_BYTES_MAX} that are allowed",
+            "it has {} bytes; the limit is {OUTPUT_BYTES_MAX}",
             json.len()
         ));
     }
@@ -135,9 +135,10 @@ fn output(
             _ => Ok(Value::Object(serde_json::Map::new())),
         };
     }
-    let value: Value = serde_json::from_str(json).map_err(|error| format!("it is no JSON: {error}"))?;
+    let value: Value =
+        serde_json::from_str(json).map_err(|error| format!("it is not valid JSON: {error}"))?;
     if !value.is_object() {
-        return Err("it is no JSON object".into());
+        return Err("it is not a JSON object".into());
     }
     // An unsuccessful task's output is only diagnostic, so no step relies on its schema.
     match status {
@@ -166,7 +167,7 @@ fn bad_output(problem: &str, json: &str, status: OutcomeStatus) -> Outcome {
         error: Some(TaskError {
             code: BAD_OUTPUT.into(),
             message: format!(
-                "the agent's output was not taken: {} (SHA-256 of it: {sha256})",
+                "the agent's output was refused: {} (its SHA-256: {sha256})",
                 values::first_bytes(problem, 1_024)
             ),
         }),

@@ -222,7 +222,10 @@ impl Session {
     /// Handles the first message, which must be Hello.
     fn begin(&mut self, node: &impl Node, message: v1::AgentMessage) -> Result<(), ApiError> {
         let Some(AgentBody::Hello(hello)) = message.body else {
-            return Err(invalid("hello", "the first message of a session is Hello".into()));
+            return Err(invalid(
+                "hello",
+                "the first message of a session must be Hello".into(),
+            ));
         };
         hello::check(&hello, &self.caller.agent, &self.caller.trust_domain)?;
         // Older agents send no machine information and keep no mark.
@@ -344,7 +347,9 @@ impl Session {
                     csr_der: renew.csr_der.into(),
                 });
             }
-            Some(AgentBody::Hello(_)) => return Err(invalid("hello", "Hello is said once a session".into())),
+            Some(AgentBody::Hello(_)) => {
+                return Err(invalid("hello", "Hello was already sent in this session".into()));
+            }
             // Ignore a renewal while one is in progress, and unknown messages from newer agents.
             Some(AgentBody::Renew(_)) | None => {}
         }

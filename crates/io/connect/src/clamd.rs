@@ -42,7 +42,10 @@ impl Config {
                 transport.check_plain(&host)?;
                 Ok(Socket::Tcp(host, port.unwrap_or(3310)))
             }
-            _ => Err(ConfigError::new("url", "write tcp://HOST[:PORT] or unix:///PATH")),
+            _ => Err(ConfigError::new(
+                "url",
+                "expected tcp://HOST[:PORT] or unix:///PATH",
+            )),
         }
     }
 }

@@ -104,7 +104,7 @@ impl ConnectionConfig {
             Some(_) => {
                 return Err(ConfigError::new(
                     "kind",
-                    "kind is a name in quotes, such as \"ldap\"",
+                    "kind must be a string, such as \"ldap\"",
                 ));
             }
         };

@@ -39,7 +39,9 @@ impl MailServer {
         let invalid = || {
             ConfigError::new(
                 "url",
-                format!("write {scheme}s://HOST[:PORT] or {scheme}://HOST[:PORT], without a user or a path"),
+                format!(
+                    "expected {scheme}s://HOST[:PORT] or {scheme}://HOST[:PORT], without a user or a path"
+                ),
             )
         };
         let (given, host, port) = split_url(url).ok_or_else(invalid)?;

@@ -64,7 +64,7 @@ impl Config {
     fn sender(&self) -> Result<Mailbox, ConfigError> {
         self.from
             .parse()
-            .map_err(|_| ConfigError::new("from", "write `soc@example.org` or `Name <soc@example.org>`"))
+            .map_err(|_| ConfigError::new("from", "expected `soc@example.org` or `Name <soc@example.org>`"))
     }
 }
 

@@ -40,7 +40,7 @@ impl Transport {
         if self.cert_file.is_some() != self.key_file.is_some() {
             return Err(ConfigError::new(
                 "cert_file",
-                "cert_file and key_file go together",
+                "cert_file and key_file must be set together",
             ));
         }
         Ok(())
@@ -53,7 +53,7 @@ impl Transport {
         }
         Err(ConfigError::new(
             "url",
-            "unencrypted traffic to another machine can be read and changed on its way; use TLS, or say allow_plain = true",
+            "unencrypted traffic to another machine can be read and changed on its way; use TLS, or set allow_plain = true",
         ))
     }
 }
@@ -98,7 +98,7 @@ impl Tls {
                     read_key(&home.join(key))?,
                 )
                 .map_err(|error| {
-                    ConfigError::new("key_file", format!("key_file does not fit cert_file: {error}"))
+                    ConfigError::new("key_file", format!("key_file does not match cert_file: {error}"))
                 })?,
             _ => builder.with_no_client_auth(),
         };

@@ -23,7 +23,7 @@ impl Dns {
         let unsupported = || {
             CallError::failed(
                 codes::UNSUPPORTED,
-                format!("no block list of this connection can have this {}", question.kind),
+                format!("no block list of this connection supports this {}", question.kind),
             )
         };
         let host = match question.kind.as_str() {
@@ -79,7 +79,7 @@ impl Dns {
             _ => Err(CallError::failed(
                 codes::REFUSED,
                 format!(
-                    "the list {list} answered {code}, which is an error and no listing: ask it through a resolver of your own"
+                    "the list {list} answered {code}, which is an error code, not a listing: query it through your own resolver"
                 ),
             )),
         };

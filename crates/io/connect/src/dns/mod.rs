@@ -66,7 +66,7 @@ impl Config {
         server.ok_or_else(|| {
             ConfigError::new(
                 "url",
-                "write dns://ADDRESS[:PORT], with the resolver's IP address",
+                "expected dns://ADDRESS[:PORT], with the resolver's IP address",
             )
         })
     }
@@ -77,7 +77,7 @@ impl Config {
             network.map_err(|_| {
                 ConfigError::new(
                     "trusted_relays",
-                    format!("{text:?} is no address or network, such as 192.0.2.0/24"),
+                    format!("{text:?} is not a valid address or network, such as 192.0.2.0/24"),
                 )
             })
         };
@@ -125,7 +125,7 @@ fn zones(key: &str, names: &[String]) -> Result<Vec<String>, ConfigError> {
         .map(|name| values::parse(Kind::Domain, name).map(|parsed| parsed.text));
     zones
         .collect::<Result<_, _>>()
-        .map_err(|_| ConfigError::new(key, "write the names of zones, such as bl.example.org"))
+        .map_err(|_| ConfigError::new(key, "expected names of DNS zones, such as bl.example.org"))
 }
 
 #[async_trait]

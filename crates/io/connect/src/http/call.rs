@@ -35,7 +35,7 @@ pub(super) async fn send(endpoint: &Endpoint, call: &Call<'_>) -> Result<Value, 
     let method: Method = parameters
         .method
         .parse()
-        .map_err(|_| CallError::failed(codes::PARAMETERS, "the method cannot be used"))?;
+        .map_err(|_| CallError::failed(codes::PARAMETERS, "the HTTP method is not valid"))?;
     let is_harmless = method.is_safe();
     let mut session = endpoint.session()?;
     session.read_deadline = call.read_deadline;

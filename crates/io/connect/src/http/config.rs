@@ -102,7 +102,10 @@ impl Config {
             (proxy_user, ("proxy", self.proxy.is_some())),
         ] {
             if is_given && !has_needed {
-                return Err(ConfigError::new(key, format!("{key} and {needed} go together")));
+                return Err(ConfigError::new(
+                    key,
+                    format!("{key} and {needed} must be set together"),
+                ));
             }
         }
         let methods = [
@@ -114,7 +117,7 @@ impl Config {
         match methods.iter().filter(|(_, is_given)| *is_given).nth(1) {
             Some((key, _)) => Err(ConfigError::new(
                 key,
-                "a connection logs in with one of token_file, password_file, header_file and oauth",
+                "set only one of token_file, password_file, header_file and oauth",
             )),
             None => Ok(()),
         }
@@ -145,8 +148,8 @@ impl UrlRules {
 /// Errors do not quote the text, which may be a secret.
 fn parse_url(key: &str, text: &str) -> Result<Url, ConfigError> {
     let invalid = |problem: &str| ConfigError::new(key, format!("the URL in {key} {problem}"));
-    let url =
-        Url::parse(text).map_err(|error| invalid(&format!("is not like https://host/path: {error}")))?;
+    let url = Url::parse(text)
+        .map_err(|error| invalid(&format!("is not a valid URL such as https://host/path: {error}")))?;
     if !matches!(url.scheme(), "http" | "https") {
         return Err(invalid(
             "begins with neither https:// nor http://; other protocols need their `kind`",

@@ -73,7 +73,7 @@ impl Config {
             {
                 true => Err(ConfigError::new(
                     "submission",
-                    "a report mailbox needs the name that its playbook's trigger has",
+                    "a report mailbox needs `submission`: the name in its playbook's trigger",
                 )),
                 false => Ok(None),
             };
@@ -84,7 +84,7 @@ impl Config {
         Ok(Some(ReportMailbox {
             submission: submission.clone(),
             poll: Duration::from_millis(poll_ms.ok_or_else(|| {
-                ConfigError::new("poll", "write a duration of at least 100ms, such as \"10s\"")
+                ConfigError::new("poll", "expected a duration of at least 100ms, such as \"10s\"")
             })?),
             mailbox: self.report_mailbox.as_ref().unwrap_or(&self.user).clone(),
             reporter_domains: self.reporter_domains.clone(),

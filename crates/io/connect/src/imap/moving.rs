@@ -121,7 +121,7 @@ impl Imap {
             let invalid = || {
                 CallError::failed(
                     codes::PARAMETERS,
-                    format!("{id:?} is no id that `mail.search` gave over IMAP"),
+                    format!("{id:?} is not a message id from `mail.search` over IMAP"),
                 )
             };
             let wanted = (

@@ -316,7 +316,7 @@ async fn log_in(imap: &Imap, mailbox: &str) -> Result<async_imap::Session<Box<dy
         client
             .read_response()
             .await
-            .map_err(|_| lost(format!("{server} sent no greeting of IMAP")))?;
+            .map_err(|_| lost(format!("{server} sent no IMAP greeting")))?;
     }
     let session = match mailbox.eq_ignore_ascii_case(user) {
         true => client.login(user, &password).await,

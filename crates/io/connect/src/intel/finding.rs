@@ -95,7 +95,7 @@ impl Answer {
         else {
             return Err(CallError::failed(
                 codes::BAD_ANSWER,
-                "its output is no `verdict` with a `score` from 0 to 100",
+                "its output must have a `verdict` and a `score` from 0 to 100",
             ));
         };
         answer.error = std::mem::take(&mut answer.maybe_unread).then(|| super::INCOMPLETE.to_owned());

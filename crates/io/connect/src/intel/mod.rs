@@ -38,7 +38,8 @@ impl Question {
     /// The value is not of this kind. No provider would know it, which must not pass for a good reputation.
     pub fn new(kind: &str, value: &str, age_max: Duration, timeout: Duration) -> Result<Question, CallError> {
         let invalid = |why: String| CallError::failed(codes::PARAMETERS, why);
-        let kind = Kind::from_name(kind).ok_or_else(|| invalid(format!("{kind:?} is no type of value")))?;
+        let kind =
+            Kind::from_name(kind).ok_or_else(|| invalid(format!("{kind:?} is not a valid value type")))?;
         // Browsers follow a link with spaces, so a space must not hide a link from the providers.
         let spelled = if kind == Kind::Url {
             value.trim().replace(' ', "%20")

@@ -97,7 +97,7 @@ fn parse_url(text: &str, starttls: Option<bool>, transport: &Transport) -> Resul
     let invalid = || {
         ConfigError::new(
             "url",
-            "the url is ldaps://HOST or ldap://HOST, with a port if needed",
+            "the url must be ldaps://HOST or ldap://HOST, with a port if needed",
         )
     };
     let url = Url::parse(text).map_err(|_| invalid())?;

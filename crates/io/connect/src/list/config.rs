@@ -64,13 +64,13 @@ pub(crate) fn parse(mut table: toml::Table) -> Result<Arc<dyn ModuleConfig>, Con
         _ => {}
     }
     if !matches!(keys.score, None | Some(1..=100)) {
-        return Err(ConfigError::new("score", "score is from 1 to 100"));
+        return Err(ConfigError::new("score", "score must be between 1 and 100"));
     }
     let interval = match keys.refresh.as_deref().map(values::parse_duration) {
         None if keys.file.is_some() => FILE_INTERVAL,
         None => URL_INTERVAL,
         Some(Ok(ms @ 1_000..)) => Duration::from_millis(ms),
-        Some(Ok(_)) => return Err(ConfigError::new("refresh", "refresh is at least 1s")),
+        Some(Ok(_)) => return Err(ConfigError::new("refresh", "refresh must be at least 1s")),
         Some(Err(error)) => return Err(ConfigError::new("refresh", error.to_string())),
     };
     let mut http: http::Config = deserialize(table)?;
