@@ -8,12 +8,12 @@ mod value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use expr::eval::{HostAliases, Scope};
+use expr::nearest;
+use expr::{Place, Problem, Problems};
 use serde_json::{Map, Value};
 
-use crate::eval::{HostAliases, Scope};
 use crate::manifest::{Field, Input, Manifest};
-use crate::nearest;
-use crate::problem::{Place, Problem, Problems};
 pub use hosts::{by_id, hosts_in, name_hosts};
 pub use targets::{
     Candidate, FindHost, Resolved, UnevaluatedHosts, disruptive_step, named_hosts, reads_facts, reads_ids,

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use expr::eval::{self, Fact, Facts};
 use serde_json::Value;
 
-use crate::eval::{self, Fact, Facts};
 use crate::manifest::{Expression, FanOut, Kind, OnFailure, Step, Template};
 
 /// The missing `config` paths, such as `config.firewalls`, that a step reads without a `has` guard.

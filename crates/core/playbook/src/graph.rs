@@ -10,10 +10,10 @@ mod visible_steps;
 
 use std::fmt::{self, Write as _};
 
-use crate::eval::as_written;
+use expr::eval::as_written;
+
 use crate::loops::Loops;
 use crate::manifest::{Expression, FanOut, Kind, Manifest, NeedState, Step};
-
 use visible_steps::{GraphStep, visible_steps};
 
 pub use svg::svg;

@@ -1,37 +1,29 @@
-//! The playbook language, pure: YAML text to a [`manifest::Manifest`], and the evaluation of its expressions.
+//! The playbook language, pure: YAML text to a [`manifest::Manifest`]. [`expr`] reads the YAML and evaluates expressions.
 //!
 //! - [`compile()`]: text to manifest; every problem at once, each with its place, a reason and a fix.
 //! - [`bind_inputs`], [`resolve_targets`]: a manifest becomes a plan.
 //! - [`explain`]: what the code of a problem means.
 //! - [`schema()`]: the language as JSON Schema, for editors.
 //! - [`graph`]: a picture of it.
-//! - [`eval`]: expressions under limits, for the planner.
 //! - [`document`]: the same expressions and checks for integrations, mappings and sources.
 //! - [`cacao`]: playbooks of the OASIS standard, in and out.
 //! - [`schedule`]: when a trigger by the clock is due.
 //! - [`library`]: playbooks that come with Cordon.
 //! - [`YaraRules`]: the rules that a playbook scans with, for whoever compiles them.
-//! - [`yaml`], [`nearest`]: YAML reading and spelling hints, also for the test files of a playbook.
 //!
 //! By design there are no clocks, files, randomness, or text templates over results. A host's output is a value, and is
 //! never parsed here.
 
 mod bind;
 pub mod cacao;
-pub mod canonical;
 mod compile;
 mod constants;
-pub mod eval;
 pub mod explain;
 pub mod graph;
 pub mod library;
 mod loops;
 pub mod manifest;
-pub mod nearest;
-pub mod ocsf;
-mod problem;
 pub mod schedule;
-pub mod yaml;
 mod yara;
 
 pub use bind::{
@@ -41,6 +33,7 @@ pub use bind::{
 };
 pub use compile::{Compiled, TEXT_BYTES_MAX, compile, document, schema};
 pub use constants::missing_constants;
+pub use expr::{Place, Problem, Problems};
+pub use expr::{canonical, eval, nearest, ocsf, yaml};
 pub use loops::{Loop, Loops, Unrolled};
-pub use problem::{Place, Problem, Problems};
 pub use yara::YaraRules;

@@ -10,11 +10,11 @@ mod limits;
 mod step;
 mod strategy;
 mod targets;
-mod template;
 mod trigger;
 
 use std::collections::BTreeMap;
 
+pub use expr::{Expression, Template, TextPart};
 use serde::{Deserialize, Serialize};
 
 pub use self::gate::{GATE_MS_MAX, Gate, OnExpiry};
@@ -24,7 +24,6 @@ pub use self::limits::{Concurrency, Limits, Lock, OnConflict, OnLocked};
 pub use self::step::{Compensate, FanOut, ItemHost, Need, NeedState, OnFailure, Probe, Step};
 pub use self::strategy::{Retry, Strategy, Timeout, Wave};
 pub use self::targets::{TargetSet, TargetSource};
-pub use self::template::{Expression, Template, TextPart};
 pub use self::trigger::{Dedupe, Trigger, TriggerOn};
 
 /// The newest version of this format. A reader refuses a manifest with a greater one.
@@ -81,7 +80,7 @@ impl Manifest {
     pub fn sha256(&self) -> String {
         use sha2::{Digest, Sha256};
         let value = serde_json::to_value(self).expect("a manifest is always representable as JSON");
-        let bytes = crate::canonical::canonical_json(&value);
+        let bytes = expr::canonical::canonical_json(&value);
         hex::encode(Sha256::digest(bytes))
     }
 

@@ -4,13 +4,13 @@
 
 use std::collections::BTreeSet;
 
+use expr::eval::Scope;
+use expr::yaml::{self, Data, Node};
+use expr::{Place, Problem};
 use serde_json::{Map, Value};
 
-use crate::eval::Scope;
 use crate::loops::Loops;
 use crate::manifest::{Kind, Manifest, Template};
-use crate::problem::{Place, Problem};
-use crate::yaml::{self, Data, Node};
 
 /// The action that scans with YARA rules, and its parameter that has them.
 const SCAN: (&str, &str) = ("scan.yara", "rules");

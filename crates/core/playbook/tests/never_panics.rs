@@ -21,13 +21,6 @@ proptest! {
     }
 
     #[test]
-    fn any_expression(source in "[a-z.()\\[\\]{}!?:,'\" +*<>=&|0-9-]{0,80}") {
-        let mut scope = playbook::eval::Scope::new();
-        scope.bind("a", &serde_json::json!({"b": [1, {"c": "x"}], "d": null}));
-        let _ = scope.eval(&playbook::manifest::Expression(source));
-    }
-
-    #[test]
     fn any_document(text in "[\\[\\]{}\",:a-z0-9_ -]{0,200}") {
         let _ = playbook::cacao::check(&text);
     }

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use expr::Problems;
 use serde_json::{Map, Value};
 
 use super::{problem, problems};
 use crate::manifest::{Input, Type};
-use crate::problem::Problems;
 
 /// The fields of an OCSF device that name a host.
 const DEVICE_FIELDS: [&str; 4] = ["hostname", "name", "uid", "ip"];

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::Impact;
+use expr::Problems;
+use expr::eval::{self, EvalError, Scope, Shared};
 use serde_json::Value;
 
 use super::hosts::hosts_in;
 use super::{problem, problems};
-use crate::eval::{self, EvalError, Scope, Shared};
 use crate::manifest::{Expression, FanOut, Kind, Manifest, Step, TargetSource, Template};
-use crate::problem::Problems;
 
 /// The most hosts that a message lists by name.
 const NAMED_MAX: usize = 20;

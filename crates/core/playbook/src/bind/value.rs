@@ -15,7 +15,7 @@ const PATTERN_BYTES_MAX: usize = 1 << 20;
 
 /// A regular expression that the whole text must match. Matching takes linear time.
 pub(crate) fn pattern(pattern: &str) -> Result<regex::Regex, String> {
-    let pattern = crate::eval::from_re2(pattern);
+    let pattern = expr::eval::from_re2(pattern);
     regex::RegexBuilder::new(&format!("^(?:{pattern})$"))
         .size_limit(PATTERN_BYTES_MAX)
         .build()
@@ -134,7 +134,7 @@ pub fn canonical_value(kind: &Type, value: &Value) -> Result<Value, String> {
         (Type::Int, _) => {
             // Spreadsheets and data frames write `1500.0`.
             let mut number = value.clone();
-            crate::ocsf::restore_integers(&mut number);
+            expr::ocsf::restore_integers(&mut number);
             number.as_i64().map(Value::from)
         }
         (Type::Size, _) => Some(

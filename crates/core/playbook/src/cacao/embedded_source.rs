@@ -1,5 +1,7 @@
 //! Extracts the playbook source that a Cordon export embeds.
 
+use expr::yaml::{self, Data};
+use expr::{Place, Problem};
 use serde_json::{Map, Value};
 use sha2::{Digest, Sha256};
 
@@ -7,8 +9,6 @@ use super::export::{EXTENSION, FORMAT, Origin, export};
 use super::import::Mapped;
 use super::jcs;
 use super::violation::{Path, Violation};
-use crate::problem::{Place, Problem};
-use crate::yaml::{self, Data};
 
 /// The embedded playbook. None: the document is not a Cordon export.
 pub(super) fn carried(root: &Map<String, Value>) -> Result<Option<Mapped>, Violation> {

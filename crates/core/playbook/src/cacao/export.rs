@@ -9,16 +9,16 @@
 use std::collections::BTreeMap;
 
 use catalogue::parse_duration;
+use expr::Problems;
+use expr::canonical::sorted;
+use expr::yaml::{self, Data, Node};
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
 use super::id::{moment, uuid_of};
 use super::jcs;
-use crate::canonical::sorted;
 use crate::manifest::{Input, Manifest, Type};
-use crate::problem::Problems;
-use crate::yaml::{self, Data, Node};
 
 /// The extension that embeds the playbook's source.
 pub(super) const EXTENSION: &str = "extension-definition--15e0eea7-1c0e-4bf1-b1e0-84f6db8835c2";

@@ -1,6 +1,6 @@
 //! The canonical form of JSON (JCS, RFC 8785): what is hashed and signed.
 //!
-//! [`crate::canonical`] differs: it formats numbers as Rust does and sorts by code points. JCS formats them as
+//! [`expr::canonical`] differs: it formats numbers as Rust does and sorts by code points. JCS formats them as
 //! ECMAScript does and sorts by UTF-16 units. Existing manifest hashes depend on the former, so both stay.
 
 use serde_json::Value;

@@ -41,7 +41,7 @@ pub(super) fn read(text: &str) -> Result<Value, Box<Violation>> {
     .and_then(|value| reader.end().map(|()| value));
     // Sort the keys, so that the result does not depend on the map type that serde_json was built with.
     value
-        .map(|value| crate::canonical::sorted(&value))
+        .map(|value| expr::canonical::sorted(&value))
         .map_err(|error| {
             let code = state.code.get();
             let at = format!("line {}, column {}", error.line(), error.column());

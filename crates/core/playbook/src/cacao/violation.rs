@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::problem::clean;
+use expr::clean;
 
 /// One rule of CACAO that a document breaks.
 #[derive(Clone, Debug, PartialEq, Eq)]

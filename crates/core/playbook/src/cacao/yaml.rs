@@ -134,7 +134,7 @@ pub(super) enum Read {
 fn literal(text: &str) -> String {
     let mut written = String::new();
     let mut from = 0;
-    for braced in crate::eval::braced(text) {
+    for braced in expr::eval::braced(text) {
         written.push_str(&text[from..braced.at].replace("${", "$${"));
         written.push_str("${\"{{\"}");
         from = braced.at + 2;

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use expr::Place;
+use expr::nearest;
 use serde_json::Value;
 
 use super::Compiler;
 use super::types::cannot_give;
 use crate::manifest::Template;
-use crate::nearest;
-use crate::problem::Place;
 
 impl Compiler {
     /// Checks that the action exists and that its literal parameters are valid.
@@ -155,9 +155,9 @@ fn findings_of(action: &catalogue::Action, name: &str, value: &Value) -> Vec<Str
 /// The catalogue knows neither expressions nor the classes of OCSF.
 fn search_finding(parameter: &str, text: &str) -> Option<String> {
     let problem = match parameter {
-        "where" => crate::eval::Condition::check(text).err()?,
-        "class" if crate::ocsf::class_uid(text).is_none() => {
-            let hint = nearest::hint(text, crate::ocsf::CLASSES.iter().map(|(_, name)| *name));
+        "where" => expr::eval::Condition::check(text).err()?,
+        "class" if expr::ocsf::class_uid(text).is_none() => {
+            let hint = nearest::hint(text, expr::ocsf::CLASSES.iter().map(|(_, name)| *name));
             format!("`{text}` is not an OCSF class; {hint}")
         }
         _ => return None,

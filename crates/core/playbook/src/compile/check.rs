@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use catalogue::{CONNECTION, Impact, RunsOn};
+use expr::nearest;
 
 use super::Compiler;
 use super::index::Steps;
@@ -12,7 +13,6 @@ use super::step::{Placed, SCOPE, same_set, set_of};
 use super::template::{Context, Use, short};
 use super::view::View;
 use crate::manifest::{FanOut, Kind, Manifest, NeedState, Step, TargetSource, impact_of};
-use crate::nearest;
 
 /// The fields of `steps.NAME`.
 const STEP_FIELDS: &[&str] = &["status", "output", "items", "ok", "failed", "unknown", "here"];
@@ -355,7 +355,7 @@ impl Compiler {
             self.focus_on(used, std::slice::from_ref(name));
             let message = if SCOPE.contains(&name.as_str()) {
                 format!("`{name}` is not in scope here")
-            } else if let Some(message) = crate::eval::type_as_value(name) {
+            } else if let Some(message) = expr::eval::type_as_value(name) {
                 message
             } else {
                 format!("there is no `{name}` in `{}`", short(&used.source))

@@ -3,16 +3,16 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use expr::eval::{self, Read};
+use expr::nearest;
+use expr::yaml::{self, Data, Key, Node};
+use expr::{Place, Problem, Problems};
 use regex::{Regex, RegexBuilder};
 use serde_json::Value;
 
 use super::template::{Context, ExpectedType, Use, short};
 use super::{Compiler, TEXT_BYTES_MAX};
-use crate::eval::{self, Read};
 use crate::manifest::{Expression, Template};
-use crate::nearest;
-use crate::problem::{Place, Problem, Problems};
-use crate::yaml::{self, Data, Key, Node};
 
 /// The memory that one compiled pattern may take.
 const PATTERN_BYTES_MAX: usize = 1 << 20;

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use catalogue::{parse_duration, parse_size};
+use expr::Place;
+use expr::nearest;
+use expr::yaml::{Data, Node};
 
 use super::Compiler;
-use crate::nearest;
-use crate::problem::Place;
-use crate::yaml::{Data, Node};
 
 /// The fields of one construct.
 pub(super) type FieldNames = &'static [&'static str];
@@ -245,7 +245,7 @@ impl Compiler {
             && name
                 .bytes()
                 .all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_')
-            && !name.starts_with(crate::eval::HERE_PREFIX);
+            && !name.starts_with(expr::eval::HERE_PREFIX);
         if !valid {
             self.problem(
                 "E0107",

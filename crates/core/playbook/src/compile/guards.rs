@@ -12,12 +12,13 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use expr::eval::{self, Fact, Facts, STATUSES};
+
 use self::abstract_eval::End;
 use super::Compiler;
 use super::index::Steps;
 use super::step::Placed;
 use super::template::{Context, Use};
-use crate::eval::{self, Fact, Facts, STATUSES};
 use crate::manifest::{FanOut, Kind, NeedState, OnFailure, Step};
 
 /// A case in which an output is missing.

@@ -4,6 +4,7 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use expr::eval::{Facts, Parsed};
 use serde_json::Value;
 
 use super::bits::Bits;
@@ -11,7 +12,6 @@ use super::check::is_unknown;
 use super::order::Order;
 use super::step::Placed;
 use super::template::Use;
-use crate::eval::{Facts, Parsed};
 use crate::loops::Loops;
 
 pub(super) struct Steps<'a> {

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use expr::Place;
+use expr::nearest;
+use expr::yaml::{Data, Node};
 use serde_json::Value;
 
 use super::Compiler;
@@ -10,9 +13,6 @@ use super::fields::{self, Fields};
 use super::template::Context;
 use super::top::undeclared;
 use crate::manifest::{DEPTH_MAX, Field, Kind, Rule, ScoreRule, Template};
-use crate::nearest;
-use crate::problem::Place;
-use crate::yaml::{Data, Node};
 
 /// The most rules in one table.
 const RULES_MAX: usize = 1_000;
@@ -392,8 +392,8 @@ impl Compiler {
             return None;
         };
         let class = self.text(node, "a class of events")?;
-        let known = || crate::ocsf::CLASSES.iter().map(|(_, name)| *name);
-        let canonical = crate::ocsf::class_uid(&class).and_then(crate::ocsf::class_name);
+        let known = || expr::ocsf::CLASSES.iter().map(|(_, name)| *name);
+        let canonical = expr::ocsf::class_uid(&class).and_then(expr::ocsf::class_name);
         if canonical.is_none_or(|name| name != class) {
             let hint = match nearest::nearest(&class, known()) {
                 Some(near) => format!("did you mean `{near}`?"),

@@ -14,15 +14,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use expr::Place;
+use expr::eval::Parsed;
+use expr::yaml::{Data, Node};
+
 use super::Compiler;
 use super::fields;
 use super::step::Placed;
 use super::template::{Context, replace};
-use crate::eval::Parsed;
 use crate::loops::Loop;
 use crate::manifest::{Expression, Kind, Need, NeedState, Rule, Step, Template};
-use crate::problem::Place;
-use crate::yaml::{Data, Node};
 
 /// The most rounds of one loop.
 pub(super) const ROUNDS_MAX: u32 = 100;

@@ -28,12 +28,13 @@ mod view;
 
 use std::collections::BTreeMap;
 
+use expr::yaml::{self, Node};
+use expr::{Place, Problem, Problems};
+
 use crate::loops::Loops;
 use crate::manifest::{
     FORMAT, FORMAT_COUNTED, FORMAT_FOLLOWED, FORMAT_PROBED, FORMAT_WHOLE, FanOut, Kind, Manifest, Step,
 };
-use crate::problem::{Place, Problem, Problems};
-use crate::yaml::{self, Node};
 
 pub use schema::schema;
 

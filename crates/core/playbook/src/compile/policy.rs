@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use expr::Place;
+use expr::yaml::{Data, Node};
+
 use super::Compiler;
 use super::action::with_defaults;
 use super::fields;
@@ -9,8 +12,6 @@ use super::template::Context;
 use crate::manifest::{
     Compensate, GATE_MS_MAX, Gate, OnExpiry, OnFailure, Probe, Retry, Strategy, Timeout, Wave, impact_of,
 };
-use crate::problem::Place;
-use crate::yaml::{Data, Node};
 
 /// The most retries of one task.
 pub(super) const RETRIES_MAX: u32 = 100;

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use expr::eval::Scope;
+
 use super::Compiler;
 use super::bits::Bits;
 use super::step::Placed;
-use crate::eval::Scope;
 use crate::manifest::{Need, NeedState, OnFailure, Step};
 
 /// The steps that must have succeeded, and those that must have failed, before a step begins.

@@ -1,9 +1,10 @@
 //! Warns of secrets that could reach a log. A playbook's text is published, and a run's inputs appear in the log, the
 //! audit and every operator's screen. Secrets belong in the files that named connections read.
 
+use expr::Place;
+use expr::yaml::{Data, Node};
+
 use super::Compiler;
-use crate::problem::Place;
-use crate::yaml::{Data, Node};
 
 /// Names of secrets, which also match as suffixes (`slack_token`). Case, `-` and `_` are ignored.
 const NAMES: &[&str] = &[

@@ -1,11 +1,11 @@
 //! Maps unrolled steps and parts of expressions back to their names and places in the text.
 
-use super::Compiler;
+use expr::Place;
+use expr::nearest;
 
+use super::Compiler;
 use super::template::Use;
 use crate::loops::{Unrolled, is_of_name};
-use crate::nearest;
-use crate::problem::Place;
 
 /// The part of an expression that is being checked.
 pub(super) struct Focus {

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use expr::Place;
+use expr::yaml::{Data, Node};
+
 use super::Compiler;
 use super::fields::{self, Fields};
 use super::looping::{self, Raw, Round, StepSource};
 use super::template::{Context, ExpectedType, Use};
 use crate::manifest::{FanOut, ItemHost, Kind, Need, NeedState, STEPS_MAX, Step};
-use crate::problem::Place;
-use crate::yaml::{Data, Node};
 
 /// The most rules in all steps, counting every round of a loop.
 const RULES_MAX: usize = 5_000;

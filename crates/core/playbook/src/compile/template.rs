@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use expr::Place;
+use expr::eval::{self, HERE_PREFIX, Parsed};
+use expr::yaml::{Data, Node};
+
 use super::Compiler;
 use super::step::SCOPE;
-use crate::eval::{self, HERE_PREFIX, Parsed};
 use crate::manifest::{Expression, Template, TextPart};
-use crate::problem;
-use crate::yaml::{Data, Node};
 
 /// The context of an expression, which decides the names in scope.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,7 +68,7 @@ impl Context {
 /// One occurrence of an expression. It is checked when all steps are known.
 pub(super) struct Use {
     pub at: Context,
-    pub place: problem::Place,
+    pub place: Place,
     /// The source as written. Within a loop, `parsed` has the unrolled names.
     pub source: String,
     pub parsed: Parsed,
@@ -86,7 +87,7 @@ pub(super) struct Use {
 /// Plain text that looks like a reference.
 pub(super) struct Plain {
     pub at: Context,
-    pub place: problem::Place,
+    pub place: Place,
     pub text: String,
 }
 
@@ -206,7 +207,7 @@ impl Compiler {
         Some(list)
     }
 
-    fn text_template(&mut self, text: &str, place: problem::Place, at: &Context) -> Option<Template> {
+    fn text_template(&mut self, text: &str, place: Place, at: &Context) -> Option<Template> {
         let mut parts = Vec::new();
         let mut literal = String::new();
         let mut rest = text;
@@ -260,7 +261,7 @@ impl Compiler {
     }
 
     /// Reports `${...}` where it is not evaluated. Other programs use that syntax too, so only names in scope count.
-    pub(super) fn refuse_reference(&mut self, text: &str, place: problem::Place, hint: &str) {
+    pub(super) fn refuse_reference(&mut self, text: &str, place: Place, hint: &str) {
         let read = text.match_indices("${").find_map(|(at, _)| {
             let read = &text[at + 2..][..closing(&text[at + 2..])?];
             let name = read.trim().split(['.', '[']).next()?;
@@ -286,7 +287,7 @@ impl Compiler {
 
     /// Reports `{{ inputs.name }}`. Multi-line texts and `config` are exempt, because detection rules search for such
     /// text.
-    fn refuse_braces(&mut self, literal: &str, place: problem::Place) {
+    fn refuse_braces(&mut self, literal: &str, place: Place) {
         let is_meant = |name: &str| {
             let is_in_scope = SCOPE.contains(&name) && name != "config";
             (is_in_scope || self.item.as_deref() == Some(name)) && !literal.contains('\n')
@@ -310,7 +311,7 @@ impl Compiler {
     pub(super) fn parse(
         &mut self,
         source: &str,
-        place: problem::Place,
+        place: Place,
         at: &Context,
         wanted: Option<ExpectedType>,
     ) -> Option<Expression> {

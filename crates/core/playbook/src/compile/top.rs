@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use expr::Place;
+use expr::yaml::{Data, Node};
 use serde_json::Value;
 
 use super::Compiler;
@@ -9,8 +11,6 @@ use super::fields::{self, Fields};
 use super::template::Context;
 use crate::bind;
 use crate::manifest::{Input, Limits, TargetSet, TargetSource, Template, Type};
-use crate::problem::Place;
-use crate::yaml::{Data, Node};
 
 impl Compiler {
     pub(super) fn name_of(&mut self, root: &Node, fields: &Fields<'_>) -> String {
@@ -274,7 +274,7 @@ impl Compiler {
     }
 
     /// The entries of a map of names.
-    pub(super) fn entries<'a>(&mut self, node: &'a Node, what: &str) -> &'a [(crate::yaml::Key, Node)] {
+    pub(super) fn entries<'a>(&mut self, node: &'a Node, what: &str) -> &'a [(expr::yaml::Key, Node)] {
         match &node.data {
             Data::Map(entries) => entries,
             _ => {

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use expr::eval::{self, Fact};
+use expr::yaml::{Data, Node};
+
 use super::Compiler;
 use super::fields::{self, Fields};
 use super::template::Context;
-use crate::eval::{self, Fact};
 use crate::manifest::{Concurrency, Dedupe, Input, Lock, OnConflict, OnLocked, Trigger, TriggerOn};
 use crate::schedule::Schedule;
-use crate::yaml::{Data, Node};
 
 /// The most triggers of one playbook.
 pub(super) const TRIGGERS_MAX: usize = 32;

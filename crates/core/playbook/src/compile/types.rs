@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use expr::eval::{self, Read, TypeError, in_words, missing, types};
 use serde_json::Value;
 
 use super::Compiler;
 use super::template::{Context, ExpectedType, Use, short};
 use super::view::View;
-use crate::eval::{self, Read, TypeError, in_words, missing, types};
 use crate::manifest::{Expression, Kind, Template};
 
 /// The fields of a task.

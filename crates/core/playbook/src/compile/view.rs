@@ -6,13 +6,13 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use expr::eval::{self, Read, Schema, follow, list_of, types};
 use serde_json::{Value, json};
 
 use super::check::is_unknown;
 use super::index::Steps;
 use super::step::Placed;
 use super::template::{Context, Use};
-use crate::eval::{self, Read, Schema, follow, list_of, types};
 use crate::manifest::{Expression, FanOut, Kind, Manifest, Rule, Step, Template, Type};
 
 /// The counts that `fail_when` reads.

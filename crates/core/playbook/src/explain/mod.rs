@@ -121,7 +121,7 @@ mod tests {
         let sources = [
             include_str!("../bind.rs"),
             include_str!("../bind/targets.rs"),
-            include_str!("../yaml.rs"),
+            include_str!("../../../expr/src/yaml.rs"),
             include_str!("../yara.rs"),
             include_str!("../compile/mod.rs"),
             include_str!("../compile/action.rs"),

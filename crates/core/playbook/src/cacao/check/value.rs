@@ -1,5 +1,6 @@
 //! Checks objects against their tables, and values against their forms.
 
+use expr::nearest;
 use serde_json::{Map, Value};
 
 use super::super::encoded::bytes;
@@ -7,7 +8,6 @@ use super::super::id::{Id, is_moment};
 use super::super::violation::Path;
 use super::table::{Form, Property, Table};
 use super::{Checker, kind_of};
-use crate::nearest;
 
 /// A dictionary's own key: ASCII letters, digits, `_` and `-`.
 fn is_key(text: &str) -> bool {

@@ -218,7 +218,7 @@ fn http(
     let body = written(command, "content", "content_b64")?;
     if let Some(body) = body.filter(|body| !body.is_empty()) {
         with.push(match values::json::parse(&body) {
-            Ok(json) => ("json", Yaml::json(&crate::canonical::sorted(&json), read)?),
+            Ok(json) => ("json", Yaml::json(&expr::canonical::sorted(&json), read)?),
             Err(error) if error.is_data() => return Err(format!("its body is ambiguous: {error}")),
             Err(_) if body.trim_start().starts_with(['{', '[', '<']) && variables(&body).next().is_some() => {
                 return Err("a variable would have to be pasted into the body".to_owned());

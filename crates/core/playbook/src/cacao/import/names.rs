@@ -59,7 +59,7 @@ impl Names {
         }
         let starts = wanted.bytes().next().is_some_and(|b| b.is_ascii_lowercase());
         // The language reserves this prefix.
-        if !starts || wanted.starts_with(crate::eval::HERE_PREFIX) || RESERVED.contains(&wanted.as_str()) {
+        if !starts || wanted.starts_with(expr::eval::HERE_PREFIX) || RESERVED.contains(&wanted.as_str()) {
             wanted.insert(0, 'x');
         }
         self.unique(&wanted)

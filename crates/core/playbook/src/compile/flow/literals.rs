@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use cel::common::ast::{EntryExpr, Expr, IdedExpr, LiteralValue, operators};
+use expr::eval::{self, Parsed, name_of};
 use serde_json::Value;
 use values::Kind;
 
 use super::origin::{Leaf, Origin, Origins};
 use super::walk::{Traced, Walk};
 use crate::compile::template::short;
-use crate::eval::{self, Parsed, name_of};
 use crate::manifest::Type;
 
 /// The findings about the literals of one expression.
@@ -259,9 +259,7 @@ fn canonical(kind: Kind, typed: &Origins<'_>, text: &str) -> Result<String, Stri
             short(text)
         )),
         // Events keep display names and text that does not parse. Their `from` or `url` may mean something else.
-        Ok(parsed) if is_of_event && !crate::ocsf::is_plainly(kind, text, &parsed.text) => {
-            Ok(text.to_owned())
-        }
+        Ok(parsed) if is_of_event && !expr::ocsf::is_plainly(kind, text, &parsed.text) => Ok(text.to_owned()),
         Err(_) if is_of_event && !is_strict => Ok(text.to_owned()),
         Ok(parsed) => Ok(parsed.text),
         Err(error) => Err(error.to_string()),
@@ -293,7 +291,7 @@ fn kind_of(value: &Origins<'_>) -> Option<Kind> {
         Leaf::Declared(Type::Size) => None,
         Leaf::Declared(declared) => declared.value_kind(),
         Leaf::Action { schema, .. } => catalogue::kind_of(schema),
-        Leaf::Event(name) => crate::ocsf::kind_of_field(name),
+        Leaf::Event(name) => expr::ocsf::kind_of_field(name),
         _ => None,
     });
     let first = kinds.next()??;

@@ -3,6 +3,7 @@
 use cel::common::ast::{
     CallExpr, ComprehensionExpr, EntryExpr, Expr, IdedExpr, LiteralValue, SelectExpr, operators,
 };
+use expr::eval::{Shape, name_of};
 
 use super::Flow;
 use super::literals::{Literals, is_typed, text_of};
@@ -10,7 +11,6 @@ use super::origin::{Leaf, Origins, Part};
 use super::select::{action_output, output_of};
 use crate::compile::bits::Bits;
 use crate::compile::template::{Context, Use};
-use crate::eval::{Shape, name_of};
 use crate::manifest::Step;
 
 /// A read of an optional field.

@@ -4,10 +4,9 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use cel::common::ast::{CallExpr, ComprehensionExpr, EntryExpr, Expr, IdedExpr, LiteralValue, operators};
-
+use expr::eval::Parsed;
 use serde_json::Value as Json;
 
-use crate::eval::Parsed;
 use crate::manifest::Template;
 
 /// An assumed end of a step.
@@ -490,7 +489,7 @@ mod tests {
 
     /// Whether an expression fails if a host of step `a` failed, and if `a` has no tasks.
     fn breaks(source: &str) -> (bool, bool) {
-        let parsed = crate::eval::parse(source).unwrap_or_else(|error| panic!("{source}: {}", error.message));
+        let parsed = expr::eval::parse(source).unwrap_or_else(|error| panic!("{source}: {}", error.message));
         let end = |status, task| End {
             step: "a",
             status,

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use expr::eval::{self, Fact, Facts, Parsed};
+
 use super::abstract_eval::{End, given};
 use super::{Reader, goes_on, succeeded};
-use crate::eval::{self, Fact, Facts, Parsed};
 use crate::manifest::{Kind, NeedState};
 
 /// No facts are derived from a `decide` with more rules.

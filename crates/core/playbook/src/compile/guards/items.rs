@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cel::common::ast::Expr;
+use expr::eval::{self, Facts, Scope};
 
 use super::abstract_eval::{End, Item, path_of};
 use super::{Absence, Reader, goes_on};
@@ -10,7 +11,6 @@ use crate::compile::Compiler;
 use crate::compile::index::Steps;
 use crate::compile::step::{Placed, set_of};
 use crate::compile::template::Use;
-use crate::eval::{self, Facts, Scope};
 use crate::manifest::{Expression, FanOut, Manifest, Step, TargetSource, Template};
 
 /// The lists of its tasks that a step offers.

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use expr::eval::{self, Fact};
+
 use super::abstract_eval::{End, Value, fails, given, holds};
 use super::{Reader, goes_on};
 use crate::compile::Compiler;
 use crate::compile::index::Steps;
 use crate::compile::step::Placed;
 use crate::compile::template::{Context, Use, short};
-use crate::eval::{self, Fact};
 use crate::manifest::{Expression, Kind, Manifest, Rule, Template};
 
 /// An end of a step in which some output fields are missing.

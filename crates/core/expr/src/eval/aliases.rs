@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::cached;
 use super::value::Cel;
-use crate::manifest::Expression;
+use crate::Expression;
 
 /// The names of some agents.
 #[derive(Clone, Debug, Default)]

@@ -47,22 +47,22 @@ use std::sync::Arc;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 
-use crate::manifest::{Expression, Template, TextPart};
+use crate::{Expression, Template, TextPart};
 
 use aliases::Host;
 pub use aliases::{HostAliases, collect_device_names, compares_devices};
 pub use condition::{Condition, FieldTest, Requirement};
 pub use convert::url_encode;
-pub(crate) use facts::{Fact, Facts, STATUSES, follows, implied, left_over, reads};
+pub use facts::{Fact, Facts, STATUSES, follows, implied, left_over, reads};
 pub use fields::{FieldUse, FieldsRead, field_uses};
-pub(crate) use form::{Read, Schema, TypeError, follow, form_of, in_words, list_of, missing, name_of, types};
-pub(crate) use functions::argument_error;
-pub(crate) use here::PREFIX as HERE_PREFIX;
+pub use form::{Read, Schema, TypeError, follow, form_of, in_words, list_of, missing, name_of, types};
+pub use functions::argument_error;
+pub use here::PREFIX as HERE_PREFIX;
 pub use here::{as_written, here_variables};
-pub(crate) use pattern::from_re2;
-pub(crate) use program::{Parsed, parse};
-pub(crate) use shape::Shape;
-pub(crate) use syntax_hints::{braced, type_as_value};
+pub use pattern::from_re2;
+pub use program::{ParseError, Parsed, Program, parse};
+pub use shape::Shape;
+pub use syntax_hints::{Braced, braced, type_as_value};
 use value::Cel;
 
 /// The length of an expression's source.

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::aliases::ValueSource;
 use super::{EvalError, Scope, cached, render_with, typed};
-use crate::manifest::{Expression, Template};
+use crate::{Expression, Template};
 
 impl Scope<'_> {
     /// Renders a template as a key: with the agent's id for a device's host name, and with bare mail addresses.

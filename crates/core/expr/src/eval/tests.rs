@@ -1,7 +1,7 @@
 use serde_json::{Value, json};
 
 use super::{Scope, Shared};
-use crate::manifest::{Expression, Template, TextPart};
+use crate::{Expression, Template, TextPart};
 
 fn expression(source: &str) -> Expression {
     Expression(source.to_owned())

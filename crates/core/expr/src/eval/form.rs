@@ -12,10 +12,10 @@ use super::shape::Shape;
 use crate::nearest;
 
 /// The JSON Schema of a value, if it is known. Schemas of outputs are large, so they are borrowed.
-pub(crate) type Schema<'s> = Option<Cow<'s, Value>>;
+pub type Schema<'s> = Option<Cow<'s, Value>>;
 
 /// The result of following a path through a schema.
-pub(crate) enum Read<'a> {
+pub enum Read<'a> {
     /// The path is valid, with its schema if that is known.
     Known(Option<Cow<'a, Value>>),
     /// The field at this index of the path does not exist. The list has the fields that do, if any.
@@ -24,7 +24,7 @@ pub(crate) enum Read<'a> {
 
 /// A type error: the expression is wrong for all values.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum TypeError {
+pub enum TypeError {
     /// A field that is not there.
     Field { message: String, hint: String },
     /// A comparison that always fails, or always comes out the same.
@@ -36,10 +36,7 @@ pub(crate) enum TypeError {
 }
 
 /// The schema of an expression's result, and its type errors. `read` returns the schema of a path.
-pub(crate) fn form_of<'s>(
-    parsed: &Parsed,
-    read: &dyn Fn(&[String]) -> Schema<'s>,
-) -> (Schema<'s>, Vec<TypeError>) {
+pub fn form_of<'s>(parsed: &Parsed, read: &dyn Fn(&[String]) -> Schema<'s>) -> (Schema<'s>, Vec<TypeError>) {
     let mut form = Form {
         read,
         bound: Vec::new(),
@@ -50,7 +47,7 @@ pub(crate) fn form_of<'s>(
 }
 
 /// Follows a path from this place on.
-pub(crate) fn follow<'a>(schema: Option<Cow<'a, Value>>, path: &[String], from: usize) -> Read<'a> {
+pub fn follow<'a>(schema: Option<Cow<'a, Value>>, path: &[String], from: usize) -> Read<'a> {
     match schema {
         None => Read::Known(None),
         Some(schema) if from >= path.len() => Read::Known(Some(schema)),
@@ -91,7 +88,7 @@ fn field_accessor(field: &str) -> String {
 }
 
 /// The message and the hint for an unknown field.
-pub(crate) fn missing(path: &[String], at: usize, fields: &[String]) -> (String, String) {
+pub fn missing(path: &[String], at: usize, fields: &[String]) -> (String, String) {
     let before: String = path[1..at].iter().map(|field| field_accessor(field)).collect();
     let (before, field) = (format!("{}{before}", path[0]), &path[at]);
     match fields.is_empty() {
@@ -107,7 +104,7 @@ pub(crate) fn missing(path: &[String], at: usize, fields: &[String]) -> (String,
 }
 
 /// The types that a schema allows. None: it does not restrict them.
-pub(crate) fn types(schema: &Value) -> Option<BTreeSet<String>> {
+pub fn types(schema: &Value) -> Option<BTreeSet<String>> {
     match schema.get("type")? {
         Value::String(one) => Some([one.clone()].into()),
         Value::Array(all) => all.iter().map(|one| one.as_str().map(str::to_owned)).collect(),
@@ -115,7 +112,7 @@ pub(crate) fn types(schema: &Value) -> Option<BTreeSet<String>> {
     }
 }
 
-pub(crate) fn in_words(types: &BTreeSet<String>) -> String {
+pub fn in_words(types: &BTreeSet<String>) -> String {
     let words: Vec<&str> = types
         .iter()
         .map(|one| match one.as_str() {
@@ -143,7 +140,7 @@ fn of_type<'s>(name: &str) -> Schema<'s> {
 }
 
 /// The schema of a list of these items.
-pub(crate) fn list_of(items: Value) -> Value {
+pub fn list_of(items: Value) -> Value {
     let mut list = json!({"type": "array"});
     list["items"] = items;
     list
@@ -511,7 +508,7 @@ fn is_quotient((node, of): TypedOperand<'_>) -> bool {
 }
 
 /// The source text of a simple node.
-pub(crate) fn name_of(node: &IdedExpr) -> Option<String> {
+pub fn name_of(node: &IdedExpr) -> Option<String> {
     match &node.expr {
         Expr::Literal(LiteralValue::String(text)) => Some(format!("\"{}\"", text.inner())),
         Expr::Literal(LiteralValue::Int(number)) => Some(number.inner().to_string()),

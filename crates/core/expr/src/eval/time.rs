@@ -40,7 +40,7 @@ pub(super) fn duration(text: &str) -> Result<i64, &'static str> {
             .split(|c: char| !c.is_alphabetic())
             .any(|word| word == unit)
     };
-    match catalogue::parse_duration(unsigned) {
+    match values::parse_duration(unsigned) {
         Ok(ms) => Ok(sign * ms as i64),
         Err(_) if unsigned == "0" => Ok(0),
         Err(_) if ["ns", "us", "µs"].into_iter().any(has_unit) => {

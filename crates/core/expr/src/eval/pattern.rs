@@ -5,7 +5,7 @@ const BOUNDARIES: [&str; 6] = ["b{start}", "b{end}", "b{start-half}", "b{end-hal
 /// Makes `\d`, `\w`, `\s` and `\b` match ASCII only, and escapes the characters that are literal in RE2.
 ///
 /// Mistakes are copied, so that the `regex` crate reports them.
-pub(crate) fn from_re2(pattern: &str) -> String {
+pub fn from_re2(pattern: &str) -> String {
     let mut translator = Translator {
         rest: pattern,
         out: String::with_capacity(pattern.len()),

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::value::Cel;
 use super::{Shared, cached};
-use crate::manifest::Expression;
+use crate::Expression;
 
 /// The fields of one name that expressions read. None: they read the value as a whole.
 #[derive(Debug)]

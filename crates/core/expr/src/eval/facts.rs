@@ -9,7 +9,7 @@ use super::program::{Parsed, path_of};
 use super::spelling::{write, write_call};
 
 /// The statuses of steps and tasks, as expressions see them.
-pub(crate) const STATUSES: [&str; 7] = [
+pub const STATUSES: [&str; 7] = [
     "pending",
     "succeeded",
     "failed",
@@ -21,7 +21,7 @@ pub(crate) const STATUSES: [&str; 7] = [
 
 /// A known fact.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Fact {
+pub enum Fact {
     /// This path has a non-null value.
     There(Vec<String>),
     /// The status at this path is not this one.
@@ -32,21 +32,21 @@ pub(crate) enum Fact {
     HostsChosen,
 }
 
-pub(crate) type Facts = BTreeSet<Fact>;
+pub type Facts = BTreeSet<Fact>;
 
 /// The facts that hold if the expression evaluated to `gives`.
-pub(crate) fn implied(parsed: &Parsed, gives: bool) -> Facts {
+pub fn implied(parsed: &Parsed, gives: bool) -> Facts {
     // An impossible result implies no facts.
     facts(parsed.program.expression(), gives, Trust::All).unwrap_or_default()
 }
 
 /// Whether the known facts imply that the expression evaluates to `gives`.
-pub(crate) fn follows(parsed: &Parsed, gives: bool, is_known: &dyn Fn(&Fact) -> bool) -> bool {
+pub fn follows(parsed: &Parsed, gives: bool, is_known: &dyn Fn(&Fact) -> bool) -> bool {
     follows_from(parsed.program.expression(), gives, is_known)
 }
 
 /// For a true `a || b`, the facts that `b` implies if the known facts rule out `a`. A false `&&` works likewise.
-pub(crate) fn left_over(parsed: &Parsed, gave: bool, is_known: &dyn Fn(&Fact) -> bool) -> Facts {
+pub fn left_over(parsed: &Parsed, gave: bool, is_known: &dyn Fn(&Fact) -> bool) -> Facts {
     let mut left = Facts::new();
     left_over_of(parsed.program.expression(), gave, is_known, &mut left);
     left
@@ -166,7 +166,7 @@ fn paths(node: &IdedExpr, see: &mut dyn FnMut(&[String])) {
 
 /// Calls `see` for every path that the expression reads, with the facts from its earlier parts. `has` and comparisons
 /// with null only test a value, and do not require it.
-pub(crate) fn reads(parsed: &Parsed, see: &mut dyn FnMut(&[String], &Facts)) {
+pub fn reads(parsed: &Parsed, see: &mut dyn FnMut(&[String], &Facts)) {
     let mut walk = Walk {
         see,
         bound: Vec::new(),

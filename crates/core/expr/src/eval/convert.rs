@@ -149,8 +149,8 @@ fn substring(text: &str, from: i64, to: Option<i64>, meter: &mut Meter) -> Resul
 mod tests {
     use serde_json::{Value, json};
 
+    use crate::Expression;
     use crate::eval::Scope;
-    use crate::manifest::Expression;
 
     fn eval(source: &str) -> Result<Value, String> {
         let mut scope = Scope::new();

@@ -196,5 +196,5 @@ fn compare_int_float(int: i64, float: f64) -> Option<Ordering> {
 /// A duration as the language writes it; a negative one with a sign in front.
 pub(crate) fn span_text(ms: i64) -> String {
     let sign = if ms < 0 { "-" } else { "" };
-    format!("{sign}{}", catalogue::format_duration(ms.unsigned_abs()))
+    format!("{sign}{}", values::format_duration(ms.unsigned_abs()))
 }

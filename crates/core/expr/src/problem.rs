@@ -14,7 +14,7 @@ pub struct Place {
 /// One problem.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
-    /// Stable: `E0xxx`, or `W0xxx` for a warning; [`crate::explain`] says what it means.
+    /// Stable: `E0xxx`, or `W0xxx` for a warning; `cordon explain` says what it means.
     pub code: &'static str,
     /// The position in the text.
     pub place: Place,
@@ -131,7 +131,7 @@ impl fmt::Display for Problem {
 }
 
 /// Control characters, which a terminal could obey, become visible.
-pub(crate) fn clean(text: &str) -> String {
+pub fn clean(text: &str) -> String {
     text.chars()
         .map(|c| {
             if c.is_control() && c != '\n' {

@@ -45,7 +45,7 @@ pub(super) fn instead_of(word: &str) -> Option<&'static str> {
 }
 
 /// The refusal for an unbound name that is a type in CEL.
-pub(crate) fn type_as_value(name: &str) -> Option<String> {
+pub fn type_as_value(name: &str) -> Option<String> {
     let types = [
         "bool",
         "bytes",
@@ -73,7 +73,7 @@ fn is_before_value(rest: &[char]) -> bool {
 }
 
 /// A chain of names between double braces, as other tools write a value into a text.
-pub(crate) struct Braced<'t> {
+pub struct Braced<'t> {
     /// Where the braces begin, in bytes.
     pub at: usize,
     /// The first of the names.
@@ -83,7 +83,7 @@ pub(crate) struct Braced<'t> {
 }
 
 /// Every `{{ name.field }}` of a text, except `${{`.
-pub(crate) fn braced(text: &str) -> impl Iterator<Item = Braced<'_>> {
+pub fn braced(text: &str) -> impl Iterator<Item = Braced<'_>> {
     text.match_indices("{{").filter_map(|(at, _)| {
         let (inner, _) = text[at + 2..].split_once("}}")?;
         let read = inner.split('|').next()?.trim().trim_matches('-').trim();

@@ -110,7 +110,7 @@ pub(crate) fn call(name: &str, mut arguments: Vec<Cel>, meter: &mut Meter) -> Re
 }
 
 /// Why a function always fails for this text as an argument. Position 0 is the value before the dot, if there is one.
-pub(crate) fn argument_error(function: &str, position: usize, text: &str) -> Option<&'static str> {
+pub fn argument_error(function: &str, position: usize, text: &str) -> Option<&'static str> {
     match (function, position) {
         ("duration", 0) => time::duration(text).err(),
         ("timestamp", 0) => time::timestamp(text).err(),

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::{Scope, as_written};
-use crate::manifest::{Expression, Template, TextPart};
+use crate::{Expression, Template, TextPart};
 
 impl Scope<'_> {
     /// Renders the expressions whose names are in scope. The others, and those that fail, stay as written:

@@ -16,14 +16,14 @@ use super::{syntax_hints, typed};
 const PATTERN_BYTES_MAX: usize = 256 * 1024;
 
 /// A compiled expression and its shape.
-pub(crate) struct Parsed {
+pub struct Parsed {
     pub program: Program,
     /// The patterns of `matches` and `extract`, compiled, by the id of the call.
-    pub patterns: BTreeMap<u64, Regex>,
+    pub(crate) patterns: BTreeMap<u64, Regex>,
     /// The calls whose operands may be other spellings of typed values, by id.
-    pub typed: BTreeMap<u64, typed::Operands>,
+    pub(crate) typed: BTreeMap<u64, typed::Operands>,
     /// The calls that may compare the host name of a device, by id.
-    pub device_comparisons: BTreeMap<u64, [ValueSource; 2]>,
+    pub(crate) device_comparisons: BTreeMap<u64, [ValueSource; 2]>,
     /// Free names, without the dots.
     pub names: BTreeSet<String>,
     /// Every chain of fields on a free name, the name first.
@@ -35,7 +35,7 @@ pub(crate) struct Parsed {
 }
 
 /// A syntax tree in which `x["name"]` is normalised to `x.name`, so that checks of fields cover both.
-pub(crate) struct Program {
+pub struct Program {
     source_info: SourceInfo,
     expression: IdedExpr,
 }
@@ -53,20 +53,20 @@ impl Program {
         &self.expression
     }
 
-    pub(crate) fn source_info(&self) -> &SourceInfo {
+    pub fn source_info(&self) -> &SourceInfo {
         &self.source_info
     }
 }
 
 /// Why an expression is invalid.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ParseError {
+pub struct ParseError {
     pub message: String,
     /// The character offset in the source, if known.
     pub at: Option<usize>,
 }
 
-pub(crate) fn parse(source: &str) -> Result<Parsed, ParseError> {
+pub fn parse(source: &str) -> Result<Parsed, ParseError> {
     let refused = |message: String| Err(ParseError { message, at: None });
     if source.trim().is_empty() {
         return refused("an expression is empty".to_owned());

@@ -3,7 +3,7 @@
 use cel::common::ast::{ComprehensionExpr, Expr, IdedExpr, operators};
 
 /// The expansions of the macros `map`, `filter`, `exists`, `all` and `exists_one`.
-pub(crate) enum Shape<'p> {
+pub enum Shape<'p> {
     /// `@result + [item]`, perhaps under a condition.
     Append {
         guard: Option<&'p IdedExpr>,
@@ -22,7 +22,7 @@ pub(crate) enum Shape<'p> {
 }
 
 impl<'p> Shape<'p> {
-    pub(crate) fn of(loop_: &'p ComprehensionExpr) -> Shape<'p> {
+    pub fn of(loop_: &'p ComprehensionExpr) -> Shape<'p> {
         let Expr::Call(step) = &loop_.loop_step.expr else {
             return Shape::Unknown;
         };

@@ -55,7 +55,7 @@ enum Shortcut {
 
 impl Condition {
     /// Checks the syntax and the names of a condition.
-    pub(crate) fn check(source: &str) -> Result<Parsed, String> {
+    pub fn check(source: &str) -> Result<Parsed, String> {
         let parsed = parse(source).map_err(|error| error.message)?;
         let is_unknown = |name: &&String| !["event", "inputs", "config"].contains(&name.as_str());
         match parsed.names.iter().find(is_unknown) {

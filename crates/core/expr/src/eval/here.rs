@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::manifest::Expression;
+use crate::Expression;
 
 /// The prefix that the compiler adds to the step's name.
-pub(crate) const PREFIX: &str = "here_";
+pub const PREFIX: &str = "here_";
 
 /// The steps whose `here` an expression reads, sorted.
 pub fn here_variables(expression: &Expression) -> Vec<String> {
