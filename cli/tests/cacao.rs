@@ -12,7 +12,7 @@ use data_encoding::{BASE64, BASE64URL_NOPAD};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256, Sha512};
 
-const DOCUMENT: &str = include_str!("../../crates/core/playbook/tests/cacao/valid/linear.json");
+const DOCUMENT: &str = include_str!("../../crates/formats/cacao/tests/documents/valid/linear.json");
 
 type Sign = dyn Fn(&[u8]) -> Vec<u8>;
 

@@ -2,7 +2,7 @@
 
 use std::{fs, process::Command};
 
-use playbook::cacao::{self, Mode};
+use cacao::Mode;
 use serde_json::{Value, json};
 
 fn id(kind: &str, number: u8) -> String {

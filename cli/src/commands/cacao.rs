@@ -4,8 +4,8 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
+use cacao::{Imported, Key, Mode, Origin, Signature};
 use certs::document::{Algorithm, PublicKey};
-use playbook::cacao::{self, Imported, Key, Mode, Origin, Signature};
 use serde_json::{Value, json};
 
 use super::playbook::read;

@@ -21,9 +21,12 @@ pub fn run(out: Output, code: Option<&str>) -> Result<u8> {
     Ok(exit_codes::OK)
 }
 
-/// All explanations: playbook codes first, then test codes.
+/// All explanations: of CACAO documents, of playbooks and of their tests.
 fn all() -> impl Iterator<Item = &'static Explanation> {
-    explain::all().chain(rehearse::codes::ALL)
+    cacao::CODES
+        .iter()
+        .chain(explain::all())
+        .chain(rehearse::codes::ALL)
 }
 
 fn list(out: Output) -> Result<()> {
@@ -35,7 +38,7 @@ fn list(out: Output) -> Result<()> {
 }
 
 fn one(out: Output, code: &str) -> Result<()> {
-    let known = explain::explain(code).or_else(|| rehearse::codes::explain(code));
+    let known = all().find(|known| known.code.eq_ignore_ascii_case(code));
     let known = known.ok_or_else(|| {
         CliError::new(exit_codes::NOT_FOUND, format!("there is no code `{code}`"))
             .with_hint("`cordon explain` lists all of them; a code stands in brackets, as in error[E0301]")

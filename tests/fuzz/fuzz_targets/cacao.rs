@@ -5,13 +5,13 @@
 
 use jiff::Timestamp;
 use libfuzzer_sys::fuzz_target;
-use playbook::cacao::{self, Mode, Origin};
+use cacao::{Mode, Origin};
 
 fuzz_target!(|text: &str| {
     let found = cacao::check(text);
     for violation in &found {
         assert!(
-            playbook::explain::explain(violation.code).is_some(),
+            cacao::CODES.iter().any(|known| known.code == violation.code),
             "no explanation of {}",
             violation.code
         );

@@ -47,7 +47,7 @@ fn main() -> std::io::Result<()> {
     let mut words = BTreeSet::new();
     let cacao = corpus("cacao")?;
     let mut terms = BTreeSet::new();
-    for path in files(&here.join("../../crates/core/playbook/tests/cacao/valid"), "json")? {
+    for path in files(&here.join("../../crates/formats/cacao/tests/documents/valid"), "json")? {
         let text = fs::read_to_string(&path)?;
         fs::write(cacao.join(name(&path)), &text)?;
         // What stands in quotes: the names of fields, and values.

@@ -11,6 +11,7 @@ const PURE: &[(&str, &[&str])] = &[
     ("catalogue", &["values"]),
     ("expr", &["values"]),
     ("playbook", &["catalogue", "expr", "values"]),
+    ("cacao", &["expr", "playbook", "values"]),
     ("integration", &["catalogue", "playbook", "values"]),
     ("engine", &["catalogue", "playbook", "values"]),
     ("mapping", &["playbook", "values"]),

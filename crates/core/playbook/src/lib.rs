@@ -6,7 +6,6 @@
 //! - [`schema()`]: the language as JSON Schema, for editors.
 //! - [`graph`]: a picture of it.
 //! - [`document`]: the same expressions and checks for integrations, mappings and sources.
-//! - [`cacao`]: playbooks of the OASIS standard, in and out.
 //! - [`schedule`]: when a trigger by the clock is due.
 //! - [`library`]: playbooks that come with Cordon.
 //! - [`YaraRules`]: the rules that a playbook scans with, for whoever compiles them.
@@ -15,7 +14,6 @@
 //! never parsed here.
 
 mod bind;
-pub mod cacao;
 mod compile;
 mod constants;
 pub mod explain;

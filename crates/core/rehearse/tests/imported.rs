@@ -4,7 +4,7 @@
 #[test]
 fn an_unanswered_question_decides_nothing() {
     check(
-        include_str!("../../playbook/tests/cacao/valid/unanswered.json"),
+        include_str!("../../../formats/cacao/tests/documents/valid/unanswered.json"),
         include_str!("unanswered.test.yaml"),
     );
 }
@@ -13,13 +13,13 @@ fn an_unanswered_question_decides_nothing() {
 #[test]
 fn a_failure_in_a_branch_ends_nothing_in_silence() {
     check(
-        include_str!("../../playbook/tests/cacao/valid/handled.json"),
+        include_str!("../../../formats/cacao/tests/documents/valid/handled.json"),
         include_str!("handled.test.yaml"),
     );
 }
 
 fn check(document: &str, tests: &str) {
-    let imported = playbook::cacao::import(document, playbook::cacao::Mode::Strict).unwrap();
+    let imported = cacao::import(document, cacao::Mode::Strict).unwrap();
     let text = imported.mapped.text;
     let compiled = playbook::compile(&text).unwrap();
     let suite = rehearse::Suite::read(&compiled, &text, tests).unwrap_or_else(|all| panic!("{all}"));

@@ -43,12 +43,13 @@ pub fn explain(code: &str) -> Option<&'static Explanation> {
     all().find(|known| known.code.eq_ignore_ascii_case(code))
 }
 
-/// All explanations: CACAO codes, then playbook codes, each sorted.
+/// All explanations, sorted.
 pub fn all() -> impl Iterator<Item = &'static Explanation> {
-    cacao::CODES.iter().chain(ALL)
+    ALL.iter()
 }
 
-pub(crate) const fn plain(code: &'static str, title: &'static str, reason: &'static str) -> Explanation {
+/// An explanation without an example.
+pub const fn plain(code: &'static str, title: &'static str, reason: &'static str) -> Explanation {
     Explanation {
         code,
         title,
@@ -74,8 +75,6 @@ const fn with_example(
 }
 
 use language::ALL;
-
-use crate::cacao;
 
 #[cfg(test)]
 mod tests {

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use playbook::cacao::{self, Mode};
+use cacao::Mode;
 use serde_json::Value;
 
 const VALID: [&str; 7] = [
@@ -19,7 +19,7 @@ const VALID: [&str; 7] = [
 ];
 
 fn folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cacao")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/documents")
 }
 
 fn read(name: &str) -> String {
@@ -76,10 +76,7 @@ fn each_rule_is_broken_by_one_change() {
         said.push('\n');
         shown.insert(code);
     }
-    let known: BTreeSet<&str> = playbook::explain::all()
-        .map(|known| known.code)
-        .filter(|code| code.starts_with('C'))
-        .collect();
+    let known: BTreeSet<&str> = cacao::CODES.iter().map(|known| known.code).collect();
     let missing: Vec<&&str> = known.difference(&shown).collect();
     assert!(missing.is_empty(), "no case breaks {missing:?}");
     expect("invalid.txt", &said);

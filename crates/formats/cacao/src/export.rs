@@ -8,17 +8,17 @@
 
 use std::collections::BTreeMap;
 
-use catalogue::parse_duration;
 use expr::Problems;
 use expr::canonical::sorted;
 use expr::yaml::{self, Data, Node};
+use playbook::manifest::{Input, Manifest, Type};
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
+use values::parse_duration;
 
 use super::id::{moment, uuid_of};
 use super::jcs;
-use crate::manifest::{Input, Manifest, Type};
 
 /// The extension that embeds the playbook's source.
 pub(super) const EXTENSION: &str = "extension-definition--15e0eea7-1c0e-4bf1-b1e0-84f6db8835c2";
@@ -53,7 +53,7 @@ impl Origin {
 /// # Errors
 /// The problems of a text that does not compile.
 pub fn export(text: &str, origin: &Origin) -> Result<String, Problems> {
-    let manifest = crate::compile(text)?.manifest;
+    let manifest = playbook::compile(text)?.manifest;
     let root = yaml::read(text).map_err(|problem| Problems::new(vec![*problem], text))?;
     let document = sorted(&document(&manifest, &root, text, origin));
     // A Value is always representable: its keys are strings.

@@ -7,7 +7,7 @@ use expr::clean;
 /// One rule of CACAO that a document breaks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// Stable: `C0xxx`; [`crate::explain`] says what it means.
+    /// Stable: `C0xxx`; [`crate::CODES`] says what it means.
     pub code: &'static str,
     /// Where: `$.workflow['start--…'].on_completion`.
     pub path: String,

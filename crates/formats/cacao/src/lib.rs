@@ -4,8 +4,9 @@
 //! - [`import()`]: a document as a playbook in our language, for people to review. Nothing of it is carried out.
 //! - [`export()`]: a playbook of ours as a document, which carries the text and is imported as it was.
 //! - [`signatures`]: what the signatures of a document were made over. `certs` verifies them.
+//! - [`CODES`]: what the code of a violation means.
 //!
-//! The rules come from the standard's text. Its JSON schema accepts dangling references and branches without an end.
+//! The crate is pure. The rules come from the standard's text. Its JSON schema accepts dangling references and branches without an end.
 
 mod cel;
 mod check;
@@ -28,7 +29,7 @@ mod yaml;
 
 use flow::Layout;
 
-pub(crate) use codes::ALL as CODES;
+pub use codes::ALL as CODES;
 pub use export::{Origin, export};
 pub use import::{Mapped, Note, Ruleset};
 pub use json::DOCUMENT_BYTES_MAX;

@@ -59,7 +59,7 @@ fn unwrap_single(edge: &mut Value) {
 mod tests {
     use serde_json::json;
 
-    use crate::cacao::{Mode, id::uuid_of, import};
+    use crate::{Mode, id::uuid_of, import};
 
     fn document(instruction: &str) -> String {
         let [start, choose, act, end] = ["a", "b", "c", "d"].map(|name| format!("step--{}", uuid_of(name)));

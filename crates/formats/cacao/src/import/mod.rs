@@ -129,17 +129,20 @@ pub(super) fn map(root: &Map<String, Value>, layout: Layout) -> Result<Mapped, V
     for step in &steps {
         step.write(2, &mut text);
     }
-    if text.len() > crate::TEXT_BYTES_MAX {
+    if text.len() > playbook::TEXT_BYTES_MAX {
         return Err(Violation {
             code: "C0801",
             path: "$.workflow".to_owned(),
-            message: format!("the playbook becomes longer than {} bytes", crate::TEXT_BYTES_MAX),
+            message: format!(
+                "the playbook becomes longer than {} bytes",
+                playbook::TEXT_BYTES_MAX
+            ),
             hint: "split it into playbooks that use each other".to_owned(),
         }
         .into());
     }
     // An exact translation can still exceed the compiler's limits.
-    if let Err(problems) = crate::compile(&text) {
+    if let Err(problems) = playbook::compile(&text) {
         let mut refused = problems.list.iter().filter(|problem| !problem.is_warning());
         let first = refused.next().map_or(String::new(), ToString::to_string);
         return Err(Violation {

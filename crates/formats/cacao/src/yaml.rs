@@ -221,15 +221,15 @@ mod tests {
                 "playbook: p\nversion: 1\nsteps:\n  d: {{decide: [{{else: {{x: {}}}}}]}}\n",
                 Yaml::text(text).flow()
             );
-            let manifest = crate::compile(&yaml)
+            let manifest = playbook::compile(&yaml)
                 .unwrap_or_else(|problems| panic!("{text:?}: {problems}"))
                 .manifest;
-            let crate::manifest::Kind::Decide { rules } = &manifest.steps[0].kind else {
+            let playbook::manifest::Kind::Decide { rules } = &manifest.steps[0].kind else {
                 panic!("a decide");
             };
             assert_eq!(
                 rules[0].set["x"],
-                crate::manifest::Template::Literal(Value::String(text.to_owned())),
+                playbook::manifest::Template::Literal(Value::String(text.to_owned())),
                 "{yaml}"
             );
         }

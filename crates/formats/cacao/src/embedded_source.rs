@@ -47,7 +47,7 @@ pub(super) fn carried(root: &Map<String, Value>) -> Result<Option<Mapped>, Viola
             "export it again",
         ));
     }
-    let compiled = crate::compile(text).map_err(|problems| {
+    let compiled = playbook::compile(text).map_err(|problems| {
         refuse(
             "C0704",
             &path.name("cordon_text"),

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::format_duration;
 use serde_json::{Map, Value};
+use values::format_duration;
 
 use super::super::violation::{Path, Violation};
 use super::super::yaml::{Read, Yaml, comment};

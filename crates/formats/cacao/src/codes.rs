@@ -1,8 +1,8 @@
 //! What the codes of violations mean. `C09xx` are warnings.
 
-use crate::explain::{Explanation, plain};
+use playbook::explain::{Explanation, plain};
 
-pub(crate) const ALL: &[Explanation] = &[
+pub const ALL: &[Explanation] = &[
     plain(
         "C0001",
         "The document is not JSON",
