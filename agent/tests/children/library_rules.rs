@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use playbook::yaml::{Data, Node};
+use expr::yaml::{Data, Node};
 use serde_json::json;
 
 use crate::needs::{Test, tests};
@@ -451,7 +451,7 @@ async fn find(playbook: &str, rules: &str, samples: &[Sample]) {
 
 /// The texts of rules in a playbook: what its input `rules` is unless given, and what its steps scan with.
 fn rules_of(text: &str) -> Vec<String> {
-    let root = playbook::yaml::read(text).expect("it compiles");
+    let root = expr::yaml::read(text).expect("it compiles");
     let mut texts = Vec::new();
     let input = root.get("inputs").and_then(|inputs| inputs.get("rules"));
     texts.extend(input.and_then(|input| input.get("default")).and_then(text_of));
@@ -476,7 +476,7 @@ fn text_of(node: &Node) -> Option<String> {
     }
 }
 
-fn entries(node: Option<&Node>) -> &[(playbook::yaml::Key, Node)] {
+fn entries(node: Option<&Node>) -> &[(expr::yaml::Key, Node)] {
     match node.map(|node| &node.data) {
         Some(Data::Map(entries)) => entries,
         _ => &[],

@@ -193,9 +193,8 @@ fn read(file: &str) -> Result<String> {
 
 fn library_text(name: &str) -> Result<&'static str> {
     library::text(name).ok_or_else(|| {
-        CliError::new(exit_codes::NOT_FOUND, format!("there is no integration `{name}`")).with_hint(
-            playbook::nearest::hint(name, library::names().collect::<Vec<_>>()),
-        )
+        CliError::new(exit_codes::NOT_FOUND, format!("there is no integration `{name}`"))
+            .with_hint(expr::nearest::hint(name, library::names().collect::<Vec<_>>()))
     })
 }
 

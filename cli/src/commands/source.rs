@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use client::{Api, Client};
-use playbook::yaml::{self, Data};
+use expr::yaml::{self, Data};
 use proto::v1;
 use serde_json::{Value, json};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use connect::{CallError, Connections};
 use engine::plan::Plan;
-use playbook::eval::Scope;
+use expr::eval::Scope;
 use playbook::manifest::{Kind, OnFailure, Step, Template};
 use serde_json::Value;
 

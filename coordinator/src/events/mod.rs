@@ -86,7 +86,7 @@ fn without_nulls(event: &Event) -> Arc<str> {
         return event.text.clone();
     }
     let mut value = event.value.clone();
-    playbook::ocsf::remove_nulls(&mut value);
+    expr::ocsf::remove_nulls(&mut value);
     value.to_string().into()
 }
 

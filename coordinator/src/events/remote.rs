@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use connect::{Call, CallError, Connections, codes};
-use playbook::eval::Requirement;
-use playbook::ocsf;
+use expr::eval::Requirement;
+use expr::ocsf;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 

@@ -9,7 +9,7 @@ use engine::access::Scope;
 use engine::names::add_aliases;
 use engine::{State, Timestamp};
 use eventstore::{Filter, Head, Query};
-use playbook::eval::{Condition, HostAliases, Requirement};
+use expr::eval::{Condition, HostAliases, Requirement};
 use serde::Serialize;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
@@ -188,9 +188,9 @@ impl Events {
 impl Criteria {
     pub fn of(search: &Search, now: Timestamp) -> Result<Criteria, CallError> {
         let invalid = |message| CallError::failed(codes::PARAMETERS, message);
-        let class = playbook::ocsf::class_uid(&search.class).ok_or_else(|| {
+        let class = expr::ocsf::class_uid(&search.class).ok_or_else(|| {
             let name = values::first_chars(&search.class, 100).to_owned();
-            let hint = playbook::nearest::hint(&name, playbook::ocsf::CLASSES.iter().map(|(_, name)| *name));
+            let hint = expr::nearest::hint(&name, expr::ocsf::CLASSES.iter().map(|(_, name)| *name));
             invalid(format!("`{name}` is not an OCSF class; {hint}"))
         })?;
         if !(1..=FOUND_EVENTS_MAX).contains(&search.limit) || search.connections.len() > CONNECTIONS_MAX {

@@ -1,5 +1,5 @@
 use eventstore::{Filter, Head, Query, Record, Store};
-use playbook::eval::{Condition, HostAliases, Requirement};
+use expr::eval::{Condition, HostAliases, Requirement};
 use serde_json::json;
 
 use super::{filter_of, remote};

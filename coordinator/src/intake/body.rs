@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use engine::command::HookFormat;
 use engine::events::{Event, EventProblem, Source, from_value, read, read_any};
+use expr::eval::steps_taken;
 use mapping::records::{self, Framing};
 use mapping::{Mapping, Received};
-use playbook::eval::steps_taken;
 
 use super::Intake;
 use crate::error::ApiError;

@@ -7,7 +7,7 @@ use std::path::{Component, Path};
 use engine::access::Scope;
 use engine::id::AgentId;
 use engine::state::Agent;
-use playbook::yaml::{self, Data};
+use expr::yaml::{self, Data};
 use serde::Deserialize;
 use serde_json::{Value, from_value};
 
@@ -139,7 +139,7 @@ impl Keys {
                     "line {}: a source has no `{}`; {}",
                     key.place.line,
                     key.name,
-                    playbook::nearest::hint(&key.name, KEYS.iter().copied())
+                    expr::nearest::hint(&key.name, KEYS.iter().copied())
                 )),
             });
         checked.collect::<Result<_, _>>().map(Keys)

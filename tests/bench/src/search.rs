@@ -7,7 +7,7 @@ use std::time::Instant;
 use anyhow::{Error, ensure};
 use coordinator::events::filter_of;
 use eventstore::{Event, Head, Query, Record, Store, encode_block};
-use playbook::eval::Condition;
+use expr::eval::Condition;
 use serde_json::{Value, json};
 
 use crate::percentile;

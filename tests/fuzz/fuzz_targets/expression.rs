@@ -3,7 +3,7 @@
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
-use playbook::eval::{RESULT_BYTES_MAX, Scope, as_written, here_variables};
+use expr::eval::{RESULT_BYTES_MAX, Scope, as_written, here_variables};
 use playbook::manifest::Expression;
 use serde_json::json;
 

@@ -35,7 +35,7 @@ fuzz_target!(|text: &str| {
             let agent = json!({"id": "a", "online": true, "labels": {"x": "y"}, "facts": {}, "version": "1"});
             let agents = [playbook::Candidate {
                 id: "a",
-                agent: playbook::eval::Shared::new(&agent),
+                agent: expr::eval::Shared::new(&agent),
                 unconfirmed: None,
             }];
             let _ = playbook::resolve_targets(&manifest, &inputs, &json!({}), &agents, &playbook::by_id);

@@ -12,10 +12,10 @@ const PURE: &[(&str, &[&str])] = &[
     ("expr", &["values"]),
     ("playbook", &["catalogue", "expr", "values"]),
     ("cacao", &["expr", "playbook", "values"]),
-    ("integration", &["catalogue", "playbook", "values"]),
-    ("engine", &["catalogue", "playbook", "values"]),
-    ("mapping", &["playbook", "values"]),
-    ("rehearse", &["catalogue", "engine", "playbook", "values"]),
+    ("integration", &["catalogue", "expr", "values"]),
+    ("engine", &["catalogue", "expr", "playbook", "values"]),
+    ("mapping", &["expr", "values"]),
+    ("rehearse", &["catalogue", "engine", "expr", "playbook", "values"]),
     ("report", &["catalogue", "engine", "playbook", "values"]),
 ];
 

@@ -3,7 +3,7 @@
 use std::{mem::discriminant, time::Duration};
 
 use client::{Api, Client};
-use playbook::eval::{Condition, Requirement};
+use expr::eval::{Condition, Requirement};
 use proto::v1::SearchEventsRequest;
 use serde_json::{Value, json};
 

@@ -7,7 +7,7 @@ use connect::{CallError, codes};
 use engine::command::incidents::{IncidentChange, IncidentCommand, IncidentId, OpenIncident};
 use engine::id::Digest;
 use engine::{Command, Refusal, State};
-use playbook::canonical::canonical_json;
+use expr::canonical::canonical_json;
 use report::{Format, Report, Section};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

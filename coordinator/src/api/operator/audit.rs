@@ -137,7 +137,7 @@ fn check_spelling(state: &State, name: &str) -> Result<(), ApiError> {
     }
     let mut alike = known.clone();
     alike.retain(|known| known.rsplit('.').next() == name.rsplit('.').next());
-    let hint = playbook::nearest::hint(name, if alike.is_empty() { known } else { alike });
+    let hint = expr::nearest::hint(name, if alike.is_empty() { known } else { alike });
     Err(ApiError::Invalid {
         field: "action",
         problem: format!("no action or verb is called {name:.80}; {hint}"),

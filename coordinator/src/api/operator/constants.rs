@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use engine::Command;
-use playbook::canonical::canonical_json;
+use expr::canonical::canonical_json;
 use proto::v1;
 use serde_json::Value;
 

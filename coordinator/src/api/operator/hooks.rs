@@ -174,7 +174,7 @@ pub(super) fn format(mapping: &str, class: &str, webhook: &str) -> Result<HookFo
     match (mapping, class, webhook) {
         ("", "", "") => Ok(HookFormat::Ocsf(None)),
         (_, "", "") => Ok(HookFormat::Mapping(mapping.to_owned())),
-        ("", _, "") => match playbook::ocsf::class_uid(class).and_then(playbook::ocsf::class_name) {
+        ("", _, "") => match expr::ocsf::class_uid(class).and_then(expr::ocsf::class_name) {
             Some(name) => Ok(HookFormat::Ocsf(Some(name.into_owned()))),
             None => Err(invalid(
                 "class",

@@ -8,7 +8,7 @@ use engine::limits::QUEUE_MS_DEFAULT;
 use engine::planner::{UndoTask, UndoView, undo_plan};
 use engine::state::Run;
 use engine::{Command, Refusal};
-use playbook::canonical::canonical_json;
+use expr::canonical::canonical_json;
 use proto::v1;
 use serde_json::{Value, json};
 use sha2::Digest as _;

@@ -12,10 +12,8 @@ use std::convert::Infallible;
 use std::fmt;
 use std::sync::Arc;
 
-use playbook::canonical::canonical_json;
-use playbook::eval::{
-    EvalError, FieldsRead, HostAliases, Scope, Shared, collect_device_names, compares_devices,
-};
+use expr::canonical::canonical_json;
+use expr::eval::{EvalError, FieldsRead, HostAliases, Scope, Shared, collect_device_names, compares_devices};
 use playbook::manifest::{Expression, Kind, Template, Trigger as DeclaredTrigger, TriggerOn};
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use playbook::nearest::nearest;
+use expr::nearest::nearest;
 
 use crate::State;
 use crate::id::AgentId;

@@ -53,7 +53,7 @@ pub(crate) const RUN_TARGETS_MAX: usize = 200_000;
 pub(crate) const STEP_TASKS_MAX: usize = 100_000;
 /// Evaluation steps in one planning pass over a run, during which the log is not applied. At the limit the planner
 /// proposes its decisions so far. It may overrun by one expression, which has its own limit.
-pub const PASS_EVAL_STEPS_MAX: u64 = playbook::eval::STEPS_MAX;
+pub const PASS_EVAL_STEPS_MAX: u64 = expr::eval::STEPS_MAX;
 /// Evaluation steps for a gate's condition across all tasks of a step. Tasks beyond the limit need approval.
 pub(crate) const GATE_STEPS_MAX: u64 = 10 * PASS_EVAL_STEPS_MAX;
 /// Evaluation steps for all tasks of one step, across all planning passes. More is refused.
@@ -183,7 +183,7 @@ pub(crate) const LIST_BYTES_MIN: u64 = 32 << 10;
 /// Further steps that an expression may take for each entry of the long lists in `steps`.
 pub(crate) const LIST_ENTRY_STEPS: u64 = 100;
 /// The most such further steps.
-pub(crate) const LIST_STEPS_MAX: u64 = 4 * playbook::eval::STEPS_MAX;
+pub(crate) const LIST_STEPS_MAX: u64 = 4 * expr::eval::STEPS_MAX;
 /// Rendered parameters of one task, bytes of JSON.
 pub(crate) const PARAMETERS_BYTES_MAX: usize = 256 * 1024;
 /// How long the planner waits for its own proposals to be applied before it thinks that they were

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::IpAddr;
 
-use playbook::nearest;
+use expr::nearest;
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use playbook::canonical::canonical_json;
+use expr::canonical::canonical_json;
 use playbook::manifest::{FanOut, Kind, Manifest, Step};
 use serde_json::Value;
 

@@ -2,6 +2,7 @@
 //! problems that point into the text.
 //!
 //! - [`yaml`]: text to a tree with positions, within limits.
+//! - [`document`]: reads that tree's fields and expressions, and collects every problem.
 //! - [`Expression`], [`Template`]: the compiled form of `${...}`, as manifests store it.
 //! - [`eval`]: parses, type-checks and evaluates expressions, within limits.
 //! - [`Problem`], [`Problems`]: errors and warnings, each with its code, place and fix.
@@ -17,6 +18,7 @@
 //! Steps, actions and manifests are in `playbook`, which also explains the codes of problems.
 
 pub mod canonical;
+pub mod document;
 pub mod eval;
 pub mod nearest;
 pub mod ocsf;

@@ -181,7 +181,7 @@ pub fn restore_integers(value: &mut Value) -> bool {
 }
 
 /// The type of an event's field. In OCSF a name has one type wherever it occurs.
-pub(crate) fn kind_of_field(name: &str) -> Option<Kind> {
+pub fn kind_of_field(name: &str) -> Option<Kind> {
     Some(match name {
         "ip" | "intermediate_ips" | "x_forwarded_for" | "x_originating_ip" => Kind::Ip,
         "subnet" => Kind::Cidr,
@@ -292,7 +292,7 @@ fn other_spelling(kinds: &[Kind], text: &str) -> Option<values::Parsed> {
 }
 
 /// Whether a field's text is plainly of the type that it parses as. Outside OCSF, the name may mean something else.
-pub(crate) fn is_plainly(kind: Kind, text: &str, canonical: &str) -> bool {
+pub fn is_plainly(kind: Kind, text: &str, canonical: &str) -> bool {
     match kind {
         // Without a prefix length, it may be a netmask.
         Kind::Cidr => text.contains('/'),

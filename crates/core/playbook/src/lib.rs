@@ -5,7 +5,6 @@
 //! - [`explain`]: what the code of a problem means.
 //! - [`schema()`]: the language as JSON Schema, for editors.
 //! - [`graph`]: a picture of it.
-//! - [`document`]: the same expressions and checks for integrations, mappings and sources.
 //! - [`schedule`]: when a trigger by the clock is due.
 //! - [`library`]: playbooks that come with Cordon.
 //! - [`YaraRules`]: the rules that a playbook scans with, for whoever compiles them.
@@ -29,8 +28,9 @@ pub use bind::{
     check as check_value, disruptive_step, hosts_in, inputs_of_event, name_hosts, named_hosts, parse_type,
     reads_facts, reads_ids, refanged_inputs, resolve_targets, type_name,
 };
-pub use compile::{Compiled, TEXT_BYTES_MAX, compile, document, schema};
+pub use compile::{Compiled, compile, schema};
 pub use constants::missing_constants;
+pub use expr::document::TEXT_BYTES_MAX;
 pub use expr::{Place, Problem, Problems};
 pub use expr::{canonical, eval, nearest, ocsf, yaml};
 pub use loops::{Loop, Loops, Unrolled};

@@ -176,6 +176,6 @@ impl Unrolled {
     }
 }
 
-pub(crate) fn is_of_name(c: char) -> bool {
+fn is_of_name(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_'
 }

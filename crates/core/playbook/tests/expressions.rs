@@ -1,7 +1,7 @@
 //! Typed literals, optional fields, times and patterns in expressions.
 
+use expr::eval::{FieldsRead, Scope};
 use playbook::Compiled;
-use playbook::eval::{FieldsRead, Scope};
 use playbook::manifest::{Expression, Kind, Template};
 use serde_json::{Value, json};
 
@@ -434,7 +434,7 @@ fn event_fields_that_may_mean_something_else_stay_as_sent() {
         ("url", "https://api.example"),
     ] {
         assert!(
-            !playbook::ocsf::canonicalize(&mut json!({field: text})).is_changed,
+            !expr::ocsf::canonicalize(&mut json!({field: text})).is_changed,
             "{text}"
         );
         let condition = format!("event.{field} == '{text}'");
@@ -552,13 +552,13 @@ fn only_a_single_address_loses_its_display_name() {
         "A <a@example.org>, B <b@example.org>",
     ] {
         assert_ne!(
-            playbook::ocsf::bare_address(text).as_deref(),
+            expr::ocsf::bare_address(text).as_deref(),
             Some("a@example.org"),
             "{text}"
         );
     }
     let mut event = json!({"from": "eve[at]example.org (Eve)", "observables": [{"type_id": 5, "value": "Eve <EVE@example.org>"}]});
-    assert_eq!(playbook::ocsf::canonicalize(&mut event).refanged.len(), 1);
+    assert_eq!(expr::ocsf::canonicalize(&mut event).refanged.len(), 1);
     assert_eq!(
         [&event["from"], &event["observables"][0]["value"]],
         ["eve@example.org (Eve)", "eve@example.org"]

@@ -1,6 +1,6 @@
 //! The library compiles, binds and resolves.
 
-use playbook::eval::Shared;
+use expr::eval::Shared;
 use serde_json::json;
 
 #[test]
@@ -32,7 +32,7 @@ fn ransomware_contain_becomes_a_plan() {
         .expect("a step");
     assert!(kill.when_per_task);
     assert_eq!(
-        playbook::eval::here_variables(kill.when.as_ref().expect("a when")),
+        expr::eval::here_variables(kill.when.as_ref().expect("a when")),
         ["isolate", "processes"]
     );
 }

@@ -43,7 +43,7 @@ steps:
 
 #[test]
 fn an_error_names_the_result_of_the_same_host_as_it_was_written() {
-    use playbook::eval::Scope;
+    use expr::eval::Scope;
     use playbook::manifest::Expression;
 
     let mut scope = Scope::new();

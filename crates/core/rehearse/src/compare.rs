@@ -488,7 +488,7 @@ fn how_often(times: Option<u64>) -> String {
 }
 
 fn shown(value: &Value) -> String {
-    let text = playbook::canonical::canonical_json(value);
+    let text = expr::canonical::canonical_json(value);
     match text.char_indices().nth(SHOWN_MAX) {
         None => text,
         Some((end, _)) => format!("{}...", &text[..end]),

@@ -75,7 +75,7 @@ pub(crate) fn holds(wanted: &Value, found: &Value) -> bool {
 /// Whether a field holds in the canonical spelling that it has in an event, such as a `hostname` in lower case.
 fn holds_in_event(name: &str, wanted: &Value, found: &Value) -> bool {
     let mut field = serde_json::json!({name: wanted});
-    playbook::ocsf::canonicalize(&mut field).is_changed && holds(&field[name], found)
+    expr::ocsf::canonicalize(&mut field).is_changed && holds(&field[name], found)
 }
 
 /// Parses JSON text from the engine. Null if there is none.

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use expr::yaml::{Data, Key, Node};
 use playbook::Place;
-use playbook::yaml::{Data, Key, Node};
 
 /// The places of the steps, by their names in the coverage report.
 pub(crate) struct Places {
@@ -28,7 +28,7 @@ impl Places {
             steps: BTreeMap::new(),
             triggers: Vec::new(),
         };
-        if let Ok(root) = playbook::yaml::read(playbook) {
+        if let Ok(root) = expr::yaml::read(playbook) {
             if let Some(Data::List(triggers)) = root.get("triggers").map(|node| &node.data) {
                 places.triggers = triggers.iter().map(|trigger| trigger.place).collect();
             }

@@ -9,8 +9,8 @@ use engine::command::{Hit, Publish};
 use engine::events::{Event, Source, match_triggers, read, read_any};
 use engine::plan::{Draft, PlanError};
 use engine::{Actor, Command, Envelope, Reply, State};
+use expr::canonical::canonical_json;
 use playbook::Problems;
-use playbook::canonical::canonical_json;
 use playbook::manifest::TriggerOn;
 use serde_json::{Value, json};
 
@@ -26,9 +26,9 @@ impl World<'_> {
         let mut inputs = given.inputs.clone();
         let mut event = given.event.clone().unwrap_or_default();
         let mut group = given.group.as_ref().map(|group| whole(group, given));
-        playbook::ocsf::canonicalize(&mut event);
+        expr::ocsf::canonicalize(&mut event);
         if let Some(group) = &mut group {
-            playbook::ocsf::canonicalize(group);
+            expr::ocsf::canonicalize(group);
         }
         if given.event.is_some() || group.is_some() {
             self.triggers = self.taken_by(suite, given, &event, group.as_ref())?;

@@ -1,7 +1,7 @@
 //! A compiled integration.
 
-use playbook::manifest::{Expression, Template};
-use playbook::nearest;
+use expr::nearest;
+use expr::{Expression, Template};
 use serde_json::{Map, Value};
 
 use crate::contract::{Contract, PREFLIGHT};

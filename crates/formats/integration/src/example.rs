@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use expr::Template;
 use percent_encoding::percent_decode_str;
-use playbook::manifest::Template;
 use serde_json::{Map, Value, json};
 
 use crate::call::{Call, Context, Failure, Input, Next, Request, Response};

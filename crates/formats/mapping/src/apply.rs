@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use playbook::eval::{EvalError, Scope, Shared};
+use expr::eval::{EvalError, Scope, Shared};
 use serde_json::{Map, Value, json};
 
 use crate::{Bindings, Format, Mapping, Output, Received, Rule, event, syslog};
@@ -126,7 +126,7 @@ impl Mapping {
                     false => values::json::parse(text),
                 };
                 let mut record = parsed.map_err(|error| MapError::NotJson(error.to_string()))?;
-                playbook::ocsf::normalize(&mut record);
+                expr::ocsf::normalize(&mut record);
                 if self.expands_dots {
                     expand_dots(&mut record, event::DEPTH_MAX);
                 }

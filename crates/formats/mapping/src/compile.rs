@@ -1,10 +1,10 @@
 //! Reads a mapping's YAML, and reports every problem with its place.
 
-use playbook::Problems;
-use playbook::document::{Fields, Reader, Variables};
-use playbook::manifest::{Expression, Template};
-use playbook::ocsf;
-use playbook::yaml::{Data, Node};
+use expr::Problems;
+use expr::document::{Fields, Reader, Variables};
+use expr::ocsf;
+use expr::yaml::{Data, Node};
+use expr::{Expression, Template};
 use regex::Regex;
 use serde_json::{Map, Value, json};
 
@@ -169,7 +169,7 @@ fn class(reader: &mut Reader, node: &Node) -> Option<u64> {
     };
     let uid = ocsf::class_uid(&name);
     if uid.is_none() {
-        let hint = match playbook::nearest::nearest(&name, ocsf::CLASSES.iter().map(|(_, name)| *name)) {
+        let hint = match expr::nearest::nearest(&name, ocsf::CLASSES.iter().map(|(_, name)| *name)) {
             Some(near) => format!("did you mean `{near}`?"),
             None => "the classes are on https://schema.ocsf.io, written like `detection_finding`".to_owned(),
         };

@@ -31,7 +31,7 @@ pub(crate) fn complete(
         }
     }
     event["class_uid"] = class_uid.into();
-    event["category_uid"] = playbook::ocsf::category_uid(class_uid).into();
+    event["category_uid"] = expr::ocsf::category_uid(class_uid).into();
     event["type_uid"] = (class_uid * 100)
         .saturating_add(event["activity_id"].as_u64().unwrap_or(0))
         .into();

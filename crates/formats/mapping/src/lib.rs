@@ -20,7 +20,7 @@ pub mod library;
 pub mod records;
 mod syslog;
 
-use playbook::manifest::{Expression, Template};
+use expr::{Expression, Template};
 use regex::Regex;
 
 pub use apply::{LINE_EVENTS_MAX, MapError, Mapped};

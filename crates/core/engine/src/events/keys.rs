@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use playbook::eval::field_uses;
+use expr::eval::field_uses;
+use expr::ocsf::{drop_display_names, is_mail_field};
 use playbook::manifest::Expression;
-use playbook::ocsf::{drop_display_names, is_mail_field};
 use serde_json::Value;
 
 use crate::names::{Called, agent_called};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use playbook::ocsf::{canonicalize, category_uid, class_name, class_uid, restore_integers};
+use expr::ocsf::{canonicalize, category_uid, class_name, class_uid, restore_integers};
 use serde_json::{Map, Value, json};
 use sha2::Digest as _;
 
@@ -309,7 +309,7 @@ mod tests {
 
     #[test]
     fn extensions_number_their_classes_from_their_uid() {
-        assert!(playbook::ocsf::CLASSES.is_sorted());
+        assert!(expr::ocsf::CLASSES.is_sorted());
         for (class, category, name) in [
             (0, 0, "base_event"),
             (201_001, 1, "registry_key_activity"),

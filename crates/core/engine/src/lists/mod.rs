@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use catalogue::Action;
 use catalogue::schema::LISTING_LENGTH_MAX;
-use playbook::eval::Shared;
+use expr::eval::Shared;
 use serde_json::Value;
 
 use crate::id::{Digest, TaskKey};

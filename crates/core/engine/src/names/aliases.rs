@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use playbook::eval::{HostAliases, collect_device_names};
+use expr::eval::{HostAliases, collect_device_names};
 use serde_json::Value;
 
 use super::{Called, HostNames, agent_called, agents_called, normal, stem};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use playbook::canonical::canonical_json;
-use playbook::eval::{EvalError, Scope, Shared};
+use expr::canonical::canonical_json;
+use expr::eval::{EvalError, Scope, Shared};
 use playbook::manifest::{Manifest, OnLocked, TriggerOn};
 use serde_json::Value;
 

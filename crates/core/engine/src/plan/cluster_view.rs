@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use playbook::eval::{HostAliases, Shared};
+use expr::eval::{HostAliases, Shared};
 use playbook::manifest::{Kind, Manifest};
 use serde_json::{Map, Value};
 

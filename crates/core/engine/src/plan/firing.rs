@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use playbook::eval::{HostAliases, Scope};
+use expr::eval::{HostAliases, Scope};
 use serde_json::Value;
 
 use super::firing_key::{dedupe_key, events_of, restore_group_key};

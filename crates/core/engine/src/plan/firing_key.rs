@@ -1,7 +1,7 @@
 //! The keys of a threshold's complete group: its `dedupe.key`, and the `group.key` that its run sees.
 
-use playbook::canonical::canonical_json;
-use playbook::eval::Scope;
+use expr::canonical::canonical_json;
+use expr::eval::Scope;
 use playbook::manifest::{Trigger, TriggerOn};
 use serde_json::Value;
 

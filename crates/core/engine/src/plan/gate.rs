@@ -1,6 +1,6 @@
 //! Predicts a plan's gates and questions, and who can answer them.
 
-use playbook::eval::{Scope, as_written, steps_taken};
+use expr::eval::{Scope, as_written, steps_taken};
 use playbook::manifest::{FanOut, Gate, Kind, OnExpiry, Step};
 use serde_json::Value;
 

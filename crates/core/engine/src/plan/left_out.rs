@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use playbook::eval::{Scope, steps_taken};
+use expr::eval::{Scope, steps_taken};
 use playbook::manifest::{Manifest, NeedState, Step};
 
 use super::cluster_view::ClusterView;

@@ -20,8 +20,8 @@ pub(crate) mod untrusted_targeting;
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::{Impact, RunsOn};
-use playbook::canonical::canonical_json;
-use playbook::eval::{Scope, Shared};
+use expr::canonical::canonical_json;
+use expr::eval::{Scope, Shared};
 use playbook::manifest::{Kind, Manifest, Step, TargetSource, Template};
 use playbook::{Candidate, Problems};
 use serde_json::{Value, json};

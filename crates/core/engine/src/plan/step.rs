@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use catalogue::{Impact, RunsOn};
-use playbook::canonical::canonical_json;
-use playbook::eval::{Scope, as_written};
+use expr::canonical::canonical_json;
+use expr::eval::{Scope, as_written};
 use playbook::manifest::{FanOut, Kind, Manifest, Step, Template, impact_of};
 use serde_json::{Map, Value, json};
 

@@ -1,6 +1,6 @@
 //! Outputs of child runs that are too large for the parent's task. A reader gets them whole, or fails.
 
-use playbook::eval::Shared;
+use expr::eval::Shared;
 use serde_json::{Value, json};
 
 use super::SHORTEN;

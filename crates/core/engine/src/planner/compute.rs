@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use playbook::canonical::canonical_json;
+use expr::canonical::canonical_json;
 use playbook::manifest::{Rule, ScoreRule};
 use serde_json::json;
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use playbook::canonical::canonical_json;
-use playbook::eval::{Scope, steps_taken};
+use expr::canonical::canonical_json;
+use expr::eval::{Scope, steps_taken};
 use playbook::manifest::{FanOut, Field, Gate, Step, Template};
 use serde_json::{Map, Value};
 

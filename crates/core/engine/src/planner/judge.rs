@@ -1,6 +1,6 @@
 //! Judges reported outcomes: `expect` for successes, `retry.when` for failures.
 
-use playbook::eval::{Scope, as_written, steps_taken};
+use expr::eval::{Scope, as_written, steps_taken};
 use playbook::manifest::{Expression, FanOut, Probe};
 use serde_json::Value;
 
@@ -116,7 +116,7 @@ impl RunPlanner<'_> {
                 Some(_) => seen(&mut scope, probe, again),
             };
         }
-        let broken = |why: playbook::eval::EvalError| Verdict::Failed {
+        let broken = |why: expr::eval::EvalError| Verdict::Failed {
             error: Some(TaskError {
                 code: "expression".into(),
                 message: why.to_string(),
@@ -162,7 +162,7 @@ impl RunPlanner<'_> {
 
 /// The verdict on a probe's output.
 fn seen(scope: &mut Scope<'_>, probe: &Probe, again: Option<&Expression>) -> Verdict {
-    let not_known = |why: playbook::eval::EvalError| Verdict::Unknown {
+    let not_known = |why: expr::eval::EvalError| Verdict::Unknown {
         error: TaskError {
             code: "expression".into(),
             message: why.to_string(),

@@ -4,7 +4,7 @@ use std::cell::{Cell, OnceCell};
 use std::sync::Arc;
 
 use catalogue::Action;
-use playbook::eval::{Scope, Shared};
+use expr::eval::{Scope, Shared};
 use playbook::manifest::Kind;
 use serde_json::{Value, json};
 

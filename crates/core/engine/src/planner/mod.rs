@@ -18,7 +18,7 @@ mod undo;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use playbook::eval::Scope;
+use expr::eval::Scope;
 use playbook::manifest::Expression;
 
 use crate::command::{Command, Decision};

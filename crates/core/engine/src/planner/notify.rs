@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use playbook::canonical::canonical_json;
-use playbook::eval::Scope;
+use expr::canonical::canonical_json;
+use expr::eval::Scope;
 use playbook::manifest::{FanOut, Step, Template};
 use serde_json::{Value, json};
 

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use playbook::canonical::canonical_json;
-use playbook::eval::{Scope, as_written, steps_taken};
+use expr::canonical::canonical_json;
+use expr::eval::{Scope, as_written, steps_taken};
 use playbook::manifest::{FanOut, Kind, Step, Template};
 use serde_json::{Map, Value};
 

@@ -11,7 +11,7 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use playbook::eval::{HostAliases, steps_taken};
+use expr::eval::{HostAliases, steps_taken};
 use playbook::manifest::{FanOut, Kind, NeedState};
 
 use super::lists::{ListState, Lists, Lookup, Reader};

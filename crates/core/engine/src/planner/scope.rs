@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use playbook::eval::{Scope, Shared};
+use expr::eval::{Scope, Shared};
 use playbook::manifest::FanOut;
 use serde_json::{Map, Value, json};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use catalogue::schema::PARAMETER_LIST_LENGTH_MAX;
 use catalogue::{Action, Impact};
-use playbook::eval::Scope;
+use expr::eval::Scope;
 use playbook::manifest::{Kind, Template};
 use serde_json::Value;
 

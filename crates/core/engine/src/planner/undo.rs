@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use catalogue::{Action, CONNECTION};
-use playbook::canonical::canonical_json;
-use playbook::eval::steps_taken;
+use expr::canonical::canonical_json;
+use expr::eval::steps_taken;
 use playbook::manifest::{Compensate, FanOut, Kind, OnFailure, Step, Strategy, Template, Timeout, impact_of};
 use serde_json::{Map, Value, json};
 

@@ -160,7 +160,7 @@ impl Audit {
             actor: actor.to_string(),
             verb: verb.to_owned(),
             subject,
-            detail: playbook::canonical::canonical_json(detail),
+            detail: expr::canonical::canonical_json(detail),
             hash: Digest::default(),
         };
         record.hash = record.chain_hash(&self.head);

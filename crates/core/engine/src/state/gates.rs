@@ -10,7 +10,7 @@ mod voiding;
 
 use std::sync::Arc;
 
-use playbook::canonical::canonical_json;
+use expr::canonical::canonical_json;
 use playbook::manifest::OnExpiry;
 use serde_json::json;
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use playbook::canonical::canonical_json;
+use expr::canonical::canonical_json;
 use playbook::manifest::Kind;
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! Starting and cancelling runs, and recording their evidence.
 
-use playbook::canonical::sorted;
+use expr::canonical::sorted;
 use playbook::manifest::{Kind, Step};
 use serde_json::json;
 

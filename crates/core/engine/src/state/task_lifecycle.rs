@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use catalogue::Impact;
-use playbook::canonical::canonical_json;
+use expr::canonical::canonical_json;
 use sha2::Digest as _;
 
 use crate::command::{Outcome, OutcomeStatus, TaskError};

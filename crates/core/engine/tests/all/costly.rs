@@ -9,7 +9,7 @@
 use crate::world::{World, uuid};
 use engine::Actor;
 use engine::limits::PASS_EVAL_STEPS_MAX;
-use playbook::eval::steps_taken;
+use expr::eval::steps_taken;
 
 /// Each call goes through `n` for each of `n`.
 fn world(n: usize, calls: usize) -> World {

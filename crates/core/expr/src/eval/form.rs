@@ -112,6 +112,12 @@ pub fn types(schema: &Value) -> Option<BTreeSet<String>> {
     }
 }
 
+/// Whether a value of the `found` types can be of one of the `wanted` types.
+pub fn fits(found: &BTreeSet<String>, wanted: &BTreeSet<String>) -> bool {
+    let whole = found.contains("integer") && wanted.contains("number");
+    whole || found.iter().any(|one| wanted.contains(one))
+}
+
 pub fn in_words(types: &BTreeSet<String>) -> String {
     let words: Vec<&str> = types
         .iter()

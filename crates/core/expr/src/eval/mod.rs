@@ -55,7 +55,7 @@ pub use condition::{Condition, FieldTest, Requirement};
 pub use convert::url_encode;
 pub use facts::{Fact, Facts, STATUSES, follows, implied, left_over, reads};
 pub use fields::{FieldUse, FieldsRead, field_uses};
-pub use form::{Read, Schema, TypeError, follow, form_of, in_words, list_of, missing, name_of, types};
+pub use form::{Read, Schema, TypeError, fits, follow, form_of, in_words, list_of, missing, name_of, types};
 pub use functions::argument_error;
 pub use here::PREFIX as HERE_PREFIX;
 pub use here::{as_written, here_variables};

@@ -21,7 +21,7 @@ pub struct Parsed {
     /// The patterns of `matches` and `extract`, compiled, by the id of the call.
     pub(crate) patterns: BTreeMap<u64, Regex>,
     /// The calls whose operands may be other spellings of typed values, by id.
-    pub(crate) typed: BTreeMap<u64, typed::Operands>,
+    pub typed: BTreeMap<u64, typed::Operands>,
     /// The calls that may compare the host name of a device, by id.
     pub(crate) device_comparisons: BTreeMap<u64, [ValueSource; 2]>,
     /// Free names, without the dots.

@@ -27,7 +27,7 @@ const EVIDENT: [Kind; 7] = [
 
 /// How an operand is read.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ReadAs {
+pub enum ReadAs {
     Kind(Kind),
     /// As the first type that its form fits.
     Evident,
@@ -38,7 +38,7 @@ pub(crate) enum ReadAs {
 }
 
 /// How each operand of a call is read. None: as it is written.
-pub(crate) type Operands = [Option<ReadAs>; 2];
+pub type Operands = [Option<ReadAs>; 2];
 
 /// The variables of the enclosing comprehensions, each with the names that lead to its list.
 pub(super) type Variables = [(String, Vec<String>)];

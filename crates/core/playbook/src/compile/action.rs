@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use expr::Place;
+use expr::document::ReadFields;
 use expr::nearest;
 use serde_json::Value;
 

@@ -3,14 +3,16 @@
 use std::collections::BTreeSet;
 
 use catalogue::{CONNECTION, Impact, RunsOn};
+use expr::document::{QUOTED_CHARS_MAX, ReadFields, SCOPE};
 use expr::nearest;
+use values::shorten;
 
 use super::Compiler;
 use super::index::Steps;
 use super::order::Order;
 use super::reach::needs_fatal_failure;
-use super::step::{Placed, SCOPE, same_set, set_of};
-use super::template::{Context, Use, short};
+use super::step::{Placed, same_set, set_of};
+use super::template::{Context, Use};
 use super::view::View;
 use crate::manifest::{FanOut, Kind, Manifest, NeedState, Step, TargetSource, impact_of};
 
@@ -315,7 +317,7 @@ impl Compiler {
                 self.check_fields(&view, path);
             }
         }
-        self.focus = None;
+        self.source.clear_focus();
         self.check_form(&view);
         self.check_guards(steps, uses, number, own);
         self.check_items(manifest, steps, uses, number, own);
@@ -358,7 +360,10 @@ impl Compiler {
             } else if let Some(message) = expr::eval::type_as_value(name) {
                 message
             } else {
-                format!("there is no `{name}` in `{}`", short(&used.source))
+                format!(
+                    "there is no `{name}` in `{}`",
+                    shorten(&used.source, QUOTED_CHARS_MAX)
+                )
             };
             let hint = nearest::hint(name, known.iter().copied());
             self.problem("E0306", used.place, message, hint);

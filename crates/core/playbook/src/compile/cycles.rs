@@ -1,5 +1,7 @@
 //! Detects dependency cycles between steps.
 
+use expr::document::ReadFields;
+
 use super::Compiler;
 use super::step::Placed;
 

@@ -12,6 +12,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use expr::document::ReadFields;
 use expr::eval::{self, Fact, Facts, STATUSES};
 
 use self::abstract_eval::End;
@@ -87,7 +88,7 @@ impl Compiler {
             };
             self.problem(absence.code(), used.place, absence.why, hint);
         }
-        self.focus = None;
+        self.source.clear_focus();
     }
 }
 

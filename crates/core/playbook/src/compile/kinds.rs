@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use expr::Place;
+use expr::document::{ReadFields, ReadTemplates};
 use expr::nearest;
 use expr::yaml::{Data, Node};
 use serde_json::Value;

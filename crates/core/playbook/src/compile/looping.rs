@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use expr::Place;
+use expr::document::{ReadFields, ReadTemplates};
 use expr::eval::Parsed;
 use expr::yaml::{Data, Node};
 

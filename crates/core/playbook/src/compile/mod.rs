@@ -4,7 +4,6 @@ mod action;
 mod bits;
 mod check;
 mod cycles;
-pub mod document;
 mod fields;
 mod flow;
 mod follow;
@@ -28,7 +27,8 @@ mod view;
 
 use std::collections::BTreeMap;
 
-use expr::yaml::{self, Node};
+use expr::document::{ReadFields, Source};
+use expr::yaml::Node;
 use expr::{Place, Problem, Problems};
 
 use crate::loops::Loops;
@@ -37,9 +37,6 @@ use crate::manifest::{
 };
 
 pub use schema::schema;
-
-/// The longest text of a playbook.
-pub const TEXT_BYTES_MAX: usize = 512 << 10;
 
 /// A playbook that compiled.
 #[derive(Clone, Debug, PartialEq)]
@@ -71,21 +68,10 @@ impl Compiled {
 /// # Errors
 /// All problems of the text at once, with its warnings; the text of the error shows each with its line.
 pub fn compile(text: &str) -> Result<Compiled, Problems> {
-    if text.len() > TEXT_BYTES_MAX {
-        let problem = Problem {
-            code: "E0002",
-            place: Place::default(),
-            message: format!(
-                "a playbook of {} bytes is longer than {TEXT_BYTES_MAX}",
-                text.len()
-            ),
-            hint: "move data into inputs and split the rest into playbooks".to_owned(),
-        };
-        return Err(Problems::new(vec![problem], text));
-    }
-    let root = yaml::read(text).map_err(|problem| Problems::new(vec![*problem], text))?;
+    let hint = "move data into inputs and split the rest into playbooks";
+    let (source, root) = Source::parse(text, "a playbook", hint)?;
     let mut compiler = Compiler {
-        lines: text.lines().map(str::to_owned).collect(),
+        source,
         ..Compiler::default()
     };
     let mut manifest = compiler.playbook(&root).map(|(manifest, steps, finally)| {
@@ -140,8 +126,8 @@ struct Compiler {
     item: Option<String>,
     /// An earlier round of the loop has already reported the same problems.
     repeated: bool,
-    /// The lines of the playbook.
-    lines: Vec<String>,
+    /// The text of the playbook.
+    source: Source,
     /// The positions of the steps by name, without `finally`.
     positions: BTreeMap<String, usize>,
     /// The source with canonical literals, for each use that needs respelling.
@@ -150,11 +136,9 @@ struct Compiler {
     written: Loops,
     /// The steps of `finally`, by name.
     finally: Vec<String>,
-    /// The part of an expression that is being judged.
-    focus: Option<source_map::Focus>,
 }
 
-impl Compiler {
+impl ReadFields for Compiler {
     /// Records a problem, mapped to the names and the position in the source.
     fn problem(
         &mut self,
@@ -168,9 +152,11 @@ impl Compiler {
         }
         let message = self.written.text(message.into());
         let hint = self.written.text(hint.into());
-        self.report(code, self.place_of(place), message, hint);
+        self.report(code, self.source.place_of(place), message, hint);
     }
+}
 
+impl Compiler {
     /// Warns of literals that the run uses in their refanged form.
     fn warn_refanged(&mut self, place: Place, refanged: &[String]) {
         if let Some(summary) = values::summarize_refanged(refanged) {

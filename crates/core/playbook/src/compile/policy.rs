@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use expr::Place;
+use expr::document::{ReadFields, ReadTemplates};
 use expr::yaml::{Data, Node};
 
 use super::Compiler;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use expr::document::ReadFields;
 use expr::eval::Scope;
 
 use super::Compiler;

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use expr::Place;
+use expr::document::{ExpectedType, ReadFields, ReadTemplates, SCOPE};
 use expr::yaml::{Data, Node};
 
 use super::Compiler;
 use super::fields::{self, Fields};
 use super::looping::{self, Raw, Round, StepSource};
-use super::template::{Context, ExpectedType, Use};
+use super::template::{Context, Use};
 use crate::manifest::{FanOut, ItemHost, Kind, Need, NeedState, STEPS_MAX, Step};
 
 /// The most rules in all steps, counting every round of a loop.
@@ -443,12 +444,6 @@ impl Compiler {
         needs
     }
 }
-
-/// Names that are in scope somewhere.
-pub(super) const SCOPE: &[&str] = &[
-    "inputs", "steps", "event", "group", "target", "output", "error", "run", "config", "failed", "ok",
-    "unknown", "total", "agent",
-];
 
 /// Whether both steps run on the same target set.
 pub(super) fn same_set(a: &FanOut, b: &FanOut) -> bool {

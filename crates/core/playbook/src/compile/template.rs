@@ -1,14 +1,13 @@
-//! Compiles expressions, and values that contain `${expressions}`.
-
-use std::collections::BTreeMap;
+//! Records each expression with its context, and gives it the names that the planner binds.
 
 use expr::Place;
+use expr::document::{ExpectedType, QUOTED_CHARS_MAX, ReadFields, ReadTemplates, Source, is_spelt_as_path};
 use expr::eval::{self, HERE_PREFIX, Parsed};
 use expr::yaml::{Data, Node};
+use values::shorten;
 
 use super::Compiler;
-use super::step::SCOPE;
-use crate::manifest::{Expression, Template, TextPart};
+use crate::manifest::{Expression, Template};
 
 /// The context of an expression, which decides the names in scope.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,94 +90,40 @@ pub(super) struct Plain {
     pub text: String,
 }
 
-/// The required type of an expression.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum ExpectedType {
-    /// True or false.
-    Condition,
-    /// A list.
-    List,
-    /// Text.
-    Text,
+impl ReadTemplates for Compiler {
+    type Context = Context;
+
+    fn source(&self) -> &Source {
+        &self.source
+    }
+
+    fn compile_expression(
+        &mut self,
+        source: &str,
+        place: Place,
+        at: &Context,
+        wanted: Option<ExpectedType>,
+    ) -> Option<Expression> {
+        self.refuse_unrolled(source, place);
+        self.parse(source, place, at, wanted)
+    }
+
+    fn note_plain(&mut self, text: &str, place: Place, at: &Context) {
+        if !self.repeated {
+            let (at, text) = (at.clone(), text.to_owned());
+            self.plain.push(Plain { at, place, text });
+        }
+    }
+
+    fn item_name(&self) -> Option<&str> {
+        self.item.as_deref()
+    }
 }
 
 impl Compiler {
     /// The index of the use of the condition that was compiled last. `usize::MAX` if it did not compile.
     pub(super) fn asked(&self, condition: Option<&Expression>) -> usize {
         condition.map_or(usize::MAX, |_| self.uses.len() - 1)
-    }
-
-    /// A bare expression that is true or false.
-    pub(super) fn condition(&mut self, node: &Node, at: &Context) -> Option<Expression> {
-        self.expression(node, at, Some(ExpectedType::Condition))
-    }
-
-    /// A bare expression.
-    pub(super) fn expression(
-        &mut self,
-        node: &Node,
-        at: &Context,
-        wanted: Option<ExpectedType>,
-    ) -> Option<Expression> {
-        let source = match &node.data {
-            Data::Text(text) => text.trim().to_owned(),
-            Data::Bool(flag) => flag.to_string(),
-            Data::List(items) if wanted == Some(ExpectedType::List) && items.iter().all(is_literal) => {
-                node.to_json().to_string()
-            }
-            _ => {
-                self.problem(
-                    "E0201",
-                    node.place,
-                    format!("an expression must be text, but this is {}", node.kind()),
-                    "put it in quotes",
-                );
-                return None;
-            }
-        };
-        for (open, close) in [("${", "}"), ("{{", "}}")] {
-            if source.starts_with(open) {
-                self.problem(
-                    "E0202",
-                    node.place,
-                    "this field is already an expression",
-                    format!("write it without `{open}` and `{close}`"),
-                );
-                return None;
-            }
-        }
-        self.refuse_unrolled(&source, node.place);
-        self.parse(&source, node.place, at, wanted)
-    }
-
-    /// Compiles a value that may contain expressions.
-    pub(super) fn template(&mut self, node: &Node, at: &Context) -> Option<Template> {
-        Some(match &node.data {
-            Data::Text(text) => self.text_template(text, node.place, at)?,
-            Data::List(items) => {
-                let items: Option<Vec<Template>> = items.iter().map(|item| self.template(item, at)).collect();
-                let items = items?;
-                if items.iter().all(|item| matches!(item, Template::Literal(_))) {
-                    Template::Literal(node.to_json())
-                } else {
-                    Template::List(items)
-                }
-            }
-            Data::Map(entries) => {
-                let mut map = BTreeMap::new();
-                for (key, value) in entries {
-                    let hint = "make the whole map one expression, as in `\"${{inputs.ip: 1}}\"`";
-                    self.refuse_reference(&key.name, key.place, hint);
-                    map.insert(key.name.clone(), self.template(value, at)?);
-                }
-                if map.values().all(|item| matches!(item, Template::Literal(_))) {
-                    Template::Literal(node.to_json())
-                } else {
-                    Template::Map(map)
-                }
-            }
-            _ => Template::Literal(node.to_json()),
-        })
     }
 
     /// A value that can be a list.
@@ -207,107 +152,6 @@ impl Compiler {
         Some(list)
     }
 
-    fn text_template(&mut self, text: &str, place: Place, at: &Context) -> Option<Template> {
-        let mut parts = Vec::new();
-        let mut literal = String::new();
-        let mut rest = text;
-        while let Some(start) = rest.find("${") {
-            // `$${` is a literal `${`.
-            if rest[..start].ends_with('$') {
-                literal.push_str(&rest[..start - 1]);
-                literal.push_str("${");
-                rest = &rest[start + 2..];
-                continue;
-            }
-            literal.push_str(&rest[..start]);
-            let inner = &rest[start + 2..];
-            let Some(end) = closing(inner) else {
-                self.problem(
-                    "E0203",
-                    place,
-                    "`${` without its `}`",
-                    "close it, or write `$${` for a literal `${`",
-                );
-                return None;
-            };
-            self.refuse_unrolled(&inner[..end], place);
-            let expression = self.parse(inner[..end].trim(), place, at, None)?;
-            if !literal.is_empty() {
-                self.refuse_braces(&literal, place);
-                parts.push(TextPart::Text(std::mem::take(&mut literal)));
-            }
-            parts.push(TextPart::Expression(expression));
-            rest = &inner[end + 1..];
-        }
-        literal.push_str(rest);
-        self.refuse_braces(&literal, place);
-        if parts.is_empty() {
-            if is_spelt_as_path(text) && !self.repeated {
-                self.plain.push(Plain {
-                    at: at.clone(),
-                    place,
-                    text: text.to_owned(),
-                });
-            }
-            return Some(Template::Literal(serde_json::Value::String(literal)));
-        }
-        if !literal.is_empty() {
-            parts.push(TextPart::Text(literal));
-        }
-        match parts.as_slice() {
-            [TextPart::Expression(whole)] => Some(Template::Expression(whole.clone())),
-            _ => Some(Template::Text(parts)),
-        }
-    }
-
-    /// Reports `${...}` where it is not evaluated. Other programs use that syntax too, so only names in scope count.
-    pub(super) fn refuse_reference(&mut self, text: &str, place: Place, hint: &str) {
-        let read = text.match_indices("${").find_map(|(at, _)| {
-            let read = &text[at + 2..][..closing(&text[at + 2..])?];
-            let name = read.trim().split(['.', '[']).next()?;
-            (name.len() < read.trim().len() && SCOPE.contains(&name)).then_some(read)
-        });
-        if let Some(read) = read {
-            let message = format!("`${{{read}}}` is only text here, and reads nothing");
-            self.problem("E0206", place, message, hint);
-        }
-    }
-
-    /// Applies `refuse_reference` to all strings in a value.
-    pub(super) fn refuse_references(&mut self, node: &Node, hint: &str) {
-        match &node.data {
-            Data::Text(text) => self.refuse_reference(text, node.place, hint),
-            Data::List(items) => items.iter().for_each(|item| self.refuse_references(item, hint)),
-            Data::Map(entries) => entries
-                .iter()
-                .for_each(|(_, value)| self.refuse_references(value, hint)),
-            _ => {}
-        }
-    }
-
-    /// Reports `{{ inputs.name }}`. Multi-line texts and `config` are exempt, because detection rules search for such
-    /// text.
-    fn refuse_braces(&mut self, literal: &str, place: Place) {
-        let is_meant = |name: &str| {
-            let is_in_scope = SCOPE.contains(&name) && name != "config";
-            (is_in_scope || self.item.as_deref() == Some(name)) && !literal.contains('\n')
-        };
-        let found: Vec<_> = eval::braced(literal)
-            .filter(|found| is_meant(found.name))
-            .collect();
-        for found in found {
-            let (at, read) = (literal[..found.at].chars().count(), found.read);
-            self.problem(
-                "E0206",
-                self.place_within(place, literal, at).unwrap_or(place),
-                format!("`{{{{ {read} }}}}` is only text here, and reads nothing"),
-                format!(
-                    "write `${{{read}}}`; where the braces themselves are meant, `${{\"{{{{ {read} }}}}\"}}`"
-                ),
-            );
-        }
-    }
-
     pub(super) fn parse(
         &mut self,
         source: &str,
@@ -315,28 +159,7 @@ impl Compiler {
         at: &Context,
         wanted: Option<ExpectedType>,
     ) -> Option<Expression> {
-        let parsed = match eval::parse(source) {
-            Ok(parsed) => parsed,
-            Err(error) => {
-                let at = error.at.and_then(|at| self.place_within(place, source, at));
-                self.problem(
-                    "E0204",
-                    at.unwrap_or(place),
-                    format!("`{}` is not an expression: {}", short(source), error.message),
-                    "see docs/reference/playbook-reference.md",
-                );
-                return None;
-            }
-        };
-        if let Some(name) = parsed.names.iter().find(|name| name.starts_with(HERE_PREFIX)) {
-            self.problem(
-                "E0205",
-                place,
-                format!("`{name}` is a reserved name"),
-                "write `steps.NAME.here`",
-            );
-            return None;
-        }
+        let parsed = self.parse_source(source, place)?;
         let written = source.to_owned();
         let respelled = self.respelled.remove(&self.uses.len());
         let (source, parsed) = match respelled.or_else(|| self.round.rewrite(source, &parsed)) {
@@ -347,7 +170,11 @@ impl Compiler {
                     self.problem(
                         "E0204",
                         place,
-                        format!("`{}`, in a round of a loop: {}", short(&source), error.message),
+                        format!(
+                            "`{}`, in a round of a loop: {}",
+                            shorten(&source, QUOTED_CHARS_MAX),
+                            error.message
+                        ),
                         "write it shorter",
                     );
                     return None;
@@ -369,58 +196,6 @@ impl Compiler {
         });
         Some(compiled)
     }
-}
-
-/// Whether the node contains no expression.
-fn is_literal(node: &Node) -> bool {
-    match &node.data {
-        Data::Text(text) => !text.contains("${"),
-        Data::List(items) => items.iter().all(is_literal),
-        Data::Map(entries) => entries.iter().all(|(_, value)| is_literal(value)),
-        _ => true,
-    }
-}
-
-/// `a.b.c`
-fn is_spelt_as_path(text: &str) -> bool {
-    let is_name = |name: &str| {
-        name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
-            && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
-    };
-    text.contains('.') && text.split('.').all(is_name)
-}
-
-/// The end of an expression: the first unmatched `}` outside string literals.
-fn closing(source: &str) -> Option<usize> {
-    let (mut at, mut depth, mut is_comment) = (0, 0, false);
-    loop {
-        at += source[at..].find(['"', '\'', '{', '}', '/', '\n'])?;
-        match source.as_bytes()[at] {
-            b'/' => is_comment |= source[at..].starts_with("//"),
-            b'\n' => is_comment = false,
-            b'"' | b'\'' if is_comment => {}
-            b'{' => depth += 1,
-            b'}' if depth == 0 => return Some(at),
-            b'}' => depth -= 1,
-            _ => at += string_length(&source[at..], source[..at].ends_with(['r', 'R']))? - 1,
-        }
-        at += 1;
-    }
-}
-
-/// The length of the string literal with which a text begins, with its single or triple quotes.
-fn string_length(text: &str, is_raw: bool) -> Option<usize> {
-    let is_triple = text.starts_with("'''") || text.starts_with("\"\"\"");
-    let quote = &text.as_bytes()[..if is_triple { 3 } else { 1 }];
-    let mut at = quote.len();
-    while !text.as_bytes().get(at..)?.starts_with(quote) {
-        at += if !is_raw && text.as_bytes().get(at) == Some(&b'\\') {
-            2
-        } else {
-            1
-        };
-    }
-    Some(at + quote.len())
 }
 
 fn here_of(parsed: &Parsed) -> Vec<String> {
@@ -490,11 +265,4 @@ fn chain_end(source: &str, start: usize, names: &[&str]) -> Option<usize> {
 
 fn skip_space(text: &str) -> usize {
     text.len() - text.trim_start().len()
-}
-
-pub(super) fn short(source: &str) -> String {
-    if source.chars().count() <= 80 {
-        return source.to_owned();
-    }
-    source.chars().take(77).chain("...".chars()).collect()
 }

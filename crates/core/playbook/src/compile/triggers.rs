@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use expr::document::{ReadFields, ReadTemplates};
 use expr::eval::{self, Fact};
 use expr::yaml::{Data, Node};
 

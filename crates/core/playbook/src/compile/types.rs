@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use expr::eval::{self, Read, TypeError, in_words, missing, types};
+use expr::document::{QUOTED_CHARS_MAX, ReadFields, ReadTemplates};
+use expr::eval::{self, Read, fits, in_words, missing, types};
 use serde_json::Value;
+use values::shorten;
 
 use super::Compiler;
-use super::template::{Context, ExpectedType, Use, short};
+use super::template::Context;
 use super::view::View;
 use crate::manifest::{Expression, Kind, Template};
 
@@ -72,7 +74,7 @@ impl Compiler {
                 self.problem("E0305", view.used.place, message, hint);
             }
         }
-        self.focus = None;
+        self.source.clear_focus();
     }
 
     /// Checks the types of the operands, and the type that the expression's field requires.
@@ -83,50 +85,11 @@ impl Compiler {
             return;
         }
         let (gives, mistakes) = eval::form_of(&used.parsed, &|path| view.schema(path));
-        self.report_mistakes(used, mistakes);
-        match gives.filter(|gives| types(gives).is_some()) {
-            Some(gives) if used.wanted.is_none() => self.check_given(view, &gives),
-            Some(gives) => self.check_wanted(used, &gives),
-            None => {}
-        }
-    }
-
-    pub(super) fn report_mistakes(&mut self, used: &Use, mistakes: Vec<TypeError>) {
-        for mistake in mistakes {
-            let (code, message, hint) = match mistake {
-                TypeError::Field { message, hint } => ("E0313", message, hint),
-                TypeError::Comparison { message, hint } => ("E0316", message, hint),
-                TypeError::Operand { message, hint } => ("E0318", message, hint),
-                TypeError::Share { message, hint } => ("E0317", message, hint),
-            };
-            self.problem(code, used.place, message, hint);
-        }
-    }
-
-    /// Checks the type that the expression's field requires.
-    pub(super) fn check_wanted(&mut self, used: &Use, gives: &Value) {
-        let Some(found) = types(gives) else { return };
-        let (name, what, hint) = match used.wanted {
-            None => return,
-            Some(ExpectedType::Condition) => (
-                "boolean",
-                "a condition is true or false",
-                "compare it with something, as in `size(x) > 0`",
-            ),
-            Some(ExpectedType::List) => (
-                "array",
-                "`in` goes over a list",
-                "name a list, or write one: `[a, b]`",
-            ),
-            Some(ExpectedType::Text) => (
-                "string",
-                "`host` is the id of an agent",
-                "use the field that holds the agent's id",
-            ),
-        };
-        if !fits(&found, &[name.to_owned()].into()) {
-            let message = format!("{what}, and `{}` is {}", short(&used.source), in_words(&found));
-            self.problem("E0315", used.place, message, hint);
+        self.report_mistakes(used.place, mistakes);
+        match (gives.filter(|gives| types(gives).is_some()), used.wanted) {
+            (Some(gives), None) => self.check_given(view, &gives),
+            (Some(gives), Some(wanted)) => self.check_wanted(&used.source, used.place, wanted, &gives),
+            (None, _) => {}
         }
     }
 
@@ -155,7 +118,7 @@ impl Compiler {
             {
                 let message = format!(
                     "`{action}`: `{parameter}` is {wanted}, and `{}` is {is}",
-                    short(&used.source)
+                    shorten(&used.source, QUOTED_CHARS_MAX)
                 );
                 // The same expression may stand in a longer text too.
                 if self.found.iter().all(|known| known.message != message) {
@@ -261,9 +224,4 @@ pub(super) fn cannot_give(
 
 fn parameter_types(action: &catalogue::Action, parameter: &str) -> Option<BTreeSet<String>> {
     types(action.parameters_schema().get("properties")?.get(parameter)?)
-}
-
-fn fits(found: &BTreeSet<String>, wanted: &BTreeSet<String>) -> bool {
-    let whole = found.contains("integer") && wanted.contains("number");
-    whole || found.iter().any(|one| wanted.contains(one))
 }

@@ -1,8 +1,8 @@
 //! Reads what a case expects.
 
+use expr::yaml::Node;
+use expr::{Place, nearest};
 use playbook::manifest::Manifest;
-use playbook::yaml::Node;
-use playbook::{Place, nearest};
 
 use super::fields::Reader;
 use super::named::{actions, step_of};
@@ -172,7 +172,7 @@ fn step(reader: &mut Reader, fleet: &[&str], name: &str, node: &Node) -> Option<
         hosts: Vec::new(),
         items: Vec::new(),
     };
-    if matches!(node.data, playbook::yaml::Data::Text(_)) {
+    if matches!(node.data, expr::yaml::Data::Text(_)) {
         all.status = Some(reader.word(node, "end of a step", STEP_ENDS)?);
         return Some(all);
     }
@@ -211,7 +211,7 @@ fn step(reader: &mut Reader, fleet: &[&str], name: &str, node: &Node) -> Option<
 /// `STATUS`, or a map of what is expected.
 fn task(reader: &mut Reader, node: &Node, known: &[&str]) -> Option<ExpectTask> {
     let mut all = ExpectTask::default();
-    if matches!(node.data, playbook::yaml::Data::Text(_)) {
+    if matches!(node.data, expr::yaml::Data::Text(_)) {
         all.status = Some(reader.word(node, "end of a task", TASK_ENDS)?);
         return Some(all);
     }
@@ -235,7 +235,7 @@ fn approval(reader: &mut Reader, fleet: &[&str], name: &str, node: &Node) -> Opt
         step: name.to_owned(),
         ..ExpectApproval::default()
     };
-    if matches!(node.data, playbook::yaml::Data::Text(_)) {
+    if matches!(node.data, expr::yaml::Data::Text(_)) {
         all.status = Some(reader.word(node, "end of an approval", APPROVAL_ENDS)?);
         return Some(all);
     }

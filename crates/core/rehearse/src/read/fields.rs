@@ -1,7 +1,7 @@
 //! Reads values from YAML nodes, and reports a problem for each value that is not valid.
 
-use playbook::yaml::{Data, Key, Node};
-use playbook::{Place, Problem, nearest};
+use expr::yaml::{Data, Key, Node};
+use expr::{Place, Problem, nearest};
 use serde_json::{Map, Value};
 
 /// The problems found so far.

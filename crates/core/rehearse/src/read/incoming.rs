@@ -1,8 +1,8 @@
 //! Reads the events that come in during a run.
 
-use playbook::canonical::canonical_json;
+use expr::canonical::canonical_json;
+use expr::yaml::Node;
 use playbook::manifest::{Kind, Manifest};
-use playbook::yaml::Node;
 
 use super::fields::Reader;
 use crate::suite::Incoming;

@@ -9,9 +9,10 @@ mod operator_commands;
 mod people;
 mod setup;
 
+use expr::yaml::{self, Node};
+use expr::{Place, Problem, Problems, nearest};
+use playbook::Compiled;
 use playbook::manifest::Manifest;
-use playbook::yaml::{self, Node};
-use playbook::{Compiled, Place, Problem, Problems, nearest};
 
 use crate::suite::{CASES_MAX, Case, Suite, TEXT_BYTES_MAX};
 use fields::Reader;

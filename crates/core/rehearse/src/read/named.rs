@@ -1,8 +1,8 @@
 //! The steps that a test can name: the playbook's own, those that a run adds to undo them and to send messages about
 //! their failure, and the probes, which have names of their own.
 
+use expr::{Place, nearest};
 use playbook::manifest::{Compensate, Kind, Manifest, OnFailure, Step};
-use playbook::{Place, nearest};
 
 use super::fields::Reader;
 

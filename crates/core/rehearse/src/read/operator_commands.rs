@@ -1,7 +1,7 @@
 //! Reads what people do to a run, during it and afterwards.
 
+use expr::yaml::{Data, Node};
 use playbook::manifest::Manifest;
-use playbook::yaml::{Data, Node};
 
 use super::fields::Reader;
 use super::host_of;

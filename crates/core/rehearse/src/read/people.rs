@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use expr::yaml::Node;
 use playbook::manifest::{Kind, Manifest};
-use playbook::yaml::Node;
 
 use super::fields::Reader;
 use super::named::{NamedStep, step_of};

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use engine::Timestamp;
 use engine::id::AgentId;
+use expr::yaml::{Data, Node};
 use playbook::manifest::{Kind, Manifest};
-use playbook::yaml::{Data, Node};
 use serde_json::{Map, Value, json};
 
 use super::fields::Reader;

@@ -1,6 +1,6 @@
 //! The progress of one step through its items, pages and polls.
 
-use playbook::eval::Scope;
+use expr::eval::Scope;
 use serde_json::{Value, json};
 
 use super::Failure;

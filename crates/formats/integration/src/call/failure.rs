@@ -1,6 +1,6 @@
 //! Why a call failed, and the removal of secrets from what it reports.
 
-use playbook::eval::{EvalError, Scope, url_encode};
+use expr::eval::{EvalError, Scope, url_encode};
 use serde_json::Value;
 use url::{Position, Url};
 

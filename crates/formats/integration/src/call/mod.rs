@@ -6,8 +6,8 @@ mod failure;
 mod request;
 mod response;
 
-use playbook::document::drop_nulls;
-use playbook::eval::{Scope, Shared};
+use expr::document::drop_nulls;
+use expr::eval::{Scope, Shared};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use url::Url;

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use playbook::eval::{Scope, url_encode};
-use playbook::manifest::{Template, TextPart};
+use expr::eval::{Scope, url_encode};
+use expr::{Template, TextPart};
 use serde_json::{Map, Value};
 use url::{Position, Url};
 

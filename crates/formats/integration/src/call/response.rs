@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use playbook::eval::{Scope, Shared};
-use playbook::manifest::Expression;
+use expr::Expression;
+use expr::eval::{Scope, Shared};
 use serde_json::{Value, json};
 
 use super::{Failure, as_text};

@@ -1,7 +1,7 @@
 //! Compiles example exchanges.
 
-use playbook::document::Fields;
-use playbook::yaml::{Data, Node};
+use expr::document::Fields;
+use expr::yaml::{Data, Node};
 use serde_json::{Map, Value, json};
 
 use super::Compiler;

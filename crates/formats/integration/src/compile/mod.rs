@@ -3,9 +3,9 @@
 mod example;
 mod step;
 
-use playbook::document::{Fields, Reader, Variables};
-use playbook::yaml::{Data, Key, Node};
-use playbook::{Problems, nearest};
+use expr::document::{Fields, Reader, Variables};
+use expr::yaml::{Data, Key, Node};
+use expr::{Problems, nearest};
 use serde_json::{Value, json};
 
 use crate::call::SESSION;

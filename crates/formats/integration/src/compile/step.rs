@@ -1,8 +1,8 @@
 //! Compiles steps: requests, pages, polling and error rules.
 
-use playbook::document::{Fields, Variables};
-use playbook::manifest::{Expression, Template, TextPart};
-use playbook::yaml::{Key, Node};
+use expr::document::{Fields, Variables};
+use expr::yaml::{Key, Node};
+use expr::{Expression, Template, TextPart};
 use serde_json::{Value, json};
 
 use super::Compiler;

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use playbook::canonical::canonical_json;
-use playbook::eval::EvalError;
+use expr::canonical::canonical_json;
+use expr::eval::EvalError;
 use playbook::manifest::Template;
 use serde_json::{Map, Value};
 

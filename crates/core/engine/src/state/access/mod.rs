@@ -180,7 +180,7 @@ fn unknown<'a>(what: &str, name: &str, known: impl IntoIterator<Item = &'a str>)
     const LISTED_MAX: usize = 12;
     let name: String = name.chars().take(80).collect();
     let known: Vec<&str> = known.into_iter().collect();
-    let nearest = match playbook::nearest::nearest(&name.to_ascii_lowercase(), known.iter().copied()) {
+    let nearest = match expr::nearest::nearest(&name.to_ascii_lowercase(), known.iter().copied()) {
         Some(nearest) => format!("did you mean {nearest}?"),
         None if (1..=LISTED_MAX).contains(&known.len()) => format!("it knows {}", known.join(", ")),
         None => "no known name is similar".to_owned(),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use playbook::canonical::canonical_json;
+use expr::canonical::canonical_json;
 use playbook::manifest::Gate;
 use serde_json::json;
 

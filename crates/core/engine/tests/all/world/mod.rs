@@ -24,7 +24,7 @@ use engine::id::{AgentId, AttemptKey, Digest, RequestId, RunId, TaskKey};
 use engine::leader::{Input, Leader, RunRequest};
 use engine::time::SetBack;
 use engine::{Actor, Command, Effect, Envelope, Reply, State, Timestamp};
-use playbook::eval::Shared;
+use expr::eval::Shared;
 use playbook::manifest::{
     Expression, FanOut, Kind, Manifest, Need, NeedState, OnFailure, Retry, Rule, Step, Template, Wave,
 };

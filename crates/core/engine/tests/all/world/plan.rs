@@ -6,7 +6,7 @@ use engine::error::Refusal;
 use engine::id::RunId;
 use engine::plan::{Draft, Plan, PlanError};
 use engine::{Command, Reply};
-use playbook::canonical::canonical_json;
+use expr::canonical::canonical_json;
 
 use super::{World, uuid};
 

@@ -17,7 +17,7 @@ impl World {
                         run.reason,
                         run.outputs
                             .as_ref()
-                            .map_or("-".into(), |o| playbook::canonical::canonical_json(o))
+                            .map_or("-".into(), |o| expr::canonical::canonical_json(o))
                     );
                     for (n, step) in run.steps.iter().enumerate() {
                         let _ = writeln!(

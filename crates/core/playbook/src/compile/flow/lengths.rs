@@ -1,6 +1,7 @@
 //! Finds lists of results that can have more entries than a parameter takes.
 
 use catalogue::schema::{LISTING_LENGTH_MAX, PARAMETER_LIST_LENGTH_MAX};
+use expr::document::ReadFields;
 
 use super::Flow;
 use super::origin::{Leaf, Origins};

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use cel::common::ast::{EntryExpr, Expr, IdedExpr, LiteralValue, operators};
+use expr::document::QUOTED_CHARS_MAX;
 use expr::eval::{self, Parsed, name_of};
 use serde_json::Value;
 use values::Kind;
+use values::shorten;
 
 use super::origin::{Leaf, Origin, Origins};
 use super::walk::{Traced, Walk};
-use crate::compile::template::short;
 use crate::manifest::Type;
 
 /// The findings about the literals of one expression.
@@ -130,7 +131,10 @@ impl<'a> Walk<'_, 'a> {
                     if let Some(why) = eval::argument_error(function, position, text) {
                         self.literals.invalid.push(Invalid {
                             part: text.to_owned(),
-                            message: format!("`{function}` always fails for \"{}\": {why}", short(text)),
+                            message: format!(
+                                "`{function}` always fails for \"{}\": {why}",
+                                shorten(text, QUOTED_CHARS_MAX)
+                            ),
                             hint: "correct the text".to_owned(),
                         });
                     }
@@ -193,10 +197,11 @@ impl<'a> Walk<'_, 'a> {
                 Err(why) => (!is_placeholder(text)).then_some((text, why)),
             });
             if let Some((text, hint)) = wrong {
-                let part = name_of(node).unwrap_or_else(|| short(&self.used.source));
+                let part =
+                    name_of(node).unwrap_or_else(|| shorten(&self.used.source, QUOTED_CHARS_MAX).into());
                 let message = format!(
                     "\"{}\" in `{part}` never equals a value of the type `{}`",
-                    short(text),
+                    shorten(text, QUOTED_CHARS_MAX),
                     kind.name()
                 );
                 self.literals.invalid.push(Invalid { part, message, hint });
@@ -256,7 +261,7 @@ fn canonical(kind: Kind, typed: &Origins<'_>, text: &str) -> Result<String, Stri
     match values::parse(kind, text) {
         Ok(parsed) if kind == Kind::Host && !is_of_event && !is_id(&parsed.text) => Err(format!(
             "`{}` is not an agent's id, which has only a-z, 0-9 and `-`",
-            short(text)
+            shorten(text, QUOTED_CHARS_MAX)
         )),
         // Events keep display names and text that does not parse. Their `from` or `url` may mean something else.
         Ok(parsed) if is_of_event && !expr::ocsf::is_plainly(kind, text, &parsed.text) => Ok(text.to_owned()),

@@ -13,6 +13,7 @@ mod walk;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use expr::document::{ExpectedType, ReadFields};
 use serde_json::Value;
 
 use self::origin::{Leaf, Origins, Part};
@@ -21,7 +22,7 @@ use super::Compiler;
 use super::bits::Bits;
 use super::index::Steps;
 use super::step::Placed;
-use super::template::{Context, ExpectedType, Use};
+use super::template::{Context, Use};
 use crate::manifest::{Expression, Kind, Manifest, NeedState, Template};
 
 /// The code of a literal that is not a value of its type. Only `validate` refuses it.
@@ -161,7 +162,7 @@ impl Compiler {
                 format!("ask `has({name})` first, and decide what a missing value means"),
             );
         }
-        self.focus = None;
+        self.source.clear_focus();
         self.warn_refanged(used.place, &literals.refanged);
         if let Some(source) = literals.respelled(&used.parsed) {
             self.respelled.insert(number, source);
@@ -170,7 +171,8 @@ impl Compiler {
             self.focus_on(used, &[invalid.part]);
             self.problem(INVALID_LITERAL, used.place, invalid.message, invalid.hint);
         }
-        (self.repeated, self.focus) = (false, None);
+        self.repeated = false;
+        self.source.clear_focus();
         flow.traced[number] = Some(traced);
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cel::common::ast::Expr;
+use expr::document::ReadFields;
 use expr::eval::{self, Facts, Scope};
 
 use super::abstract_eval::{End, Item, path_of};
@@ -98,7 +99,7 @@ impl Compiler {
             self.focus_on(used, path.map_or(&[], Vec::as_slice));
             self.problem(absence.code(), used.place, absence.why, hint);
         }
-        self.focus = None;
+        self.source.clear_focus();
     }
 }
 

@@ -2,14 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use expr::document::{QUOTED_CHARS_MAX, ReadFields};
 use expr::eval::{self, Fact};
+use values::shorten;
 
 use super::abstract_eval::{End, Value, fails, given, holds};
 use super::{Reader, goes_on};
 use crate::compile::Compiler;
 use crate::compile::index::Steps;
 use crate::compile::step::Placed;
-use crate::compile::template::{Context, Use, short};
+use crate::compile::template::{Context, Use};
 use crate::manifest::{Expression, Kind, Manifest, Rule, Template};
 
 /// An end of a step in which some output fields are missing.
@@ -85,7 +87,7 @@ impl Compiler {
         let Some(path) = found else { return };
         let why = format!(
             "`{}` reads the result of `{}`, which has not run before the first round of `{}`",
-            short(&used.source),
+            shorten(&used.source, QUOTED_CHARS_MAX),
             path[1],
             made.of
         );
@@ -96,7 +98,7 @@ impl Compiler {
             why,
             "begin with `round.index == 0 ||`, so that the first round always runs",
         );
-        self.focus = None;
+        self.source.clear_focus();
     }
 
     /// Reports the unguarded reads of such values in `uses[at]`.
@@ -165,7 +167,7 @@ impl Compiler {
             self.focus_on(used, path);
             self.problem("E0311", used.place, why, hint);
         }
-        self.focus = None;
+        self.source.clear_focus();
     }
 
     fn outcomes<'a>(

@@ -1,18 +1,16 @@
-//! Reads other YAML documents, such as integrations and mappings, with the expressions, checks and messages of playbooks.
+//! Reads documents whose expressions see a fixed set of names.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use expr::eval::{self, Read};
-use expr::nearest;
-use expr::yaml::{self, Data, Key, Node};
-use expr::{Place, Problem, Problems};
 use regex::{Regex, RegexBuilder};
 use serde_json::Value;
+use values::shorten;
 
-use super::template::{Context, ExpectedType, Use, short};
-use super::{Compiler, TEXT_BYTES_MAX};
-use crate::manifest::{Expression, Template};
+use super::{ExpectedType, FieldNodes, QUOTED_CHARS_MAX, ReadFields, ReadTemplates, Source, find_secrets};
+use crate::eval::{self, Parsed, Read};
+use crate::yaml::{Data, Key, Node};
+use crate::{Expression, Place, Problem, Problems, Template, nearest};
 
 /// The memory that one compiled pattern may take.
 const PATTERN_BYTES_MAX: usize = 1 << 20;
@@ -52,7 +50,7 @@ impl Variables {
 pub struct Fields<'a> {
     what: String,
     place: Place,
-    nodes: super::fields::Fields<'a>,
+    nodes: FieldNodes<'a>,
 }
 
 impl<'a> Fields<'a> {
@@ -76,19 +74,10 @@ impl Reader {
     /// The text is too long or not YAML.
     pub fn open(text: &str, what: &str) -> Result<(Reader, Node), Problems> {
         let text = values::text::skip_bom(text);
-        if text.len() > TEXT_BYTES_MAX {
-            let problem = Problem {
-                code: "E0002",
-                place: Place::default(),
-                message: format!("{what} of {} bytes is longer than {TEXT_BYTES_MAX}", text.len()),
-                hint: "split it into several files".to_owned(),
-            };
-            return Err(Problems::new(vec![problem], text));
-        }
-        let root = yaml::read_as(text, what).map_err(|problem| Problems::new(vec![*problem], text))?;
+        let (source, root) = Source::parse(text, what, "split it into several files")?;
         let compiler = Compiler {
-            lines: text.lines().map(str::to_owned).collect(),
-            ..Compiler::default()
+            source,
+            found: Vec::new(),
         };
         Ok((Reader { compiler }, root))
     }
@@ -104,13 +93,10 @@ impl Reader {
                 None => self.invalid(Place::default(), "the document is not complete", ""),
             }
         }
-        Err(Problems::new(
-            self.compiler.found,
-            &self.compiler.lines.join("\n"),
-        ))
+        Err(self.compiler.source.quote(self.compiler.found))
     }
 
-    /// Records a problem with a code of [`crate::explain`].
+    /// Records a problem. `cordon explain` must know its code.
     pub fn problem(
         &mut self,
         code: &'static str,
@@ -251,106 +237,38 @@ impl Reader {
 
     /// Compiles a value that may contain `${expressions}`.
     pub fn template(&mut self, node: &Node, variables: &Variables) -> Option<Template> {
-        let template = self.compiler.template(node, &Context::Outputs);
-        self.check(variables);
+        let template = self.compiler.template(node, variables);
         self.refuse_braces(node, variables);
         template
     }
 
     /// Compiles a bare expression.
     pub fn expression(&mut self, node: &Node, variables: &Variables) -> Option<Expression> {
-        self.bare(node, variables, None)
+        self.compiler.expression(node, variables, None)
     }
 
     /// Compiles a bare expression that is true or false.
     pub fn condition(&mut self, node: &Node, variables: &Variables) -> Option<Expression> {
-        self.bare(node, variables, Some(ExpectedType::Condition))
+        self.compiler
+            .expression(node, variables, Some(ExpectedType::Condition))
     }
 
     /// Compiles a bare expression that gives a list.
     pub fn list_expression(&mut self, node: &Node, variables: &Variables) -> Option<Expression> {
-        self.bare(node, variables, Some(ExpectedType::List))
+        self.compiler
+            .expression(node, variables, Some(ExpectedType::List))
     }
 
     /// Reports secrets that stand in the text. Documents are published, so this refuses them.
     pub fn refuse_secrets(&mut self, node: &Node, hint: &str) {
-        let mut scratch = Compiler::default();
-        scratch.secret_texts(node);
-        for Problem { place, .. } in scratch.found {
-            let line = self
-                .compiler
-                .lines
-                .get_mut((place.line as usize).saturating_sub(1));
-            // Messages quote their line.
-            if let Some(line) = line {
-                *line = line
-                    .chars()
-                    .take((place.column as usize).saturating_sub(1))
-                    .chain("...".chars())
-                    .collect();
-            }
+        for place in find_secrets(node) {
+            self.compiler.source.hide_from(place);
             self.invalid(
                 place,
                 "this looks like a secret, and every operator can read a published file",
                 hint,
             );
         }
-    }
-
-    fn bare(
-        &mut self,
-        node: &Node,
-        variables: &Variables,
-        wanted: Option<ExpectedType>,
-    ) -> Option<Expression> {
-        let expression = self.compiler.expression(node, &Context::Outputs, wanted);
-        self.check(variables);
-        expression
-    }
-
-    /// Checks the expressions that were compiled since the last check.
-    fn check(&mut self, variables: &Variables) {
-        for used in std::mem::take(&mut self.compiler.uses) {
-            self.check_paths(&used, variables);
-            let (gives, mistakes) = eval::form_of(&used.parsed, &|path| match variables.read(path) {
-                Read::Known(schema) => schema,
-                Read::Missing(..) => None,
-            });
-            self.compiler.report_mistakes(&used, mistakes);
-            if let Some(gives) = gives {
-                self.compiler.check_wanted(&used, &gives);
-            }
-        }
-        for plain in std::mem::take(&mut self.compiler.plain) {
-            let path: Vec<String> = plain.text.split('.').map(str::to_owned).collect();
-            // Only declared fields count: `event.code` may be the name of a field of another system.
-            if matches!(variables.read(&path[..2]), Read::Known(Some(_))) {
-                let message = format!("`{}` is only text here, and reads nothing", plain.text);
-                self.problem(
-                    "E0206",
-                    plain.place,
-                    message,
-                    format!("write \"${{{}}}\"", plain.text),
-                );
-            }
-        }
-    }
-
-    fn check_paths(&mut self, used: &Use, variables: &Variables) {
-        for path in &used.parsed.paths {
-            self.compiler.focus_on(used, path);
-            let name = &path[0];
-            if !variables.contains(name) {
-                let message = eval::type_as_value(name)
-                    .unwrap_or_else(|| format!("there is no `{name}` in `{}`", short(&used.source)));
-                let hint = nearest::hint(name, variables.0.keys().map(String::as_str));
-                self.problem("E0306", used.place, message, hint);
-            } else if let Read::Missing(at, fields) = variables.read(path) {
-                let (message, hint) = eval::missing(path, at, &fields);
-                self.problem("E0313", used.place, message, hint);
-            }
-        }
-        self.compiler.focus = None;
     }
 
     /// Reports `{{ name.field }}`, the syntax of other tools.
@@ -373,6 +291,86 @@ impl Reader {
                 .for_each(|(_, value)| self.refuse_braces(value, variables)),
             _ => {}
         }
+    }
+}
+
+/// Checks each expression against its variables as soon as it is found.
+struct Compiler {
+    source: Source,
+    found: Vec<Problem>,
+}
+
+impl ReadFields for Compiler {
+    fn problem(
+        &mut self,
+        code: &'static str,
+        place: Place,
+        message: impl Into<String>,
+        hint: impl Into<String>,
+    ) {
+        self.found.push(Problem {
+            code,
+            place: self.source.place_of(place),
+            message: message.into(),
+            hint: hint.into(),
+        });
+    }
+}
+
+impl ReadTemplates for Compiler {
+    type Context = Variables;
+
+    fn source(&self) -> &Source {
+        &self.source
+    }
+
+    fn compile_expression(
+        &mut self,
+        source: &str,
+        place: Place,
+        variables: &Variables,
+        wanted: Option<ExpectedType>,
+    ) -> Option<Expression> {
+        let parsed = self.parse_source(source, place)?;
+        self.check_paths(source, place, &parsed, variables);
+        let (gives, mistakes) = eval::form_of(&parsed, &|path| match variables.read(path) {
+            Read::Known(schema) => schema,
+            Read::Missing(..) => None,
+        });
+        self.report_mistakes(place, mistakes);
+        if let (Some(gives), Some(wanted)) = (gives, wanted) {
+            self.check_wanted(source, place, wanted, &gives);
+        }
+        Some(Expression(source.to_owned()))
+    }
+
+    fn note_plain(&mut self, text: &str, place: Place, variables: &Variables) {
+        let path: Vec<String> = text.split('.').take(2).map(str::to_owned).collect();
+        // Only declared fields count: `event.code` may be the name of a field of another system.
+        if matches!(variables.read(&path), Read::Known(Some(_))) {
+            let message = format!("`{text}` is only text here, and reads nothing");
+            self.problem("E0206", place, message, format!("write \"${{{text}}}\""));
+        }
+    }
+}
+
+impl Compiler {
+    fn check_paths(&mut self, source: &str, place: Place, parsed: &Parsed, variables: &Variables) {
+        for path in &parsed.paths {
+            self.source.focus_on(place, source, path.join("."));
+            let name = &path[0];
+            if !variables.contains(name) {
+                let message = eval::type_as_value(name).unwrap_or_else(|| {
+                    format!("there is no `{name}` in `{}`", shorten(source, QUOTED_CHARS_MAX))
+                });
+                let hint = nearest::hint(name, variables.0.keys().map(String::as_str));
+                self.problem("E0306", place, message, hint);
+            } else if let Read::Missing(at, fields) = variables.read(path) {
+                let (message, hint) = eval::missing(path, at, &fields);
+                self.problem("E0313", place, message, hint);
+            }
+        }
+        self.source.clear_focus();
     }
 }
 

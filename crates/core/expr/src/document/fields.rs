@@ -1,0 +1,186 @@
+//! Reads the plain values of a document: maps with known fields, texts, numbers, durations and sizes.
+
+use std::collections::BTreeMap;
+
+use values::{parse_duration, parse_size};
+
+use crate::eval::HERE_PREFIX;
+use crate::yaml::{Data, Node};
+use crate::{Place, nearest};
+
+/// The values of a map's known fields.
+pub type FieldNodes<'a> = BTreeMap<&'a str, &'a Node>;
+
+/// A compiler that collects problems. A method that returns nothing has recorded why.
+///
+/// `what` names the value in messages, as in "a rule" or "`name`".
+pub trait ReadFields {
+    /// Records a problem. `cordon explain` must know its code.
+    fn problem(
+        &mut self,
+        code: &'static str,
+        place: Place,
+        message: impl Into<String>,
+        hint: impl Into<String>,
+    );
+
+    /// Reads the fields of a map, and reports each unknown one.
+    fn fields<'a>(&mut self, node: &'a Node, what: &str, known: &[&str]) -> Option<FieldNodes<'a>> {
+        let Data::Map(entries) = &node.data else {
+            self.problem(
+                "E0101",
+                node.place,
+                format!("{what} must be a map, but is {}", node.kind()),
+                "write `name: value` lines",
+            );
+            return None;
+        };
+        let mut fields = FieldNodes::new();
+        for (key, value) in entries {
+            let name = key.name.as_str();
+            if known.contains(&name) {
+                fields.insert(name, value);
+            } else {
+                let hint = nearest::hint(name, known.iter().copied());
+                self.problem("E0102", key.place, format!("{what} has no field `{name}`"), hint);
+            }
+        }
+        Some(fields)
+    }
+
+    /// Reads a text.
+    fn text(&mut self, node: &Node, what: &str) -> Option<String> {
+        match &node.data {
+            Data::Text(text) => Some(text.clone()),
+            _ => {
+                let hint = match &node.data {
+                    Data::List(_) | Data::Map(_) => "write one value",
+                    _ => "put it in quotes",
+                };
+                self.problem(
+                    "E0104",
+                    node.place,
+                    format!("{what} must be text, but is {}", node.kind()),
+                    hint,
+                );
+                None
+            }
+        }
+    }
+
+    /// Reads an integer from `least` to `most`.
+    fn count(&mut self, node: &Node, what: &str, least: u32, most: u32) -> Option<u32> {
+        let number = match node.data {
+            Data::Int(int) => u32::try_from(int).ok().filter(|n| (least..=most).contains(n)),
+            _ => None,
+        };
+        if number.is_none() {
+            self.problem(
+                "E0104",
+                node.place,
+                format!("{what} must be an integer from {least} to {most}"),
+                match &node.data {
+                    Data::Text(text) if text.trim().parse::<u32>().is_ok() => "write it without quotes",
+                    _ => "",
+                },
+            );
+        }
+        number
+    }
+
+    /// Reads a number.
+    fn number(&mut self, node: &Node, what: &str) -> Option<f64> {
+        let number = match &node.data {
+            Data::Int(int) => Some(*int as f64),
+            Data::Float(float) if float.is_finite() => Some(*float),
+            // Bounds of sizes may be written in their units.
+            Data::Text(text) => parse_size(text).ok().map(|bytes| bytes as f64),
+            _ => None,
+        };
+        if number.is_none() {
+            self.problem("E0104", node.place, format!("{what} must be a number"), "");
+        }
+        number
+    }
+
+    /// Reads a size, in bytes.
+    fn size(&mut self, node: &Node, what: &str) -> Option<u64> {
+        let text = match &node.data {
+            Data::Text(text) => text.clone(),
+            _ => node.to_json().to_string(),
+        };
+        match parse_size(&text) {
+            Ok(bytes) => Some(bytes),
+            Err(why) => {
+                self.problem(
+                    "E0104",
+                    node.place,
+                    format!("{what}: {why}"),
+                    "write it as in 4096, 64KiB or 50MiB",
+                );
+                None
+            }
+        }
+    }
+
+    /// Reads true or false.
+    fn flag(&mut self, node: &Node, what: &str) -> bool {
+        match node.data {
+            Data::Bool(flag) => flag,
+            _ => {
+                self.problem("E0104", node.place, format!("{what} must be true or false"), "");
+                false
+            }
+        }
+    }
+
+    /// Reads a timeout, which must not be zero.
+    fn deadline(&mut self, node: &Node, what: &str) -> Option<u64> {
+        let ms = self.duration(node, what)?;
+        if ms == 0 {
+            let message = format!("{what} must be longer than zero");
+            self.problem("E0106", node.place, message, "leave it out for the default");
+            return None;
+        }
+        Some(ms)
+    }
+
+    /// Reads a duration, in milliseconds.
+    fn duration(&mut self, node: &Node, what: &str) -> Option<u64> {
+        let parsed = match &node.data {
+            Data::Text(text) => parse_duration(text).map_err(|error| error.to_string()),
+            _ => Err(format!("{what} must be a duration, but is {}", node.kind())),
+        };
+        match parsed {
+            Ok(ms) => Some(ms),
+            Err(message) => {
+                self.problem(
+                    "E0106",
+                    node.place,
+                    format!("{what}: {message}"),
+                    "write it as in 30s, 5m, 24h or 1h30m",
+                );
+                None
+            }
+        }
+    }
+
+    /// Checks that expressions can use a name: `[a-z][a-z0-9_]{0,62}`.
+    fn identifier(&mut self, name: &str, place: Place, what: &str) -> bool {
+        let valid = name.len() <= 63
+            && name.bytes().next().is_some_and(|b| b.is_ascii_lowercase())
+            && name
+                .bytes()
+                .all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_')
+            && !name.starts_with(HERE_PREFIX);
+        if !valid {
+            self.problem(
+                "E0107",
+                place,
+                format!("`{name}` cannot be the name of {what}"),
+                "1 to 63 of a-z, 0-9 and _, a letter first; names that begin with `here_` are reserved",
+            );
+        }
+        valid
+    }
+}
