@@ -8,6 +8,7 @@
 //! - [`first_bytes`], [`first_chars`], [`shorten`]: text within a limit.
 //! - [`Redactor`]: text and JSON without secrets.
 //! - [`json`]: JSON in which no name is given twice.
+//! - [`stix`]: the grammar of STIX patterns.
 //!
 //! # Invariants
 //! - Parsing a canonical spelling returns it unchanged.
@@ -25,6 +26,7 @@ mod name;
 mod redact;
 mod shorten;
 mod size;
+pub mod stix;
 pub mod text;
 mod timestamp;
 mod url;

@@ -1,10 +1,9 @@
 //! STIX 2.1: the equalities in the patterns of indicators, and cyber-observable objects.
 
 use std::collections::BTreeSet;
-use std::iter::Peekable;
-use std::vec;
 
 use serde_json::Value;
+use values::stix::{self, Pattern, Syntax};
 
 use super::NAME_BESIDE_HASH;
 use super::classify::Hint;
@@ -33,8 +32,6 @@ const OTHER_OBSERVABLES: &[&str] = &[
     "windows-registry-key",
     "x509-certificate",
 ];
-/// Brackets in a pattern may be nested this deep.
-const DEPTH_MAX: usize = 32;
 
 /// Whether it is a STIX object other than a bundle.
 pub(super) fn is_object(value: &Value) -> bool {
@@ -139,11 +136,8 @@ fn read_object(place: &str, object: &Value, out: &mut Collector<'_>) {
 }
 
 pub(super) fn read_pattern(place: &str, pattern: &str, out: &mut Collector<'_>) {
-    let parsed = tokens(pattern).and_then(|tokens| {
-        let mut tokens = tokens.into_iter().peekable();
-        expression(&mut tokens, 0, false).filter(|_| tokens.next().is_none())
-    });
-    let Some(comparisons) = parsed else {
+    let parsed = stix::parse(pattern, Syntax::Lenient).ok();
+    let Some(comparisons) = parsed.and_then(|parsed| comparisons(parsed, false)) else {
         return out.mark_unread(&place, pattern, "not a valid STIX pattern");
     };
     let has_hash = comparisons.iter().any(Comparison::is_hash);
@@ -226,124 +220,41 @@ impl Comparison {
     }
 }
 
-#[derive(PartialEq)]
-enum Token {
-    Open,
-    OpenSquare,
-    Close,
-    /// A path, an operator or a literal, without quotes.
-    Word(String),
-}
-
-type Tokens = Peekable<vec::IntoIter<Token>>;
-
-/// Reads alternatives up to a closing bracket. AND binds more tightly than OR.
-/// `is_observation`: they are within square brackets.
-fn expression(tokens: &mut Tokens, depth: usize, is_observation: bool) -> Option<Vec<Comparison>> {
-    let mut all = Vec::new();
-    loop {
-        let mut operands = vec![operand(tokens, depth, is_observation)?];
-        while keyword(tokens, &["AND", "FOLLOWEDBY"]) {
-            operands.push(operand(tokens, depth, is_observation)?);
-        }
-        let is_partial = operands.len() > 1;
-        // Separate observations are of separate files, and a hash among other alternatives is optional.
-        let has_hash = is_observation
-            && operands
-                .iter()
-                .any(|operand| operand.iter().all(Comparison::is_hash));
-        for mut comparison in operands.into_iter().flatten() {
-            comparison.is_partial |= is_partial;
-            comparison.is_beside_hash |= is_partial && has_hash;
-            all.push(comparison);
-        }
-        if !keyword(tokens, &["OR"]) {
-            return Some(all);
-        }
-    }
-}
-
-fn operand(tokens: &mut Tokens, depth: usize, is_observation: bool) -> Option<Vec<Comparison>> {
-    if depth < DEPTH_MAX
-        && let Some(open) = tokens.next_if(|token| matches!(token, Token::Open | Token::OpenSquare))
-    {
-        let inner = expression(tokens, depth + 1, is_observation || open == Token::OpenSquare)?;
-        tokens.next_if_eq(&Token::Close)?;
-        while keyword(tokens, &["WITHIN", "REPEATS", "START", "STOP"]) {
-            word(tokens)?;
-            keyword(tokens, &["SECONDS", "TIMES"]);
-        }
-        return Some(inner);
-    }
-    let is_existence = keyword(tokens, &["EXISTS"]);
-    let mut comparison = Comparison {
-        path: word(tokens)?,
-        operator: "EXISTS".to_owned(),
-        ..Comparison::default()
+/// All comparisons of a pattern. `is_observation`: it is within square brackets. None: it negates a whole part.
+fn comparisons(pattern: Pattern, is_observation: bool) -> Option<Vec<Comparison>> {
+    let each = |parts: Vec<Pattern>| -> Option<Vec<_>> {
+        parts
+            .into_iter()
+            .map(|part| comparisons(part, is_observation))
+            .collect()
     };
-    if !is_existence {
-        let negation = if keyword(tokens, &["NOT"]) { "NOT " } else { "" };
-        comparison.operator = format!("{negation}{}", word(tokens)?.to_uppercase());
-        if tokens.next_if_eq(&Token::Open).is_none() {
-            comparison.values.push(word(tokens)?);
-        } else {
-            while tokens.next_if_eq(&Token::Close).is_none() {
-                comparison.values.push(word(tokens)?);
-            }
+    match pattern {
+        Pattern::Any(parts) => Some(each(parts)?.into_iter().flatten().collect()),
+        Pattern::All(parts) | Pattern::Sequence(parts) => {
+            let parts = each(parts)?;
+            // Separate observations are of separate files, and a hash among other alternatives is optional.
+            let has_hash = is_observation && parts.iter().any(|part| part.iter().all(Comparison::is_hash));
+            let joined = parts.into_iter().flatten().map(|comparison| Comparison {
+                is_partial: true,
+                is_beside_hash: comparison.is_beside_hash || has_hash,
+                ..comparison
+            });
+            Some(joined.collect())
         }
+        Pattern::Observation(inner) => comparisons(*inner, true),
+        Pattern::Qualified(inner) => comparisons(*inner, is_observation),
+        Pattern::Not(inner) if matches!(*inner, Pattern::Exists(_)) => comparisons(*inner, is_observation),
+        Pattern::Not(_) => None,
+        Pattern::Exists(path) => Some(vec![Comparison {
+            path: path.into_text(),
+            operator: "EXISTS".to_owned(),
+            ..Comparison::default()
+        }]),
+        Pattern::Compare(found) => Some(vec![Comparison {
+            path: found.left.into_text(),
+            operator: format!("{}{}", if found.is_negated { "NOT " } else { "" }, found.operator),
+            values: found.right.into_iter().map(stix::Operand::into_text).collect(),
+            ..Comparison::default()
+        }]),
     }
-    Some(vec![comparison])
-}
-
-fn keyword(tokens: &mut Tokens, keywords: &[&str]) -> bool {
-    tokens
-        .next_if(
-            |token| matches!(token, Token::Word(word) if keywords.contains(&word.to_uppercase().as_str())),
-        )
-        .is_some()
-}
-
-fn word(tokens: &mut Tokens) -> Option<String> {
-    match tokens.next()? {
-        Token::Word(word) => Some(word),
-        _ => None,
-    }
-}
-
-/// None: a quote or an index is not closed.
-fn tokens(pattern: &str) -> Option<Vec<Token>> {
-    let is_operator = |c: &char| "=!<>".contains(*c);
-    let mut chars = pattern.chars().peekable();
-    let mut tokens = Vec::new();
-    while chars.peek().is_some() {
-        if let Some(c) = chars.next_if(|c| c.is_whitespace() || "[](),".contains(*c)) {
-            match c {
-                '[' => tokens.push(Token::OpenSquare),
-                '(' => tokens.push(Token::Open),
-                ']' | ')' => tokens.push(Token::Close),
-                _ => {}
-            }
-            continue;
-        }
-        let mut word: String = std::iter::from_fn(|| chars.next_if(is_operator)).collect();
-        let is_complete = !word.is_empty();
-        while let Some(c) =
-            chars.next_if(|c| !(is_complete || c.is_whitespace() || is_operator(c) || "](),".contains(*c)))
-        {
-            match c {
-                // An index within a path, such as `[*]`.
-                '[' => while chars.next()? != ']' {},
-                '\'' => loop {
-                    match chars.next()? {
-                        '\'' => break,
-                        '\\' => word.push(chars.next()?),
-                        c => word.push(c),
-                    }
-                },
-                c => word.push(c),
-            }
-        }
-        tokens.push(Token::Word(word));
-    }
-    Some(tokens)
 }
