@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
+use serde::de::{Deserialize, DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::map::Entry;
 use serde_json::{Map, Value};
 
@@ -12,9 +12,67 @@ use crate::text::skip_bom;
 /// Reads one JSON value, after a byte-order mark if there is one.
 ///
 /// # Errors
-/// The text is no JSON, or an object has a name twice. The error has the line and the column.
+/// The text is not JSON, or an object has a name twice. The error has the line and the column.
 pub fn parse(text: &str) -> Result<Value, serde_json::Error> {
     serde_json::from_str(skip_bom(text)).map(|Strict(value)| value)
+}
+
+/// Like [`parse`], but stops at a limit, and tells where in the document it stopped.
+///
+/// # Errors
+/// As for [`parse`], or the document exceeds a limit.
+pub fn parse_within(text: &str, limits: Limits) -> Result<Value, Refusal> {
+    let mut reader = Reader::new(limits);
+    let mut json = serde_json::Deserializer::from_str(skip_bom(text));
+    let value = reader
+        .deserialize(&mut json)
+        .and_then(|value| json.end().map(|()| value));
+    reader.path.reverse();
+    value.map_err(|error| Refusal {
+        cause: reader.cause,
+        path: reader.path,
+        error,
+    })
+}
+
+/// The limits of one document.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// The most arrays and objects around a value.
+    pub depth_max: usize,
+    /// The most values, arrays and objects included.
+    pub values_max: usize,
+}
+
+/// Why [`parse_within`] refused a document.
+#[derive(Debug)]
+pub struct Refusal {
+    /// The kind of fault.
+    pub cause: Fault,
+    /// The way from the root to the fault.
+    pub path: Vec<Segment>,
+    /// The message, with the line and the column.
+    pub error: serde_json::Error,
+}
+
+/// A kind of fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fault {
+    /// The text is not JSON.
+    Syntax,
+    /// The document exceeds its [`Limits`].
+    TooLarge,
+    /// An object has a name twice.
+    DuplicateName,
+}
+
+/// A part of a path.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Segment {
+    /// A name in an object.
+    Name(String),
+    /// A position in an array.
+    Index(usize),
 }
 
 /// A JSON value that fails to deserialize if an object has a name twice.
@@ -23,13 +81,59 @@ pub struct Strict(pub Value);
 
 impl<'de> Deserialize<'de> for Strict {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Strict, D::Error> {
-        deserializer.deserialize_any(StrictVisitor).map(Strict)
+        // The deserializer has its own limit on nesting.
+        let unlimited = Limits {
+            depth_max: usize::MAX,
+            values_max: usize::MAX,
+        };
+        Reader::new(unlimited).deserialize(deserializer).map(Strict)
     }
 }
 
-struct StrictVisitor;
+struct Reader {
+    limits: Limits,
+    depth: usize,
+    values: usize,
+    cause: Fault,
+    /// Collected while an error travels up, so the innermost segment is first.
+    path: Vec<Segment>,
+}
 
-impl<'de> Visitor<'de> for StrictVisitor {
+impl Reader {
+    fn new(limits: Limits) -> Reader {
+        Reader {
+            limits,
+            depth: 0,
+            values: 0,
+            cause: Fault::Syntax,
+            path: Vec::new(),
+        }
+    }
+}
+
+impl<'de> DeserializeSeed<'de> for &mut Reader {
+    type Value = Value;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
+        let Limits {
+            depth_max,
+            values_max,
+        } = self.limits;
+        self.values += 1;
+        if self.depth > depth_max || self.values > values_max {
+            self.cause = Fault::TooLarge;
+            return Err(D::Error::custom(format!(
+                "the document exceeds {depth_max} levels or {values_max} values"
+            )));
+        }
+        self.depth += 1;
+        let value = deserializer.deserialize_any(&mut *self);
+        self.depth -= 1;
+        value
+    }
+}
+
+impl<'de> Visitor<'de> for &mut Reader {
     type Value = Value;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -62,7 +166,10 @@ impl<'de> Visitor<'de> for StrictVisitor {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Value, A::Error> {
         let mut list = Vec::new();
-        while let Some(Strict(item)) = items.next_element()? {
+        while let Some(item) = items
+            .next_element_seed(&mut *self)
+            .inspect_err(|_| self.path.push(Segment::Index(list.len())))?
+        {
             list.push(item);
         }
         Ok(Value::Array(list))
@@ -72,8 +179,15 @@ impl<'de> Visitor<'de> for StrictVisitor {
         let mut map = Map::new();
         while let Some(name) = entries.next_key::<String>()? {
             match map.entry(name) {
-                Entry::Vacant(entry) => entry.insert(entries.next_value::<Strict>()?.0),
+                Entry::Vacant(entry) => {
+                    let value = entries
+                        .next_value_seed(&mut *self)
+                        .inspect_err(|_| self.path.push(Segment::Name(entry.key().clone())))?;
+                    entry.insert(value)
+                }
                 Entry::Occupied(entry) => {
+                    self.cause = Fault::DuplicateName;
+                    self.path.push(Segment::Name(entry.key().clone()));
                     let name: String = entry.key().escape_debug().take(QUOTED_CHARS_MAX).collect();
                     return Err(A::Error::custom(format!("the name `{name}` is given twice")));
                 }
