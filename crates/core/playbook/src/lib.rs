@@ -8,11 +8,13 @@
 //! - [`schedule`]: when a trigger by the clock is due.
 //! - [`library`]: playbooks that come with Cordon.
 //! - [`YaraRules`]: the rules that a playbook scans with, for whoever compiles them.
+//! - `compat`: the older formats of manifests.
 //!
 //! By design there are no clocks, files, randomness, or text templates over results. A host's output is a value, and is
 //! never parsed here.
 
 mod bind;
+mod compat;
 mod compile;
 mod constants;
 pub mod explain;

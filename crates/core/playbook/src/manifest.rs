@@ -27,19 +27,7 @@ pub use self::targets::{TargetSet, TargetSource};
 pub use self::trigger::{Dedupe, Trigger, TriggerOn};
 
 /// The newest version of this format. A reader refuses a manifest with a greater one.
-///
-/// The number is in the manifest's hash, by which runs and published playbooks name it: to keep that hash stable, a playbook
-/// compiles to the lowest format that has all of its features.
 pub const FORMAT: u32 = 6;
-/// The format for playbooks without a `notify` over items.
-pub(crate) const FORMAT_COUNTED: u32 = 5;
-/// The format for playbooks that also have no `retry`, no task groups with a per-task condition, and no step that waits
-/// for all hosts of another step on the same set.
-pub(crate) const FORMAT_PROBED: u32 = 4;
-/// The format for playbooks that also have no probe.
-pub(crate) const FORMAT_FOLLOWED: u32 = 3;
-/// The format for playbooks that also have no step that follows another host by host.
-pub(crate) const FORMAT_WHOLE: u32 = 2;
 
 /// The most steps of one run, `finally` included.
 pub const STEPS_MAX: usize = 1_000;
@@ -95,12 +83,6 @@ impl Manifest {
     /// How many steps there are, `finally` included.
     pub fn step_count(&self) -> u16 {
         (self.steps.len() + self.finally.len()) as u16
-    }
-
-    /// Whether tasks are counted by their result: a skipped task takes no place in a canary or a wave, and a failed task stays
-    /// failed when its retry is cancelled. Older formats keep their rules, so that their logs replay to the same state.
-    pub fn counts_tasks_by_result(&self) -> bool {
-        self.format > FORMAT_PROBED
     }
 
     /// The number of the step with this name.

@@ -68,8 +68,8 @@ fn reads_all(used: &Use, step: &str, among: impl Fn(&str) -> bool) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use crate::compat::{FORMAT_COUNTED, FORMAT_FOLLOWED, FORMAT_WHOLE};
     use crate::compile;
-    use crate::manifest::{FORMAT_COUNTED, FORMAT_FOLLOWED, FORMAT_WHOLE};
 
     /// Compiles two steps over the same hosts, with extra fields for the second. Returns whether it follows the first
     /// host by host, and whether it waits for all hosts.

@@ -31,10 +31,9 @@ use expr::document::{ReadFields, Source};
 use expr::yaml::Node;
 use expr::{Place, Problem, Problems};
 
+use crate::compat;
 use crate::loops::Loops;
-use crate::manifest::{
-    FORMAT, FORMAT_COUNTED, FORMAT_FOLLOWED, FORMAT_PROBED, FORMAT_WHOLE, FanOut, Kind, Manifest, Step,
-};
+use crate::manifest::Manifest;
 
 pub use schema::schema;
 
@@ -206,14 +205,12 @@ impl Compiler {
             steps.iter().chain(&finally).map(|placed| &placed.step)
         });
         self.follow(&mut steps);
-        let format = steps.iter().chain(&finally).map(|placed| format_of(&placed.step));
-        let format = format.max().unwrap_or(FORMAT_WHOLE);
         let outputs = fields
             .get("outputs")
             .map(|node| self.outputs(node))
             .unwrap_or_default();
         let manifest = Manifest {
-            format,
+            format: compat::lowest_format(steps.iter().chain(&finally).map(|placed| &placed.step)),
             playbook,
             version,
             info,
@@ -226,20 +223,5 @@ impl Compiler {
             outputs,
         };
         Some((manifest, steps, finally))
-    }
-}
-
-/// The oldest manifest format that can express this step.
-fn format_of(step: &Step) -> u32 {
-    let strategy = &step.strategy;
-    let in_groups = strategy.has_groups();
-    match step.kind {
-        Kind::Notify { .. } if step.over != FanOut::Once => FORMAT,
-        _ if step.follows_together() || step.retry.is_some() || (in_groups && step.when_per_task) => {
-            FORMAT_COUNTED
-        }
-        _ if step.probe.is_some() => FORMAT_PROBED,
-        _ if step.follows() => FORMAT_FOLLOWED,
-        _ => FORMAT_WHOLE,
     }
 }
