@@ -15,13 +15,14 @@ use host::lock::{LOCK_EVERY, Lock};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::apply::{apply_and_list, remove};
+use super::boot;
 use super::lease::DRIFT;
 use super::observed::{Observed, foreign_edits, observe};
 use super::owned::ProtectedTable;
 use super::ruleset::Spec;
 use super::state::Saved;
 use super::tampering::{DISTURBED, Disturbances};
-use super::{apply_and_list, boot, remove};
 use crate::status::{HostStatus, Isolation};
 
 /// The interval between passes when no event arrives.

@@ -59,6 +59,11 @@ impl Lease {
     }
 }
 
+/// Whole seconds, at least one: nft counts leases in them.
+pub(crate) fn seconds(lease: Duration) -> u64 {
+    lease.as_millis().div_ceil(1000).clamp(1, u128::from(u32::MAX)) as u64
+}
+
 fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX / 2)
 }

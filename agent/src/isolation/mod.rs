@@ -16,6 +16,7 @@
 
 pub(crate) mod abilities;
 mod allowed_addresses;
+mod apply;
 pub(crate) mod blocks;
 mod boot;
 mod frames;
@@ -35,17 +36,17 @@ use std::path::Path;
 use std::time::Duration;
 
 use host::ActionError;
-use host::firewall::links::{self, Link};
 use host::firewall::nft::{Nft, NftError};
-use host::firewall::{connections, document};
+use host::firewall::{connections, links};
 use host::lock::Lock;
 use program::now_ms;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use self::apply::{apply_and_list, narrow_to_kernel, put_in_place, remember, remove};
 pub use self::hold::{Restored, hold, restore};
 pub use self::holder_thread::IsolationGuard;
-use self::lease::Lease;
+use self::lease::{Lease, seconds};
 use self::observed::{foreign_edits, observe};
 use self::orders::{RunOrder, longest};
 use self::ruleset::{Frames, Spec};
@@ -67,9 +68,6 @@ const STABLE_CHECKS_MIN: u32 = 4;
 
 /// The interval between those checks.
 const LOOK_AGAIN: Duration = Duration::from_millis(30);
-
-/// The retry limit. Links can appear and disappear while their rules are built.
-const ATTEMPTS_MAX: usize = 5;
 
 /// A request to isolate the host.
 #[derive(Clone, Debug)]
@@ -405,49 +403,6 @@ async fn check(mut spec: Spec, mut warnings: Vec<&'static str>) -> Result<Isolat
     })
 }
 
-/// Removes features from `spec` that this kernel or nft lacks, and returns warnings for them.
-async fn narrow_to_kernel(nft: &Nft, spec: &mut Spec) -> Result<Vec<&'static str>, ActionError> {
-    let unguarded = ["egress_guard_off", "ingress_guard_off"];
-    for (frames, warnings) in [
-        (Frames::Both, &[][..]),
-        (Frames::Received, &unguarded[..1]),
-        (Frames::Neither, &unguarded[..]),
-    ] {
-        spec.frames = frames;
-        let mut attempts = 0;
-        loop {
-            match nft.check(&ruleset::isolation(spec, 1)).await {
-                Ok(()) if spec.guarded.iter().all(Link::can_be_guarded) => return Ok(warnings.to_vec()),
-                Ok(()) => return Ok(unguarded.to_vec()),
-                Err(NftError::Refused(_)) if frames != Frames::Neither => {}
-                Err(error) => return Err(error.into()),
-            }
-            // A link may have gone meanwhile.
-            let links = links::links()?;
-            attempts += 1;
-            if links == spec.guarded || attempts == ATTEMPTS_MAX {
-                break;
-            }
-            spec.guarded = links;
-        }
-    }
-    Err(ActionError::new(
-        "refused",
-        "nft refuses the rules of an isolation",
-    ))
-}
-
-/// Applies the rules to the current links, with a lease of `lasts`.
-async fn put_in_place(nft: &Nft, spec: &mut Spec, lasts: Duration) -> Result<(), ActionError> {
-    match nft.apply(&ruleset::isolation(spec, seconds(lasts))).await {
-        Err(NftError::Refused(_)) => {}
-        other => return Ok(other?),
-    }
-    spec.guarded = links::links()?;
-    narrow_to_kernel(nft, spec).await?;
-    Ok(nft.apply(&ruleset::isolation(spec, seconds(lasts))).await?)
-}
-
 /// Probes a coordinator over a new connection, retrying until the deadline.
 async fn confirm(
     environment: &Environment,
@@ -479,20 +434,6 @@ async fn confirm(
     }
 }
 
-/// Applies the rules as [`put_in_place`] does, and returns nft's listing of them.
-async fn apply_and_list(nft: &Nft, spec: &mut Spec, lasts: Duration) -> Result<Vec<String>, ActionError> {
-    let mut attempts = 0;
-    loop {
-        put_in_place(nft, spec, lasts).await?;
-        let lines = observe(nft).await?.lines;
-        attempts += 1;
-        // Another process may have removed rules before the listing. That must not become the baseline.
-        if lines.len() == ruleset::isolation(spec, 1).objects() || attempts == ATTEMPTS_MAX {
-            return Ok(lines);
-        }
-    }
-}
-
 /// Rolls back a failed attempt, restoring the previous isolation if there was one.
 async fn take_back(nft: &Nft, state_dir: &Path, previous: Option<Saved>) -> Result<(), ActionError> {
     let Some(mut previous) = previous else {
@@ -503,27 +444,4 @@ async fn take_back(nft: &Nft, state_dir: &Path, previous: Option<Saved>) -> Resu
     let left = previous.lease.left().max(Duration::from_secs(1));
     put_in_place(nft, &mut previous.spec, left).await?;
     remember(state_dir, Ok(previous))
-}
-
-/// Removes our tables. The link table exists only if the kernel supports the netdev family.
-async fn remove(nft: &Nft) -> Result<(), ActionError> {
-    match nft.apply(&document::removal(true)).await {
-        Err(NftError::Refused(_)) => Ok(nft.apply(&document::removal(false)).await?),
-        other => Ok(other?),
-    }
-}
-
-/// Saves the record of a pending or active isolation.
-fn remember(state_dir: &Path, saved: std::io::Result<Saved>) -> Result<(), ActionError> {
-    saved.and_then(|saved| saved.save(state_dir)).map_err(|error| {
-        ActionError::io(
-            &format!("remembering the isolation in {}", state_dir.display()),
-            &error,
-        )
-    })
-}
-
-/// Whole seconds, at least one: nft counts leases in them.
-fn seconds(lease: Duration) -> u64 {
-    lease.as_millis().div_ceil(1000).clamp(1, u128::from(u32::MAX)) as u64
 }

@@ -14,7 +14,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::process::Child;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::lease::DRIFT;
+use super::lease::{DRIFT, seconds};
 use super::ruleset::{self, Spec};
 
 /// The name prefix of owned tables. The PID of the holder (the agent or the boot unit) and a counter follow.
@@ -56,14 +56,7 @@ impl ProtectedTable {
         self.made += 1;
         // Use a unique name, so that the previous copy stays in force until this one is loaded.
         let name = format!("{OWNED}{}_{}", std::process::id(), self.made);
-        match make(
-            nft,
-            state_dir,
-            &name,
-            &ruleset::isolation(spec, super::seconds(left)),
-        )
-        .await
-        {
+        match make(nft, state_dir, &name, &ruleset::isolation(spec, seconds(left))).await {
             Ok(Some(owner)) => {
                 self.give_up().await;
                 self.owner = Some(owner);

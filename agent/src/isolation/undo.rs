@@ -4,9 +4,10 @@ use host::ActionError;
 use host::firewall::links;
 use host::firewall::nft::Nft;
 
+use super::apply::{apply_and_list, remember};
 use super::orders::{longest, take_back};
 use super::state::Saved;
-use super::{apply_and_list, hold, owned, remember};
+use super::{hold, owned};
 use crate::context::Environment;
 
 /// Withdraws this run's order and applies the newest remaining one until the last one expires. Returns the remaining

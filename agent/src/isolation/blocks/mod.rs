@@ -18,8 +18,8 @@ use program::now_ms;
 use serde::{Deserialize, Serialize};
 
 use self::rules::{TABLE, Timeouts};
-use super::lease::Lease;
-use super::{allowed_addresses, seconds};
+use super::allowed_addresses;
+use super::lease::{Lease, seconds};
 use crate::context::Environment;
 use crate::ledger::{Ledger, RUNS_SHOWN_MAX};
 use crate::peer::Peer;

@@ -10,7 +10,7 @@ use host::firewall::document::{Builder, INET, NftTransaction};
 use ipnet::IpNet;
 use serde_json::Value;
 
-use crate::isolation::seconds;
+use crate::isolation::lease::seconds;
 
 pub(super) const TABLE: &str = "cordon_block";
 
