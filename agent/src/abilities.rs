@@ -56,7 +56,7 @@ impl Abilities {
         self.can.insert(name, able.is_ok());
         if let Err(why) = able {
             self.cannot
-                .insert(name, why.chars().take(REASON_CHARS_MAX).collect());
+                .insert(name, values::first_chars(&why, REASON_CHARS_MAX).to_owned());
         }
     }
 }

@@ -69,7 +69,7 @@ fn host(abilities: &Abilities) -> String {
         .filter(|address| !address.is_unspecified())
         .map(|address| address.to_string())
         .collect();
-    let short = |text: Option<String>| text.unwrap_or_default().chars().take(255).collect::<String>();
+    let short = |text: Option<String>| values::first_chars(&text.unwrap_or_default(), 255).to_owned();
     let facts = HostFacts {
         hostname: short(sysinfo::System::host_name().ok()),
         os: std::env::consts::OS,

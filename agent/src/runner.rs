@@ -56,7 +56,7 @@ pub async fn run(
     let (status, output_json, error) = match ended {
         Ok(output) => (Status::Succeeded, output, None),
         Err((status, code, message)) => {
-            let message = message.chars().take(MESSAGE_CHARS_MAX).collect();
+            let message = values::first_chars(&message, MESSAGE_CHARS_MAX).to_owned();
             (
                 status,
                 left_behind,

@@ -19,6 +19,7 @@ mod allowed_addresses;
 mod apply;
 pub(crate) mod blocks;
 mod boot;
+mod compat;
 mod frames;
 mod hold;
 mod holder_thread;

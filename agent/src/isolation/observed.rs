@@ -69,7 +69,7 @@ pub fn foreign_edits(baseline: &[String], now: &Observed, links: &BTreeSet<Link>
     edits.truncate(EDITS_MAX);
     edits
         .iter()
-        .map(|edit| edit.chars().take(EDIT_LENGTH_MAX).collect())
+        .map(|edit| values::first_chars(edit, EDIT_LENGTH_MAX).to_owned())
         .collect()
 }
 

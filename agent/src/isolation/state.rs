@@ -6,9 +6,9 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::time::Duration;
 
-use program::now_ms;
 use serde::{Deserialize, Serialize};
 
+use super::compat;
 use super::lease::Lease;
 use super::orders::{RunOrder, longest};
 use super::ruleset::Spec;
@@ -30,14 +30,9 @@ pub(crate) struct Saved {
     version: u32,
     /// The allowed traffic.
     pub spec: Spec,
-    /// How long it lasts. Files of version 0.1 have the two fields below instead.
-    #[serde(default)]
+    /// How long it lasts.
     pub lease: Lease,
-    #[serde(default, rename = "boot_id", skip_serializing)]
-    old_boot_id: Option<String>,
-    #[serde(default, rename = "lease_until_ms", skip_serializing)]
-    old_lease_until_ms: u64,
-    /// The runs that want it, the newest last. Earlier agents did not remember them: see [`Saved::running_orders`].
+    /// The runs that want it, the newest last. Empty if they are not known: see [`Saved::running_orders`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     orders: Vec<RunOrder>,
     /// A connection to a coordinator succeeded through the rules.
@@ -59,8 +54,6 @@ impl Saved {
             version: VERSION,
             spec,
             lease: Lease::new(lasts)?,
-            old_boot_id: None,
-            old_lease_until_ms: 0,
             orders: Vec::new(),
             confirmed: false,
             baseline: Vec::new(),
@@ -145,15 +138,12 @@ impl Saved {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             other => other?,
         };
-        let mut saved: Saved = serde_json::from_slice(&bytes)
-            .map_err(|error| std::io::Error::new(ErrorKind::InvalidData, error))?;
+        let mut record = serde_json::from_slice(&bytes)?;
+        compat::upgrade_isolation(&mut record)?;
+        let saved: Saved = serde_json::from_value(record)?;
         if saved.version != VERSION {
             let message = format!("{FILE} has version {}, this agent knows {VERSION}", saved.version);
             return Err(std::io::Error::new(ErrorKind::InvalidData, message));
-        }
-        if let Some(boot_id) = saved.old_boot_id.take() {
-            let left = Duration::from_millis(saved.old_lease_until_ms.saturating_sub(now_ms()));
-            saved.lease = Lease::of_boot(boot_id, left);
         }
         Ok(Some(saved))
     }
@@ -208,7 +198,7 @@ mod tests {
     #[test]
     fn an_isolation_of_version_0_1_is_understood() {
         let folder = tempfile::tempdir().expect("a folder");
-        let until = now_ms() + 60_000;
+        let until = program::now_ms() + 60_000;
         let text = format!(
             r#"{{"version": 1, "spec": {{"coordinators": ["10.0.0.1:7401"], "resolvers": [], "links": ["eth0"]}},
                "boot_id": "another", "lease_until_ms": {until}, "confirmed": true, "baseline": ["a"]}}"#

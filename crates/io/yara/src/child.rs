@@ -94,13 +94,7 @@ fn ask(text: &str) -> std::io::Result<Result<(), CompileError>> {
     if let Some(Err(error)) = sent {
         return Err(error);
     }
-    let first: String = said
-        .lines()
-        .next()
-        .unwrap_or("it said nothing")
-        .chars()
-        .take(300)
-        .collect();
+    let first = values::first_chars(said.lines().next().unwrap_or("no error message"), 300);
     Err(std::io::Error::other(format!("{}: {first}", ended.status)))
 }
 

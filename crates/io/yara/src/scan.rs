@@ -15,13 +15,14 @@ use std::process::ExitCode;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use crate::scanner::{ScanError, ScanParams, ScanResult};
-use crate::{CompileError, Scanner, compile};
 use anyhow::Context as _;
-use serde::{Deserialize, Serialize};
-
 use confine::handover::{receive_item, receive_request, receive_text};
 use confine::sandbox;
+use serde::{Deserialize, Serialize};
+use values::first_chars;
+
+use crate::scanner::{ScanError, ScanParams, ScanResult};
+use crate::{CompileError, Scanner, compile};
 
 pub use bytes::{ScanFailed, scan_bytes};
 pub use confine::sandbox::Limits;
@@ -35,6 +36,9 @@ const MATCHES_PER_ITEM_MAX: usize = 64;
 
 /// The maximum number of offsets reported per matching rule.
 const STRINGS_PER_MATCH_MAX: usize = 32;
+
+/// Names are bounded in the output.
+const NAME_CHARS_MAX: usize = 128;
 
 /// The maximum number of tags reported per rule.
 const TAGS_MAX: usize = 32;
@@ -247,7 +251,7 @@ fn outcome(
     for rule in results.rules.iter().take(MATCHES_PER_ITEM_MAX) {
         let found = rule.matches.iter().flat_map(|string| {
             string.matches.iter().map(|found| StringMatch {
-                identifier: cut(&format!("${}", string.name)),
+                identifier: first_chars(&format!("${}", string.name), NAME_CHARS_MAX).to_owned(),
                 offset: (found.base + found.offset) as u64,
                 length: found.length as u64,
             })
@@ -256,13 +260,13 @@ fn outcome(
         truncated |= strings.len() > STRINGS_PER_MATCH_MAX;
         strings.truncate(STRINGS_PER_MATCH_MAX);
         matches.push(Match {
-            rule: cut(rule.name),
-            namespace: cut(rule.namespace),
+            rule: first_chars(rule.name, NAME_CHARS_MAX).to_owned(),
+            namespace: first_chars(rule.namespace, NAME_CHARS_MAX).to_owned(),
             tags: rule
                 .tags
                 .iter()
                 .take(TAGS_MAX)
-                .map(|tag| cut(scanner.get_string_symbol(*tag)))
+                .map(|tag| first_chars(scanner.get_string_symbol(*tag), NAME_CHARS_MAX).to_owned())
                 .collect(),
             strings,
         });
@@ -276,11 +280,6 @@ fn outcome(
         matches,
         truncated,
     })
-}
-
-/// Names are bounded in the output.
-fn cut(name: &str) -> String {
-    name.chars().take(128).collect()
 }
 
 fn write_answer(answer: &Answer) -> anyhow::Result<()> {

@@ -79,7 +79,7 @@ impl Exited {
         if self.status.success() {
             return Ok(self.stdout);
         }
-        let quoted: String = self.stderr.trim().chars().take(QUOTED_CHARS_MAX).collect();
+        let quoted = values::first_chars(self.stderr.trim(), QUOTED_CHARS_MAX);
         Err(ActionError::new(
             "refused",
             format!("{tool} failed ({}): {quoted}", self.status),

@@ -172,14 +172,8 @@ impl Worker {
         } else {
             ExitReason::Crash
         };
-        let first: String = said
-            .lines()
-            .next()
-            .unwrap_or("it said nothing")
-            .chars()
-            .take(300)
-            .collect();
-        (death, first)
+        let first = values::first_chars(said.lines().next().unwrap_or("no error message"), 300);
+        (death, first.to_owned())
     }
 
     /// A child whose socket is closed ends by itself; its exit status is worth a short wait.

@@ -91,7 +91,7 @@ impl Nft {
         let said = self.run(&["--version"], None).await?;
         let said = String::from_utf8_lossy(&said);
         let version = said.split_whitespace().nth(1).unwrap_or_default();
-        Ok(version.trim_start_matches('v').chars().take(32).collect())
+        Ok(values::first_chars(version.trim_start_matches('v'), 32).to_owned())
     }
 
     /// Our table of a family, or none.
@@ -165,11 +165,7 @@ impl Nft {
         if output.status.success() {
             return Ok(output.stdout);
         }
-        let text: String = String::from_utf8_lossy(&output.stderr)
-            .trim()
-            .chars()
-            .take(500)
-            .collect();
+        let text = values::first_chars(String::from_utf8_lossy(&output.stderr).trim(), 500).to_owned();
         if text.contains("not permitted") || text.contains("Permission denied") {
             Err(NftError::Denied(text))
         } else {
