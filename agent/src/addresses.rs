@@ -148,7 +148,7 @@ impl Addresses {
         let mut answer = self.begin_look_up(endpoint)?;
         match answer.wait_for(Option::is_some).await {
             Ok(answer) => answer.clone().unwrap_or_else(|| Ok(Vec::new())),
-            Err(_) => Err("the look-up broke down".to_owned()),
+            Err(_) => Err("the DNS lookup panicked".to_owned()),
         }
     }
 
@@ -171,7 +171,7 @@ impl Addresses {
                 lock(&addresses.0.lookups).remove(&name);
                 say.send_replace(Some(found));
             })
-            .map_err(|error| format!("no thread for asking DNS: {error}"))?;
+            .map_err(|error| format!("cannot start a thread for DNS: {error}"))?;
         lookups.insert(endpoint.to_owned(), answer.clone());
         Ok(answer)
     }
@@ -180,7 +180,7 @@ impl Addresses {
         let mut found = (self.0.resolver)(endpoint).map_err(|error| error.to_string())?;
         found.truncate(ADDRESSES_MAX);
         if found.is_empty() {
-            return Err("DNS knows no address of it".to_owned());
+            return Err("the name has no address in DNS".to_owned());
         }
         if let Some((host, _)) = name_and_port(endpoint) {
             let answered = found.iter().map(SocketAddr::ip).collect();
@@ -208,7 +208,7 @@ impl Addresses {
             .and_then(|text| std::fs::write(&new, text))
             .and_then(|()| std::fs::rename(&new, file));
         if let Err(error) = written {
-            tracing::warn!(%error, file = %file.display(), "the coordinators' addresses cannot be kept");
+            tracing::warn!(%error, file = %file.display(), "cannot save the coordinators' addresses");
         }
     }
 }
@@ -240,7 +240,7 @@ pub(crate) fn check_endpoint(endpoint: &str) -> Result<(), String> {
         Ok(())
     } else {
         Err(format!(
-            "{endpoint:?} is no endpoint: write host:port, e.g. \"10.0.0.1:7401\""
+            "{endpoint:?} is not a valid endpoint: write host:port, e.g. \"10.0.0.1:7401\""
         ))
     }
 }

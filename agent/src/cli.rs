@@ -247,7 +247,7 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
         daemon::notify_ready();
         if let Err(failed) = ready(spiffe.id()) {
             // A closed pipe or a full disk must not stop the agent.
-            tracing::warn!(error = failed.message, "cannot say that the agent is ready");
+            tracing::warn!(error = failed.message, "cannot print the ready line");
         }
         driver::run(parts, stop).await.map_err(|error| match error {
             AgentError::Journal(_) | AgentError::JournalThread(_) => Failed::new(EXIT_JOURNAL, error),
@@ -324,7 +324,7 @@ fn check(config: &Config) -> Result<(), Failed> {
     }
     let abilities = runtime()?.block_on(Abilities::probe(config.isolation));
     for (ability, why) in &abilities.cannot {
-        tracing::warn!(ability, why, "this host cannot do everything");
+        tracing::warn!(ability, why, "the agent lacks an ability on this host");
     }
     let left = identity
         .not_after()
@@ -358,7 +358,7 @@ fn identity(config: &Config) -> Result<(Identity, Roots), Failed> {
     let identity = Identity::load(&folder).map_err(|error| failed(&error))?;
     if identity.spiffe().role() != Role::Agent {
         return Err(failed(&format!(
-            "{} is no agent's identity: it is {}",
+            "{} holds the identity {}, which is not an agent's: enroll this host",
             folder.display(),
             identity.spiffe()
         )));

@@ -86,14 +86,14 @@ pub fn replenish(state_dir: &Path, status: &HostStatus) {
     let is_full = free_bytes < FREE_BYTES_MIN || kept.as_ref().is_err_and(|error| is_full(error));
     if is_full {
         let message = format!(
-            "the disk of {} is full: make room. Until then the agent goes on with what it has kept for itself",
+            "the disk of {} is full: free some space. Until then the agent uses its reserve",
             state_dir.display(),
         );
         status.raise(PROBLEM, message);
     } else {
         status.clear(PROBLEM);
         if let Err(error) = kept {
-            tracing::debug!(%error, "no room is kept for a full disk");
+            tracing::debug!(%error, "cannot reserve disk space");
         }
     }
 }

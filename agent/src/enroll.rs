@@ -32,7 +32,7 @@ pub struct Enrolment {
 #[derive(Debug, thiserror::Error)]
 pub enum EnrollError {
     /// The host already has an identity.
-    #[error("this host is enrolled already, as {id}: remove {} to enroll it anew", folder.display())]
+    #[error("this host is enrolled already, as {id}: remove {} to enroll it again", folder.display())]
     Already {
         /// Its name.
         id: String,
@@ -110,7 +110,7 @@ pub async fn enroll(config: &Config, enrolment: &Enrolment) -> Result<Identity, 
     };
     let mut client = EnrollServiceClient::new(channel);
     let reply = match tokio::time::timeout(CALL_WITHIN, client.enroll(request)).await {
-        Err(_) => return Err(EnrollError::NoAnswer("30 s passed".to_owned())),
+        Err(_) => return Err(EnrollError::NoAnswer("timed out after 30 s".to_owned())),
         Ok(Err(status)) => return Err(refused(&status)),
         Ok(Ok(reply)) => reply.into_inner(),
     };
@@ -121,7 +121,10 @@ pub async fn enroll(config: &Config, enrolment: &Enrolment) -> Result<Identity, 
         || spiffe.id() != reply.agent_id
         || spiffe.trust_domain() != reply.trust_domain
     {
-        let message = format!("the certificate is {spiffe}, the answer says {}", reply.agent_id);
+        let message = format!(
+            "the certificate names {spiffe}, but the reply names {}",
+            reply.agent_id
+        );
         return Err(EnrollError::Answer(message));
     }
     let roots = Roots::from_der(
@@ -133,7 +136,7 @@ pub async fn enroll(config: &Config, enrolment: &Enrolment) -> Result<Identity, 
     )?;
     if !roots.contains_key(&enrolment.ca_sha256) {
         return Err(EnrollError::Answer(
-            "its roots do not hold the pinned key".to_owned(),
+            "none of its CA certificates matches --ca-sha256".to_owned(),
         ));
     }
     let roots_file = config.roots_file();

@@ -112,7 +112,7 @@ impl Tries {
 
     fn failed(&mut self, why: String) {
         if why != self.problem {
-            tracing::warn!(tries = self.made, why, "a transfer of evidence is tried again");
+            tracing::warn!(tries = self.made, why, "retrying an evidence transfer");
         }
         self.problem = why;
     }
@@ -122,7 +122,7 @@ impl Tries {
         self.without_room += 1;
         if self.without_room == NO_ROOM_TRIES_MAX {
             let message =
-                format!("the coordinators have no room for evidence, make some on their disks: {why}");
+                format!("the coordinators have no room for evidence; free space on their disks: {why}");
             return Err(ActionError::new("no_room", message));
         }
         self.failed(why);
@@ -132,7 +132,7 @@ impl Tries {
     /// The error to return when all tries have failed.
     fn over(self, code: &'static str) -> ActionError {
         let message = format!(
-            "no coordinator did it in {TRIES_MAX} tries; the last said: {}",
+            "the evidence transfer failed {TRIES_MAX} times; last error: {}",
             self.problem
         );
         ActionError::new(code, message)
@@ -195,8 +195,7 @@ impl EvidenceSink for Uploads {
                 .metadata()
                 .map_err(|error| ActionError::io("look at the file", &error))?;
             let content = Content::measure(&file, before.len(), size_bytes_max).ok_or_else(|| {
-                let message =
-                    format!("the file has more than the {size_bytes_max} bytes of data that are allowed");
+                let message = format!("the file's data exceeds the limit of {size_bytes_max} bytes");
                 ActionError::new("too_large", message)
             })?;
             let is_packed = content.is_archive();
@@ -268,7 +267,7 @@ async fn receive(
     match found == request.sha256 {
         true => Ok(content),
         false => Err(Failed::Again(format!(
-            "what came for the evidence {} has the hash {found}",
+            "the download of evidence {} is corrupt: its SHA-256 is {found}",
             request.sha256
         ))),
     }
@@ -285,7 +284,7 @@ async fn attempt(
     };
     let offset = tokio::time::timeout(OFFSET_WITHIN, client.evidence_offset(request))
         .await
-        .map_err(|_| Failed::Again("the coordinator did not say how much it holds".to_owned()))?
+        .map_err(|_| Failed::Again("the coordinator did not report the upload's offset".to_owned()))?
         .map_err(failed)?
         .into_inner()
         .offset_bytes;
@@ -318,7 +317,7 @@ async fn attempt(
         (_, Err(ReadFailed::File(error))) => Err(Failed::Permanent(error)),
         (Err(status), _) => Err(failed(status)),
         (Ok(_), Err(ReadFailed::StreamClosed)) => Err(Failed::Again(
-            "the coordinator answered before it had everything".to_owned(),
+            "the coordinator replied before the upload was complete".to_owned(),
         )),
     }
 }
@@ -410,10 +409,7 @@ impl Write for Outgoing<'_> {
         self.hash.update(data);
         self.at += data.len() as u64;
         if self.at > self.size_bytes_max {
-            let message = format!(
-                "it takes more than the {} bytes that are allowed",
-                self.size_bytes_max
-            );
+            let message = format!("it exceeds the limit of {} bytes", self.size_bytes_max);
             return Err(self.fail(ReadFailed::File(ActionError::new("too_large", message))));
         }
         self.unsent.extend_from_slice(&data[held..]);

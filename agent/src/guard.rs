@@ -101,7 +101,7 @@ impl Policy {
             Err(error) => {
                 return failure(
                     "invalid_parameters",
-                    format!("the parameters are no JSON: {error}"),
+                    format!("the parameters are not valid JSON: {error}"),
                 );
             }
         };
@@ -134,7 +134,7 @@ impl Policy {
                 allowed.join(", ")
             )),
             None if catalogue::find(action).is_some_and(|known| known.opt_in) => Some(format!(
-                "{action} is done only where this host's policy names it in `actions`"
+                "this host's policy does not enable {action}: add it to `[policy] actions` in agent.toml"
             )),
             _ => None,
         }

@@ -64,7 +64,7 @@ impl Peer {
                 };
                 (self.net.prefix_len() < bits_min).then(|| {
                     format!(
-                        "{self} is too much for an isolation to let through: name a prefix of at least /{bits_min}, \
+                        "{self} is too large a network to allow during an isolation: name a prefix of at least /{bits_min}, \
                          or allow it in `[isolation] allow` of this host's agent.toml"
                     )
                 })
@@ -79,7 +79,7 @@ impl FromStr for Peer {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         parse(text).ok_or_else(|| {
             format!(
-                "{text:?} is no address: write 10.0.0.5, 10.0.0.0/24, 10.0.0.5:22, [fd00::5]:443 or 10.0.0.5:123/udp"
+                "{text:?} is not a valid address: write 10.0.0.5, 10.0.0.0/24, 10.0.0.5:22, [fd00::5]:443 or 10.0.0.5:123/udp"
             )
         })
     }

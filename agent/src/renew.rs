@@ -32,7 +32,7 @@ pub enum RenewError {
     #[error("the coordinator sent a certificate that cannot be used: {0}")]
     Chain(#[from] IdentityError),
     /// The chain names someone else.
-    #[error("the coordinator sent a certificate of {found}, and this is {own}")]
+    #[error("the renewed certificate names {found}, expected {own}")]
     Name {
         /// The identity in the chain.
         found: String,
@@ -43,7 +43,7 @@ pub enum RenewError {
     #[error("cannot sign the request: {0}")]
     Sign(#[from] certs::expired_renewal::LapsedError),
     /// The new certificate could not be saved.
-    #[error("cannot keep the new certificate: {0}")]
+    #[error("cannot save the new certificate: {0}")]
     Save(#[from] certs::FileError),
 }
 

@@ -122,7 +122,10 @@ async fn run_to_end(
             Err(_) => {
                 action.abort();
                 let code = if timed_out { "timeout" } else { "cancelled" };
-                let message = format!("it did not stop within {} s of being told to", GRACE.as_secs());
+                let message = format!(
+                    "the action did not stop within {} s of its cancellation",
+                    GRACE.as_secs()
+                );
                 return Err((in_doubt, code, message));
             }
         },
@@ -136,12 +139,12 @@ async fn run_to_end(
         Ok(Ok(output)) => check_output(&output, in_doubt),
         Ok(Err(error)) if error.uncertain => Err((Status::Unknown, error.code, error.message)),
         Ok(Err(_)) if timed_out => {
-            let message = format!("it did not end within {} ms", timeout.as_millis());
+            let message = format!("the action did not end within {} ms", timeout.as_millis());
             Err((Status::Failed, "timeout", message))
         }
         Ok(Err(error)) if error.code == "cancelled" => Err((Status::Cancelled, error.code, error.message)),
         Ok(Err(error)) => Err((Status::Failed, error.code, error.message)),
-        Err(panic) => Err((in_doubt, "panicked", format!("the action broke down: {panic}"))),
+        Err(panic) => Err((in_doubt, "panicked", format!("the action panicked: {panic}"))),
     }
 }
 
@@ -150,13 +153,13 @@ fn check_output(output: &Value, in_doubt: Status) -> Result<String, (Status, &'s
         return Err((
             in_doubt,
             "internal",
-            "the action's output is no JSON object".to_owned(),
+            "the action's output is not a JSON object".to_owned(),
         ));
     }
     let text = output.to_string();
     if text.len() > OUTPUT_BYTES_MAX {
         let message = format!(
-            "the output has {} bytes; {OUTPUT_BYTES_MAX} are allowed",
+            "the output has {} bytes; the limit is {OUTPUT_BYTES_MAX}",
             text.len()
         );
         return Err((in_doubt, "output_too_large", message));

@@ -134,7 +134,7 @@ pub(crate) fn runs_in_child(action: &str) -> bool {
 pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
     let place = PLACES.try_acquire().map_err(|_| {
         let message = format!(
-            "{CHILDREN_MAX} earlier looks at this host have not ended: a network share or a disk does not answer"
+            "{CHILDREN_MAX} earlier read-only tasks on this host are stuck: a network share or a disk does not answer"
         );
         ActionError::new("not_responding", message)
     })?;
@@ -151,7 +151,7 @@ pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
         state_dir: context.environment.state_dir.clone(),
         roots: context.environment.roots.clone(),
     };
-    let broken = |error: io::Error| ActionError::io("handing the action to a process of its own", &error);
+    let broken = |error: io::Error| ActionError::io("starting the action's child process", &error);
     let mut order = serde_json::to_vec(&order).map_err(|error| broken(error.into()))?;
     order.push(b'\n');
     let (ours, theirs) = UnixStream::pair().map_err(broken)?;
@@ -230,8 +230,8 @@ impl RunningChild {
         // On a timeout, use the text read so far.
         let _ = tokio::time::timeout(GONE_WITHIN, stderr.read_to_end(&mut said)).await;
         let said = String::from_utf8_lossy(&said);
-        let said = said.lines().next().unwrap_or("it said nothing");
-        let message = format!("the action's process broke down: {said}");
+        let said = said.lines().next().unwrap_or("no error message");
+        let message = format!("the action's child process crashed: {said}");
         Ok(Err(ActionError::new("panicked", message)))
     }
 }
@@ -259,8 +259,8 @@ fn report_held(status: &HostStatus, held: usize) {
     if held == 0 {
         return status.clear(HELD_PROBLEM);
     }
-    let message = "looks at this host's files do not return: a network share or a disk does not answer. \
-         Unmount it (umount -f -l), or look at the disk";
+    let message = "file access on this host hangs: a network share or a disk does not answer. \
+         Unmount it (umount -f -l), or check the disk";
     status.raise(HELD_PROBLEM, message);
 }
 
@@ -402,6 +402,6 @@ impl EvidenceSink for Agent {
 
 impl CoordinatorProbe for Agent {
     fn probe(&self, _within: Duration) -> BoxFuture<'_, Result<(), String>> {
-        async { Err("this process asks no coordinator".to_owned()) }.boxed()
+        async { Err("a child process cannot reach a coordinator".to_owned()) }.boxed()
     }
 }

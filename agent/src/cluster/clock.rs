@@ -109,7 +109,7 @@ impl ClusterClock {
                 .unwrap_or_default();
             match files::replace(file, seconds.as_secs().to_string().as_bytes(), files::PUBLIC_MODE) {
                 Ok(()) => known.kept = known.floor,
-                Err(error) => tracing::warn!(%error, "the cluster's time cannot be kept"),
+                Err(error) => tracing::warn!(%error, "cannot save the cluster's time"),
             }
         }
         drop(known);
@@ -117,8 +117,7 @@ impl ClusterClock {
             Some(off) => status.raise(
                 PROBLEM,
                 format!(
-                    "the clock of this host is {off} the cluster's: set it, for example with `timedatectl set-ntp true`; the \
-                     agent's identity is good, and stays"
+                    "the clock of this host is {off} the cluster's: set it, for example with `timedatectl set-ntp true`; the agent's identity remains valid"
                 ),
             ),
             None => status.clear(PROBLEM),

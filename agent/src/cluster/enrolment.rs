@@ -71,7 +71,7 @@ impl EnrolmentEndpoints {
         if let Some(file) = &self.file
             && let Err(error) = files::replace(file, endpoints.join("\n").as_bytes(), files::PUBLIC_MODE)
         {
-            tracing::warn!(%error, "the enrolment endpoints cannot be kept");
+            tracing::warn!(%error, "cannot save the enrolment endpoints");
         }
         *told = endpoints;
     }

@@ -84,7 +84,7 @@ impl Machine {
             && let Err(error) = files::replace(file, mark.as_bytes(), files::SECRET_MODE)
         {
             // The previous mark remains valid.
-            tracing::warn!(%error, "the mark of this session cannot be kept");
+            tracing::warn!(%error, "cannot save the session mark");
             return;
         }
         *self.mark.lock().unwrap_or_else(PoisonError::into_inner) = mark;

@@ -52,7 +52,7 @@ pub async fn probe() -> Firewall {
         isolate: nft.check(&rules(&[])).await.map_err(in_words),
         guard_links: nft.check(&rules(&["lo"])).await.map_err(|error| match error {
             NftError::Refused(why) => {
-                format!("it takes nftables 1.0.1, and Linux 5.16 with CONFIG_NETFILTER_EGRESS: {why}")
+                format!("this needs nftables 1.0.1, and Linux 5.16 with CONFIG_NETFILTER_EGRESS: {why}")
             }
             error => error.to_string(),
         }),

@@ -32,8 +32,8 @@ pub async fn resolve(
     }
     if addresses.is_empty() {
         let message = format!(
-            "not one coordinator of this agent's list has an address, so isolation would strand the host ({}); \
-             mend `coordinators` in agent.toml, or its DNS",
+            "no coordinator's name can be resolved, so isolation would strand the host ({}); \
+             check DNS, and `coordinators` in agent.toml",
             if failures.is_empty() {
                 "the list is empty".to_owned()
             } else {

@@ -89,7 +89,7 @@ pub(super) async fn remove(nft: &Nft) -> Result<(), ActionError> {
 pub(super) fn remember(state_dir: &Path, saved: std::io::Result<Saved>) -> Result<(), ActionError> {
     saved.and_then(|saved| saved.save(state_dir)).map_err(|error| {
         ActionError::io(
-            &format!("remembering the isolation in {}", state_dir.display()),
+            &format!("saving the isolation in {}", state_dir.display()),
             &error,
         )
     })

@@ -108,7 +108,7 @@ pub async fn hold(
             () = tokio::time::sleep(wait) => {}
             changed = next(&mut changes) => {
                 if let Err(error) = changed {
-                    tracing::debug!(%error, "the kernel tells of no more changes");
+                    tracing::debug!(%error, "cannot receive firewall notifications any more");
                     changes = None;
                 }
                 tokio::time::sleep(holder.disturbances.settle()).await;
@@ -154,7 +154,7 @@ impl Holder {
     async fn reconcile_once(&mut self, by: Option<String>) -> Result<Restored, ActionError> {
         let load = || {
             Saved::load(&self.state_dir)
-                .map_err(|error| ActionError::io("reading what is known of an isolation", &error))
+                .map_err(|error| ActionError::io("reading the saved isolation", &error))
         };
         let disk = std::fs::metadata(&self.state_dir).ok().map(|folder| folder.dev());
         if load()?.is_some() {
@@ -280,9 +280,9 @@ impl Holder {
         self.owned.give_up().await;
         remove(nft).await?;
         Saved::forget(&self.state_dir)
-            .map_err(|error| ActionError::io("forgetting an isolation that has ended", &error))?;
+            .map_err(|error| ActionError::io("deleting the record of an expired isolation", &error))?;
         if let Err(error) = boot::cancel() {
-            tracing::warn!(%error, "the unit that holds an isolation from boot on is still there");
+            tracing::warn!(%error, "cannot disable cordon-isolation.service");
         }
         self.is_free();
         Ok(Restored::Ended)
@@ -323,7 +323,7 @@ impl Holder {
             _ if are_accepted => Vec::new(),
             Ok(found) => found,
             // Keep the previous status.
-            Err(error) => return tracing::debug!(%error, "programs on links are not looked for"),
+            Err(error) => return tracing::debug!(%error, "cannot check the links for BPF and tc programs"),
         };
         if found.is_empty() {
             self.status.clear(BYPASSED);
@@ -343,7 +343,7 @@ impl Holder {
         tracing::error!(%error, "the isolation cannot be held");
         self.status.raise(
             NOT_HELD,
-            format!("This host was isolated, and may not be any more: the agent cannot look after the rules ({error})"),
+            format!("This host was isolated, and may not be any more: the agent cannot maintain the rules ({error})"),
         );
     }
 
@@ -374,7 +374,7 @@ fn until(then: Instant) -> Duration {
 
 fn save_error(error: &std::io::Error) -> ActionError {
     ActionError::io(
-        "remembering the isolation, which is in force but would not survive a reboot",
+        "saving the isolation, which is in force but would not survive a reboot",
         error,
     )
 }

@@ -211,7 +211,7 @@ pub async fn isolate(
                 Ok(()) => Err(error),
                 Err(second) => {
                     let message = format!(
-                        "{}; taking the rules back failed too ({}), the kernel lifts them within {trial:?}",
+                        "{}; the rollback of the rules failed too ({}), the kernel lifts them within {trial:?}",
                         error.message, second.message
                     );
                     Err(ActionError::new(error.code, message).uncertain())
@@ -232,7 +232,7 @@ pub async fn isolate(
         Ok(true) => {}
         Ok(false) => warnings.push("free_at_boot_until_agent_runs"),
         Err(error) => {
-            tracing::warn!(%error, "no unit holds the isolation from the next boot on");
+            tracing::warn!(%error, "cannot enable cordon-isolation.service: after a reboot the host is free until the agent starts");
             warnings.push("free_at_boot_until_agent_runs");
         }
     }
@@ -313,11 +313,12 @@ pub async fn release(environment: &Environment, undone_run: Option<&str>) -> Res
             ended.save(state_dir)
         });
         if let Err(error) = noted {
-            tracing::warn!(%error, "the release is not noted before it is carried out");
+            tracing::warn!(%error, "cannot record the release in advance");
         }
     }
     remove(&nft).await?;
-    let lifted = |error| ActionError::io("forgetting the isolation, which is lifted", &error).uncertain();
+    let lifted =
+        |error| ActionError::io("deleting the record of the isolation, which is lifted", &error).uncertain();
     Saved::forget(state_dir).map_err(lifted)?;
     owned::wait_until_removed(&nft)
         .await
@@ -368,7 +369,7 @@ fn look_for_programs(spec: &Spec) -> Result<Vec<&'static str>, ActionError> {
         Ok(found) => found,
         // The host's own packets are cut in any case.
         Err(error) => {
-            tracing::warn!(%error, "programs on links are not looked for");
+            tracing::warn!(%error, "cannot check the links for BPF and tc programs");
             return Ok(vec!["programs_not_looked_for"]);
         }
     };
@@ -416,7 +417,7 @@ async fn confirm(
         if left.is_zero() {
             let message = format!(
                 "no coordinator could be reached through the isolation's rules, which were taken back: the host is \
-                 not isolated by this order. Last attempt: {last}. Look at `coordinators` in agent.toml, and at \
+                 not isolated by this order. Last attempt: {last}. Check `coordinators` in agent.toml, and the \
                  firewalls and proxies between the host and the coordinators"
             );
             return Err(ActionError::new("not_confirmed", message));
@@ -440,7 +441,7 @@ async fn take_back(nft: &Nft, state_dir: &Path, previous: Option<Saved>) -> Resu
     let Some(mut previous) = previous else {
         remove(nft).await?;
         return Saved::forget(state_dir)
-            .map_err(|error| ActionError::io("forgetting an isolation that failed", &error));
+            .map_err(|error| ActionError::io("deleting the record of a failed isolation", &error));
     };
     let left = previous.lease.left().max(Duration::from_secs(1));
     put_in_place(nft, &mut previous.spec, left).await?;

@@ -48,8 +48,8 @@ pub enum JournalError {
     },
     /// A frame in the middle is bad.
     #[error(
-        "the journal {} is damaged at byte {offset}: {problem}. It says which actions were done and cannot be \
-         guessed at. Keep a copy for the investigation, then move the file away and enroll this host anew",
+        "the journal {} is damaged at byte {offset}: {problem}. Without it the agent cannot know which actions it has run. \
+         Keep a copy for the investigation, then move the file away and enroll this host again",
         path.display()
     )]
     Damaged {
@@ -172,7 +172,10 @@ impl FileJournal {
             journal.take_in(offset, size, &records);
         }
         if good < bytes.len() as u64 {
-            tracing::warn!(at_byte = good, "the journal's last write was torn: cut off");
+            tracing::warn!(
+                at_byte = good,
+                "truncated an incomplete last write of the journal"
+            );
             journal
                 .file
                 .set_len(good)
@@ -210,7 +213,7 @@ impl FileJournal {
                 // The records are durable. Keep using the old file and retry the compaction later.
                 Err(error) if disk_reserve::is_full(&error) => {
                     self.compact_bytes_min = self.end + COMPACT_BYTES_MIN / 4;
-                    tracing::warn!(%error, "the journal is not compacted");
+                    tracing::warn!(%error, "cannot compact the journal");
                 }
                 other => other?,
             }
@@ -250,7 +253,7 @@ impl FileJournal {
         let records = decode(&frame).ok_or_else(|| JournalError::Damaged {
             path: self.path.clone(),
             offset,
-            problem: "a frame that was good is not any more".to_owned(),
+            problem: "a frame has become corrupt since it was written".to_owned(),
         })?;
         let of_key = |record: &&Record| matches!(record, Record::Outcome { key: found, .. } if AttemptKey::from(found) == *key);
         Ok(records.1.iter().rfind(of_key).and_then(Record::to_outcome))
@@ -454,7 +457,7 @@ fn frames(bytes: &[u8], path: &Path) -> Result<Frames, JournalError> {
         problem: problem.to_owned(),
     };
     if &bytes[..MAGIC.len()] != MAGIC {
-        return Err(damaged(0, "it does not begin as a journal of this version"));
+        return Err(damaged(0, "its header is not that of a journal of this version"));
     }
     let mut frames = Vec::new();
     let mut offset = MAGIC.len();
@@ -463,7 +466,7 @@ fn frames(bytes: &[u8], path: &Path) -> Result<Frames, JournalError> {
             let behind = offset + 1..bytes.len().saturating_sub(FRAME_HEAD_BYTES);
             for later in behind {
                 if decode(&bytes[later..]).is_some() {
-                    return Err(damaged(offset, "a frame is bad, and good ones follow it"));
+                    return Err(damaged(offset, "a corrupt frame is followed by valid ones"));
                 }
             }
             break;
@@ -479,7 +482,7 @@ fn encode(records: &[Record]) -> io::Result<Vec<u8>> {
     serde_json::to_writer(&mut frame, records)?;
     let length = frame.len() - FRAME_HEAD_BYTES;
     if length > FRAME_BYTES_MAX {
-        return Err(io::Error::other("more at once than a frame takes"));
+        return Err(io::Error::other("the batch exceeds the size limit of a frame"));
     }
     let length = (length as u32).to_le_bytes();
     frame[..4].copy_from_slice(&length);

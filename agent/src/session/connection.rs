@@ -78,7 +78,7 @@ pub(crate) async fn run_session(
         && let Err(problem) = Box::pin(renew(&lapsed, addresses, tls, events)).await
     {
         // The certificate may still be valid: the local clock may be ahead, or the coordinator may have lagged.
-        tracing::warn!(problem, "the agent's identity is not renewed");
+        tracing::warn!(problem, "cannot renew the agent's identity");
     }
     let options = ConnectOptions {
         connect_timeout: within,

@@ -102,7 +102,7 @@ pub enum AgentError {
     #[error(transparent)]
     Journal(#[from] JournalError),
     /// The thread that wrote the journal broke down.
-    #[error("the journal's thread broke down: {0}")]
+    #[error("the journal's thread failed: {0}")]
     JournalThread(String),
 }
 
@@ -355,7 +355,7 @@ impl Driver {
         {
             match renewal.request(now) {
                 Ok(request) => self.say(Body::Renew(request)),
-                Err(error) => tracing::error!(%error, "the certificate is not renewed"),
+                Err(error) => tracing::error!(%error, "cannot renew the certificate"),
             }
         }
     }
@@ -495,7 +495,7 @@ impl Driver {
                 tracing::warn!(
                     ?key,
                     status = status.as_str(),
-                    "this was under way when the agent ended"
+                    "the agent stopped during this attempt"
                 );
             }
         }

@@ -43,7 +43,7 @@ impl LastCoordinator {
         let written =
             std::fs::write(&new, format!("{endpoint}\n")).and_then(|()| std::fs::rename(&new, file));
         if let Err(error) = written {
-            tracing::warn!(%error, file = %file.display(), "which coordinator was the last cannot be kept");
+            tracing::warn!(%error, file = %file.display(), "cannot save the last coordinator");
         }
     }
 }

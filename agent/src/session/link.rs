@@ -290,7 +290,7 @@ impl Link {
                 reason: "no welcome in time".to_owned(),
             }),
             Phase::Live(live) if live.heard_ms + live.lease_ms <= now_ms => Some(TimerAction::Silent {
-                reason: format!("not a word for {} ms", live.lease_ms),
+                reason: format!("no message from the coordinator for {} ms", live.lease_ms),
             }),
             Phase::Live(live) if live.next_heartbeat_ms <= now_ms => {
                 live.next_heartbeat_ms = now_ms + live.heartbeat_ms;

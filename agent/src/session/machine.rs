@@ -238,7 +238,7 @@ impl Machine {
                         ..Outcome::not_run(
                             status,
                             "interrupted",
-                            "the agent ended while this was under way",
+                            "the agent stopped while the task was running",
                             now.wall_ms,
                         )
                     };
@@ -739,6 +739,6 @@ fn already_done(now: Now, earlier: &AttemptKey, status: Status) -> Outcome {
 }
 
 fn too_late(now: Now) -> Outcome {
-    let message = "this host could not begin it within the time that the playbook allows";
+    let message = "this host could not start the task within the time that the playbook allows";
     Outcome::not_run(Status::Failed, "start_too_late", message, now.wall_ms)
 }

@@ -164,6 +164,6 @@ fn key(key: v1::AttemptKey) -> Option<AttemptKey> {
 }
 
 fn malformed(what: &'static str) -> Received {
-    tracing::warn!(what, "a message of the coordinator is malformed: dropped");
+    tracing::warn!(what, "dropped a malformed message from the coordinator");
     Received::Other
 }

@@ -13,7 +13,7 @@ impl Driver {
                 self.tls.replace(&identity);
                 tracing::info!("the certificate is renewed");
             }
-            Err(error) => tracing::error!(%error, "the certificate is not renewed"),
+            Err(error) => tracing::error!(%error, "cannot renew the certificate"),
         }
     }
 
@@ -54,7 +54,7 @@ impl Driver {
         match renewal.request_without_session(self.cluster.machine.to_wire()) {
             Ok(request) => Some(PendingRenewal { endpoints, request }),
             Err(error) => {
-                tracing::error!(%error, "the certificate is not renewed");
+                tracing::error!(%error, "cannot renew the certificate");
                 None
             }
         }

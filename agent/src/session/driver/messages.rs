@@ -130,7 +130,7 @@ impl Driver {
             .try_send(Box::new(v1::AgentMessage { body: Some(body) }))
             .is_err()
         {
-            let reason = "the coordinator does not take what the agent says".to_owned();
+            let reason = "the send queue to the coordinator is full or closed".to_owned();
             self.lost(connection.number, reason);
         }
     }

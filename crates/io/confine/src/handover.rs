@@ -89,7 +89,10 @@ pub fn receive_item<T: DeserializeOwned>(mut socket: &UnixStream) -> Result<Opti
     }
     let length = u32::from_be_bytes(length) as usize;
     if received.bytes != 4 || length > MESSAGE_BYTES_MAX {
-        return Err(Error::new(ErrorKind::InvalidData, "this is no item"));
+        return Err(Error::new(
+            ErrorKind::InvalidData,
+            "the message is not a valid item",
+        ));
     }
     let mut json = vec![0u8; length];
     socket.read_exact(&mut json)?;

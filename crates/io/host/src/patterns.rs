@@ -32,7 +32,7 @@ impl Patterns {
         let wrong = |why: String| ActionError::new("invalid_parameters", format!("`{field}`: {why}"));
         if globs.len() > GLOBS_MAX {
             return Err(wrong(format!(
-                "{} globs, but at most {GLOBS_MAX} are allowed",
+                "the list has {} globs; the limit is {GLOBS_MAX}",
                 globs.len()
             )));
         }
@@ -40,7 +40,7 @@ impl Patterns {
         for text in globs {
             if text.len() > GLOB_BYTES_MAX {
                 return Err(wrong(format!(
-                    "a glob of {} bytes, at most {GLOB_BYTES_MAX} are allowed",
+                    "a glob has {} bytes; the limit is {GLOB_BYTES_MAX}",
                     text.len()
                 )));
             }

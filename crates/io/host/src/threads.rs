@@ -32,10 +32,10 @@ pub enum ThreadError {
     #[error("{0} earlier calls on this host never returned: a network share or a disk does not answer")]
     Busy(usize),
     /// The operating system refused to create a thread.
-    #[error("the host gives no thread: {0}")]
+    #[error("cannot start a thread: {0}")]
     Refused(String),
     /// The work panicked.
-    #[error("the work broke down")]
+    #[error("a worker thread panicked")]
     Panicked,
 }
 

@@ -53,7 +53,7 @@ impl Descendants {
                     continue;
                 }
                 if self.stopped.len() == DESCENDANTS_MAX {
-                    let why = format!("it has started more than {DESCENDANTS_MAX} processes that still run");
+                    let why = format!("it has more than {DESCENDANTS_MAX} running descendants");
                     return Err(io::Error::other(why));
                 }
                 if let Some(stopped) = hold(process)? {
