@@ -13,7 +13,7 @@ use std::fmt::{self, Write as _};
 use expr::eval::as_written;
 
 use crate::loops::Loops;
-use crate::manifest::{Expression, FanOut, Kind, Manifest, NeedState, Step};
+use crate::manifest::{FanOut, Kind, Manifest, NeedState, Step};
 use visible_steps::{GraphStep, visible_steps};
 
 pub use svg::svg;
@@ -123,11 +123,14 @@ fn lines(step: &Step) -> Vec<String> {
             let within = host
                 .as_ref()
                 .map_or(String::new(), |host| format!(", on {}", host.within));
-            lines.push(format!("for each {name} in {}{within}", shortened(list)));
+            lines.push(format!(
+                "for each {name} in {}{within}",
+                on_one_line(&as_written(list))
+            ));
         }
     }
     if let Some(when) = &step.when {
-        lines.push(format!("when {}", shortened(when)));
+        lines.push(format!("when {}", on_one_line(&as_written(when))));
     }
     lines
 }
@@ -149,16 +152,9 @@ fn node(out: &mut String, indent: &str, step: &GraphStep<'_>) -> fmt::Result {
     writeln!(out, "{indent}{}{open}{label}{close}", id(step))
 }
 
-fn shortened(expression: &Expression) -> String {
-    cut(&as_written(expression))
-}
-
-fn cut(condition: &str) -> String {
-    let one_line = condition.split_whitespace().collect::<Vec<_>>().join(" ");
-    match one_line.char_indices().nth(CONDITION_CHARS_MAX) {
-        None => one_line,
-        Some((end, _)) => format!("{}...", &one_line[..end]),
-    }
+fn on_one_line(condition: &str) -> String {
+    let words: Vec<&str> = condition.split_whitespace().collect();
+    values::shorten(&words.join(" "), CONDITION_CHARS_MAX).into_owned()
 }
 
 /// Replaces all but letters, digits and harmless characters by Mermaid's numeric entities.

@@ -13,8 +13,7 @@ proptest! {
     #[test]
     fn a_playbook_with_a_piece_replaced(at in 0usize..4_000, cut in 0usize..40, piece in "[ -~\n]{0,12}") {
         let text = playbook::library::find("ransomware-contain").expect("it is there");
-        let floor = |n: usize| (0..=n.min(text.len())).rev().find(|n| text.is_char_boundary(*n)).unwrap_or(0);
-        let (start, end) = (floor(at), floor(at + cut));
+        let (start, end) = (text.floor_char_boundary(at), text.floor_char_boundary(at + cut));
         let _ = playbook::compile(&format!("{}{piece}{}", &text[..start], &text[end..]));
     }
 }

@@ -418,10 +418,6 @@ fn manual(text: &str) -> Value {
 }
 
 fn clipped(text: &str) -> String {
-    let mut end = text.len().min(SHOWN_MAX);
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
     // Break up text that looks like a CACAO variable, which would need a declaration.
-    text[..end].replace("__:value", "__ :value")
+    values::first_bytes(text, SHOWN_MAX).replace("__:value", "__ :value")
 }

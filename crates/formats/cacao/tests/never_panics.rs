@@ -15,8 +15,7 @@ proptest! {
     #[test]
     fn a_document_with_a_piece_replaced(of in 0usize..4, at in 0usize..12_000, cut in 0usize..60, piece in "[ -~\n]{0,12}") {
         let text = DOCUMENTS[of];
-        let floor = |n: usize| (0..=n.min(text.len())).rev().find(|n| text.is_char_boundary(*n)).unwrap_or(0);
-        let (start, end) = (floor(at), floor(at + cut));
+        let (start, end) = (text.floor_char_boundary(at), text.floor_char_boundary(at + cut));
         let _ = cacao::import(&format!("{}{piece}{}", &text[..start], &text[end..]), Mode::Lenient);
     }
 

@@ -145,7 +145,7 @@ fn shorten(value: &mut Value, text_bytes: usize, items: usize, depth: usize) {
             list.iter_mut().for_each(inner);
         }
         Value::Object(fields) => fields.values_mut().for_each(inner),
-        Value::String(text) => text.truncate(text.floor_char_boundary(text_bytes)),
+        Value::String(text) => text.truncate(values::first_bytes(text, text_bytes).len()),
         _ => {}
     }
 }

@@ -75,7 +75,9 @@ pub(super) fn call(name: &str, arguments: &[Cel], meter: &mut Meter) -> Result<C
         ("substring", [Text(text), Int(from)]) => substring(text, *from, None, meter),
         ("substring", [Text(text), Int(from), Int(to)]) => substring(text, *from, Some(*to), meter),
         ("truncate", [Text(_), Int(..0)]) => Err(invalid("the length is negative")),
-        ("truncate", [Text(text), Int(length)]) => meter.text(text.chars().take(*length as usize).collect()),
+        ("truncate", [Text(text), Int(length)]) => {
+            meter.text(values::first_chars(text, *length as usize).to_owned())
+        }
         ("unixMillis", [Time(at)]) => Ok(Int(at.as_millisecond())),
         ("unixMillis", [Text(text)]) => Ok(Int(time::timestamp(text).map_err(invalid)?.as_millisecond())),
         ("fromUnixMillis", [Int(ms)]) => {

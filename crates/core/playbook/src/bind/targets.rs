@@ -303,7 +303,7 @@ fn selected(
     if untold.len() == agents.len() {
         return Err(why.to_string());
     }
-    let why = why.reason.chars().take(WHY_SHOWN).collect();
+    let why = values::first_chars(&why.reason, WHY_SHOWN).to_owned();
     Ok((hosts, Some(UnevaluatedHosts { hosts: untold, why })))
 }
 

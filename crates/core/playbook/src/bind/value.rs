@@ -10,6 +10,9 @@ use crate::manifest::{Input, Type};
 /// The most items in one input list.
 const ITEMS_MAX: usize = 200_000;
 
+/// A message quotes at most this many characters of a value.
+const QUOTED_CHARS_MAX: usize = 60;
+
 /// The memory that one compiled pattern may take.
 const PATTERN_BYTES_MAX: usize = 1 << 20;
 
@@ -166,7 +169,13 @@ pub fn canonical_value(kind: &Type, value: &Value) -> Result<Value, String> {
         ),
         _ => None,
     };
-    canonical.ok_or_else(|| format!("{} is no {}", brief(value), type_name(kind)))
+    canonical.ok_or_else(|| {
+        format!(
+            "{} is no {}",
+            values::shorten(&value.to_string(), QUOTED_CHARS_MAX),
+            type_name(kind)
+        )
+    })
 }
 
 /// The canonical spellings of the values that are given defanged.
@@ -202,13 +211,4 @@ fn option_named<'o>(options: &'o [String], text: &str) -> Option<&'o str> {
 
 fn is_path(text: &str) -> bool {
     text.starts_with('/') && !text.contains('\0') && !text.split('/').any(|part| part == "..")
-}
-
-fn brief(value: &Value) -> String {
-    let text = value.to_string();
-    if text.chars().count() <= 60 {
-        text
-    } else {
-        text.chars().take(57).chain("...".chars()).collect()
-    }
 }

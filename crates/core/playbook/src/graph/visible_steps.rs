@@ -30,7 +30,7 @@ pub(super) fn visible_steps<'a>(steps: &'a [Step], loops: &Loops) -> Vec<GraphSt
             Some(declared) => vec![
                 String::new(),
                 format!("up to {} rounds", declared.rounds_max),
-                format!("while {}", super::cut(&declared.condition)),
+                format!("while {}", super::on_one_line(&declared.condition)),
             ],
             None => lines(step).into_iter().map(|line| loops.text(line)).collect(),
         };
