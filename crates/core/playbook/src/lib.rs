@@ -34,6 +34,5 @@ pub use compile::{Compiled, compile, schema};
 pub use constants::missing_constants;
 pub use expr::document::TEXT_BYTES_MAX;
 pub use expr::{Place, Problem, Problems};
-pub use expr::{canonical, eval, nearest, ocsf, yaml};
 pub use loops::{Loop, Loops, Unrolled};
 pub use yara::YaraRules;
