@@ -59,7 +59,7 @@ fn a_playbook_with_a_bad_expression() {
 fn a_playbook_with_a_cycle() {
     let text = "playbook: bad\nversion: 1\ntargets:\n  all: {select: \"agent.online\", max: 10}\nsteps:\n  \
                 a: {targets: all, do: host.info, needs: [b]}\n  b: {targets: all, do: host.info, needs: [a]}\n";
-    validate(text, &["wait for each other", "a, b", "line 6"]);
+    validate(text, &["dependency cycle", "a, b", "line 6"]);
 }
 
 #[test]

@@ -25,7 +25,7 @@ pub fn all_near<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str>, m
 }
 
 /// The prefix of a hint that lists all candidates.
-pub(crate) const LISTED: &str = "there is: ";
+pub(crate) const LISTED: &str = "expected one of: ";
 
 /// A hint that names the nearest candidate, or lists them all.
 pub fn hint<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str> + Clone) -> String {

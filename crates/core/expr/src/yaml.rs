@@ -81,7 +81,7 @@ pub fn read_as(text: &str, what: &str) -> Result<Node, Box<Problem>> {
         Box::new(Problem {
             code: "E0001",
             place,
-            message: format!("this is not YAML that {what} can be: {message}"),
+            message: format!("invalid YAML in {what}: {message}"),
             hint: hint
                 .map(str::to_owned)
                 .or_else(|| values::text::no_break_space_hint(text))
@@ -118,8 +118,8 @@ fn in_words(error: &serde_saphyr::Error) -> (String, Option<&'static str>) {
     }
     let (message, hint) = match inner {
         Error::DuplicateMappingKey { key: Some(key), .. } => (
-            format!("`{key}` is given twice in the same map"),
-            "leave out one of the two, or give it another name",
+            format!("duplicate key `{key}`"),
+            "remove or rename one of the two",
         ),
         Error::Budget { breach, .. } => match breach {
             BudgetBreach::Documents { .. } => (
@@ -128,10 +128,10 @@ fn in_words(error: &serde_saphyr::Error) -> (String, Option<&'static str>) {
             ),
             BudgetBreach::Depth { .. } => (
                 format!("it is nested deeper than {DEPTH_MAX}"),
-                "split what is nested into steps",
+                "reduce the nesting",
             ),
             BudgetBreach::Nodes { .. } => (
-                format!("it has more than {NODES_MAX} values, with what its aliases repeat"),
+                format!("it has more than {NODES_MAX} values once its aliases are expanded"),
                 "move data into inputs",
             ),
             _ => (

@@ -36,7 +36,7 @@ pub fn bind_inputs(manifest: &Manifest, given: &Value) -> Result<Value, Problems
         _ => {
             return Err(problems(vec![problem(
                 "E0501",
-                "inputs are a map of names".to_owned(),
+                "the inputs must be a map of names to values".to_owned(),
                 String::new(),
             )]));
         }
@@ -143,7 +143,7 @@ pub fn inputs_of_event(
             Err(why) => found.push(problem(
                 "E0505",
                 format!("input `{name}`: {why}"),
-                "`from` reads what the event must have; `has(event.a.b)` asks for it first".to_owned(),
+                "`from` reads a field that this event lacks; check with `has(event.a.b)` first".to_owned(),
             )),
         }
     }

@@ -170,7 +170,7 @@ impl Unrolled {
     pub(crate) fn hint(&self) -> String {
         let of = &self.of;
         match &self.body {
-            Some(body) => format!("within the loop it is `{body}`; behind it name the loop, `{of}`"),
+            Some(body) => format!("inside the loop write `{body}`; after the loop write `{of}`"),
             None => format!("name the loop, `{of}`"),
         }
     }

@@ -30,9 +30,9 @@ impl Schedule {
         if days.len() != 3 {
             return Err(FIELDS.to_owned());
         }
-        let zone = time_zone
-            .parse()
-            .map_err(|_| format!("{time_zone:?} is no time zone: write it as in Europe/Zurich, or UTC"))?;
+        let zone = time_zone.parse().map_err(|_| {
+            format!("unknown time zone {time_zone:?}: use an IANA name such as Europe/Zurich, or UTC")
+        })?;
         let days = days.join(" ");
         let parser = CronParser::builder().seconds(Seconds::Disallowed).build();
         // Parse the whole expression first, so that an error refers to the text as written.
@@ -49,7 +49,7 @@ impl Schedule {
         let schedule = Schedule { any, zone };
         match schedule.next_after(0) {
             Some(_) => Ok(schedule),
-            None => Err("no day is ever like that".to_owned()),
+            None => Err("no date matches it".to_owned()),
         }
     }
 
@@ -62,7 +62,7 @@ impl Schedule {
     }
 }
 
-const FIELDS: &str = "it has five fields: minute, hour, day of month, month, day of week";
+const FIELDS: &str = "expected five fields: minute, hour, day of month, month, day of week";
 
 /// Every pair of minute and hour, if both fields are numbers or lists. The cron library treats only a single pair as a
 /// fixed time of day.
@@ -89,7 +89,7 @@ fn describe_cron_error(parser: &CronParser, fields: &[&str], error: CronError) -
         let mut alone = ["*"; 5];
         alone[at] = fields[at];
         if parser.parse(&alone.join(" ")).is_err() {
-            return format!("the {name} cannot be {:?}: it goes from {range}", fields[at]);
+            return format!("invalid {name} {:?}: expected {range}", fields[at]);
         }
     }
     error.to_string()
@@ -143,7 +143,7 @@ mod tests {
             assert!(!why.is_empty(), "{cron} {zone}");
         }
         let why = Schedule::parse("0 25 * * *", "UTC").unwrap_err();
-        assert_eq!(why, "the hour cannot be \"25\": it goes from 0 to 23");
+        assert_eq!(why, "invalid hour \"25\": expected 0 to 23");
     }
 
     #[test]

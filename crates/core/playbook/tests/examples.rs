@@ -193,7 +193,7 @@ fn a_mail_that_was_handed_in_becomes_the_input_of_the_phishing_response() {
         (
             "message/rfc822",
             (50 << 20) + 1,
-            "the artifact has 52428801 bytes, of at most 52428800",
+            "the artifact has 52428801 bytes; the limit is 52428800",
         ),
     ] {
         let said = bound(media, size_bytes).expect_err("it does not fit");

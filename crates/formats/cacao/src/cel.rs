@@ -64,7 +64,7 @@ fn compare(
     known: &dyn Fn(&str) -> Result<CelVariable, String>,
 ) -> Result<String, String> {
     let Operand::Variable(name) = left else {
-        return Err("what it compares is no variable".to_owned());
+        return Err("its left side is not a variable".to_owned());
     };
     let variable = known(name)?;
     if variable.kind == Kind::Hex && matches!(operator, Operator::Equal | Operator::Unequal | Operator::In) {
@@ -91,7 +91,7 @@ fn compare(
         Operator::Foreign => return Err("this comparison means something else in CEL".to_owned()),
         _ if !ordered => {
             return Err(format!(
-                "`{name}` is no number, and texts have more than one order"
+                "`{name}` is not a number, and the order of texts differs between tools"
             ));
         }
         Operator::Less => "<",
@@ -140,7 +140,7 @@ fn value(
             return if other.kind == kind || (other.kind.is_text() && kind.is_text()) {
                 Ok(other.cel)
             } else {
-                Err(format!("`{name}` is of another type"))
+                Err(format!("`{name}` has a different type"))
             };
         }
         Operand::Text(text) if super::id::variables(text).next().is_some() => {
@@ -151,7 +151,7 @@ fn value(
         Operand::Float(float) => float.to_string(),
         Operand::Bool(bool) => bool.to_string(),
         Operand::List(_) | Operand::Foreign => {
-            return Err("it compares with something else than a value".to_owned());
+            return Err("its right side is not a plain value".to_owned());
         }
     };
     let number = matches!(operand, Operand::Int(_) | Operand::Float(_));
@@ -163,14 +163,14 @@ fn value(
         Kind::Int => text
             .parse::<i64>()
             .map(|int| int.to_string())
-            .map_err(|_| format!("`{text}` is no integer")),
+            .map_err(|_| format!("`{text}` is not an integer")),
         Kind::Float => match text.parse::<f64>() {
             // CEL tells 1 from 1.0.
             Ok(float) if float.is_finite() => Ok(format!("{float:?}")),
-            _ => Err(format!("`{text}` is no number")),
+            _ => Err(format!("`{text}` is not a number")),
         },
         Kind::Bool if !number && (text == "true" || text == "false") => Ok(text),
-        _ => Err(format!("`{text}` is of another type")),
+        _ => Err(format!("`{text}` has a different type")),
     }
 }
 
@@ -188,7 +188,7 @@ fn like(variable: &CelVariable, right: &Operand) -> Result<String, String> {
         None => (false, rest),
     };
     if inner.contains(['%', '_', '\\']) || super::id::variables(inner).next().is_some() {
-        return Err("this `LIKE` is no plain search".to_owned());
+        return Err("this `LIKE` is not a prefix, suffix or substring search".to_owned());
     }
     let (cel, inner) = (&variable.cel, quoted(inner));
     Ok(match (front, back) {

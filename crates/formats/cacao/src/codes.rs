@@ -6,12 +6,12 @@ pub const ALL: &[Explanation] = &[
     plain(
         "C0001",
         "The document is not JSON",
-        "A CACAO playbook is one JSON document in UTF-8, and nothing stands behind it.",
+        "A CACAO playbook is one JSON document in UTF-8, with nothing after it.",
     ),
     plain(
         "C0002",
         "The document is too long",
-        "What comes from elsewhere is bounded before it is looked at. A playbook of a thousand steps has about 1 MiB.",
+        "The size of a document is checked before it is parsed. A playbook of a thousand steps has about 1 MiB.",
     ),
     plain(
         "C0003",
@@ -21,12 +21,12 @@ pub const ALL: &[Explanation] = &[
     plain(
         "C0004",
         "A name is given twice in one object",
-        "Of two values with one name different readers take different ones, so a reviewer and an executor could see \
+        "JSON readers differ in which of the two values they keep, so a reviewer and an executor could see \
          different playbooks.",
     ),
     plain(
         "C0101",
-        "The document is no playbook",
+        "The document is not a playbook",
         "CACAO shares playbooks one by one: an object whose `type` is `playbook`.",
     ),
     plain(
@@ -38,7 +38,7 @@ pub const ALL: &[Explanation] = &[
     plain(
         "C0103",
         "A required property is missing",
-        "Without it the object does not say what the standard requires of it.",
+        "The standard requires this property of the object.",
     ),
     plain(
         "C0104",
@@ -64,12 +64,12 @@ pub const ALL: &[Explanation] = &[
     plain(
         "C0108",
         "The timestamp is not exact",
-        "Timestamps have exactly three digits behind the second and are in UTC, written `Z`: 2024-05-01T12:00:00.000Z. \
-         They tell versions apart, so there is one way to write each. `--lenient` writes them anew.",
+        "Timestamps are in UTC, with exactly three decimals and `Z`: 2024-05-01T12:00:00.000Z. They identify \
+         versions, so each has one spelling. `--lenient` rewrites them.",
     ),
     plain(
         "C0109",
-        "Two moments are in the wrong order",
+        "Two timestamps are in the wrong order",
         "`modified` is not before `created`, and `valid_until` is later than `valid_from`.",
     ),
     plain(
@@ -80,7 +80,7 @@ pub const ALL: &[Explanation] = &[
     ),
     plain(
         "C0111",
-        "The key of a dictionary cannot be used",
+        "The dictionary key is not valid",
         "Keys are 1 to 250 ASCII letters, digits, `_` and `-`. A case of a switch can be any line of that length.",
     ),
     plain(
@@ -91,7 +91,7 @@ pub const ALL: &[Explanation] = &[
     ),
     plain(
         "C0201",
-        "The text is no identifier",
+        "The text is not a valid identifier",
         "Identifiers are the exact type of an object, two hyphens and an RFC 4122 UUID of version 1 to 5.",
     ),
     plain(
@@ -113,7 +113,7 @@ pub const ALL: &[Explanation] = &[
     ),
     plain(
         "C0205",
-        "A reference leads to nothing",
+        "A reference names an undefined object",
         "Whatever a playbook refers to by identifier (steps, agents, targets, logins, markings, extensions) is defined in \
          the same document.",
     ),
@@ -129,28 +129,28 @@ pub const ALL: &[Explanation] = &[
     ),
     plain(
         "C0303",
-        "`workflow_start` names something else than the start step",
-        "It is there so that nobody has to search for the start; two answers to the same question are one too many.",
+        "`workflow_start` does not name the start step",
+        "`workflow_start` must be the identifier of the one step of the type `start`.",
     ),
     plain(
         "C0304",
-        "No step does anything",
+        "The workflow has no action",
         "A workflow has at least a start, an end, and one `action` or `playbook-action` between them.",
     ),
     plain(
         "C0305",
-        "`on_completion` stands beside `on_success` or `on_failure`",
-        "Either the step leads on in whatever way it ended, or success and failure lead to different places. With both \
-         there are two answers.",
+        "`on_completion` is combined with `on_success` or `on_failure`",
+        "A step has either one successor for every outcome, or separate successors for success and failure. With \
+         both, the next step is ambiguous.",
     ),
     plain(
         "C0306",
-        "A start or end step leads on in a way that it cannot",
-        "A start leads on by `on_completion` only, because it cannot fail; an end leads nowhere.",
+        "A start or end step has a successor that it cannot have",
+        "A start step has only `on_completion`, because it cannot fail. An end step has no successor.",
     ),
     plain(
         "C0307",
-        "A step leads nowhere",
+        "A step has no successor",
         "Every step but an end has `on_completion`, or `on_success` (and perhaps `on_failure`). Executors differ in what \
          they do at a loose end. `--lenient` leads to a new end step.",
     ),
@@ -163,7 +163,7 @@ pub const ALL: &[Explanation] = &[
     ),
     plain(
         "C0310",
-        "Steps lead in a circle",
+        "The steps form a cycle",
         "Only `while-condition` repeats, and its branch reaches an end before the condition is asked again.",
     ),
     plain(
@@ -178,7 +178,7 @@ pub const ALL: &[Explanation] = &[
     ),
     plain(
         "C0401",
-        "The name of a variable cannot be used",
+        "The variable's name is not valid",
         "Two underscores, a letter, then letters, digits, `_` and `-`, and two underscores: `__host__`. At most 250 \
          characters.",
     ),
@@ -206,20 +206,20 @@ pub const ALL: &[Explanation] = &[
     ),
     plain(
         "C0501",
-        "The condition is no comparison",
+        "The condition is not valid",
         "Conditions are comparisons of STIX's pattern grammar: `__score__:value >= 70 AND __host__:value != 'db1'`. Texts \
          stand in single quotes. A boolean variable alone compares nothing; `--lenient` reads it as `= true`.",
     ),
     plain(
         "C0502",
-        "A switch looks at no variable",
+        "A switch does not read a variable",
         "`switch` is the use of one variable, `__name__:value`, whose value is looked up in `cases`.",
     ),
     plain(
         "C0601",
-        "A command says nothing, or two things",
-        "It has `command`, or `command_b64` where it needs escaping. Where both stand there, or `content` and \
-         `content_b64`, they say the same: otherwise one is reviewed here and another carried out elsewhere.",
+        "A command is empty or ambiguous",
+        "A command has `command`, or `command_b64` if it needs escaping. If both are given they must be equal, \
+         and so must `content` and `content_b64`. Otherwise one would be reviewed and the other run.",
     ),
     plain(
         "C0602",
@@ -234,7 +234,7 @@ pub const ALL: &[Explanation] = &[
     ),
     plain(
         "C0605",
-        "The login says two things, or lacks its token",
+        "The login is ambiguous, or lacks its token",
         "Either a key store has the secret (`kms: true` with `kms_key_identifier`, and no user or password here), or not. \
          `--lenient` lets it stand, as the connection of Cordon has the login; a secret in clear text it does not.",
     ),
@@ -275,49 +275,49 @@ pub const ALL: &[Explanation] = &[
     ),
     plain(
         "C0612",
-        "A location is none on earth",
+        "The location is not valid",
         "`latitude` and `longitude` are degrees and go together, `precision` is in metres around them, and `country` is a \
          code of two letters (ISO 3166-1). `--lenient` lets it stand.",
     ),
     plain(
         "C0701",
-        "The property of an extension has a name that it cannot have",
-        "3 to 250 of a-z, 0-9 and _. `--lenient` lets it stand: editors keep there where a step is drawn (`x`, `y`), and \
-         nothing that is imported depends on it.",
+        "The name of an extension's property is not valid",
+        "The name has 3 to 250 characters of a-z, 0-9 and _. `--lenient` accepts others: editors store the \
+         position of a step as `x` and `y`, and the import does not use them.",
     ),
     plain(
         "C0702",
-        "The text that the document carries is damaged",
-        "An export of Cordon carries the playbook's text and its SHA-256. They do not belong together, or one of them is \
-         missing: what is there is not what was exported.",
+        "The embedded playbook is damaged",
+        "An export of Cordon embeds the playbook's text and its SHA-256. One of them is missing, or they do not \
+         match, so the document has changed since the export.",
     ),
     plain(
         "C0703",
-        "The document shows something else than the text that it carries",
+        "The workflow differs from the embedded playbook",
         "Somebody who reads the workflow must not approve something else than what is imported. Export the text again, or \
          take the extension out of `playbook_extensions` and `extension_definitions` to import what the workflow shows.",
     ),
     plain(
         "C0704",
-        "The text that the document carries does not compile",
+        "The embedded playbook does not compile",
         "It was exported by another version of Cordon, or made by hand.",
     ),
     plain(
         "C0751",
-        "A signature does not say whose it is, or says it twice",
+        "A signature must identify its key in exactly one way",
         "It has exactly one of `public_key`, `public_cert_chain`, `cert_url` and `thumbprint`.",
     ),
     plain(
         "C0752",
-        "A signature is of another playbook",
+        "A signature belongs to another playbook",
         "`related_to` and `related_version` are the `id` and `modified` of the playbook that was signed. A changed \
          playbook is signed again.",
     ),
     plain(
         "C0801",
         "The playbook is too long",
-        "What is imported is read by people before it runs, so its text, its steps and how deep branches are in branches \
-         are bounded.",
+        "People review an imported playbook before it runs, so its length, its steps and the nesting of its \
+         branches are limited.",
     ),
     plain(
         "C0802",
@@ -326,15 +326,15 @@ pub const ALL: &[Explanation] = &[
     ),
     plain(
         "C0803",
-        "A loop is within a loop",
+        "Loops are nested",
         "Our language unrolls loops, and one within another has no bound that a reviewer could see. The inner one can be \
          a playbook of its own.",
     ),
     plain(
         "C0804",
-        "What the document becomes is refused by our own compiler",
-        "Its rules hold and it was translated, but expressions become longer, or steps more, than a playbook can have. That \
-         happens where a condition has hundreds of comparisons.",
+        "The imported playbook does not compile",
+        "The document is valid and was translated, but the result exceeds a limit on expressions or steps. That \
+         happens if a condition has hundreds of comparisons.",
     ),
     plain(
         "C0901",
@@ -344,7 +344,7 @@ pub const ALL: &[Explanation] = &[
     ),
     plain(
         "C0902",
-        "Nothing leads to a step",
+        "A step is unreachable",
         "It would never be carried out, and is not imported. Often a step was left behind by an editor, or an edge was \
          lost.",
     ),
@@ -355,7 +355,7 @@ pub const ALL: &[Explanation] = &[
     ),
     plain(
         "C0905",
-        "The playbook is revoked, or its time is over",
+        "The playbook is revoked or expired",
         "Its author says that it is no longer valid, by `revoked` or by `valid_until`.",
     ),
 ];

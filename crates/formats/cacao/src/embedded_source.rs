@@ -26,7 +26,7 @@ pub(super) fn carried(root: &Map<String, Value>) -> Result<Option<Mapped>, Viola
     };
     let word = |name: &str| extension.get(name).and_then(Value::as_str);
     if extension.get("cordon_format").and_then(Value::as_u64) != Some(FORMAT) {
-        let message = format!("the form of the text that it carries is not {FORMAT}");
+        let message = format!("the embedded playbook does not have the format {FORMAT}");
         return Err(refuse(
             "C0702",
             &path.name("cordon_format"),
@@ -39,7 +39,7 @@ pub(super) fn carried(root: &Map<String, Value>) -> Result<Option<Mapped>, Viola
         return Err(refuse("C0702", &path, message, "export it again"));
     };
     if hex::encode(Sha256::digest(text)) != hash {
-        let message = "the hash is not that of the text".to_owned();
+        let message = "the hash does not match the text".to_owned();
         return Err(refuse(
             "C0702",
             &path.name("cordon_sha256"),
@@ -71,7 +71,7 @@ pub(super) fn carried(root: &Map<String, Value>) -> Result<Option<Mapped>, Viola
         return Err(refuse(
             "C0703",
             &path,
-            "the rest of the document is not what this text is exported as".to_owned(),
+            "the workflow differs from the embedded playbook".to_owned(),
             "export the text again; or take the extension out, to import what the workflow shows",
         ));
     }

@@ -22,7 +22,7 @@ pub(super) fn read(text: &str) -> Result<Value, Box<Violation>> {
             code: "C0002",
             path: "$".to_owned(),
             message: format!(
-                "a document of {} bytes is longer than {DOCUMENT_BYTES_MAX}",
+                "the document has {} bytes; the limit is {DOCUMENT_BYTES_MAX}",
                 text.len()
             ),
             hint: "split it into playbooks that use each other".to_owned(),

@@ -32,13 +32,13 @@ pub enum MapError {
     #[error("its lines end in CR alone: save the log with LF or CRLF")]
     CarriageReturns,
     /// The record is JSON of another product.
-    #[error("no rule of the mapping fits it: `cordon mapping show {0}` has examples of what it reads")]
+    #[error("no rule of the mapping matches it: `cordon mapping show {0}` has examples of what it reads")]
     NoRule(String),
     /// An expression failed.
     #[error("the mapping cannot read it: {0}")]
     Expression(#[from] EvalError),
     /// `each` gave something else than a list.
-    #[error("the mapping cannot read it: `each` gives no list")]
+    #[error("the mapping cannot read it: `each` does not give a list")]
     NoList,
     /// The record holds more than [`LINE_EVENTS_MAX`] events.
     #[error("it holds more than {LINE_EVENTS_MAX} events")]

@@ -110,7 +110,7 @@ fn rule(reader: &mut Reader, node: &Node, format: Format, mut variables: Variabl
         (true, Some(event)) => {
             reader.invalid(
                 event.place,
-                "a rule that ignores its records makes no event",
+                "a rule cannot have both `ignore` and `event`",
                 "remove `ignore` or `event`",
             );
             None
@@ -128,7 +128,7 @@ fn patterns(reader: &mut Reader, node: &Node, format: Format) -> Vec<Regex> {
     if format == Format::Json {
         reader.invalid(
             node.place,
-            "`match` reads lines of text",
+            "`match` applies only to lines of text",
             "set `format: syslog` or `format: text`, or use `when`",
         );
     }
@@ -237,7 +237,7 @@ fn example(reader: &mut Reader, node: &Node) -> Option<Example> {
         _ => {
             reader.invalid(
                 node.place,
-                "an example has either `events` or `refused`",
+                "an example needs exactly one of `events` and `refused`",
                 "`events: []` expects that the input is ignored",
             );
             return None;

@@ -95,9 +95,10 @@ pub(crate) fn parse(line: &str, received: Received) -> Option<Entry> {
 pub(crate) fn why_not(line: &str) -> MapError {
     if line.trim_start().starts_with(['{', '"']) || line.trim() == "[" || line.starts_with("[{") {
         let error = serde_json::from_str::<JournalEntry>(line).err();
-        let cause = error.map_or("it is indented, or its time is no number".to_owned(), |error| {
-            error.to_string()
-        });
+        let cause = error.map_or(
+            "it is indented, or its time is not a number".to_owned(),
+            |error| error.to_string(),
+        );
         return MapError::NotJournal(cause);
     }
     match line.contains(['\u{a0}', '\u{202f}']) {

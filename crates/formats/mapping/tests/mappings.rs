@@ -92,7 +92,7 @@ fn mistakes_in_a_mapping_are_named() {
             "{match: '(?P<user>.*)', class: 2004, event: {a: '${match.usr}'}}",
             "`user`",
         ),
-        ("{ignore: true, event: {}}", "makes no event"),
+        ("{ignore: true, event: {}}", "cannot have both"),
         ("{let: {record: '1'}, class: 2004, event: {}}", "defined already"),
     ] {
         let problems =

@@ -30,7 +30,7 @@ pub trait ReadFields {
             self.problem(
                 "E0101",
                 node.place,
-                format!("{what} must be a map, but is {}", node.kind()),
+                format!("{what} must be a map, found {}", node.kind()),
                 "write `name: value` lines",
             );
             return None;
@@ -60,7 +60,7 @@ pub trait ReadFields {
                 self.problem(
                     "E0104",
                     node.place,
-                    format!("{what} must be text, but is {}", node.kind()),
+                    format!("{what} must be text, found {}", node.kind()),
                     hint,
                 );
                 None
@@ -138,7 +138,7 @@ pub trait ReadFields {
     fn deadline(&mut self, node: &Node, what: &str) -> Option<u64> {
         let ms = self.duration(node, what)?;
         if ms == 0 {
-            let message = format!("{what} must be longer than zero");
+            let message = format!("{what} must be greater than zero");
             self.problem("E0106", node.place, message, "leave it out for the default");
             return None;
         }
@@ -149,7 +149,7 @@ pub trait ReadFields {
     fn duration(&mut self, node: &Node, what: &str) -> Option<u64> {
         let parsed = match &node.data {
             Data::Text(text) => parse_duration(text).map_err(|error| error.to_string()),
-            _ => Err(format!("{what} must be a duration, but is {}", node.kind())),
+            _ => Err(format!("expected a duration, found {}", node.kind())),
         };
         match parsed {
             Ok(ms) => Some(ms),
@@ -177,8 +177,8 @@ pub trait ReadFields {
             self.problem(
                 "E0107",
                 place,
-                format!("`{name}` cannot be the name of {what}"),
-                "1 to 63 of a-z, 0-9 and _, a letter first; names that begin with `here_` are reserved",
+                format!("`{name}` is not a valid name for {what}"),
+                "use 1 to 63 characters of a-z, 0-9 and _, starting with a letter; the prefix `here_` is reserved",
             );
         }
         valid

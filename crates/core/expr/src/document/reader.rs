@@ -141,7 +141,7 @@ impl Reader {
         if let Data::Map(entries) = &node.data {
             return entries;
         }
-        let message = format!("{what} must be a map, but is {}", node.kind());
+        let message = format!("{what} must be a map, found {}", node.kind());
         self.problem("E0101", node.place, message, "write `name: value` lines");
         &[]
     }
@@ -151,7 +151,7 @@ impl Reader {
         if let Data::List(items) = &node.data {
             return items;
         }
-        let message = format!("{what} must be a list, but is {}", node.kind());
+        let message = format!("{what} must be a list, found {}", node.kind());
         self.problem(
             "E0104",
             node.place,
@@ -209,7 +209,7 @@ impl Reader {
                 .chars()
                 .all(|c| matches!(c, 'a'..='z' | '0'..='9' | '-' | '_'));
         if !is_valid {
-            let hint = "1 to 63 of a-z, 0-9, - and _, a letter first";
+            let hint = "use 1 to 63 characters of a-z, 0-9, - and _, starting with a letter";
             self.problem("E0107", node.place, format!("{what} cannot be `{name}`"), hint);
         }
         is_valid.then_some(name)
@@ -228,8 +228,8 @@ impl Reader {
             Err(error) => {
                 let error = error.to_string();
                 let reason = error.lines().last().unwrap_or_default();
-                let message = format!("{what} is not a regular expression: {reason}");
-                self.problem("E0111", node.place, message, "the syntax is that of RE2");
+                let message = format!("{what} is not a valid regular expression: {reason}");
+                self.problem("E0111", node.place, message, "use RE2 syntax");
                 None
             }
         }
@@ -276,7 +276,10 @@ impl Reader {
         match &node.data {
             Data::Text(text) if !text.contains("${") => {
                 for found in eval::braced(text).filter(|found| variables.contains(found.name)) {
-                    let message = format!("`{{{{ {} }}}}` is only text here, and reads nothing", found.read);
+                    let message = format!(
+                        "`{{{{ {} }}}}` is literal text here and is not evaluated",
+                        found.read
+                    );
                     self.problem(
                         "E0206",
                         node.place,
@@ -348,7 +351,7 @@ impl ReadTemplates for Compiler {
         let path: Vec<String> = text.split('.').take(2).map(str::to_owned).collect();
         // Only declared fields count: `event.code` may be the name of a field of another system.
         if matches!(variables.read(&path), Read::Known(Some(_))) {
-            let message = format!("`{text}` is only text here, and reads nothing");
+            let message = format!("`{text}` is literal text here and is not evaluated");
             self.problem("E0206", place, message, format!("write \"${{{text}}}\""));
         }
     }

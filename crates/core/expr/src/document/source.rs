@@ -31,7 +31,10 @@ impl Source {
             let problem = Problem {
                 code: "E0002",
                 place: Place::default(),
-                message: format!("{what} of {} bytes is longer than {TEXT_BYTES_MAX}", text.len()),
+                message: format!(
+                    "{what} can have at most {TEXT_BYTES_MAX} bytes; this one has {}",
+                    text.len()
+                ),
                 hint: hint.to_owned(),
             };
             return Err(Problems::new(vec![problem], text));

@@ -77,7 +77,7 @@ pub trait ReadTemplates: ReadFields {
                 self.problem(
                     "E0201",
                     node.place,
-                    format!("an expression must be text, but this is {}", node.kind()),
+                    format!("an expression must be text, found {}", node.kind()),
                     "put it in quotes",
                 );
                 return None;
@@ -146,7 +146,7 @@ pub trait ReadTemplates: ReadFields {
                 self.problem(
                     "E0203",
                     place,
-                    "`${` without its `}`",
+                    "unclosed `${`",
                     "close it, or write `$${` for a literal `${`",
                 );
                 return None;
@@ -184,7 +184,7 @@ pub trait ReadTemplates: ReadFields {
             (name.len() < read.trim().len() && SCOPE.contains(&name)).then_some(read)
         });
         if let Some(read) = read {
-            let message = format!("`${{{read}}}` is only text here, and reads nothing");
+            let message = format!("`${{{read}}}` is literal text here and is not evaluated");
             self.problem("E0206", place, message, hint);
         }
     }
@@ -216,10 +216,8 @@ pub trait ReadTemplates: ReadFields {
             self.problem(
                 "E0206",
                 self.source().place_within(place, literal, at).unwrap_or(place),
-                format!("`{{{{ {read} }}}}` is only text here, and reads nothing"),
-                format!(
-                    "write `${{{read}}}`; where the braces themselves are meant, `${{\"{{{{ {read} }}}}\"}}`"
-                ),
+                format!("`{{{{ {read} }}}}` is literal text here and is not evaluated"),
+                format!("write `${{{read}}}`, or `${{\"{{{{ {read} }}}}\"}}` for literal braces"),
             );
         }
     }
@@ -236,7 +234,7 @@ pub trait ReadTemplates: ReadFields {
                     "E0204",
                     at.unwrap_or(place),
                     format!(
-                        "`{}` is not an expression: {}",
+                        "invalid expression `{}`: {}",
                         shorten(source, QUOTED_CHARS_MAX),
                         error.message
                     ),
@@ -276,23 +274,23 @@ pub trait ReadTemplates: ReadFields {
         let (name, what, hint) = match wanted {
             ExpectedType::Condition => (
                 "boolean",
-                "a condition is true or false",
+                "a condition must be true or false",
                 "compare it with something, as in `size(x) > 0`",
             ),
             ExpectedType::List => (
                 "array",
-                "`in` goes over a list",
+                "`in` must be a list",
                 "name a list, or write one: `[a, b]`",
             ),
             ExpectedType::Text => (
                 "string",
-                "`host` is the id of an agent",
+                "`host` must be an agent id",
                 "use the field that holds the agent's id",
             ),
         };
         if !fits(&found, &[name.to_owned()].into()) {
             let message = format!(
-                "{what}, and `{}` is {}",
+                "{what}, but `{}` is {}",
                 shorten(source, QUOTED_CHARS_MAX),
                 in_words(&found)
             );

@@ -60,7 +60,7 @@ impl Condition {
         let is_unknown = |name: &&String| !["event", "inputs", "config"].contains(&name.as_str());
         match parsed.names.iter().find(is_unknown) {
             Some(name) => Err(format!(
-                "`{name}` is not known here: the condition reads `event`, `inputs` and `config`, and text stands in quotes"
+                "unknown name `{name}`: the condition can read `event`, `inputs` and `config`; put text in quotes"
             )),
             None => Ok(parsed),
         }
@@ -144,7 +144,10 @@ impl Condition {
         scope.bind_shared("event", event);
         match machine::run_part(&self.parsed, node, &scope) {
             Ok(Cel::Bool(holds)) => Ok(holds),
-            Ok(other) => Err(format!("a condition is true or false, this is {}", other.kind())),
+            Ok(other) => Err(format!(
+                "a condition must be true or false, found {}",
+                other.kind()
+            )),
             Err(reason) if reason.contains(MISSING_FIELD_HINT) => Ok(false),
             Err(reason) => Err(reason),
         }

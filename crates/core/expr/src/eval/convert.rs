@@ -85,14 +85,14 @@ pub(super) fn call(name: &str, arguments: &[Cel], meter: &mut Meter) -> Result<C
             at.and_then(time::in_range).map(Time).map_err(invalid)
         }
         ("canonical", [Text(kind), value]) => {
-            let kind = Kind::from_name(kind)
-                .ok_or_else(|| invalid("there is no such type; see docs/reference/values.md"))?;
+            let kind =
+                Kind::from_name(kind).ok_or_else(|| invalid("unknown type; see docs/reference/values.md"))?;
             match value {
                 Text(text) => values::parse(kind, text).map_or(Ok(Null), |parsed| meter.text(parsed.text)),
                 _ => Ok(Null),
             }
         }
-        ("chunks", [List(_), Int(..1)]) => Err(invalid("the size is at least 1")),
+        ("chunks", [List(_), Int(..1)]) => Err(invalid("the size must be at least 1")),
         ("chunks", [List(items), Int(size)]) => {
             meter.items(items.len() as u64)?;
             meter.list(
@@ -111,7 +111,7 @@ pub(super) fn call(name: &str, arguments: &[Cel], meter: &mut Meter) -> Result<C
         _ => {
             let kinds: Vec<&str> = arguments.iter().map(Cel::kind).collect();
             Err(Fault::error(format!(
-                "`{}`: cannot take {}",
+                "`{}` cannot be applied to {}",
                 usage(name),
                 kinds.join(" and ")
             )))
@@ -123,7 +123,7 @@ pub(super) fn call(name: &str, arguments: &[Cel], meter: &mut Meter) -> Result<C
 pub(super) fn extract(text: &Cel, pattern: &Regex, meter: &mut Meter) -> Result<Cel, Fault> {
     let Cel::Text(text) = text else {
         return Err(Fault::error(format!(
-            "`{}`: cannot take {}",
+            "`{}` cannot be applied to {}",
             usage("extract"),
             text.kind()
         )));
@@ -141,7 +141,7 @@ fn substring(text: &str, from: i64, to: Option<i64>, meter: &mut Meter) -> Resul
     let to = to.unwrap_or(length);
     if from < 0 || from > to || to > length {
         return Err(Fault::error(format!(
-            "`substring`: a text of {length} characters has no range from {from} to {to}"
+            "`substring`: the range {from} to {to} is out of bounds for a text of {length} characters"
         )));
     }
     meter.text(text.chars().take(to as usize).skip(from as usize).collect())
@@ -205,11 +205,11 @@ mod tests {
     fn mistakes_and_limits_are_errors() {
         for (source, reason) in [
             ("coalesce(1 / 0, 1)", "division by zero"),
-            ("'a'.substring(2)", "no range"),
+            ("'a'.substring(2)", "out of bounds"),
             ("[1].chunks(0)", "at least 1"),
-            ("a.t.extract(a.t)", "written out"),
-            ("base64(1)", "cannot take an int"),
-            ("a.big.replace('x', a.big)", "makes more than"),
+            ("a.t.extract(a.t)", "string literal"),
+            ("base64(1)", "cannot be applied to an int"),
+            ("a.big.replace('x', a.big)", "allocates more than"),
         ] {
             assert!(eval(source).unwrap_err().contains(reason), "{source}");
         }

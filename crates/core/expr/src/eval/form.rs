@@ -93,7 +93,7 @@ pub fn missing(path: &[String], at: usize, fields: &[String]) -> (String, String
     let (before, field) = (format!("{}{before}", path[0]), &path[at]);
     match fields.is_empty() {
         true => (
-            format!("`{before}` is one value, and has no `{field}`"),
+            format!("`{before}` is a scalar and has no field `{field}`"),
             "read the value itself".to_owned(),
         ),
         false => (
@@ -376,9 +376,8 @@ impl<'s> Form<'_, 's> {
             |one: TypedOperand<'_>, other: TypedOperand<'_>| is_fraction(one.0) && is_quotient(other);
         if !is_reported && (is_share(left, right) || is_share(right, left)) {
             self.mistakes.push(TypeError::Share {
-                message:
-                    "a whole number divided by another gives a whole number, and is compared with a fraction"
-                        .to_owned(),
+                message: "integer division drops the fraction, but its result is compared with a fraction"
+                    .to_owned(),
                 hint: "multiply instead, as in `a * 10 > b`, or write `double(a) / b`".to_owned(),
             });
         }
@@ -400,7 +399,7 @@ impl<'s> Form<'_, 's> {
         }
         let (one_is, other_is) = (described(left.0, &one), described(right.0, &other));
         let message = match has_order {
-            true => format!("{one_is} and {other_is} have no order, so comparing them fails"),
+            true => format!("cannot order {one_is} and {other_is}"),
             false => format!("{one_is} and {other_is} are never equal"),
         };
         let hint = convert((left.0, &one), (right.0, &other))
@@ -465,10 +464,10 @@ impl<'s> Form<'_, 's> {
         {
             self.mistakes.push(TypeError::Comparison {
                 message: format!(
-                    "{}: `in` looks into a list or a map",
+                    "{}: `in` expects a list or a map",
                     described(container.0, &types)
                 ),
-                hint: "of a text, ask `text.contains(\"part\")`; of a network, `network.containsIP(address)`"
+                hint: "for a text use `text.contains(\"part\")`; for a network use `network.containsIP(address)`"
                     .to_owned(),
             });
         }
@@ -482,7 +481,7 @@ impl<'s> Form<'_, 's> {
             let part = name_of(part).unwrap_or_else(|| "(failed + unknown)".to_owned());
             self.mistakes.push(TypeError::Share {
                 message: format!(
-                    "`{part} / total` is a whole number: it is 0 until the count reaches the total"
+                    "`{part} / total` is an integer division: it is 0 until the count reaches the total"
                 ),
                 hint: format!("for more than a tenth, write `{part} * 10 > total`"),
             });

@@ -16,7 +16,7 @@ use super::value::Cel;
 use super::{convert, time};
 
 pub(crate) const MAP_ITERATED: &str =
-    "a map cannot be gone through, its order means nothing; go through a list, or ask for a key";
+    "cannot iterate over a map: its order is undefined; iterate over a list, or look up a key";
 
 /// Calls a function other than `matches`. Its name and the number of arguments were checked by the parser.
 pub(crate) fn call(name: &str, mut arguments: Vec<Cel>, meter: &mut Meter) -> Result<Cel, Fault> {
@@ -32,7 +32,8 @@ pub(crate) fn call(name: &str, mut arguments: Vec<Cel>, meter: &mut Meter) -> Re
         None
     };
     let first = arguments.pop().unwrap_or(Cel::Null);
-    let wrong = |value: &Cel| Fault::error(format!("`{}`: cannot take {}", usage(name), value.kind()));
+    let wrong =
+        |value: &Cel| Fault::error(format!("`{}` cannot be applied to {}", usage(name), value.kind()));
     let invalid = |why: &str| Fault::error(format!("`{name}`: {why}"));
     match (name, &first, second.as_ref()) {
         ("size", Cel::Text(text), None) => {
@@ -100,7 +101,7 @@ pub(crate) fn call(name: &str, mut arguments: Vec<Cel>, meter: &mut Meter) -> Re
             .map(Cel::Int)
             .ok_or_else(|| wrong(&first)),
         (_, _, Some(second)) => Err(Fault::error(format!(
-            "`{}`: cannot take {} and {}",
+            "`{}` cannot be applied to {} and {}",
             usage(name),
             first.kind(),
             second.kind()
@@ -123,11 +124,11 @@ pub fn argument_error(function: &str, position: usize, text: &str) -> Option<&'s
 
 fn parse_network(text: &str) -> Result<IpNet, &'static str> {
     let network = parse_any_spelling(Kind::Cidr, text).filter(|_| text.contains('/'));
-    network.ok_or("the text before it is no network such as `192.0.2.0/24`")
+    network.ok_or("expected a network such as `192.0.2.0/24` before the dot")
 }
 
 fn parse_address(text: &str) -> Result<IpAddr, &'static str> {
-    parse_any_spelling(Kind::Ip, text).ok_or("the text in it is no IP address")
+    parse_any_spelling(Kind::Ip, text).ok_or("the argument is not a valid IP address")
 }
 
 fn parse_any_spelling<T: std::str::FromStr>(kind: Kind, text: &str) -> Option<T> {
@@ -145,7 +146,7 @@ fn timestamp<E>(computed: Result<Timestamp, E>) -> Result<Cel, &'static str> {
 pub(crate) fn matches(text: &Cel, pattern: &Regex, meter: &mut Meter) -> Result<Cel, Fault> {
     let Cel::Text(text) = text else {
         return Err(Fault::error(format!(
-            "`{}`: cannot take {}",
+            "`{}` cannot be applied to {}",
             usage("matches"),
             text.kind()
         )));
@@ -185,10 +186,10 @@ fn int(value: &Cel) -> Option<Result<Cel, Fault>> {
 /// `+ - * / %` on numbers, texts, lists, timestamps and durations.
 pub(crate) fn arithmetic(operator: &str, left: &Cel, right: &Cel, meter: &mut Meter) -> Result<Cel, Fault> {
     let sign = operator.trim_matches('_');
-    let overflow = || Fault::error(format!("`{sign}`: the number is too large"));
+    let overflow = || Fault::error(format!("`{sign}`: integer overflow"));
     let wrong = || {
         Fault::error(format!(
-            "`{sign}`: cannot take {} and {}",
+            "`{sign}` cannot be applied to {} and {}",
             left.kind(),
             right.kind()
         ))

@@ -16,7 +16,7 @@ pub(super) fn take(arguments: &[Cel], meter: &mut Meter) -> Result<Cel, Fault> {
         }
         _ => {
             return Err(Fault::error(format!(
-                "`{}`: takes a list, and whole numbers that are not negative",
+                "`{}` expects a list and non-negative integers",
                 usage("take")
             )));
         }
@@ -43,7 +43,12 @@ pub(super) fn join(items: &[Cel], by: Option<&Cel>, meter: &mut Meter) -> Result
     let by = match by {
         None => "",
         Some(Cel::Text(by)) => by.as_ref(),
-        Some(other) => return Err(Fault::error(format!("`join`: cannot join by {}", other.kind()))),
+        Some(other) => {
+            return Err(Fault::error(format!(
+                "`join`: the separator must be text, found {}",
+                other.kind()
+            )));
+        }
     };
     let mut text = String::new();
     for (at, item) in items.iter().enumerate() {
@@ -66,7 +71,7 @@ pub(super) fn join(items: &[Cel], by: Option<&Cel>, meter: &mut Meter) -> Result
 pub(super) fn of_list(name: &str, items: &[Cel], meter: &mut Meter) -> Result<Cel, Fault> {
     let steps = items.len() as u64 * u64::from(items.len().max(1).ilog2() + 1);
     meter.steps(steps)?;
-    let no_order = || Fault::error(format!("`{name}`: the items have no order among each other"));
+    let no_order = || Fault::error(format!("`{name}`: the items cannot be compared with each other"));
     match name {
         "flatten" => {
             let mut flat = Vec::new();

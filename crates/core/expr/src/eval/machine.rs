@@ -18,7 +18,7 @@ use super::value::Cel;
 use super::{STEPS_MAX, STEPS_TAKEN, Scope, Shared};
 
 /// Ends the message about a missing field. A search recognises that error by it.
-pub(super) const MISSING_FIELD_HINT: &str = "ask with `has(...)` first";
+pub(super) const MISSING_FIELD_HINT: &str = "check with `has(...)` first";
 const NEGATIVE_UNSIGNED: &str = "an unsigned integer cannot be negative; leave out the `u`";
 
 /// Evaluates an expression. An error names its character, counted from 1.
@@ -96,7 +96,7 @@ impl<'p> Machine<'p, '_> {
                 let mut entries = BTreeMap::new();
                 for entry in &map.entries {
                     let EntryExpr::MapEntry(entry) = &entry.expr else {
-                        return Err(Fault::error("there are no message types").at(node.id));
+                        return Err(Fault::error("message types are not supported").at(node.id));
                     };
                     let Cel::Text(key) = self.eval(&entry.key, frame)? else {
                         return Err(Fault::error("the keys of a map must be text").at(entry.key.id));
@@ -104,7 +104,7 @@ impl<'p> Machine<'p, '_> {
                     let value = self.eval(&entry.value, frame)?;
                     self.meter.items(2)?;
                     if entries.insert(key, value).is_some() {
-                        return Err(Fault::error("the map has a key twice").at(entry.key.id));
+                        return Err(Fault::error("duplicate key in a map").at(entry.key.id));
                     }
                 }
                 Ok(Cel::Map(Arc::new(entries)))
@@ -126,7 +126,7 @@ impl<'p> Machine<'p, '_> {
         match self.scope.find(name) {
             Some(Shared(value)) => Ok(value.clone()),
             None => Err(Fault::error(
-                super::type_as_value(name).unwrap_or_else(|| format!("`{name}` is not known here")),
+                super::type_as_value(name).unwrap_or_else(|| format!("unknown name `{name}`")),
             )),
         }
     }
@@ -217,17 +217,17 @@ impl<'p> Machine<'p, '_> {
             (operators::LOGICAL_AND, [left, right]) => self.logical(left, right, false, frame),
             (operators::LOGICAL_NOT, [operand]) => match self.eval(operand, frame)? {
                 Cel::Bool(b) => Ok(Cel::Bool(!b)),
-                other => Err(Fault::error(format!("`!`: cannot take {}", other.kind()))),
+                other => Err(Fault::error(format!("`!` cannot be applied to {}", other.kind()))),
             },
             (operators::NEGATE, [operand]) if is_unsigned(operand) => Err(Fault::error(NEGATIVE_UNSIGNED)),
             (operators::NEGATE, [operand]) => match self.eval(operand, frame)? {
                 Cel::Int(i) => i
                     .checked_neg()
                     .map(Cel::Int)
-                    .ok_or_else(|| Fault::error("`-`: the number is too large")),
+                    .ok_or_else(|| Fault::error("`-`: integer overflow")),
                 Cel::Float(f) => Ok(Cel::Float(-f)),
                 Cel::Span(ms) => Ok(Cel::Span(-ms)),
-                other => Err(Fault::error(format!("`-`: cannot take {}", other.kind()))),
+                other => Err(Fault::error(format!("`-` cannot be applied to {}", other.kind()))),
             },
             (operator @ (operators::EQUALS | operators::NOT_EQUALS), [left, right]) => {
                 let (left, right) = (
@@ -383,7 +383,7 @@ impl<'p> Machine<'p, '_> {
             }
             (Cel::Text(key), Cel::Map(entries)) => Ok(entries.contains_key(key)),
             (_, Cel::Map(_)) => Err(Fault::error(format!(
-                "`in`: the keys of a map must be text, this is {}",
+                "`in`: the keys of a map must be text, found {}",
                 item.kind()
             ))),
             _ => Err(Fault::error(format!(
@@ -404,7 +404,7 @@ impl<'p> Machine<'p, '_> {
             Cel::Map(_) => return Err(Fault::error(MAP_ITERATED)),
             other => {
                 return Err(Fault::error(format!(
-                    "only a list can be gone through, this is {}",
+                    "cannot iterate over {}: expected a list",
                     other.kind()
                 )));
             }
@@ -421,9 +421,7 @@ impl<'p> Machine<'p, '_> {
                 }
                 Ok(Cel::Bool(count == 1))
             }
-            Shape::Unknown => Err(Fault::error(
-                "this form of comprehension is not part of the language",
-            )),
+            Shape::Unknown => Err(Fault::error("this form of comprehension is not supported")),
         }
     }
 
@@ -490,7 +488,7 @@ fn bool_of(value: Cel) -> Result<bool, Fault> {
     match value {
         Cel::Bool(b) => Ok(b),
         other => Err(Fault::error(format!(
-            "a condition is {}, not a bool",
+            "a condition must be true or false, found {}",
             other.kind()
         ))),
     }
@@ -551,7 +549,12 @@ fn item(operand: &Cel, index: &Cel) -> Result<Cel, Fault> {
             .ok()
             .and_then(|at| items.get(at))
             .cloned()
-            .ok_or_else(|| Fault::error(format!("there is no item {at}, the list has {}", items.len()))),
+            .ok_or_else(|| {
+                Fault::error(format!(
+                    "index {at} is out of range for a list of length {}",
+                    items.len()
+                ))
+            }),
         _ => Err(Fault::error(format!(
             "`[]`: cannot index {} with {}",
             operand.kind(),

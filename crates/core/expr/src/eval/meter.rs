@@ -60,16 +60,17 @@ impl Meter {
         match left {
             Some(_) => Ok(()),
             None => Err(Fault::Limit(format!(
-                "takes more than {STEPS_MAX} steps; go through smaller lists, or split it"
+                "the evaluation exceeds {STEPS_MAX} steps; use shorter lists, or split the expression"
             ))),
         }
     }
 
     pub(crate) fn bytes(&mut self, bytes: u64) -> Result<(), Fault> {
-        self.bytes_left = self
-            .bytes_left
-            .checked_sub(bytes)
-            .ok_or_else(|| Fault::Limit(format!("makes more than {ALLOCATED_BYTES_MAX} bytes of values")))?;
+        self.bytes_left = self.bytes_left.checked_sub(bytes).ok_or_else(|| {
+            Fault::Limit(format!(
+                "the evaluation allocates more than {ALLOCATED_BYTES_MAX} bytes"
+            ))
+        })?;
         Ok(())
     }
 

@@ -217,7 +217,7 @@ impl<'a> Scope<'a> {
             Cel::Bool(holds) => Ok(holds),
             other => Err(failed(
                 expression,
-                format!("a condition is true or false, this is {}", other.kind()),
+                format!("a condition must be true or false, found {}", other.kind()),
             )),
         }
     }
@@ -277,7 +277,7 @@ impl<'a> Scope<'a> {
                     if value.is_null() || value == "" {
                         return Err(failed(
                             expression,
-                            "it is empty, and the path would lead elsewhere".to_owned(),
+                            "the value is empty, so the path would name another resource".to_owned(),
                         ));
                     }
                     path.extend(utf8_percent_encode(&readable(value), PART));

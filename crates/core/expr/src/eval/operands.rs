@@ -24,7 +24,7 @@ pub(super) fn condition((node, of): TypedOperand<'_>) -> Option<TypeError> {
     };
     Some(TypeError::Operand {
         message: format!(
-            "a condition is true or false, and {}",
+            "a condition must be true or false, but {}",
             describe_operand(node, &types)
         ),
         hint,
@@ -36,11 +36,13 @@ pub(super) fn range((node, of): TypedOperand<'_>) -> Option<TypeError> {
     let types = of.and_then(types)?;
     (!types.contains("array") && !types.contains("object")).then(|| TypeError::Operand {
         message: format!(
-            "only a list can be gone through, and {}",
-            describe_operand(node, &types)
+            "cannot iterate over {}: expected a list, found {}",
+            name_of(node).map_or("this value".to_owned(), |name| format!("`{name}`")),
+            in_words(&types)
         ),
-        hint: "of a text, ask `text.contains(\"part\")`, or make a list of it: `text.split(\",\")`"
-            .to_owned(),
+        hint:
+            "search a text with `text.contains(\"part\")`, or split it into a list with `text.split(\",\")`"
+                .to_owned(),
     })
 }
 
@@ -57,8 +59,8 @@ pub(super) fn mistake(name: &str, given: &[TypedOperand<'_>]) -> Option<TypeErro
                 .iter()
                 .any(|of| types.contains(*of));
             (!holds).then(|| TypeError::Operand {
-                message: format!("`-` cannot take {}", described(node, &types)),
-                hint: "give it a number".to_owned(),
+                message: format!("`-` cannot be applied to {}", described(node, &types)),
+                hint: "pass a number".to_owned(),
             })
         }
         (_, [left, right]) if signatures::is_operator(name) => of_two(name, *left, *right),
@@ -112,10 +114,10 @@ fn of_two(operator: &str, left: TypedOperand<'_>, right: TypedOperand<'_>) -> Op
     if operator == operators::INDEX && one.iter().eq(["object"]) {
         return Some(TypeError::Operand {
             message: format!(
-                "the keys of a map must be text, and {}",
+                "the keys of a map must be text, but {}",
                 describe_operand(right.0, &other)
             ),
-            hint: "a list has its items by number, a map by name".to_owned(),
+            hint: "index a list with a number, and a map with a name".to_owned(),
         });
     }
     let read = match (read_as(left), read_as(right)) {
@@ -124,13 +126,13 @@ fn of_two(operator: &str, left: TypedOperand<'_>, right: TypedOperand<'_>) -> Op
     };
     let (one, other) = ((left.0, &one), (right.0, &other));
     let hint = match operator {
-        operators::INDEX => Some("a list has its items by number, a map by name".to_owned()),
+        operators::INDEX => Some("index a list with a number, and a map with a name".to_owned()),
         operators::ADD => added(one, other).or_else(|| added(other, one)),
         _ => None,
     };
     Some(TypeError::Operand {
         message: format!(
-            "`{}` cannot take {} and {}",
+            "`{}` cannot be applied to {} and {}",
             match operator {
                 operators::INDEX => "[]",
                 _ => operator.trim_matches('_'),
@@ -142,7 +144,7 @@ fn of_two(operator: &str, left: TypedOperand<'_>, right: TypedOperand<'_>) -> Op
             .or(read)
             .or_else(|| convert(one, other))
             .or_else(|| convert(other, one))
-            .unwrap_or_else(|| "give it two values of one type".to_owned()),
+            .unwrap_or_else(|| "use two values of the same type".to_owned()),
     })
 }
 
@@ -187,13 +189,13 @@ fn of_function(name: &str, given: &[TypedOperand<'_>]) -> Option<TypeError> {
         if !wanted.iter().any(|wanted| types.contains(*wanted)) {
             return Some(TypeError::Operand {
                 message: format!(
-                    "`{}` cannot take {}",
+                    "`{}` cannot be applied to {}",
                     signatures::usage(name),
                     described(node, &types)
                 ),
                 hint: instead(name, given, node, &types).unwrap_or_else(|| {
                     format!(
-                        "give it {}",
+                        "pass {}",
                         in_words(&wanted.iter().map(|of| (*of).to_owned()).collect())
                     )
                 }),
@@ -206,7 +208,7 @@ fn of_function(name: &str, given: &[TypedOperand<'_>]) -> Option<TypeError> {
     let list = name_of(list)?;
     (!items.contains("string")).then(|| TypeError::Operand {
         message: format!(
-            "`join` is for texts, and an item of `{list}` is {}",
+            "`join` expects a list of texts, but an item of `{list}` is {}",
             in_words(&items)
         ),
         hint: format!("write `{list}.map(i, string(i))`"),
@@ -226,9 +228,9 @@ fn instead(name: &str, given: &[TypedOperand<'_>], node: &IdedExpr, types: &Type
             let part = given.get(1).and_then(|(part, _)| name_of(part))?;
             Some(format!("write `{part} in {value}`"))
         }
-        ("startsWith" | "endsWith" | "matches", "array") => {
-            Some(format!("ask it of the items: `{value}.exists(i, i.{name}(...))`"))
-        }
+        ("startsWith" | "endsWith" | "matches", "array") => Some(format!(
+            "apply it to each item: `{value}.exists(i, i.{name}(...))`"
+        )),
         ("size" | "join" | "distinct" | "sort" | "take" | "flatten" | "min" | "max", _) => None,
         _ if is_plain(types) => Some(format!("write `string({value})`")),
         _ => None,

@@ -69,18 +69,18 @@ pub struct ParseError {
 pub fn parse(source: &str) -> Result<Parsed, ParseError> {
     let refused = |message: String| Err(ParseError { message, at: None });
     if source.trim().is_empty() {
-        return refused("an expression is empty".to_owned());
+        return refused("the expression is empty".to_owned());
     }
     if source.len() > SOURCE_BYTES_MAX {
         return refused(format!(
-            "an expression of {} bytes is longer than {SOURCE_BYTES_MAX}",
+            "the expression has {} bytes; the limit is {SOURCE_BYTES_MAX}",
             source.len()
         ));
     }
     let branches = source.bytes().filter(|b| b"([{!-?".contains(b)).count();
     if branches > BRANCHES_MAX {
         return refused(format!(
-            "an expression with {branches} branches has more than {BRANCHES_MAX}"
+            "the expression has {branches} branches; the limit is {BRANCHES_MAX}"
         ));
     }
     let parsed = std::panic::catch_unwind(|| cel::parser::Parser::default().parse_with_source_info(source));
@@ -99,7 +99,7 @@ pub fn parse(source: &str) -> Result<Parsed, ParseError> {
                 .iter()
                 .find(|error| error.msg.starts_with(SYNTAX_ERROR));
             let Some(first) = of_syntax.or(errors.errors.first()) else {
-                return refused("it cannot be read".to_owned());
+                return refused("syntax error".to_owned());
             };
             return Err(ParseError {
                 message: format!(
@@ -110,19 +110,19 @@ pub fn parse(source: &str) -> Result<Parsed, ParseError> {
                 at: offset(source, first.pos),
             });
         }
-        Err(_) => return refused("the parser gave up on it".to_owned()),
+        Err(_) => return refused("the parser failed".to_owned()),
     };
     let mut walk = Walk::default();
     walk.expr(program.expression(), &[]);
     if walk.nodes > NODES_MAX {
         return refused(format!(
-            "an expression of {} nodes is larger than {NODES_MAX}",
+            "the expression has {} nodes; the limit is {NODES_MAX}",
             walk.nodes
         ));
     }
     if walk.depth > DEPTH_MAX {
         return refused(format!(
-            "an expression that nests {} levels goes deeper than {DEPTH_MAX}",
+            "the expression is nested {} levels deep; the limit is {DEPTH_MAX}",
             walk.depth
         ));
     }
@@ -211,14 +211,14 @@ fn in_words(message: &str) -> String {
     if let Some(syntax) = message.strip_prefix("unsupported syntax") {
         return match syntax.contains('`') {
             true => "names in backticks are not supported; write `x[\"name\"]`".to_owned(),
-            false => "optional values are not supported; ask with `has(...)`".to_owned(),
+            false => "optional values are not supported; check with `has(...)`".to_owned(),
         };
     }
     if message.contains("must be a simple name") {
         return "a computed variable is not supported; name it, as in `list.map(x, x + 1)`".to_owned();
     }
     if message.contains("Recursion limit") {
-        return "it nests too deep; split it".to_owned();
+        return "it is nested too deeply; split it".to_owned();
     }
     if let Some((token, at)) = message
         .strip_prefix("missing ")
@@ -226,8 +226,8 @@ fn in_words(message: &str) -> String {
     {
         let token = token.trim_matches('\'');
         return match at.trim_matches('\'') {
-            "<EOF>" => format!("`{token}` is missing at its end"),
-            at => format!("`{token}` is missing before `{at}`"),
+            "<EOF>" => format!("missing `{token}` at the end"),
+            at => format!("missing `{token}` before `{at}`"),
         };
     }
     let unexpected = [
@@ -236,16 +236,16 @@ fn in_words(message: &str) -> String {
         "token recognition error at: '",
     ];
     match unexpected.iter().find_map(|start| message.strip_prefix(start)) {
-        Some(rest) if rest.starts_with("<EOF>") => "it ends too early".to_owned(),
+        Some(rest) if rest.starts_with("<EOF>") => "unexpected end of the expression".to_owned(),
         Some(rest) => {
             let token = match rest.split_once("' expecting ") {
                 Some((token, _)) => token,
                 None => rest.strip_suffix('\'').unwrap_or(rest),
             };
             match token.trim() {
-                "" => "a line cannot end there: within double quotes, YAML makes a new line of `\\n`, so write `\\\\n`"
+                "" => "unexpected line break: within double quotes, YAML turns `\\n` into a line break, so write `\\\\n`"
                     .to_owned(),
-                token => format!("`{token}` cannot stand there"),
+                token => format!("unexpected `{token}`"),
             }
         }
         None => message.to_owned(),
@@ -310,9 +310,9 @@ impl Walk {
             Expr::Comprehension(comprehension) => self.comprehension(comprehension, bound),
             Expr::List(list) => list.elements.iter().for_each(|e| self.expr(e, bound)),
             Expr::Map(map) => map.entries.iter().for_each(|e| self.entry(&e.expr, bound)),
-            Expr::Struct(_) => self.refuse("there are no message types; write a map: {\"key\": value}"),
+            Expr::Struct(_) => self.refuse("message types are not supported; write a map: {\"key\": value}"),
             Expr::Literal(LiteralValue::Bytes(_)) => {
-                self.refuse("bytes are not a type of the language; write text");
+                self.refuse("bytes are not supported; use text");
             }
             Expr::Select(select) => self.expr(&select.operand, bound),
             Expr::Unspecified | Expr::Ident(_) | Expr::Literal(_) => {}
@@ -352,7 +352,10 @@ impl Walk {
             return self.refuse("`replace` with a limit is not supported; write `text.replace(old, new)`");
         }
         if given < least || given > most || (call.target.is_some() && !member) {
-            return self.refuse(format!("`{name}` is called as `{}`", signatures::usage(name)));
+            return self.refuse(format!(
+                "wrong arguments for `{name}`; call it as `{}`",
+                signatures::usage(name)
+            ));
         }
         if matches!(name, "matches" | "extract") {
             self.pattern(id, call);
@@ -364,7 +367,7 @@ impl Walk {
     fn pattern(&mut self, id: u64, call: &CallExpr) {
         let name = &call.func_name;
         let Some(Expr::Literal(LiteralValue::String(pattern))) = call.args.last().map(|a| &a.expr) else {
-            return self.refuse(format!("the pattern of `{name}` must be written out in quotes"));
+            return self.refuse(format!("the pattern of `{name}` must be a string literal"));
         };
         match RegexBuilder::new(&super::from_re2(pattern.inner()))
             .case_insensitive(matches!(self.typed.get(&id), Some([_, Some(_)])))
@@ -378,7 +381,7 @@ impl Walk {
                 let reason = error.to_string();
                 let reason = reason.lines().last().unwrap_or_default();
                 self.refuse(format!(
-                    "the pattern of `{name}` is no regular expression: {reason}"
+                    "the pattern of `{name}` is not a valid regular expression: {reason}"
                 ));
             }
         }

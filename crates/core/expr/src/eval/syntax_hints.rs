@@ -12,7 +12,7 @@ pub(super) fn first(source: &str) -> Option<(usize, &'static str)> {
             (Some(_), _) => {}
             (None, '"' | '\'') => quote = Some(chars[at]),
             (None, '=' | '!' | '<' | '>') if chars.get(at + 1) == Some(&'=') => at += 1,
-            (None, '=') => return Some((at, "`=` compares nothing; write `==`")),
+            (None, '=') => return Some((at, "`=` is not an operator; write `==`")),
             (None, '%') if !is_before_value(&chars[at + 1..]) => return Some((at, SHARE)),
             (None, c) if is_of_name(c) => {
                 let length = chars[at..].iter().take_while(|c| is_of_name(**c)).count();
@@ -31,8 +31,7 @@ pub(super) fn first(source: &str) -> Option<(usize, &'static str)> {
     None
 }
 
-const SHARE: &str =
-    "`%` is what a division leaves, not a share; for more than half write `failed * 2 > total`";
+const SHARE: &str = "`%` is the remainder, not a percentage; for more than half write `failed * 2 > total`";
 
 /// The hint for a foreign keyword.
 pub(super) fn instead_of(word: &str) -> Option<&'static str> {

@@ -200,8 +200,8 @@ fn functions_that_do_not_exist_and_patterns_from_data_are_refused() {
         ("now()", "no function `now`"),
         ("'a'.startWith('b')", "did you mean `startsWith`"),
         ("size()", "size(list, map or text)"),
-        ("'aa'.matches(p)", "written out in quotes"),
-        ("'aa'.matches('(')", "no regular expression"),
+        ("'aa'.matches(p)", "string literal"),
+        ("'aa'.matches('(')", "not a valid regular expression"),
         ("b'abc'", "bytes"),
         ("Msg{a: 1}", "message types"),
         ("[1].map(x, x.?y)", "optional values are not supported"),
@@ -215,12 +215,12 @@ fn functions_that_do_not_exist_and_patterns_from_data_are_refused() {
 #[test]
 fn what_the_parser_says_is_put_into_words() {
     for (source, said) in [
-        ("size(a", "`)` is missing at its end (column 7"),
-        ("a ? b", "it ends too early (column 6"),
-        ("a b", "`b` cannot stand there (column 3"),
+        ("size(a", "missing `)` at the end (column 7"),
+        ("a ? b", "unexpected end of the expression (column 6"),
+        ("a b", "unexpected `b` (column 3"),
         (
             &format!("{}1{}", "(".repeat(150), ")".repeat(150)),
-            "it nests too deep",
+            "it is nested too deeply",
         ),
     ] {
         let error = Scope::new().eval(&expression(source)).expect_err(source);

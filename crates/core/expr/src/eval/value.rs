@@ -118,7 +118,7 @@ impl Cel {
             Cel::Bool(_) => "a bool",
             Cel::Int(_) => "an int",
             Cel::Float(_) => "a float",
-            Cel::Text(_) => "text",
+            Cel::Text(_) => "a string",
             Cel::List(_) => "a list",
             Cel::Map(_) => "a map",
             Cel::Time(_) => "a timestamp",

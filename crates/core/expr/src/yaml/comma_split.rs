@@ -25,7 +25,7 @@ pub(super) fn check(root: &Spanned<Raw>, text: &str) -> Result<(), Box<Problem>>
     Err(Box::new(Problem {
         code: "E0001",
         place,
-        message: "between braces, a comma ends a text that has no quotes".to_owned(),
+        message: "within braces, a comma ends an unquoted text".to_owned(),
         hint: format!("put quotes around the text: {}", shown.join(", ")),
     }))
 }

@@ -21,11 +21,8 @@ pub(super) fn check(root: &Spanned<Raw>, text: &str) -> Result<(), Box<Problem>>
         }
     }
     let (otherwise, instead) = match first.ends_with(|c: char| c.is_ascii_alphabetic()) {
-        true => ("true or false", "for true or false write that"),
-        false => (
-            "a number without its zeros",
-            "for a number leave out the zeros before it",
-        ),
+        true => ("true or false", "for a bool write `true` or `false`"),
+        false => ("a number", "for a number remove the leading zeros"),
     };
     Err(Box::new(Problem {
         code: "E0001",

@@ -11,7 +11,7 @@ const LINE_BYTES_MAX: usize = 500;
 const TEXTS_MAX: usize = 8;
 /// The most candidates tried for one text.
 const TRIED_MAX: usize = 200;
-const GENERAL: &str = "keys are unique, indentation is by spaces, one document a file";
+const GENERAL: &str = "check that keys are unique, indentation uses spaces, and the file has one document";
 
 /// A suggested fix for a parser error.
 pub(super) fn hint(text: &str, error: &Error) -> String {
@@ -24,7 +24,7 @@ pub(super) fn hint(text: &str, error: &Error) -> String {
     };
     let indentation = &line[..line.len() - line.trim_start().len()];
     if indentation.contains('\t') {
-        return "indent it by spaces: a tab is no indentation in YAML".to_owned();
+        return "indent with spaces: YAML does not allow tabs for indentation".to_owned();
     }
     match quoted(line.trim(), error) {
         Some(texts) => format!("put quotes around the text: {}", texts.join(", ")),

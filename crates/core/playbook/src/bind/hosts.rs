@@ -24,7 +24,7 @@ pub(super) fn is_named(device: &Map<String, Value>) -> bool {
 /// The value is not a string.
 pub fn by_id(host: &Value) -> Result<String, String> {
     let id = host.as_str().map(str::to_owned);
-    id.ok_or_else(|| format!("{host} is no agent's id"))
+    id.ok_or_else(|| format!("{host} is not the id of an agent"))
 }
 
 /// The hosts that inputs, or the fields of a form, name. A device, which has no name of its own, is an empty text.

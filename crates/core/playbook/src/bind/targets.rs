@@ -287,7 +287,7 @@ fn selected(
                 let reason = match unconfirmed {
                     Some(_) if reads_ids(condition) => {
                         format!(
-                            "it chose its id itself: `cordon agent confirm {id}` once you know that it is this host"
+                            "the host chose its own id: run `cordon agent confirm {id}` once you have verified the host"
                         )
                     }
                     _ => why.reason.clone(),

@@ -48,20 +48,20 @@ pub(super) fn how_written(kind: &Type) -> String {
         Type::Float => "a number, like 0.5",
         Type::Bool => "true or false",
         Type::Timestamp => "a time, like 2026-01-31T03:00:00Z",
-        Type::Duration => "a span of time, like 30s, 1h30m or 7d",
+        Type::Duration => "a duration, like 30s, 1h30m or 7d",
         Type::Size => "a size, like 4096, 10 MB or 1.5 GiB",
         Type::Ip => "an address, like 192.0.2.7 or 2001:db8::7",
         Type::Cidr => "a network, like 192.0.2.0/24",
-        Type::Url => "an address with its scheme, like https://example.org/a",
+        Type::Url => "a URL with its scheme, like https://example.org/a",
         Type::Email => "an address, like ann@example.org",
         Type::Host => {
             "the name of a host: its agent's id, as `cordon agent list` has it, its host name or its address"
         }
         Type::Sha256 => "64 hexadecimal digits",
-        Type::Path => "a whole path, like /var/log, without `..`",
+        Type::Path => "an absolute path without `..`, like /var/log",
         Type::Artifact => "the SHA-256 of a submitted file, 64 hexadecimal digits",
-        Type::List(inner) => return format!("a list, of which each item is {}", how_written(inner)),
-        Type::Map(inner) => return format!("names with values, of which each is {}", how_written(inner)),
+        Type::List(inner) => return format!("a list in which each item is {}", how_written(inner)),
+        Type::Map(inner) => return format!("a map in which each value is {}", how_written(inner)),
         Type::Enum(_) => return type_name(kind),
     };
     like.to_owned()

@@ -64,27 +64,20 @@ fn is_respelled(input: &Input, given: &Value) -> bool {
 }
 
 fn check_bounds(input: &Input, value: &Value) -> Result<(), String> {
-    let size = match value {
-        Value::Array(items) => Some(items.len() as f64),
-        Value::Object(entries) => Some(entries.len() as f64),
-        Value::String(text) => Some(text.chars().count() as f64),
-        Value::Number(number) => number.as_f64(),
-        _ => None,
+    let (size, unit) = match value {
+        Value::Array(items) => (Some(items.len() as f64), " item"),
+        Value::Object(entries) => (Some(entries.len() as f64), " field"),
+        Value::String(text) => (Some(text.chars().count() as f64), " character"),
+        other => (other.as_f64(), ""),
     };
-    let what = if value.is_number() {
-        "the value"
-    } else {
-        "the length"
+    let refuse = |side: &str, bound: f64, size: f64| {
+        let plural = if unit.is_empty() || bound == 1.0 { "" } else { "s" };
+        Err(format!("expected at {side} {bound}{unit}{plural}, found {size}"))
     };
-    if let (Some(size), Some(min)) = (size, input.min)
-        && size < min
-    {
-        return Err(format!("{what} {size} is less than the least, {min}"));
-    }
-    if let (Some(size), Some(max)) = (size, input.max)
-        && size > max
-    {
-        return Err(format!("{what} {size} is more than the most, {max}"));
+    match (size, input.min, input.max) {
+        (Some(size), Some(min), _) if size < min => return refuse("least", min, size),
+        (Some(size), _, Some(max)) if size > max => return refuse("most", max, size),
+        _ => {}
     }
     if let (Some(pattern), Value::String(text)) = (&input.pattern, value)
         && !self::pattern(pattern)?.is_match(text)
@@ -98,20 +91,20 @@ fn check_bounds(input: &Input, value: &Value) -> Result<(), String> {
 fn artifact(input: &Input, about: &Map<String, Value>) -> Result<Value, String> {
     let sha256 = about
         .get("sha256")
-        .ok_or("an artifact has a `sha256`; `event.raw` is one")?;
+        .ok_or("an artifact must have a `sha256`, as `event.raw` does")?;
     let sha256 = canonical_value(&Type::Sha256, sha256)?;
     if let Some(wanted) = &input.media {
         match about.get("media").and_then(Value::as_str) {
             Some(media) if is_media(media, wanted) => {}
             Some(media) => return Err(format!("the artifact is {media:?}, not {wanted}")),
-            None => return Err(format!("it is not said that the artifact is {wanted}")),
+            None => return Err(format!("the artifact has no media type, expected {wanted}")),
         }
     }
     if let Some(most) = input.bytes_max {
         match about.get("size_bytes").and_then(Value::as_u64) {
             Some(size) if size <= most => {}
-            Some(size) => return Err(format!("the artifact has {size} bytes, of at most {most}")),
-            None => return Err("it is not said how large the artifact is".to_owned()),
+            Some(size) => return Err(format!("the artifact has {size} bytes; the limit is {most}")),
+            None => return Err("the artifact does not state its size".to_owned()),
         }
     }
     Ok(sha256)
@@ -150,7 +143,10 @@ pub fn canonical_value(kind: &Type, value: &Value) -> Result<Value, String> {
         (Type::Enum(options), Value::String(text)) => option_named(options, text).map(Value::from),
         (Type::List(inner), Value::Array(items)) => {
             if items.len() > ITEMS_MAX {
-                return Err(format!("a list of {} is longer than {ITEMS_MAX}", items.len()));
+                return Err(format!(
+                    "the list has {} items; the limit is {ITEMS_MAX}",
+                    items.len()
+                ));
             }
             return items.iter().map(|item| canonical_value(inner, item)).collect();
         }
@@ -171,7 +167,7 @@ pub fn canonical_value(kind: &Type, value: &Value) -> Result<Value, String> {
     };
     canonical.ok_or_else(|| {
         format!(
-            "{} is no {}",
+            "{} is not a valid {}",
             values::shorten(&value.to_string(), QUOTED_CHARS_MAX),
             type_name(kind)
         )

@@ -59,7 +59,7 @@ impl Compiler {
                 self.problem(
                     "E0314",
                     *at,
-                    format!("`{name}`: `{given}` is {wanted}, and this gives {what}"),
+                    format!("`{name}`: `{given}` must be {wanted}, found {what}"),
                     format!("see `cordon action describe {name}`"),
                 );
             }
@@ -218,7 +218,7 @@ fn field_errors(template: &Template, schema: &Value, path: &str) -> Vec<String> 
                 && let Some(known) = known
             {
                 let strange = fields.keys().filter(|field| !known.contains_key(*field));
-                found.extend(strange.map(|field| format!("`{path}`: there is no `{field}` here")));
+                found.extend(strange.map(|field| format!("`{path}`: unknown field `{field}`")));
             }
             let required = schema.get("required").and_then(Value::as_array);
             let required = required.into_iter().flatten().filter_map(Value::as_str);

@@ -78,7 +78,7 @@ impl Compiler {
                 self.problem(
                     "E0206",
                     plain.place,
-                    format!("`{}` is only text here, and reads nothing", plain.text),
+                    format!("`{}` is literal text here and is not evaluated", plain.text),
                     format!("write \"${{{}}}\"", plain.text),
                 );
             }
@@ -228,8 +228,7 @@ impl Compiler {
                 // A loop succeeds whatever its steps did, unless their failure fails the run.
                 let hint = match self.written.get(name) {
                     Some(_) => format!(
-                        "need `{name}`, and check `steps.{name}.output` for the result, as in `when: \
-                         steps.{name}.output.exhausted`"
+                        "put `{name}` in `needs`, and check `steps.{name}.output` for the result, as in `when: steps.{name}.output.exhausted`"
                     ),
                     None => format!("add `on_failure: continue` to `{name}`"),
                 };
@@ -257,7 +256,7 @@ impl Compiler {
                 true => "add `compensate` to that step, or leave it out here",
                 false => "leave it out here",
             };
-            let message = format!("nothing undoes `{}`", undone.name);
+            let message = format!("`{}` has no undo action", undone.name);
             self.problem("W0406", undone.place, message, hint);
         }
     }

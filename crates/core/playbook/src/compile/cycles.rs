@@ -13,9 +13,9 @@ impl Compiler {
             let names: Vec<&str> = circle.iter().map(|&at| steps[at].step.name.as_str()).collect();
             let names = self.written.steps(&names);
             let message = match names.as_slice() {
-                [one] => format!("`{one}` waits for itself and never starts"),
+                [one] => format!("`{one}` needs itself, so it never starts"),
                 all => format!(
-                    "these steps wait for each other and never start: {}",
+                    "these steps form a dependency cycle and never start: {}",
                     all.join(", ")
                 ),
             };

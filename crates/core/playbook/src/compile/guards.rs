@@ -83,8 +83,8 @@ impl Compiler {
             // A step that needs `a.done` must not be advised to need `a`.
             let can_need = output.len() > 1 && reader.at.is_some() && !reader.needs_any_end_of(&output[1]);
             let hint = match absence.is_planned && can_need {
-                true => format!("need `{}` itself, or ask `{ask}` first", output[1]),
-                false => format!("ask `{ask}` first"),
+                true => format!("put `{}` itself in `needs`, or check `{ask}` first", output[1]),
+                false => format!("check `{ask}` first"),
             };
             self.problem(absence.code(), used.place, absence.why, hint);
         }

@@ -49,7 +49,7 @@ impl Compiler {
                 self.problem(
                     "E0123",
                     place,
-                    format!("step `{name}` does two things, `{first}` and `{second}`"),
+                    format!("step `{name}` has both `{first}` and `{second}`"),
                     "keep one of them, or make two steps",
                 );
                 return None;
@@ -112,7 +112,7 @@ impl Compiler {
             self.problem(
                 "E0124",
                 node.place,
-                "`decide` is a list of rules",
+                "`decide` must be a list of rules",
                 "- {when: condition, set: {name: value}}, last - {else: {...}}",
             );
             return Vec::new();
@@ -207,7 +207,7 @@ impl Compiler {
             self.problem(
                 "E0135",
                 node.place,
-                "`score` is a list of rules",
+                "`score` must be a list of rules",
                 "- {add: 10, when: condition, note: why}",
             );
             return Vec::new();
@@ -261,7 +261,7 @@ impl Compiler {
             None => self.problem(
                 "E0136",
                 node.place,
-                "an `ask` without `form` asks for nothing",
+                "an `ask` needs a `form`",
                 "form: {name: {type: string}}",
             ),
             Some(node) => {
@@ -349,7 +349,7 @@ impl Compiler {
             if !CHANNELS.contains(&kind) || !text.contains(':') {
                 let hint = match kind.starts_with("${") {
                     true => format!(
-                        "write the kind before the expression, as in \"email:${{...}}\"; there is: {}",
+                        "write the kind before the expression, as in \"email:${{...}}\"; the kinds are: {}",
                         CHANNELS.join(", ")
                     ),
                     false => nearest::hint(kind, CHANNELS.iter().copied()),
@@ -425,8 +425,8 @@ impl Compiler {
             self.problem(
                 "E0108",
                 place,
-                format!("`{name}` cannot be the name of a playbook"),
-                "1 to 63 of a-z, 0-9 and -",
+                format!("`{name}` is not a valid playbook name"),
+                "use 1 to 63 characters of a-z, 0-9 and -",
             );
         }
         Some(Kind::Playbook {
@@ -470,7 +470,7 @@ impl Compiler {
                     code,
                     item.place,
                     format!("`{role}` is not a valid role name"),
-                    "1 to 63 of a-z, 0-9 and -",
+                    "use 1 to 63 characters of a-z, 0-9 and -",
                 );
             }
             if !roles.contains(&role) {

@@ -196,7 +196,7 @@ impl Compiler {
             self.problem(
                 "E0143",
                 body.place,
-                "`body` is a map of steps",
+                "`body` must be a map of steps",
                 "body: {check: {do: ...}}",
             );
             return;

@@ -61,7 +61,7 @@ impl Compiler {
                 self.problem(
                     "E0142",
                     node.place,
-                    format!("`waves` is a list of 1 to {WAVES_MAX} sizes"),
+                    format!("`waves` must be a list of 1 to {WAVES_MAX} sizes"),
                     "waves: [1, 1%, 10%]",
                 );
                 return Vec::new();
@@ -83,7 +83,7 @@ impl Compiler {
                 None => self.problem(
                     "E0142",
                     item.place,
-                    "the size of a wave is a number of tasks, or a share of them",
+                    "a wave must be a number of tasks or a percentage",
                     "1, 50 or 10%",
                 ),
             }
@@ -106,7 +106,7 @@ impl Compiler {
             .get("factor")
             .map_or(Some(2.0), |n| self.number(n, "`factor`"));
         if factor.is_some_and(|f| !(1.0..=10.0).contains(&f)) {
-            self.problem("E0119", node.place, "`factor` is from 1 to 10", "");
+            self.problem("E0119", node.place, "`factor` must be between 1 and 10", "");
         }
         Some(Retry {
             max: self.count(max, "`max`", 1, RETRIES_MAX)?,
@@ -162,7 +162,7 @@ impl Compiler {
                 self.problem(
                     "E0134",
                     list.place,
-                    "`compensate` is a list of steps",
+                    "`compensate` must be a list of steps",
                     "compensate: [isolate]",
                 );
                 return OnFailure::Fail;
@@ -229,7 +229,7 @@ impl Compiler {
             Some((_, Data::Text(text))) if text == "reject" => OnExpiry::Reject,
             Some((_, Data::Text(text))) if text == "escalate" => OnExpiry::Escalate,
             Some((place, _)) => {
-                self.problem("E0138", place, "`on_expiry` is `reject` or `escalate`", "");
+                self.problem("E0138", place, "`on_expiry` must be `reject` or `escalate`", "");
                 OnExpiry::Reject
             }
         };
@@ -237,7 +237,7 @@ impl Compiler {
             self.problem(
                 "E0138",
                 place,
-                "`on_expiry: escalate` and `escalate_to` go together",
+                "`on_expiry: escalate` and `escalate_to` require each other",
                 "on_expiry: escalate, escalate_to: [ciso]",
             );
         }
@@ -248,7 +248,7 @@ impl Compiler {
                 self.problem(
                     "E0138",
                     place,
-                    "`not` is `requester`",
+                    "`not` must be `requester`",
                     "leave it out, or write `not: requester`",
                 );
                 false
@@ -311,7 +311,7 @@ impl Compiler {
                 "E0148",
                 place,
                 format!("a probe must be read-only, but `{action}` may change something"),
-                "take an action that observes, or `http.call` with `method: GET` or `HEAD`",
+                "use an action that observes, or `http.call` with `method: GET` or `HEAD`",
             );
         }
         let expect = self.condition(expect, &Context::Probe(name.to_owned()))?;

@@ -61,13 +61,13 @@ impl Compiler {
             let (why, hint) = if is_false[at] {
                 (
                     "its condition is always false".to_owned(),
-                    "compare something that can change, or take the step out".to_owned(),
+                    "compare something that can change, or remove the step".to_owned(),
                 )
             } else if let Some(need) = dead_need(&never, at) {
                 let other = &steps[usize::from(need.step)].step.name;
                 (
                     format!("it needs `{other}`, which never begins"),
-                    format!("mend `{other}`, or need `{other}.done`"),
+                    format!("fix `{other}`, or put `{other}.done` in `needs`"),
                 )
             } else {
                 let other = both[at].map_or("", |other| steps[other].step.name.as_str());

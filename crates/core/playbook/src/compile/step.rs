@@ -59,9 +59,9 @@ impl Compiler {
                 "E0003",
                 fields.get("steps").map_or(root.place, |node| node.place),
                 format!(
-                    "the playbook has {total} steps with the rounds of its loops; the limit is {STEPS_MAX}"
+                    "the playbook has {total} steps once its loops are unrolled; the limit is {STEPS_MAX}"
                 ),
-                "go over hosts and items with `targets` and `foreach`, or split it into playbooks",
+                "iterate with `targets` and `foreach`, or split it into playbooks",
             );
             return None;
         }
@@ -82,7 +82,7 @@ impl Compiler {
                 "E0003",
                 fields.get("steps").map_or(root.place, |node| node.place),
                 format!(
-                    "the playbook has {rules} rules with the rounds of its loops; the limit is {RULES_MAX}"
+                    "the playbook has {rules} rules once its loops are unrolled; the limit is {RULES_MAX}"
                 ),
                 "look values up in a list, as in `x in config.known`, or decide after the loop",
             );
@@ -110,7 +110,7 @@ impl Compiler {
             if !seen.insert(raw.name.as_str()) {
                 let hint =
                     "step names must be unique, including those in `finally` and in the rounds of loops";
-                let message = format!("there are two steps `{}`", raw.name);
+                let message = format!("duplicate step name `{}`", raw.name);
                 self.report("E0114", raw.place, message, hint.to_owned());
             }
         }
@@ -186,7 +186,7 @@ impl Compiler {
                 self.problem(
                     "E0121",
                     node.place,
-                    "steps of `finally` run one after another and need nothing",
+                    "steps of `finally` run in order and cannot have `needs`",
                     "leave out `needs`",
                 );
                 Vec::new()
@@ -247,19 +247,19 @@ impl Compiler {
             (Kind::Notify { .. }, _) => self.problem(
                 "E0120",
                 place,
-                "a `notify` runs on no host",
+                "a `notify` does not run on hosts",
                 "leave out `targets` and `host`; to send one message for each host, use `foreach`",
             ),
             (Kind::Playbook { .. }, _) => self.problem(
                 "E0120",
                 place,
-                "a `playbook` runs on no host: the child playbook has its own targets",
+                "a `playbook` step does not run on hosts: the child playbook has its own targets",
                 "leave out `targets` and `host`; to start one run for each host, use `foreach`",
             ),
             _ => self.problem(
                 "E0120",
                 place,
-                format!("a `{what}` happens once"),
+                format!("a `{what}` runs once, not for each host or item"),
                 "leave out `targets` and `foreach`",
             ),
         }
@@ -343,7 +343,7 @@ impl Compiler {
             self.problem(
                 "E0128",
                 as_place,
-                format!("`{name}` means something else already"),
+                format!("the name `{name}` is reserved"),
                 "choose another name",
             );
         }
@@ -355,7 +355,7 @@ impl Compiler {
                 self.problem(
                     "E0129",
                     node.place,
-                    "`foreach.host` goes together with `targets`",
+                    "`foreach.host` requires `targets`",
                     "set `targets` to the target set that contains the hosts",
                 );
                 None
@@ -391,7 +391,7 @@ impl Compiler {
         self.problem(
             "E0104",
             node.place,
-            "`targets` of a step names one set, this is a list",
+            "`targets` of a step must name one target set, found a list",
             format!(
                 "declare the set above `steps`, as in `targets: {{these: {{hosts: [{}]}}}}`, and write `targets: these` here",
                 hosts.join(", ")
@@ -402,7 +402,12 @@ impl Compiler {
 
     pub(super) fn needs(&mut self, node: &Node, names: &[String]) -> Vec<Need> {
         let Data::List(items) = &node.data else {
-            self.problem("E0115", node.place, "`needs` is a list", "needs: [a, b.done]");
+            self.problem(
+                "E0115",
+                node.place,
+                "`needs` must be a list",
+                "needs: [a, b.done]",
+            );
             return Vec::new();
         };
         let mut needs = Vec::new();
@@ -435,8 +440,8 @@ impl Compiler {
                 Some(_) => self.problem(
                     "E0117",
                     item.place,
-                    format!("`{name}` is needed twice"),
-                    "leave one of them out",
+                    format!("`{name}` is listed twice in `needs`"),
+                    "remove one of them",
                 ),
                 None => {}
             }

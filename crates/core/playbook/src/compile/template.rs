@@ -147,7 +147,7 @@ impl Compiler {
                 Data::Text(text) if !text.contains('$') => format!("[{text}]"),
                 _ => "[a, b], or \"${inputs.NAME}\" of an input that is a list".to_owned(),
             };
-            self.problem(code, node.place, format!("{what} is a list"), hint);
+            self.problem(code, node.place, format!("{what} must be a list"), hint);
         }
         Some(list)
     }
@@ -175,7 +175,7 @@ impl Compiler {
                             shorten(&source, QUOTED_CHARS_MAX),
                             error.message
                         ),
-                        "write it shorter",
+                        "shorten the expression",
                     );
                     return None;
                 }

@@ -29,8 +29,8 @@ impl Compiler {
             self.problem(
                 "E0108",
                 node.place,
-                format!("`{name}` cannot be the name of a playbook"),
-                "1 to 63 of a-z, 0-9 and -",
+                format!("`{name}` is not a valid playbook name"),
+                "use 1 to 63 characters of a-z, 0-9 and -",
             );
         }
         name
@@ -94,7 +94,7 @@ impl Compiler {
         if let Some(default) = fields.get("default") {
             self.refuse_references(
                 default,
-                "a default is fixed: read the other value where the input is used",
+                "a default cannot contain expressions: read the other value where the input is used",
             );
             input.default = self.default_of(name, &input, &default.to_json(), default.place);
         }
@@ -108,7 +108,7 @@ impl Compiler {
                 self.problem(
                     "E0110",
                     node.place,
-                    format!("`{field}` belongs to an artifact"),
+                    format!("`{field}` applies only to the type `artifact`"),
                     "leave it out, or write `type: artifact`",
                 );
             }
@@ -160,7 +160,7 @@ impl Compiler {
                 "E0111",
                 *place,
                 format!("`pattern`: {why}"),
-                "it is a regular expression that the whole text must match",
+                "write a regular expression that the whole text must match",
             );
         }
         let min = fields.get("min").and_then(|n| self.number(n, "`min`"));
@@ -171,8 +171,8 @@ impl Compiler {
             self.problem(
                 "E0110",
                 node.place,
-                format!("`{name}` can have no value: its minimum {least} is above its maximum {most}"),
-                "exchange `min` and `max`",
+                format!("`{name}` accepts no value: its minimum {least} is above its maximum {most}"),
+                "swap `min` and `max`",
             );
         }
         Some(Input {
@@ -283,7 +283,7 @@ impl Compiler {
                 self.problem(
                     "E0101",
                     node.place,
-                    format!("{what} must be a map of names, but is {}", node.kind()),
+                    format!("{what} must be a map of names, found {}", node.kind()),
                     "write `name: value` lines beneath it",
                 );
                 &[]

@@ -31,7 +31,7 @@ impl Compiler {
                 self.problem(
                     "E0140",
                     node.place,
-                    format!("`triggers` is a list of at most {TRIGGERS_MAX}"),
+                    format!("`triggers` must be a list of at most {TRIGGERS_MAX} triggers"),
                     "- {event: detection_finding, when: condition}",
                 );
                 return Vec::new();
@@ -112,7 +112,7 @@ impl Compiler {
                 self.problem(
                     "E0140",
                     node.place,
-                    format!("`{field}` belongs to a trigger with `{of}`, this one has `{kind}`"),
+                    format!("`{field}` applies only to a trigger with `{of}`; this one has `{kind}`"),
                     match field {
                         "when" => "move the condition to the `when` of the steps; every firing of this trigger starts a run",
                         _ => "leave it out",
@@ -202,7 +202,7 @@ impl Compiler {
                 "E0140",
                 node.place,
                 format!("`{name}` is not a valid name"),
-                "1 to 63 of a-z, 0-9 and -",
+                "use 1 to 63 characters of a-z, 0-9 and -",
             );
             return None;
         }
@@ -229,7 +229,7 @@ impl Compiler {
     fn window(&mut self, node: &Node, what: &str) -> Option<u64> {
         let ms = self.deadline(node, what)?;
         if ms > WINDOW_MS_MAX {
-            self.problem("E0106", node.place, format!("{what} is at most 31 days"), "");
+            self.problem("E0106", node.place, format!("{what} must be at most 31 days"), "");
             return None;
         }
         Some(ms)
@@ -251,7 +251,7 @@ impl Compiler {
             Some((_, Data::Text(text))) if text == "refuse" => OnConflict::Refuse,
             Some((_, Data::Text(text))) if text == "drop" => OnConflict::Drop,
             Some((place, _)) => {
-                self.problem("E0146", place, "`on_conflict` is `refuse` or `drop`", "");
+                self.problem("E0146", place, "`on_conflict` must be `refuse` or `drop`", "");
                 OnConflict::Refuse
             }
         };
@@ -278,7 +278,12 @@ impl Compiler {
             Some((_, Data::Text(text))) if text == "refuse" => OnLocked::Refuse,
             Some((_, Data::Text(text))) if text == "drop_item" => OnLocked::DropItem,
             Some((place, _)) => {
-                self.problem("E0146", place, "`on_conflict` is `refuse` or `drop_item`", "");
+                self.problem(
+                    "E0146",
+                    place,
+                    "`on_conflict` must be `refuse` or `drop_item`",
+                    "",
+                );
                 OnLocked::Refuse
             }
         };

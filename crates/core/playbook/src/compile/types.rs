@@ -53,7 +53,7 @@ impl Compiler {
             }
             _ if at == 3 && path[0] == "steps" && path[2] == "output" && fields.is_empty() => (
                 format!("`{}` has no output to read", path[1]),
-                format!("ask `steps.{}.status` how it ended", path[1]),
+                format!("read `steps.{}.status` to see how it ended", path[1]),
             ),
             _ => missing(path, at, &fields),
         };
@@ -66,10 +66,10 @@ impl Compiler {
             let types = view.types(range).unwrap_or_default();
             if types.contains("object") && types.iter().all(|of| of == "object" || of == "null") {
                 let message = format!(
-                    "`{}` is a map, so iterating over it has no defined order",
+                    "cannot iterate over `{}`: it is a map, and its order is undefined",
                     range.join(".")
                 );
-                let hint = "go over a list, or read the names that you need";
+                let hint = "iterate over a list, or read the fields that you need";
                 self.focus_on(view.used, range);
                 self.problem("E0305", view.used.place, message, hint);
             }
@@ -117,7 +117,7 @@ impl Compiler {
                 && eval::as_written(expression) == *source
             {
                 let message = format!(
-                    "`{action}`: `{parameter}` is {wanted}, and `{}` is {is}",
+                    "`{action}`: `{parameter}` must be {wanted}, but `{}` is {is}",
                     shorten(&used.source, QUOTED_CHARS_MAX)
                 );
                 // The same expression may stand in a longer text too.

@@ -28,8 +28,7 @@ pub(super) const ALL: &[Explanation] = &[
     with_example(
         "E0101",
         "A map was expected",
-        "This part of a playbook is made of `name: value` lines, and something else stands there: a list, a text or \
-         nothing.",
+        "This part of a playbook must be `name: value` lines, but it is a list, a text or empty.",
         Top,
         "inputs: [hosts]",
         "inputs: {hosts: {type: list<host>}}",
@@ -55,14 +54,14 @@ pub(super) const ALL: &[Explanation] = &[
     with_example(
         "E0105",
         "The playbook has no steps",
-        "A playbook without steps would succeed and do nothing, which nobody wants to read in a report.",
+        "A playbook without steps would succeed without doing anything.",
         Whole,
         "playbook: p\nversion: 1\nsteps: {}\n",
         "playbook: p\nversion: 1\ntargets: {all: {select: \"true\"}}\nsteps:\n  look: {do: host.info, targets: all}\n",
     ),
     with_example(
         "E0106",
-        "The duration cannot be used",
+        "The duration is not valid",
         "Durations are numbers with units, the greatest first: ms, s, m, h, d. A bare number has no unit, and a \
          deadline of zero would end every task before it starts, so both are refused.",
         Steps,
@@ -71,7 +70,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0107",
-        "The name cannot be used",
+        "The name is not valid",
         "Names of steps, inputs, outputs and target sets are used within expressions, so they are 1 to 63 of a-z, 0-9 and _, \
          with a letter first.",
         Steps,
@@ -80,7 +79,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0108",
-        "The playbook has no name, or one that cannot be used",
+        "The playbook's name is missing or not valid",
         "The name identifies the playbook in runs, audit records and file names: 1 to 63 of a-z, 0-9 and -.",
         Whole,
         "playbook: Contain It\nversion: 1\ntargets: {all: {select: \"true\"}}\nsteps:\n  look: {do: host.info, targets: all}\n",
@@ -89,14 +88,14 @@ pub(super) const ALL: &[Explanation] = &[
     with_example(
         "E0109",
         "The playbook has no version",
-        "The version is a whole number that you count up with each change, so that people can say which one ran.",
+        "The version is an integer that you increase with each change, so that people can tell which one ran.",
         Whole,
         "playbook: p\ntargets: {all: {select: \"true\"}}\nsteps:\n  look: {do: host.info, targets: all}\n",
         "playbook: p\nversion: 1\ntargets: {all: {select: \"true\"}}\nsteps:\n  look: {do: host.info, targets: all}\n",
     ),
     with_example(
         "E0110",
-        "The input has no type, or one that does not exist",
+        "The input's type is missing or unknown",
         "Inputs are checked before anything runs, so each has a type: string, int, float, bool, timestamp, duration, size, ip, cidr, \
          url, email, host, sha256, path, artifact, json, list<T>, map<T> or {enum: [a, b]}.",
         Top,
@@ -140,7 +139,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0115",
-        "`needs` is a list",
+        "`needs` must be a list",
         "A step may need several others; even one is written as a list.",
         Steps,
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: a}",
@@ -148,8 +147,9 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0116",
-        "The need is not understood",
-        "`a` waits until step a has succeeded, `a.done` until it has ended in whatever way, `a.failed` until it has failed.",
+        "The entry of `needs` is not valid",
+        "`a` waits until step a has succeeded, `a.done` until it has ended with any status, `a.failed` until it \
+         has failed.",
         Steps,
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a.ok]}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a]}",
@@ -164,7 +164,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0118",
-        "A step is needed that does not exist",
+        "`needs` names an unknown step",
         "Needs name steps of the same playbook. A step of `finally` cannot be needed: it runs when all else has ended.",
         Steps,
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [aa]}",
@@ -173,14 +173,14 @@ pub(super) const ALL: &[Explanation] = &[
     with_example(
         "E0119",
         "The retry has no bound",
-        "A retry says how often (`max`), and its pauses grow by a `factor` from 1 to 10.",
+        "A retry needs a number of attempts (`max`). Its delays grow by a `factor` from 1 to 10.",
         Steps,
         "look: {do: host.info, targets: all, retry: {initial: 5s}}",
         "look: {do: host.info, targets: all, retry: {max: 3, initial: 5s}}",
     ),
     with_example(
         "E0120",
-        "A `decide` happens once",
+        "The step cannot run for each host or item",
         "Rules decide for the whole run. To decide per host, use a `when` on the step that acts. Only a `do` runs on \
          hosts; a `notify` and a `playbook` may go over items with `foreach`.",
         Steps,
@@ -189,8 +189,8 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0121",
-        "A step of `finally` needs nothing",
-        "The steps of `finally` run one after another when no other step is left, in whatever way the others ended.",
+        "A step of `finally` cannot have `needs`",
+        "The steps of `finally` run in order when no other step is left, however the others ended.",
         Top,
         "targets: {all: {select: \"true\"}}\nfinally:\n  tidy: {do: host.info, targets: all, needs: [look]}",
         "targets: {all: {select: \"true\"}}\nfinally:\n  tidy: {do: host.info, targets: all}",
@@ -214,7 +214,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0124",
-        "The rules are not understood",
+        "The rules are not valid",
         "`decide` is a list. Each rule has `when` (a condition) and `set` (what it decides); the last has `else` only.",
         Steps,
         "d: {decide: [{when: \"true\"}, {else: {go: false}}]}",
@@ -231,7 +231,7 @@ pub(super) const ALL: &[Explanation] = &[
     with_example(
         "E0126",
         "The `decide` has no `else`",
-        "Without it there are cases in which nothing is decided, and the steps that read the decision would fail.",
+        "Without `else`, no rule may match, and the steps that read the decision would fail.",
         Steps,
         "d: {decide: [{when: \"true\", set: {go: true}}]}",
         "d: {decide: [{when: \"true\", set: {go: true}}, {else: {go: false}}]}",
@@ -246,7 +246,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0128",
-        "The item's name means something else already",
+        "The item's name is reserved",
         "An item called `inputs` or `target` would hide the built-in variable of that name.",
         Steps,
         "look: {do: host.info, targets: all, foreach: {in: inputs.hosts, as: target, host: target}}",
@@ -254,9 +254,9 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0129",
-        "`foreach.host` and `targets` go together",
-        "An item that runs on a host names it with `host`, and `targets` names the frozen set that must hold it, so that \
-         a result can never lead to a host that nobody approved.",
+        "`foreach.host` requires `targets`",
+        "`host` names the host on which an item runs. `targets` names the frozen set that must contain that host, \
+         so that a result can never lead to a host that nobody approved.",
         Steps,
         "look: {do: host.info, foreach: {in: inputs.hosts, as: h, host: h}}",
         "look: {do: host.info, targets: all, foreach: {in: inputs.hosts, as: h, host: h}}",
@@ -272,7 +272,7 @@ pub(super) const ALL: &[Explanation] = &[
     with_example(
         "E0131",
         "The action has no such parameter",
-        "`cordon action describe NAME` shows which there are.",
+        "`cordon action describe NAME` lists the action's parameters.",
         Steps,
         "cut: {do: host.isolate, targets: all, with: {mod: network, ttl: 1h}}",
         "cut: {do: host.isolate, targets: all, with: {mode: network, ttl: 1h}}",
@@ -287,7 +287,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0133",
-        "A parameter does not fit",
+        "A parameter is not valid",
         "Parameters that are written out are checked against the action's schema before anything runs.",
         Steps,
         "find: {do: file.find, targets: all, with: {roots: 7}}",
@@ -295,7 +295,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0134",
-        "`on_failure` is not understood",
+        "`on_failure` is not valid",
         "`fail` ends the run when the step fails, `continue` lets it go on.",
         Steps,
         "look: {do: host.info, targets: all, on_failure: ignore}",
@@ -313,7 +313,8 @@ pub(super) const ALL: &[Explanation] = &[
     with_example(
         "E0136",
         "The `ask` is not complete",
-        "A question says who may answer it (`roles`), how long it stands (`expires`) and what is asked for (`form`).",
+        "An `ask` says who may answer (`roles`), how long it waits (`expires`) and which fields to fill in \
+         (`form`).",
         Steps,
         "q: {ask: {roles: [soc], form: {why: {type: string}}}}",
         "q: {ask: {roles: [soc], expires: 1h, form: {why: {type: string}}}}",
@@ -347,15 +348,15 @@ pub(super) const ALL: &[Explanation] = &[
     with_example(
         "E0140",
         "The trigger is not complete",
-        "A trigger has one of `event`, `threshold`, `schedule`, `submission` and `webhook`. A threshold says what counts, by \
-         which key, how many and within which time.",
+        "A trigger has one of `event`, `threshold`, `schedule`, `submission` and `webhook`. A threshold names the \
+         events to count, the key to group them by, the count and the time window.",
         Top,
         "triggers: [{threshold: {event: authentication, at_least: 10, within: 5m}}]",
         "triggers: [{threshold: {event: authentication, by: event.src_endpoint.ip, at_least: 10, within: 5m}}]",
     ),
     with_example(
         "E0141",
-        "The schedule cannot be read",
+        "The schedule is not valid",
         "It has the five fields of cron, and a time zone by its IANA name; without one it is UTC.",
         Top,
         "triggers: [{schedule: \"0 25 * * *\"}]",
@@ -363,8 +364,8 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0142",
-        "The waves cannot be read",
-        "A wave is a number of tasks or a share of them. Those that are left make the last one.",
+        "The waves are not valid",
+        "A wave is a number of tasks or a percentage. The remaining tasks form the last wave.",
         Steps,
         "look: {do: host.info, targets: all, strategy: {waves: [0, 200%]}}",
         "look: {do: host.info, targets: all, strategy: {waves: [1, 10%], soak: 5m}}",
@@ -372,8 +373,8 @@ pub(super) const ALL: &[Explanation] = &[
     with_example(
         "E0143",
         "The loop cannot be unrolled",
-        "A loop has `while`, `max` and a `body` of steps. It is unrolled when the playbook is compiled, so its rounds are bounded \
-         and it holds no other loop.",
+        "A loop has `while`, `max` and a `body` of steps. It is unrolled when the playbook is compiled, so its \
+         rounds are bounded and loops cannot be nested.",
         Steps,
         "poll: {loop: {while: \"true\", body: {look: {do: host.info, targets: all}}}}",
         "poll: {loop: {while: round.index < 2, max: 3, body: {look: {do: host.info, targets: all}}}}",
@@ -425,9 +426,9 @@ pub(super) const ALL: &[Explanation] = &[
     plain(
         "E0149",
         "YARA rules cannot be used",
-        "Rules are compiled before any host is asked: those that are written out with `cordon playbook validate`, those that \
-         inputs and constants give with `cordon playbook plan` and when a run starts. Includes are refused, because they \
-         would read files of each host.",
+        "Rules are compiled before they are sent to any host. `cordon playbook validate` compiles literal rules. \
+         Rules from inputs and constants are compiled by `cordon playbook plan` and when a run starts. Includes \
+         are refused, because they would read files of each host.",
     ),
     plain(
         "E0150",
@@ -441,7 +442,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0201",
-        "An expression is text",
+        "An expression must be text",
         "A condition is a text in the expression language, or true or false.",
         Steps,
         "look: {do: host.info, targets: all, when: 7}",
@@ -450,7 +451,7 @@ pub(super) const ALL: &[Explanation] = &[
     with_example(
         "E0202",
         "This field is an expression already",
-        "`when`, `select`, `in`, `host`, `expect` and `fail_when` are expressions by nature; `${...}` is for values.",
+        "`when`, `select`, `in`, `host`, `expect` and `fail_when` are always expressions; `${...}` is for values.",
         Steps,
         "look: {do: host.info, targets: all, when: \"${size(inputs.hosts) > 0}\"}",
         "look: {do: host.info, targets: all, when: size(inputs.hosts) > 0}",
@@ -465,9 +466,9 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0204",
-        "The expression is not understood",
-        "Expressions are CEL within bounds: no side effects, no loops that do not end, no functions but those that \
-         docs/reference/playbook-reference.md lists.",
+        "The expression is not valid",
+        "Expressions are a subset of CEL. They have no side effects and always end. \
+         docs/reference/playbook-reference.md lists the functions.",
         Steps,
         "look: {do: host.info, targets: all, when: \"size(inputs.hosts) >\"}",
         "look: {do: host.info, targets: all, when: \"size(inputs.hosts) > 0\"}",
@@ -482,7 +483,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0206",
-        "The text is spelt like a reference, and reads nothing",
+        "The text looks like a reference, but is not evaluated",
         "In a value, only the part inside `${...}` is an expression; the rest is literal text. If you mean the \
          literal text, write `${\"inputs.name\"}`.",
         Steps,
@@ -491,7 +492,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0301",
-        "Steps wait for each other",
+        "The steps form a dependency cycle",
         "Each of these steps needs another of them, so none can ever start.",
         Steps,
         "a: {do: host.info, targets: all, needs: [b]}\nb: {do: host.info, targets: all, needs: [a]}",
@@ -526,9 +527,9 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0305",
-        "A map has no order to go through",
-        "The order of a map's keys means nothing and may differ, and a decision must come out the same each time. Go over a \
-         list, or read the names that you need.",
+        "Cannot iterate over a map",
+        "The order of a map's keys is undefined, and a decision must have the same result each time. Iterate over \
+         a list, or read the fields that you need.",
         Steps,
         "look: {do: host.info, targets: all, when: \"inputs.all(name, name != 'x')\"}",
         "look: {do: host.info, targets: all, when: \"inputs.hosts.all(host, host != 'x')\"}",
@@ -536,8 +537,8 @@ pub(super) const ALL: &[Explanation] = &[
     with_example(
         "E0306",
         "The name is not in scope",
-        "`target` is there in a step over hosts, `output` in `expect`, `error` in `retry.when`, the counts in `fail_when`, \
-         `agent` in `select`; `steps` and `run` once a run exists.",
+        "`target` is in scope in a step over hosts, `output` in `expect`, `error` in `retry.when`, the counts in \
+         `fail_when`, and `agent` in `select`. `steps` and `run` are in scope once the run exists.",
         Steps,
         "look: {do: host.info, targets: all, when: \"output.cpus > 1\"}",
         "look: {do: host.info, targets: all, expect: \"output.cpus > 1\"}",
@@ -571,7 +572,8 @@ pub(super) const ALL: &[Explanation] = &[
     with_example(
         "E0310",
         "The step reads a result that may not be there yet",
-        "Steps run side by side unless one needs the other, so a step reads only what it needs, directly or through others.",
+        "Steps run in parallel unless one needs the other. A step can read only the steps in its `needs`, \
+         directly or through other steps.",
         Steps,
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, when: size(steps.a.ok) > 0}",
         "a: {do: host.info, targets: all}\nb: {do: host.info, targets: all, needs: [a.done], when: size(steps.a.ok) > 0}",
@@ -612,7 +614,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0314",
-        "The value has another type than the parameter",
+        "The value has the wrong type for the parameter",
         "A value that is wholly one expression keeps its type, and longer text is text. Types are checked before the \
          run where possible. A list is never converted to text, nor text to a list.",
         Steps,
@@ -649,7 +651,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0318",
-        "An operator or a function cannot take the value",
+        "The operator or function cannot be applied to the value",
         "Each takes values of certain types, as docs/reference/playbook-reference.md lists them: conditions are joined by `&&` \
          and `||`, a text is added only to a text, and `contains` searches a text. Use `in` to search a list.",
         Steps,
@@ -658,7 +660,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "E0319",
-        "Hosts would choose what is done to them",
+        "Hosts could select themselves for a disruptive action",
         "A host reports its own facts, peers and version, and a compromised host can lie. For actions above \
          `collect`, select hosts by labels (which operators set), by names, or by a step's results.",
         Top,
@@ -718,7 +720,7 @@ pub(super) const ALL: &[Explanation] = &[
     ),
     with_example(
         "W0405",
-        "An output may not be there when things have gone wrong",
+        "An output may be missing after a failure",
         "A warning: `finally` runs after a failure too, when some steps never ran, and `compensate` also where no \
          answer came back. Reading a missing output then fails the step. Check the status or use `has(...)` first.",
         Whole,
@@ -741,8 +743,9 @@ pub(super) const ALL: &[Explanation] = &[
     with_example(
         "W0407",
         "The field of the output is optional",
-        "A warning: the action leaves the field out in some cases, and the expression then fails. For example, a zombie process \
-         has no `exe_sha256`. Ask `has(...)` in the same expression, in a `filter`, or in a `when` before it.",
+        "A warning: the action leaves the field out in some cases, and the expression then fails. For example, a \
+         zombie process has no `exe_sha256`. Check `has(...)` in the same expression, in a `filter`, or in a \
+         `when` before it.",
         Steps,
         "look: {do: process.list, targets: all, expect: \"output.unseen == 0\"}",
         "look: {do: process.list, targets: all, expect: \"!has(output.unseen) || output.unseen == 0\"}",
@@ -812,8 +815,9 @@ pub(super) const ALL: &[Explanation] = &[
     plain(
         "E0512",
         "A target set has no host",
-        "A run over nothing would succeed and protect nobody. Write `allow_empty: true` at the set where that is right. A set \
-         with `select` whose hosts are only looked at may be empty beside another one: the plan warns of it.",
+        "A run without hosts would succeed without protecting anything. Write `allow_empty: true` in a set that \
+         may be empty. A `select` set whose hosts are only observed may be empty if another set is not; the plan \
+         warns of it.",
     ),
     plain(
         "E0513",

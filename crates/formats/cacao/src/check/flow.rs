@@ -55,7 +55,7 @@ impl<'a> Checker<'a> {
             self.violation(
                 "C0304",
                 &path,
-                "no step does anything",
+                "the workflow has no action",
                 "a workflow has at least one `action` or `playbook-action`",
             );
         }
@@ -67,7 +67,7 @@ impl<'a> Checker<'a> {
             self.violation(
                 "C0303",
                 &path.name("workflow_start"),
-                format!("`{start}` is no start step"),
+                format!("`{start}` is not a start step"),
                 "name the step of the type `start`",
             );
         }
@@ -100,7 +100,7 @@ impl<'a> Checker<'a> {
                 if kind == "start" {
                     "use `on_completion`"
                 } else {
-                    "an end leads nowhere"
+                    "an end step has no successor"
                 },
             );
         }
@@ -108,15 +108,15 @@ impl<'a> Checker<'a> {
             self.violation(
                 "C0305",
                 &path.name("on_completion"),
-                "a step leads on either by `on_completion` or by `on_success` and `on_failure`",
-                "leave out the one that is not meant",
+                "`on_completion` cannot be combined with `on_success` or `on_failure`",
+                "remove one of them",
             );
         }
         if kind != "end" && !has("on_completion") && !has("on_success") {
             self.violation(
                 "C0307",
                 &path,
-                "the step leads nowhere",
+                "the step has no successor",
                 "add `on_completion`, or `on_success` and `on_failure`; the last one leads to an end step",
             );
         }
@@ -129,8 +129,8 @@ impl<'a> Checker<'a> {
             self.violation(
                 "C0311",
                 &path.name("next_steps"),
-                "one step alone is not parallel to anything",
-                "name two or more, or lead to the one directly",
+                "a parallel step needs at least two branches",
+                "add a branch, or link to the one step directly",
             );
         }
         let sequence = SEQUENCE
@@ -191,7 +191,7 @@ impl<'a> Checker<'a> {
             "C0310",
             &path.name(first),
             format!(
-                "these steps lead in a circle, or are reached through one: {}",
+                "these steps form a cycle, or are reached through one: {}",
                 names.join(", ")
             ),
             "repeat with a `while-condition`, whose branch ends by itself",
@@ -234,16 +234,15 @@ impl<'a> Checker<'a> {
                 "C0308",
                 &path.name(id),
                 "two branches lead to this step",
-                "each branch has its own steps and its own end; what follows all of them is where the step that opened \
-                 them leads on to",
+                "give each branch its own steps and its own end; continue after all branches with `on_completion` of the step that opens them",
             );
         }
         for id in steps.keys().filter(|id| !region_of.contains_key(*id)) {
             self.violation(
                 "C0902",
                 &path.name(id),
-                "nothing leads to this step",
-                "lead to it, or leave it out",
+                "this step is unreachable",
+                "link to it, or remove it",
             );
         }
     }

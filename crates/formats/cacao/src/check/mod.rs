@@ -32,7 +32,7 @@ pub(super) fn too_many_steps(document: &Value) -> Option<Violation> {
     (steps > STEPS_MAX).then(|| Violation {
         code: "C0801",
         path: "$.workflow".to_owned(),
-        message: format!("{steps} steps are more than {STEPS_MAX}"),
+        message: format!("the workflow has {steps} steps; the limit is {STEPS_MAX}"),
         hint: "split it into playbooks that use each other".to_owned(),
     })
 }
@@ -40,7 +40,7 @@ pub(super) fn too_many_steps(document: &Value) -> Option<Violation> {
 /// Everything that the document violates, warnings included, in the order of its parts.
 pub(super) fn check(document: &Value, layout: Layout) -> Vec<Violation> {
     let Value::Object(root) = document else {
-        let message = format!("a playbook is an object, this is {}", kind_of(document));
+        let message = format!("a playbook must be an object, found {}", kind_of(document));
         let hint = "name the file with the playbook itself, not a bundle or a list of them";
         return vec![Violation {
             code: "C0101",
@@ -53,8 +53,8 @@ pub(super) fn check(document: &Value, layout: Layout) -> Vec<Violation> {
         return vec![Violation {
             code: "C0101",
             path: "$.type".to_owned(),
-            message: format!("the type of a playbook is \"playbook\", not {}", root["type"]),
-            hint: "CACAO shares playbooks one by one: take it out of what it is wrapped in".to_owned(),
+            message: format!("`type` must be \"playbook\", found {}", root["type"]),
+            hint: "extract the playbook from the object that wraps it".to_owned(),
         }];
     }
     if root
@@ -64,8 +64,8 @@ pub(super) fn check(document: &Value, layout: Layout) -> Vec<Violation> {
         return vec![Violation {
             code: "C0102",
             path: "$.spec_version".to_owned(),
-            message: format!("only \"cacao-2.0\" is read, not {}", root["spec_version"]),
-            hint: "have its author bring it to 2.0: the versions before mean other things by the same words"
+            message: format!("`spec_version` must be \"cacao-2.0\", found {}", root["spec_version"]),
+            hint: "ask its author to convert it to 2.0: earlier versions give the same properties other meanings"
                 .to_owned(),
         }];
     }
@@ -169,7 +169,7 @@ impl<'a> Checker<'a> {
             self.violation(
                 "C0204",
                 &path,
-                format!("the UUID of this object is also that of `{before}`"),
+                format!("this object has the same UUID as `{before}`"),
                 "give each object a UUID of its own",
             );
         }
@@ -186,7 +186,7 @@ impl<'a> Checker<'a> {
             self.violation(
                 "C0608",
                 &Path::Root.name("playbook_types"),
-                "a playbook with types of CACAO's vocabulary names its activities",
+                "a playbook whose types are in CACAO's vocabulary must list its activities",
                 "add `playbook_activities`",
             );
         }
@@ -206,7 +206,7 @@ impl<'a> Checker<'a> {
                     "C0609",
                     &path.item(at),
                     format!("no command has the activity `{word}`"),
-                    "give the command that does it `playbook_activity`, or leave the activity out",
+                    "set `playbook_activity` on the command that does it, or remove the activity",
                 );
             }
         }

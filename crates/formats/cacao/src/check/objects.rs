@@ -21,14 +21,14 @@ impl<'a> Checker<'a> {
         match self.root.get("workflow") {
             Some(Value::Object(_)) | None => {}
             Some(other) => {
-                let message = format!("the workflow is an object, not {}", super::kind_of(other));
+                let message = format!("the workflow must be an object, found {}", super::kind_of(other));
                 self.violation("C0104", &path, message, "");
             }
         }
         for (id, step) in self.dictionary("workflow") {
             let path = path.name(id);
             let Value::Object(step) = step else {
-                self.violation("C0104", &path, "a step is an object", "");
+                self.violation("C0104", &path, "a step must be an object", "");
                 continue;
             };
             let kind = text(step, "type").unwrap_or_default();
@@ -37,8 +37,8 @@ impl<'a> Checker<'a> {
                 self.violation(
                     "C0202",
                     &path,
-                    "the UUID of a step is of version 4",
-                    "draw a new one, and change what refers to it",
+                    "the UUID of a step must be of version 4",
+                    "generate a new one, and update the references to it",
                 );
             }
             self.object(
@@ -80,7 +80,7 @@ impl<'a> Checker<'a> {
                     self.violation(
                         "C0107",
                         &path,
-                        "a switch has at least one case",
+                        "a switch needs at least one case",
                         "add one, or `default`",
                     );
                 }
@@ -99,7 +99,7 @@ impl<'a> Checker<'a> {
                 }
             }
             Some(other) => {
-                let message = format!("the cases are an object, not {}", super::kind_of(other));
+                let message = format!("the cases must be an object, found {}", super::kind_of(other));
                 self.violation("C0104", &path, message, "");
             }
         }
@@ -112,7 +112,7 @@ impl<'a> Checker<'a> {
             self.violation(
                 "C0501",
                 &path.name("condition"),
-                format!("this is no comparison: {why}"),
+                format!("invalid condition: {why}"),
                 "write it as in: __score__:value >= 70 AND __host__:value != 'db1'",
             );
         }
@@ -122,8 +122,8 @@ impl<'a> Checker<'a> {
             self.violation(
                 "C0502",
                 &path.name("switch"),
-                format!("`{switch}` is no variable"),
-                "a switch looks at one variable: `__name__:value`",
+                format!("`{switch}` is not a variable"),
+                "a switch reads one variable: `__name__:value`",
             );
         }
     }
@@ -134,17 +134,17 @@ impl<'a> Checker<'a> {
             None => return,
             Some(Value::Array(commands)) => commands,
             Some(other) => {
-                let message = format!("the commands are a list, not {}", super::kind_of(other));
+                let message = format!("the commands must be a list, found {}", super::kind_of(other));
                 return self.violation("C0104", &path, message, "");
             }
         };
         if commands.is_empty() {
-            self.violation("C0107", &path, "an action has at least one command", "add one");
+            self.violation("C0107", &path, "an action needs at least one command", "add one");
         }
         for (at, command) in commands.iter().enumerate() {
             let path = path.item(at);
             let Value::Object(command) = command else {
-                self.violation("C0104", &path, "a command is an object", "");
+                self.violation("C0104", &path, "a command must be an object", "");
                 continue;
             };
             let kind = text(command, "type").unwrap_or_default();
@@ -165,7 +165,7 @@ impl<'a> Checker<'a> {
             self.violation(
                 "C0601",
                 path,
-                "the command says nothing",
+                "the command is empty",
                 "add `command` or `command_b64`",
             );
         }
@@ -176,8 +176,8 @@ impl<'a> Checker<'a> {
                 self.violation(
                     "C0601",
                     &path.name(encoded),
-                    format!("it says something else than `{name}`, and tools differ in which they carry out"),
-                    "leave out one of the two",
+                    format!("it differs from `{name}`, and tools disagree on which of the two they run"),
+                    "remove one of the two",
                 );
             }
         }
@@ -238,8 +238,8 @@ impl<'a> Checker<'a> {
                 self.violation(
                     "C0203",
                     &path.name(id).name("id"),
-                    "the marking's own identifier is another",
-                    "it is the same as the key under which it stands",
+                    "the marking's identifier differs from its key",
+                    "make the identifier equal to the key",
                 );
             }
         }
@@ -257,14 +257,14 @@ impl<'a> Checker<'a> {
         match self.root.get(name) {
             None | Some(Value::Object(_)) => {}
             Some(other) => {
-                let message = format!("definitions are an object, not {}", super::kind_of(other));
+                let message = format!("definitions must be an object, found {}", super::kind_of(other));
                 self.violation("C0104", &path, message, "");
             }
         }
         for (id, value) in self.dictionary(name) {
             let path = path.name(id);
             let Value::Object(object) = value else {
-                self.violation("C0104", &path, "a definition is an object", "");
+                self.violation("C0104", &path, "a definition must be an object", "");
                 continue;
             };
             let kind = text(object, "type").unwrap_or_default();
@@ -290,7 +290,7 @@ impl<'a> Checker<'a> {
                 "C0107",
                 &path.name("address"),
                 "the address is empty",
-                "name where it is",
+                "add an address, or remove the property",
             );
         }
     }
@@ -306,17 +306,17 @@ impl<'a> Checker<'a> {
             (
                 "latitude",
                 within("latitude", 90.0),
-                "a latitude is a number from -90 to 90",
+                "a latitude must be a number from -90 to 90",
             ),
             (
                 "longitude",
                 within("longitude", 180.0),
-                "a longitude is a number from -180 to 180",
+                "a longitude must be a number from -180 to 180",
             ),
             (
                 "country",
                 text(location, "country").is_none_or(is_country),
-                "a country is two letters, by ISO 3166-1",
+                "a country must be a two-letter code of ISO 3166-1",
             ),
         ];
         for (name, _, message) in rules.into_iter().filter(|(_, holds, _)| !holds) {
@@ -326,7 +326,7 @@ impl<'a> Checker<'a> {
             self.violation(
                 "C0612",
                 path,
-                "`latitude` and `longitude` go together, and `precision` is that of both",
+                "`latitude` and `longitude` require each other, and `precision` requires both",
                 "add what is missing, or leave all out",
             );
         }
@@ -340,7 +340,7 @@ impl<'a> Checker<'a> {
             self.violation(
                 "C0605",
                 path,
-                "`kms: true` and `kms_key_identifier` go together",
+                "`kms: true` and `kms_key_identifier` require each other",
                 "name the key in the key store, or leave both out",
             );
         }
@@ -385,7 +385,7 @@ impl<'a> Checker<'a> {
             self.violation(
                 "C0751",
                 path,
-                "a signature says in exactly one way whose it is",
+                "a signature must identify its key in exactly one way",
                 "one of `public_key`, `public_cert_chain`, `cert_url` and `thumbprint`",
             );
         }
@@ -396,7 +396,7 @@ impl<'a> Checker<'a> {
                 self.violation(
                     "C0752",
                     &path.name(name),
-                    format!("the signature is of another playbook: `{of}` is {own}"),
+                    format!("the signature belongs to another playbook: `{of}` is {own}"),
                     "take the signature out, and have the playbook signed again",
                 );
             }
@@ -408,7 +408,12 @@ impl<'a> Checker<'a> {
                 self.object(&path, counter, &[table::SIGNATURE], true);
                 self.signature(&path, counter);
             }
-            Some(_) => self.violation("C0104", &path.name("signature"), "a signature is an object", ""),
+            Some(_) => self.violation(
+                "C0104",
+                &path.name("signature"),
+                "a signature must be an object",
+                "",
+            ),
             None => {}
         }
     }

@@ -32,7 +32,7 @@ impl Checker<'_> {
                 Some(property) => self.value(&path.name(name), value, &property.form),
                 None if closed => {
                     let hint = nearest::nearest(name, known().map(|property| property.name)).map_or_else(
-                        || "CACAO has no custom properties: they belong into an extension".to_owned(),
+                        || "CACAO has no custom properties: move them into an extension".to_owned(),
                         |nearest| format!("did you mean `{nearest}`?"),
                     );
                     self.violation(
@@ -61,7 +61,7 @@ impl Checker<'_> {
         self.violation(
             "C0104",
             path,
-            format!("{expected} is expected, not {}", kind_of(value)),
+            format!("expected {expected}, found {}", kind_of(value)),
             "",
         );
     }
@@ -76,13 +76,13 @@ impl Checker<'_> {
                     let within = number.as_u64().is_some_and(|n| (*least..=*most).contains(&n));
                     if !within {
                         let range = match *most {
-                            u64::MAX => format!("from {least} on"),
+                            u64::MAX => format!("of at least {least}"),
                             most => format!("from {least} to {most}"),
                         };
                         self.violation(
                             "C0106",
                             path,
-                            format!("a whole number {range} is expected, not {number}"),
+                            format!("expected a whole number {range}, found {number}"),
                             "",
                         );
                     }
@@ -92,12 +92,7 @@ impl Checker<'_> {
             Form::List(inner) => match value {
                 Value::Array(items) => {
                     if items.is_empty() {
-                        self.violation(
-                            "C0107",
-                            path,
-                            "a list has at least one item",
-                            "leave the property out",
-                        );
+                        self.violation("C0107", path, "the list is empty", "leave the property out");
                     }
                     for (at, item) in items.iter().enumerate() {
                         self.value(&path.item(at), item, inner);
@@ -134,14 +129,14 @@ impl Checker<'_> {
                     "C0107",
                     path,
                     "this text is empty",
-                    "say it, or leave the property out",
+                    "add a text, or remove the property",
                 );
             }
             Form::Moment if !is_moment(text) => {
                 self.violation(
                     "C0108",
                     path,
-                    format!("`{text}` is no timestamp with milliseconds in UTC"),
+                    format!("`{text}` is not a UTC timestamp with milliseconds"),
                     "write it as in 2024-05-01T12:00:00.000Z",
                 );
             }
@@ -158,7 +153,7 @@ impl Checker<'_> {
                 self.violation(
                     "C0112",
                     path,
-                    format!("`{text}` is not one of the words that can stand here"),
+                    format!("`{text}` is not an allowed value here"),
                     hint,
                 );
             }
@@ -224,7 +219,7 @@ impl Checker<'_> {
             self.violation(
                 "C0201",
                 path,
-                format!("`{text}` is no identifier"),
+                format!("`{text}` is not a valid identifier"),
                 "an identifier is the type of an object, two hyphens and an RFC 4122 UUID",
             );
             return None;
@@ -233,8 +228,8 @@ impl Checker<'_> {
             self.violation(
                 "C0203",
                 path,
-                format!("`{}` cannot stand here", id.kind),
-                format!("it is the identifier of: {}", kinds.join(", ")),
+                format!("`{}` has the wrong type for this reference", id.kind),
+                format!("expected the identifier of: {}", kinds.join(", ")),
             );
             return None;
         }
@@ -250,7 +245,7 @@ impl Checker<'_> {
             match form {
                 Form::Addresses if !super::super::vocabulary::ADDRESSES.contains(&name.as_str()) => {
                     let hint = nearest::hint(name, super::super::vocabulary::ADDRESSES.iter().copied());
-                    self.violation("C0603", &path, format!("`{name}` is no kind of address"), hint);
+                    self.violation("C0603", &path, format!("`{name}` is not a kind of address"), hint);
                 }
                 Form::Texts => {
                     self.key(&path, name);
@@ -274,7 +269,7 @@ impl Checker<'_> {
             self.violation(
                 "C0111",
                 path,
-                format!("`{name}` cannot be a name in a dictionary"),
+                format!("`{name}` is not a valid dictionary key"),
                 "1 to 250 of a-z, A-Z, 0-9, _ and -",
             );
         }
@@ -286,12 +281,7 @@ impl Checker<'_> {
             return self.wrong(path, value, "an object");
         };
         if entries.is_empty() {
-            self.violation(
-                "C0107",
-                path,
-                "a dictionary has at least one entry",
-                "leave the property out",
-            );
+            self.violation("C0107", path, "the dictionary is empty", "leave the property out");
         }
         for (id, extension) in entries {
             let path = path.name(id);
@@ -318,7 +308,7 @@ impl Checker<'_> {
                     self.violation(
                         "C0701",
                         &path.name(name),
-                        format!("`{name}` cannot be a property of an extension"),
+                        format!("`{name}` is not a valid name for a property of an extension"),
                         "3 to 250 of a-z, 0-9 and _",
                     );
                 }
@@ -338,8 +328,8 @@ impl Checker<'_> {
             self.violation(
                 "C0109",
                 &path.name("modified"),
-                "it was modified before it was created",
-                "`modified` is the same as `created`, or later",
+                "`modified` is earlier than `created`",
+                "set `modified` to `created` or later",
             );
         }
         if let (Some(from), Some(until)) = (at("valid_from"), at("valid_until"))
@@ -348,8 +338,8 @@ impl Checker<'_> {
             self.violation(
                 "C0109",
                 &path.name("valid_until"),
-                "it ends to be valid before it begins",
-                "`valid_until` is later than `valid_from`",
+                "`valid_until` is not later than `valid_from`",
+                "correct one of the two",
             );
         }
     }

@@ -18,7 +18,7 @@ impl<'a> Checker<'a> {
     /// One dictionary of variables. `global`: the playbook's own.
     pub(super) fn declared(&mut self, path: &Path<'_>, value: &Value, global: bool) {
         let Value::Object(declared) = value else {
-            let message = format!("variables are an object, not {}", super::kind_of(value));
+            let message = format!("variables must be an object, found {}", super::kind_of(value));
             return self.violation("C0104", path, message, "");
         };
         for (name, variable) in declared {
@@ -27,12 +27,12 @@ impl<'a> Checker<'a> {
                 self.violation(
                     "C0401",
                     &path,
-                    format!("`{name}` cannot be the name of a variable"),
+                    format!("`{name}` is not a valid variable name"),
                     "two underscores, a letter, letters, digits, _ and -, two underscores; at most 250 characters",
                 );
             }
             let Value::Object(variable) = variable else {
-                self.violation("C0104", &path, "a variable is an object", "");
+                self.violation("C0104", &path, "a variable must be an object", "");
                 continue;
             };
             self.object(&path, variable, &[table::VARIABLE], true);
@@ -51,7 +51,7 @@ impl<'a> Checker<'a> {
                 self.violation(
                     "C0405",
                     &path.name("external"),
-                    "only a variable of the playbook can come from outside",
+                    "only a playbook variable can be `external`",
                     "declare it in `playbook_variables`",
                 );
             }
@@ -127,7 +127,7 @@ impl<'a> Checker<'a> {
             self.found.push(super::Violation {
                 code: "C0403",
                 path,
-                message: format!("`{name}` is used here and declared nowhere above"),
+                message: format!("`{name}` is used here but not declared"),
                 hint: "declare it in `playbook_variables`, or in the step that uses it".to_owned(),
             });
         }
@@ -213,7 +213,7 @@ fn fits(kind: &str, value: &Value) -> Result<(), String> {
         // The value is empty, or refers to another variable.
         Value::String(text) if text.is_empty() || whole_variable(text).is_some() => return Ok(()),
         Value::String(text) => text,
-        other => return Err(format!("a value is text, not {}", super::kind_of(other))),
+        other => return Err(format!("a value must be text, found {}", super::kind_of(other))),
     };
     let hex = |length: Option<usize>| {
         hex_digits(text).is_some_and(|digits| length.is_none_or(|length| digits.len() == length))
@@ -249,13 +249,13 @@ fn fits(kind: &str, value: &Value) -> Result<(), String> {
         }),
         "uuid" => super::super::id::Id::parse(&format!("uuid--{text}")).is_some(),
         "dictionary" => values::json::parse(text)
-            .map_err(|error| format!("{value} is no dictionary: {error}"))?
+            .map_err(|error| format!("{value} is not a valid dictionary: {error}"))?
             .is_object(),
         _ => true,
     };
     if holds {
         Ok(())
     } else {
-        Err(format!("{value} is no {kind}"))
+        Err(format!("{value} is not a valid {kind}"))
     }
 }

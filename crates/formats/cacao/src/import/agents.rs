@@ -94,7 +94,7 @@ impl<'a> Mapper<'a> {
         };
         match on.iter().find(|id| !is_host(id)) {
             Some(other) => Err(format!(
-                "it would run on `{}`, which is no host",
+                "it would run on `{}`, which is not a host",
                 self.named(other)
             )),
             None => Ok(on),

@@ -205,7 +205,7 @@ fn http(
         && !path.split('/').any(|part| part == "." || part == "..")
         && path.bytes().all(|b| b.is_ascii_graphic());
     if !plain {
-        return Err("its target is no path beneath the address of a connection".to_owned());
+        return Err("its target is not a path below the connection's URL".to_owned());
     }
     let mut with = vec![
         ("connection", Yaml::text(connection)),

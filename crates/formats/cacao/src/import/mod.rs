@@ -148,7 +148,7 @@ pub(super) fn map(root: &Map<String, Value>, layout: Layout) -> Result<Mapped, V
         return Err(Violation {
             code: "C0804",
             path: "$.workflow".to_owned(),
-            message: format!("what it becomes is refused\n{first}"),
+            message: format!("the imported playbook does not compile\n{first}"),
             hint: "split it into playbooks that use each other".to_owned(),
         }
         .into());

@@ -102,8 +102,8 @@ impl<'a> Mapper<'a> {
             return Err(Violation {
                 code: "C0802",
                 path: "$.workflow".to_owned(),
-                message: "no step that does anything is reached".to_owned(),
-                hint: "lead from the start to an action".to_owned(),
+                message: "no action is reachable from the start".to_owned(),
+                hint: "link the start step to an action".to_owned(),
             });
         }
         let unrolled: usize = steps.iter().map(Step::count).sum();
@@ -143,7 +143,7 @@ impl<'a> Mapper<'a> {
             return Err(Violation {
                 code: "C0801",
                 path: root.name("workflow").name(region.entry).to_string(),
-                message: format!("branches are in branches more than {DEPTH_MAX} deep"),
+                message: format!("branches are nested more than {DEPTH_MAX} levels deep"),
                 hint: "make the inner ones playbooks of their own".to_owned(),
             });
         }

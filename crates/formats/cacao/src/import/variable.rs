@@ -339,7 +339,7 @@ impl<'a> Variables<'a> {
             },
             Read::Literal(value) if kind.is_text() => quoted(&value),
             Read::Literal(value) if kind == Kind::Float => {
-                let value: f64 = value.parse().map_err(|_| format!("`{name}` is no number"))?;
+                let value: f64 = value.parse().map_err(|_| format!("`{name}` is not a number"))?;
                 format!("{value:?}")
             }
             Read::Literal(value) => value,

@@ -77,11 +77,10 @@ impl Compiler {
             .and_then(|node| self.session_step("login", node, &variables));
         match (fields.get("login"), fields.get("logout")) {
             (Some(_), _) => self.secrets["properties"][SESSION] = text(),
-            (None, Some(logout)) => self.reader.invalid(
-                logout.place,
-                "`logout` ends the session of `login`",
-                "add `login`",
-            ),
+            (None, Some(logout)) => {
+                self.reader
+                    .invalid(logout.place, "`logout` requires `login`", "add `login`")
+            }
             (None, None) => {}
         }
         let with_response = step::with_response(&variables);
@@ -191,7 +190,7 @@ impl Compiler {
         if entries.is_empty() || entries.len() > ACTION_STEPS_MAX {
             self.reader.invalid(
                 steps_node.place,
-                format!("an action has 1 to {ACTION_STEPS_MAX} steps"),
+                format!("an action must have 1 to {ACTION_STEPS_MAX} steps"),
                 "",
             );
             return None;

@@ -78,8 +78,11 @@ impl Compiler {
         let work = if let Some(node) = fields.get("fail") {
             if !has_only("fail") {
                 let message = "a step with `fail` makes no request and has no result";
-                self.reader
-                    .invalid(node.place, message, "judge a response with `errors`");
+                self.reader.invalid(
+                    node.place,
+                    message,
+                    "use `errors` to turn a response into a failure",
+                );
             }
             let fields =
                 self.reader
@@ -128,7 +131,7 @@ impl Compiler {
             self.reader.problem(
                 "E0128",
                 key.place,
-                format!("`{}` means something else already", key.name),
+                format!("the name `{}` is already in use", key.name),
                 "choose another name",
             );
         }
@@ -206,14 +209,17 @@ impl Compiler {
         };
         let (message, hint) = if !written.starts_with('/') {
             (
-                "a path begins with `/`",
+                "a path must begin with `/`",
                 "it is appended to the connection's `url`",
             )
         } else if written.contains(['?', '#']) {
-            ("a path has no `?` or `#`", "write parameters under `query`")
+            (
+                "a path cannot contain `?` or `#`",
+                "write parameters under `query`",
+            )
         } else if !crate::call::is_plain_path(&written) {
             (
-                "a path is ASCII without spaces, `\\`, and the segments `.` and `..`",
+                "a path must be ASCII without spaces, `\\`, and the segments `.` and `..`",
                 "percent-encode other characters",
             )
         } else {
@@ -236,7 +242,7 @@ impl Compiler {
                     .all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
             if !is_token || RESERVED_HEADERS.contains(&name.as_str()) {
                 let hint = format!(
-                    "a name has letters, digits and `-`; Cordon sets {}",
+                    "use letters, digits and `-`; Cordon itself sets {}",
                     RESERVED_HEADERS.join(", ")
                 );
                 self.reader.invalid(
@@ -302,8 +308,12 @@ impl Compiler {
             let node = fields.get(name)?;
             let ms = self.reader.duration(node, &format!("`{name}`"))?;
             if ms < 100 {
-                self.reader
-                    .problem("E0106", node.place, format!("`{name}` is at least 100ms"), "");
+                self.reader.problem(
+                    "E0106",
+                    node.place,
+                    format!("`{name}` must be at least 100ms"),
+                    "",
+                );
             }
             Some(ms)
         };

@@ -15,14 +15,14 @@ fn mistakes_in_a_step_are_named() {
         ("method: GET, heders: {}", "did you mean `headers`?"),
         (
             "method: GET, path: 'https://other.example/'",
-            "a path begins with `/`",
+            "a path must begin with `/`",
         ),
-        ("method: GET, path: '${with.text}'", "a path begins with `/`"),
+        ("method: GET, path: '${with.text}'", "a path must begin with `/`"),
         ("method: GET, path: '/a?b=1'", "write parameters under `query`"),
         ("method: GET, path: /a/%2E./b", "the segments `.` and `..`"),
         ("method: GET, path: '/${with.txet}'", "did you mean `text`?"),
         ("method: GET, path: '/{{ with.text }}'", "write `${with.text}`"),
-        ("method: GET, query: {q: with.text}", "is only text here"),
+        ("method: GET, query: {q: with.text}", "is literal text here"),
         (
             "method: GET, path: '/${response.status}'",
             "there is no `response`",
@@ -31,7 +31,7 @@ fn mistakes_in_a_step_are_named() {
         ("method: GET, accept: response.status == '404'", "never equal"),
         (
             "method: GET, accept: response.status",
-            "a condition is true or false",
+            "a condition must be true or false",
         ),
         (
             "method: GET, pages: {while: true}",
@@ -41,7 +41,7 @@ fn mistakes_in_a_step_are_named() {
         ("method: POST, json: {}, form: {}", "exclude each other"),
         (
             "method: GET, foreach: {in: [1], as: secrets}",
-            "means something else",
+            "is already in use",
         ),
         ("result: '${secrets.key}'", "there is no `secrets`"),
         ("result: '${steps.s}'", "has no `s`"),

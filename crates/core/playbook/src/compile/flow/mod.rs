@@ -159,7 +159,7 @@ impl Compiler {
                     "`{name}` is optional in the output of `{}`, and the expression fails without it",
                     read.action
                 ),
-                format!("ask `has({name})` first, and decide what a missing value means"),
+                format!("check `has({name})` first, and decide what a missing value means"),
             );
         }
         self.source.clear_focus();

@@ -80,19 +80,19 @@ impl Compiler {
                     "check first that the filtered list is not empty, as in `size(x.filter(...)) > 0`"
                         .to_owned()
                 }
-                None | Some("succeeded") => format!("ask `size(steps.{name}.{list}) > 0` first"),
+                None | Some("succeeded") => format!("check `size(steps.{name}.{list}) > 0` first"),
                 Some(_) if end.all_alike && ["failed", "unknown"].contains(&list) => {
-                    format!("ask `size(steps.{name}.{list}) > 0` first")
+                    format!("check `size(steps.{name}.{list}) > 0` first")
                 }
-                Some(_) if end.all_alike => format!("ask `size(steps.{name}.ok) > 0` first"),
+                Some(_) if end.all_alike => format!("check `size(steps.{name}.ok) > 0` first"),
                 Some(_) if end.never_began => {
                     format!(
-                        "go over `steps.{name}.failed`, or check each item first, as in `i.error != null`"
+                        "iterate over `steps.{name}.failed`, or check each item first, as in `i.error != null`"
                     )
                 }
                 Some(_) => {
                     format!(
-                        "go over `steps.{name}.ok`, or check each item first, as in `i.status == \"succeeded\"`"
+                        "iterate over `steps.{name}.ok`, or check each item first, as in `i.status == \"succeeded\"`"
                     )
                 }
             };
@@ -133,7 +133,7 @@ impl Reader<'_> {
             ways.push((true, None, &["skipped"], why));
         }
         if may_be_empty(manifest, uses, &self.steps.steps[number]) {
-            let why = "may have an empty list to go over, and then has no items".to_owned();
+            let why = "may iterate over an empty list, and then has no items".to_owned();
             ways.push((true, None, &["succeeded"], why));
         }
         if step.when_per_task {

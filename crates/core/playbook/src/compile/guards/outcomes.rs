@@ -148,20 +148,20 @@ impl Compiler {
             let (read, field) = (path[..4].join("."), &path[3]);
             let (why, hint) = match why {
                 Why::Rules => (
-                    format!("`{name}` can decide without `{field}`: not every rule sets it"),
-                    format!("set it in every rule, or ask `has({read})` first"),
+                    format!("`{name}` may have no `{field}`: not every rule sets it"),
+                    format!("set it in every rule, or check `has({read})` first"),
                 ),
                 Why::NoRound(_) => (
                     format!("`{name}` may run no rounds, and then has no result for `{field}`"),
                     format!(
-                        "ask `steps.{name}.output.rounds > 0` first, or begin `while` with `round.index == 0 ||`"
+                        "check `steps.{name}.output.rounds > 0` first, or begin `while` with `round.index == 0 ||`"
                     ),
                 ),
                 Why::LastRound => (
                     format!(
                         "`{field}` can fail or be skipped in the last round of `{name}`, and then has no output"
                     ),
-                    format!("ask `has({read})` first"),
+                    format!("check `has({read})` first"),
                 ),
             };
             self.focus_on(used, path);

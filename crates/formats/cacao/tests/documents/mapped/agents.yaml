@@ -4,9 +4,9 @@
 # Review action--00000000-0000-4000-8000-000000000012: a person carries out the command of the type `http-api`: its agent is `Network Admin`
 # Review action--00000000-0000-4000-8000-000000000013: `host.run` does nothing until the policy of an agent allows it
 # Review action--00000000-0000-4000-8000-000000000014: `host.run` does nothing until the policy of an agent allows it
-# Review action--00000000-0000-4000-8000-000000000015: a person carries out the command of the type `ssh`: it would run on `Switch`, which is no host
+# Review action--00000000-0000-4000-8000-000000000015: a person carries out the command of the type `ssh`: it would run on `Switch`, which is not a host
 # Review action--00000000-0000-4000-8000-000000000016: `host.run` does nothing until the policy of an agent allows it
-# Review action--00000000-0000-4000-8000-000000000017: a person carries out the command of the type `powershell`: it would run on `Another tool`, which is no host
+# Review action--00000000-0000-4000-8000-000000000017: a person carries out the command of the type `powershell`: it would run on `Another tool`, which is not a host
 # Review action--00000000-0000-4000-8000-000000000018: `host.run` does nothing until the policy of an agent allows it
 # Review action--00000000-0000-4000-8000-000000000019: a person carries out the command of the type `http-api`: `content_b64` is binary
 # Review action--00000000-0000-4000-8000-00000000001a: the coordinators send the request, not `Scanner box`
