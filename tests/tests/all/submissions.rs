@@ -121,7 +121,7 @@ fn a_mail_is_kept_on_two_nodes_and_read_once() {
         for (file, exit_code, why) in [
             (written("page.html", "<p>")?, 6, "application/octet-stream"),
             (written("box.mbox", "damaged")?, 6, "its first line is neither"),
-            (large, 6, "of at most 1024"),
+            (large, 6, "the limit is 1024"),
             (written("words.eml", "just words")?, 7, "it is not a mail"),
         ] {
             let refused = Command::new(executable())

@@ -66,7 +66,7 @@ fn playbooks_and_people_find_events() {
                 10,
                 "cannot compare",
             ),
-            ("authentication", "count == 7", 7, "`count` is not known"),
+            ("authentication", "count == 7", 7, "unknown name `count`"),
             ("autentication", "true", 7, "`authentication`"),
         ] {
             let output = cordon.try_cli(&["event", "search", class, "--where", condition])?;
