@@ -500,7 +500,7 @@ async fn a_rollback_does_what_was_shown_or_nothing() {
             .rollback_run(roll_back(plan, revision))
             .await
             .unwrap_err();
-        assert!(refused.message().contains("review it again"), "{refused:?}");
+        assert!(refused.message().contains("has changed"), "{refused:?}");
     }
 
     let asked = roll_back(now.0, now.1);

@@ -132,7 +132,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("hooks", &["control", "intake", "raft"]),
     ("sources", &["control", "intake"]),
     ("hub", &["control"]),
-    ("actions", &["control", "events", "evidence", "intake"]),
+    ("actions", &["control", "events", "evidence", "intake", "peers"]),
     ("leader", &["actions", "control", "raft"]),
 ];
 
