@@ -4,20 +4,19 @@
 //! ones with `#[serde(default)]`. An unknown variant is an error: a node that finds one in the log halts, because it
 //! cannot know how the other nodes applied it.
 
-mod reader;
-mod token;
-
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use rmp_serde::decode::Error;
+use serde::de::{DeserializeOwned, Error as _};
+use serde::{Deserialize, Serialize};
 
 use crate::command::{Entry, Envelope};
 use crate::effect::Reply;
 
-pub(crate) use reader::read;
+/// Deeper nesting of lists and maps is refused.
+const DEPTH_MAX: usize = 1024;
 
 /// Bytes that are damaged, or of an unknown version.
 #[derive(Debug, thiserror::Error)]
-#[error("these bytes are no {what} that this build can read: {reason}")]
+#[error("cannot decode the {what} (it is damaged, or from a newer version): {reason}")]
 pub struct DecodeError {
     /// What was expected.
     pub what: &'static str,
@@ -50,6 +49,21 @@ pub(crate) fn to_bytes<T: Serialize>(value: &T) -> Vec<u8> {
     rmp_serde::to_vec_named(value).expect("every type of ours can be encoded")
 }
 
+/// Reads bytes that hold exactly one value.
+///
+/// A false length costs no memory: texts are borrowed from the input, and serde reserves at most 1 MiB for a list.
+pub(crate) fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
+    let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
+    // The library refuses the level that reaches its limit.
+    reader.set_max_depth(DEPTH_MAX + 1);
+    let value = T::deserialize(&mut reader)?;
+    // This reader does not show its position. Only at the end of the input does it fail to read a marker.
+    match bool::deserialize(&mut reader) {
+        Err(Error::InvalidMarkerRead(_)) => Ok(value),
+        _ => Err(Error::custom("trailing bytes after the value")),
+    }
+}
+
 fn from_bytes<T: DeserializeOwned>(bytes: &[u8], what: &'static str) -> Result<T, DecodeError> {
     read(bytes).map_err(|e| DecodeError {
         what,
@@ -60,4 +74,41 @@ fn from_bytes<T: DeserializeOwned>(bytes: &[u8], what: &'static str) -> Result<T
 /// For counts that are left out of the encoding while they are zero.
 pub(crate) fn is_zero(count: &u32) -> bool {
     *count == 0
+}
+
+#[cfg(test)]
+mod tests {
+    use serde::de::IgnoredAny;
+
+    use super::*;
+
+    #[test]
+    fn read_refuses_missing_and_trailing_bytes() {
+        let value = (300, "text".to_owned());
+        let bytes = to_bytes(&value);
+        let read = read::<(u32, String)>;
+        assert_eq!(read(&bytes).expect("the value"), value);
+        assert!((0..bytes.len()).all(|end| read(&bytes[..end]).is_err()));
+        for byte in 0..=u8::MAX {
+            let error = read(&[&bytes[..], &[byte]].concat()).expect_err("a trailing byte");
+            assert_eq!(error.to_string(), "trailing bytes after the value");
+        }
+    }
+
+    #[test]
+    fn read_bounds_nesting() {
+        let lists = |depth| read::<IgnoredAny>(&[vec![0x91; depth], vec![0xc0]].concat());
+        assert!(lists(DEPTH_MAX).is_ok());
+        assert!(matches!(lists(DEPTH_MAX + 1), Err(Error::DepthLimitExceeded)));
+    }
+
+    #[test]
+    fn read_refuses_lengths_beyond_the_input() {
+        let longest = |marker| [marker, 0xff, 0xff, 0xff, 0xff];
+        assert!(read::<String>(&longest(0xdb)).is_err());
+        assert!(read::<crate::command::EventBlock>(&longest(0xc6)).is_err());
+        // Room for this list would be 2 TiB.
+        assert!(read::<Vec<[u128; 32]>>(&longest(0xdd)).is_err());
+        assert!(read::<serde_json::Value>(&longest(0xdf)).is_err());
+    }
 }
