@@ -254,7 +254,14 @@ fn only_the_edges_name_the_wires_types() {
 fn the_state_names_nothing_that_reads_it() {
     let above = ["events", "explain", "leader", "plan", "planner", "replay"];
     let engine = root().join("crates/core/engine/src");
-    for below in ["state", "command", "command.rs", "plan_hash.rs", "two_people.rs"] {
+    for below in [
+        "state",
+        "command",
+        "command.rs",
+        "compat",
+        "plan_hash.rs",
+        "two_people.rs",
+    ] {
         for (file, line, text) in code_lines(&engine.join(below)) {
             let named = above.iter().find(|name| names_module(&text, name));
             assert!(named.is_none(), "{}:{line} names {named:?}", file.display());

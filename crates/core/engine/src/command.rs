@@ -21,12 +21,11 @@ mod evidence;
 mod hooks;
 mod hosts;
 pub mod incidents;
-pub mod logged;
 mod plan_metadata;
 mod report;
 mod start;
 
-pub use crate::two_people::LabelRule;
+pub use crate::compat::LabelRule;
 pub use access::{AccessCommand, RefusedCall};
 pub use decision::{Decision, Gated, InitialOutcome, NewTask, NewTasks, NewUndo, Verdict};
 pub use documents::{DocumentKind, SetDocument};
@@ -60,7 +59,7 @@ pub struct Envelope {
     /// The caller, already authenticated and authorised.
     pub actor: Actor,
     /// The command to apply.
-    #[serde(with = "logged")]
+    #[serde(with = "crate::compat::logged")]
     pub command: Command,
 }
 

@@ -15,6 +15,7 @@
 //! - [`planner`] is the part of the leader that evaluates expressions and proposes decisions. `apply` checks each
 //!   against the run's current state.
 //! - [`replay::replay`] recomputes a run's decisions and compares them with the log.
+//! - `compat` holds what only older versions and their data need.
 //! - [`state`] is split by noun; [`limits`] has every limit; [`snapshot`] serialises the whole state.
 //!
 //! Deliberately absent: clocks (time is stamped into the entry), randomness (ids and jitter come with the
@@ -32,6 +33,7 @@ pub mod audit;
 pub mod codec;
 pub mod codes;
 pub mod command;
+mod compat;
 pub mod effect;
 pub mod error;
 pub mod events;

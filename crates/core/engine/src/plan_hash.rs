@@ -7,9 +7,10 @@ use playbook::manifest::{FanOut, Kind, Manifest, Step};
 use serde_json::Value;
 
 use crate::command::{LabelRule, StepMetadata};
+use crate::compat::two_person_reason;
 use crate::hash::FieldHasher;
 use crate::id::{AgentId, Digest};
-use crate::two_people::{two_person_reason, two_person_reason_for_run};
+use crate::two_people::two_person_reason_for_run;
 
 /// The frozen content of a plan.
 pub(crate) struct PlanContent<'a> {

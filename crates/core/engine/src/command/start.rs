@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::PlanMetadata;
+use crate::compat::LabelRule;
 use crate::id::{AgentId, AttemptKey, Digest, RunId};
 use crate::state::claims::Claims;
-use crate::two_people::LabelRule;
 
 /// A plan to carry out.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -73,11 +73,6 @@ pub enum ListError {
 }
 
 impl ListRequest {
-    /// Whether the answer lacks `whole_list.truncated`.
-    pub(crate) fn is_from_older_agent(&self) -> bool {
-        self.id.field.object(&parsed(&self.answer))[WHOLE_LIST]["truncated"].is_null()
-    }
-
     /// Reads the evidence as JSON lines, and checks the entries against the action's output schema. The caller has
     /// verified the hash. Takes time in proportion to the size.
     ///

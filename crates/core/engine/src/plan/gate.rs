@@ -6,11 +6,12 @@ use serde_json::Value;
 
 use super::cluster_view::ClusterView;
 use super::untrusted_targeting::HostControlled;
+use crate::compat::two_person_reason;
 use crate::id::AgentId;
 use crate::limits::GATE_STEPS_MAX;
 use crate::planner::target_value;
 use crate::sources::Sources;
-use crate::two_people::{is_critical, two_person_reason, two_person_reason_for_run};
+use crate::two_people::{is_critical, two_person_reason_for_run};
 
 /// A gate or question in a plan.
 #[derive(Clone, Debug, PartialEq)]

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::child_outputs::refuse_truncated;
 use super::run::RunPlanner;
+use crate::compat::is_whole_list_truncated;
 use crate::id::Digest;
 use crate::lists::{
     Admission, List, ListError, ListField, ListId, ListRequest, TRUNCATED_OUTPUTS, WHOLE_LIST,
@@ -179,8 +180,7 @@ impl RunPlanner<'_> {
                 truncated = true;
                 continue;
             };
-            // Older agents do not say whether the whole list is complete.
-            truncated |= about["truncated"].as_bool().unwrap_or(true);
+            truncated |= is_whole_list_truncated(about);
             self.lists
                 .entries
                 .set(self.lists.entries.get() + list.entries as u64);

@@ -218,7 +218,7 @@ impl TaskEvents {
     }
 
     /// Writes the records. With `names_hosts`, the hand-out and the end of a task that does more than observe name its
-    /// action and host, so that the chain covers them. Without it the records are those that version 0.1.0 wrote.
+    /// action and host, so that the chain covers them.
     pub(crate) fn flush(
         self,
         audit: &mut Audit,

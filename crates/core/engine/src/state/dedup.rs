@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use sha2::Digest as _;
 
 use crate::codec::to_bytes;
-use crate::command::logged::Logged;
 use crate::command::{Command, Envelope};
+use crate::compat::logged::Logged;
 use crate::effect::Reply;
 use crate::id::{Digest, RequestId};
 use crate::limits::REQUESTS_REMEMBERED_MAX;

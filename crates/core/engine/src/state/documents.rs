@@ -111,7 +111,7 @@ impl State {
                 self.documents
                     .check_room(*kind, name, text, &self.waiting_document_sizes())?;
                 // An integration decides what an action does, so it could make a lookup destroy something.
-                if *kind == DocumentKind::Integration && self.policy().is_some() {
+                if *kind == DocumentKind::Integration && self.access.rules().guards_integrations {
                     let summary = format!("publish the integration {name} with the SHA-256 {}", sha256(text));
                     return self.ask_for_change(Change::Document(set.clone()), summary, ctx);
                 }

@@ -370,7 +370,7 @@ impl State {
             .agents
             .get(id)
             .ok_or_else(|| not_found("agent", id.as_str()))?;
-        if self.policy().is_some() && is_critical(&agent.labels) && !is_critical(labels) {
+        if self.access.rules().guards_critical_label && is_critical(&agent.labels) && !is_critical(labels) {
             return self.ask_to_relabel(id, labels, ctx);
         }
         self.relabel(id, labels, ctx);

@@ -19,8 +19,8 @@ pub(crate) struct Groups<'a> {
     opened: u32,
     /// The number of opened tasks that take no slot.
     skipped: u32,
-    /// Whether skipped tasks take no slot. False in runs of older manifests.
-    counts_tasks_by_result: bool,
+    /// Whether skipped tasks take no slot.
+    frees_skipped_slots: bool,
 }
 
 impl Run {
@@ -30,7 +30,7 @@ impl Run {
         let declared = self.declared(step);
         let anew = state.anew.len() as u32;
         let opened = state.counts.total() - anew;
-        let counts_tasks_by_result = self.manifest().counts_tasks_by_result();
+        let frees_skipped_slots = self.frees_skipped_slots();
         Groups {
             strategy: &declared.strategy,
             total: match declared.follows_together() && self.has_all_hosts(step) {
@@ -38,11 +38,11 @@ impl Run {
                 false => planned,
             },
             opened,
-            skipped: match counts_tasks_by_result {
+            skipped: match frees_skipped_slots {
                 true => state.counts.skipped - anew,
                 false => 0,
             },
-            counts_tasks_by_result,
+            frees_skipped_slots,
         }
     }
 
@@ -81,12 +81,12 @@ impl Groups<'_> {
 
     /// Takes as many of the next tasks as fit in the group.
     pub fn fill<T: Borrow<NewTask>>(&self, tasks: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
-        let counts_tasks_by_result = self.counts_tasks_by_result;
+        let frees_skipped_slots = self.frees_skipped_slots;
         let left = self.total.saturating_sub(self.opened);
         tasks
             .take(left as usize)
             .scan(self.free_slots(), move |room, task| {
-                let fills = !(counts_tasks_by_result && task.borrow().born == Some(InitialOutcome::Skipped));
+                let fills = !(frees_skipped_slots && task.borrow().born == Some(InitialOutcome::Skipped));
                 *room = room.checked_sub(u32::from(fills))?;
                 Some(task)
             })
@@ -123,7 +123,7 @@ mod tests {
             total,
             opened: 0,
             skipped: 0,
-            counts_tasks_by_result: true,
+            frees_skipped_slots: true,
         };
         let mut sizes = Vec::new();
         while groups.opened < total {
@@ -172,13 +172,13 @@ mod tests {
             born: (host % 2 == 0).then_some(InitialOutcome::Skipped),
         };
         let (total, opened) = (9, 1);
-        for (counts_tasks_by_result, skipped, last) in [(true, 1, 4), (false, 0, 1)] {
+        for (frees_skipped_slots, skipped, last) in [(true, 1, 4), (false, 0, 1)] {
             let groups = Groups {
                 strategy: &strategy,
                 total,
                 opened,
                 skipped,
-                counts_tasks_by_result,
+                frees_skipped_slots,
             };
             let next = groups.fill((opened..total).map(task)).last();
             assert_eq!(next.map(|task| task.host), Some(last));

@@ -309,7 +309,8 @@ impl State {
         self.check_unused(&next)?;
         let from = self.replaceable(id)?;
         // A split must be no way to remove the critical label.
-        let stays_critical = self.policy().is_some() && crate::two_people::is_critical(&from.labels);
+        let stays_critical =
+            self.access.rules().guards_critical_label && crate::two_people::is_critical(&from.labels);
         let (name, value) = crate::limits::CRITICAL_LABEL;
         let labels = BTreeMap::from_iter(stays_critical.then(|| (name.to_owned(), value.to_owned())));
         let own = Agent::enrolled(becomes.clone(), next, labels.clone(), &from.token, self.now);

@@ -161,7 +161,7 @@ impl State {
             self.dedup.remember(id, fingerprint, reply.clone());
         }
         let stamp = (self.applied_index, self.now);
-        let names_hosts = self.policy().is_some();
+        let names_hosts = self.access.rules().audits_hosts;
         ctx.events
             .flush(&mut self.audit, stamp, ctx.actor, &self.runs, names_hosts);
         Applied {

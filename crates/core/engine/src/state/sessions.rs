@@ -8,9 +8,10 @@ pub(super) mod continuity;
 use serde_json::json;
 
 use crate::command::{HostStatus, SessionClosed, SessionOpened};
+use crate::compat::session_alarm;
 use crate::effect::{Effect, Reply};
 use crate::id::{AgentId, NodeId};
-use crate::limits::{FACTS_BYTES_MAX, SUPERSEDED_MAX, SUPERSEDED_WITHIN_MS};
+use crate::limits::{FACTS_BYTES_MAX, SUPERSEDED_WITHIN_MS};
 use crate::state::agents::{Observed, Session};
 use crate::state::tasks::TaskStatus;
 use crate::state::{ApplyContext, State};
@@ -103,16 +104,7 @@ impl State {
                 let (count, since) = agent.superseded;
                 let fresh = self.now.0 > since.0.saturating_add(SUPERSEDED_WITHIN_MS);
                 let (count, since) = if fresh { (1, self.now) } else { (count + 1, since) };
-                // Nodes of earlier versions told machines apart by this alone.
-                let alarm = if shown.is_some() {
-                    None
-                } else if live.boot_id != opened.boot_id {
-                    Some("two hosts were attached with this identity at once")
-                } else if count >= SUPERSEDED_MAX {
-                    Some("sessions of this identity replace each other again and again")
-                } else {
-                    None
-                };
+                let alarm = session_alarm(live, opened, count);
                 if let Some(agent) = self.agents.get_mut(&opened.agent) {
                     agent.superseded = (count, since);
                 }

@@ -381,7 +381,7 @@ impl Run {
     /// Cancels a task because its run or its step is stopping.
     pub(crate) fn cancel_task(&mut self, step: u16, item: u32, code: &str, ctx: &mut RunContext<'_>) {
         let task = self.task(step, item);
-        let failed_before = task.started_at.is_some() && self.manifest().counts_tasks_by_result();
+        let failed_before = task.started_at.is_some() && self.keeps_failure_on_cancel();
         match task.status {
             // The last attempt failed and will not be retried, so the task ends as failed.
             TaskStatus::Waiting | TaskStatus::Backoff if failed_before => {

@@ -19,7 +19,7 @@ impl State {
         if self.is_revoked_for_good(Party::Operator, operator) {
             return Err(Denial::Revoked(operator.to_owned()));
         }
-        if self.policy().is_none() || needed == Permission::Connect {
+        if !self.access.rules().checks_permissions || needed == Permission::Connect {
             return Ok(());
         }
         if !self.roles.of(operator).any(|role| needed.is_given_by(role)) {

@@ -68,7 +68,7 @@ impl Access {
         *self == Access::default()
     }
 
-    pub(super) fn policy(&self) -> Option<&Policy> {
+    pub(crate) fn policy(&self) -> Option<&Policy> {
         self.policy.as_ref()
     }
 }
@@ -116,7 +116,7 @@ impl State {
     }
 
     pub(super) fn note_retry(&mut self, run: RunId, actor: &Actor) {
-        if let Some(person) = actor.person().filter(|_| self.policy().is_some()) {
+        if let Some(person) = actor.person().filter(|_| self.access.rules().holds_tasks) {
             self.access.retried_by.insert(self.runs.root_of(run), person);
         }
     }

@@ -177,7 +177,7 @@ impl State {
         if !self.roles.holds(operator, role) {
             return Err(not_found("role", &format!("{role} of operator {operator}")));
         }
-        if role == ADMIN && self.policy().is_some() && self.admins() == [operator] {
+        if role == ADMIN && self.access.rules().keeps_last_admin && self.admins() == [operator] {
             return Err(Refusal::State(format!(
                 "{operator} is the last admin: make somebody else an admin first"
             )));

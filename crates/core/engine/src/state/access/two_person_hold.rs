@@ -224,7 +224,7 @@ impl Run {
 
     /// A step that begins or undoes runs is left out, because the steps of those runs are checked themselves.
     fn is_overseen(&self, step: u16, ctx: &RunContext<'_>) -> bool {
-        ctx.access.policy.is_some()
+        ctx.access.rules().holds_tasks
             && self.impact(step) > Impact::Collect
             && !self.begins_run(step)
             && !self.undoes_runs(step)

@@ -1,13 +1,10 @@
 //! Opens approval requests: their approvers, their tasks and their binding.
 
-use std::collections::BTreeSet;
-
-use expr::canonical::canonical_json;
 use playbook::manifest::Gate;
 use serde_json::json;
 
 use crate::hash::FieldHasher;
-use crate::id::{AgentId, Digest};
+use crate::id::Digest;
 use crate::limits::APPROVAL_MS_MAX;
 use crate::state::approvals::{Approval, ApprovalStatus, Question, push_item};
 use crate::state::audit::TaskEvent;
@@ -15,7 +12,7 @@ use crate::state::outbox::RunContext;
 use crate::state::runs::Run;
 use crate::state::tasks::TaskStatus;
 use crate::state::timers::Timer;
-use crate::two_people::{two_person_reason, two_person_reason_for_rollback, two_person_reason_for_run};
+use crate::two_people::{two_person_reason_for_rollback, two_person_reason_for_run};
 
 impl Run {
     /// Requests approval of a step's gated tasks. A step's own gate waits until the group is complete, then replaces
@@ -146,52 +143,17 @@ impl Run {
         ctx.approvals.insert(approval);
     }
 
-    /// The reason why this step needs two approvers, if it does. All hosts of the step count, even if it is approved
-    /// wave by wave.
+    /// The reason why this step needs two approvers, if it does.
     fn needs_two(&self, step: u16, ctx: &RunContext<'_>) -> Option<String> {
-        let shared = self.steps[usize::from(step)].shared.as_ref()?;
-        let impact = shared.impact;
+        let impact = self.steps[usize::from(step)].shared.as_ref()?.impact;
         if self.begins_run(step) {
             return two_person_reason_for_run(impact);
         }
         if self.undoes_runs(step) {
             return two_person_reason_for_rollback(impact);
         }
-        if ctx.access.policy().is_some() {
-            // The policy asks its own two people.
-            return None;
-        }
-        let hosts = self.hosts_of(step);
-        // Sibling runs are approved separately, but their hosts count together.
-        let alike = self.parent.map_or(1, |parent| parent.alike as usize);
-        let count = hosts
-            .len()
-            .min(shared.total as usize)
-            .saturating_mul(alike)
-            .min(hosts.len().max(ctx.agents.len()));
-        two_person_reason(impact, count, ctx.agents.len(), || {
-            hosts
-                .iter()
-                .filter_map(|id| ctx.agents.get(id))
-                .any(|agent| self.label_rule.is_critical(&agent.labels))
-        })
-    }
-
-    /// The hosts of a step, gated or not. While more groups are to come, this is its whole target set.
-    fn hosts_of(&self, step: u16) -> BTreeSet<&AgentId> {
-        let state = &self.steps[usize::from(step)];
-        let set = state
-            .shared
-            .as_ref()
-            .and_then(|shared| self.targets.get(&shared.set));
-        if !state.is_complete() {
-            return set.into_iter().flatten().collect();
-        }
-        (0u32..)
-            .zip(&state.tasks)
-            .filter(|(_, task)| task.status != TaskStatus::Skipped)
-            .filter_map(|(item, _)| self.agent_of(step, item))
-            .collect()
+        let applies = ctx.access.rules().has_fixed_two_person_rule;
+        applies.then(|| self.fixed_two_person_reason(step, ctx.agents))?
     }
 
     /// A hash over everything that an approval is for.
@@ -223,21 +185,5 @@ impl Run {
             hash.text(parameters.map_or("", |text| &**text));
         }
         hash.finish()
-    }
-
-    /// For a run that predates plan hashes, hashes everything that a plan hash would cover.
-    fn unplanned_binding(&self) -> FieldHasher {
-        let mut hash = FieldHasher::new("cordon approval 1");
-        hash.text(&self.id.to_string());
-        hash.text(&self.manifest_hash.to_string());
-        hash.text(&canonical_json(&self.inputs));
-        hash.text(&canonical_json(&self.config));
-        hash.number(self.targets.len() as u64);
-        for (name, hosts) in &self.targets {
-            hash.text(name);
-            hash.number(hosts.len() as u64);
-            hosts.iter().for_each(|host| hash.text(host.as_str()));
-        }
-        hash
     }
 }

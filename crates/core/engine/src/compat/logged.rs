@@ -10,7 +10,7 @@ use serde::de::value::{EnumAccessDeserializer, StringDeserializer};
 use serde::de::{DeserializeSeed, EnumAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Command, Rollback};
+use crate::command::{Command, Rollback};
 use crate::id::RunId;
 
 /// The log forms of a cancel with a rollback.
@@ -88,7 +88,7 @@ pub(crate) fn serialize<S: Serializer>(command: &Command, to: S) -> Result<S::Ok
 ///
 /// # Errors
 /// The data is not a command that this build knows.
-pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Command, D::Error> {
+pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Command, D::Error> {
     from.deserialize_enum("Command", &[], CommandVisitor)
 }
 

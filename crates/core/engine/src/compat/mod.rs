@@ -1,0 +1,22 @@
+//! What only older versions and their data need. New work does not belong here.
+//!
+//! A log must give the same state and audit records on every version, so old rules are kept, not migrated.
+//!
+//! | file | keeps working |
+//! |---|---|
+//! | `roles_off` | clusters that were founded without roles, with their audit records and their two-person rule |
+//! | `runs` | runs with the old label rule, without a plan hash, or of an old manifest format |
+//! | `peers` | what older coordinators and agents report |
+//! | `logged` | older coordinators, which must halt at a command that they would misread |
+//!
+//! Old snapshots and entries need no code. A field that was added has `#[serde(default)]`, and is left out while it has
+//! that value, so that the hash of an old state stays the same.
+
+pub(crate) mod logged;
+mod peers;
+mod roles_off;
+mod runs;
+
+pub(crate) use peers::{is_whole_list_truncated, session_alarm};
+pub(crate) use roles_off::two_person_reason;
+pub use runs::LabelRule;
