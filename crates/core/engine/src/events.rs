@@ -26,7 +26,7 @@ use crate::planner::wait_scope;
 use crate::state::State;
 use crate::time::Timestamp;
 
-use keys::{KeyFields, reads_names};
+use keys::{ambiguity, hostname, reads_names, respell};
 pub use ocsf::{EventProblem, from_value, read, read_any};
 
 /// The kind of event that a listener subscribes to.
@@ -91,9 +91,9 @@ impl Matched {
 pub struct Listeners {
     revision: u64,
     config: Value,
-    key_fields: KeyFields,
-    /// For each event, the names of its devices. No event may change how another one is matched.
-    aliases: Vec<Arc<HostAliases>>,
+    /// For each event, the names of its devices for conditions and for keys. No event may change how another one is
+    /// matched.
+    aliases: Vec<[Arc<HostAliases>; 2]>,
     by_source: BTreeMap<Source, Listening>,
 }
 
@@ -237,9 +237,6 @@ impl Listeners {
                 listening.waits.push(Waiting { run, step, when });
             }
         }
-        let keyed = events
-            .iter()
-            .filter(|event| by_source[&event.source].keys_read_names());
         let comparing: Vec<&Source> = by_source
             .iter()
             .filter(|(_, listening)| listening.expressions().into_iter().any(compares_devices))
@@ -251,16 +248,18 @@ impl Listeners {
             if comparing.contains(&&event.source) {
                 collect_device_names(&event.value, &mut devices);
             }
-            let aliases = by_devices
-                .entry(devices)
-                .or_insert_with_key(|devices| aliases_of(state, devices.clone()));
-            Arc::clone(aliases)
+            let keyed = hostname(&event.value).filter(|_| by_source[&event.source].keys_read_names());
+            [devices, BTreeSet::from_iter(keyed)].map(|devices| {
+                let aliases = by_devices
+                    .entry(devices)
+                    .or_insert_with_key(|devices| aliases_of(state, devices.clone()));
+                Arc::clone(aliases)
+            })
         });
         Listeners {
             aliases: aliases.collect(),
             revision: state.triggers().revision(),
             config: state.config(),
-            key_fields: KeyFields::of(state, keyed.map(|event| &event.value)),
             by_source,
         }
     }
@@ -281,7 +280,7 @@ impl Listeners {
         base.bind("config", &self.config);
         base.bind("group", &Value::Null);
         let mut fields_read = BTreeMap::new();
-        for (event, aliases) in events.iter().zip(&self.aliases) {
+        for (event, [aliases, key_aliases]) in events.iter().zip(&self.aliases) {
             let listening = self.by_source.get(&event.source);
             let fields = fields_read
                 .entry(&event.source)
@@ -292,7 +291,7 @@ impl Listeners {
             scope.bind_shared("event", &value);
             let mut for_keys = scope.child();
             if listening.is_some_and(Listening::keys_read_names) {
-                for_keys.bind_shared("event", &fields.convert(&self.key_fields.respell(&event.value)));
+                for_keys.bind_shared("event", &fields.convert(&respell(&event.value, key_aliases)));
             }
             let scopes = Scopes {
                 as_sent: &scope,
@@ -301,9 +300,9 @@ impl Listeners {
             };
             let (taken, mut matched) = asked.ask(event, &value, listening, scopes, &mut before_each)?;
             if matched.triggers > 0 {
-                matched.remarks.extend(self.key_fields.ambiguity(&event.value));
+                matched.remarks.extend(ambiguity(&event.value, key_aliases));
             }
-            if let Some(name) = event.value["device"]["hostname"].as_str()
+            if let Some(name) = hostname(&event.value)
                 && let Some(agent) = aliases.assumed_agent(name)
             {
                 matched.remarks.push(format!(
@@ -320,7 +319,7 @@ impl Listeners {
 #[derive(Clone, Copy)]
 struct Scopes<'a> {
     as_sent: &'a Scope<'a>,
-    /// Its event has the spellings of [`KeyFields`].
+    /// Its event has the spellings of [`respell`].
     for_keys: &'a Scope<'a>,
     /// For the steps that wait, which have scopes of their own.
     aliases: &'a Arc<HostAliases>,

@@ -127,7 +127,7 @@ struct Reported {
 
 /// The agent that a host name fits.
 #[derive(Clone, Debug)]
-pub(crate) enum Called {
+enum Called {
     Certainly(AgentId),
     /// The name has a domain that the host is not known to have.
     Maybe(AgentId),
@@ -135,7 +135,7 @@ pub(crate) enum Called {
 
 /// The one agent whose id fits a host name. Unlike [`Names`], it does not read the whole fleet, so it ignores labels and
 /// names that hosts only report.
-pub(crate) fn agent_called(state: &State, name: &str) -> Option<Called> {
+fn agent_called(state: &State, name: &str) -> Option<Called> {
     let name = normal(name);
     if let Some(agent) = active_agent(state, &name) {
         return Some(Called::Certainly(agent.id.clone()));

@@ -10,10 +10,9 @@ use std::sync::Arc;
 use expr::eval::{HostAliases, Scope};
 use serde_json::Value;
 
-use super::firing_key::{dedupe_key, events_of, restore_group_key};
+use super::firing_key::{dedupe_key, restore_group_key};
 use super::{ClusterView, Draft, PlanError};
 use crate::command::{FiringOrigin, StartRun};
-use crate::events::keys::KeyFields;
 use crate::id::{Digest, RunId};
 use crate::names::aliases_of_devices;
 use crate::sources::parsed;
@@ -27,8 +26,6 @@ pub struct FiringRequest {
     text: Arc<str>,
     published_by: String,
     config: Value,
-    /// The agents of the hosts in its group.
-    key_fields: KeyFields,
     /// The names of the devices in its event or group.
     aliases: Arc<HostAliases>,
 }
@@ -65,7 +62,6 @@ impl FiringRequest {
                 text: published.text.clone(),
                 published_by: published.published_by.clone(),
                 config: state.config(),
-                key_fields: KeyFields::of(state, events_of(&group)),
                 aliases: aliases_of_devices(state, [&event, &group]),
                 firing,
             }),
@@ -98,7 +94,7 @@ impl FiringRequest {
             let mut base = Scope::new();
             base.bind("config", &config);
             base.add_aliases(&self.aliases);
-            dedupe = dedupe_key(declared, &self.key_fields, &event, &group, &base)?;
+            dedupe = dedupe_key(declared, &self.aliases, &event, &group, &base)?;
             restore_group_key(declared, &mut group, &base);
         }
         let given =

@@ -1,12 +1,12 @@
 //! The keys of a threshold's complete group: its `dedupe.key`, and the `group.key` that its run sees.
 
 use expr::canonical::canonical_json;
-use expr::eval::Scope;
+use expr::eval::{HostAliases, Scope};
 use playbook::manifest::{Trigger, TriggerOn};
 use serde_json::Value;
 
 use crate::events::by_key_only;
-use crate::events::keys::{KeyFields, reads_names};
+use crate::events::keys::{reads_names, respell};
 use crate::hash::digest_of;
 use crate::id::Digest;
 
@@ -17,7 +17,7 @@ use crate::id::Digest;
 /// The key has no value.
 pub(super) fn dedupe_key(
     trigger: &Trigger,
-    fields: &KeyFields,
+    aliases: &HostAliases,
     event: &Value,
     group: &Value,
     base: &Scope<'_>,
@@ -30,7 +30,7 @@ pub(super) fn dedupe_key(
     if reads_names(&key.expressions()) {
         let events = group.get_mut("events").and_then(Value::as_array_mut);
         for event in events.into_iter().flatten().chain([&mut event]) {
-            *event = fields.respell(event);
+            *event = respell(event, aliases);
         }
     }
     let mut scope = base.child();
@@ -43,21 +43,17 @@ pub(super) fn dedupe_key(
 /// Gives a group the host name of its newest event as its key. It was counted under the agent's id, but the run compares
 /// the key with its events, and passes it to other systems.
 pub(super) fn restore_group_key(trigger: &Trigger, group: &mut Value, base: &Scope<'_>) {
-    let (TriggerOn::Threshold { by, .. }, Some(newest)) = (&trigger.on, events_of(group).next_back()) else {
+    let newest = group["events"].as_array().and_then(|events| events.last());
+    let (TriggerOn::Threshold { by, .. }, Some(newest)) = (&trigger.on, newest) else {
         return;
     };
     if !reads_names(&[by]) {
         return;
     }
     let mut scope = base.child();
-    scope.bind("event", &KeyFields::default().respell(newest));
+    scope.bind("event", &respell(newest, &HostAliases::default()));
     // The key stays if a constant that `by` reads is gone.
     if let Ok(key) = scope.eval(by) {
         group["key"] = key;
     }
-}
-
-/// The events of a group. Null has none.
-pub(super) fn events_of(group: &Value) -> impl DoubleEndedIterator<Item = &Value> {
-    group["events"].as_array().into_iter().flatten()
 }
