@@ -16,6 +16,7 @@ use expr::canonical::canonical_json;
 use expr::eval::{EvalError, FieldsRead, HostAliases, Scope, Shared, collect_device_names, compares_devices};
 use playbook::manifest::{Expression, Kind, Template, Trigger as DeclaredTrigger, TriggerOn};
 use serde_json::{Value, json};
+use values::first_bytes;
 
 use crate::command::{Cause, Duplicates, Hit, NewEvent, TakeEvents};
 use crate::hash::digest_of;
@@ -397,7 +398,7 @@ impl TriggerMatches {
             broken: self
                 .broken
                 .into_iter()
-                .map(|(id, (count, why))| (id, count, cut(why)))
+                .map(|(id, (count, why))| (id, count, first_bytes(&why, MESSAGE_BYTES_MAX).to_owned()))
                 .collect(),
             ..TakeEvents::default()
         };
@@ -557,10 +558,4 @@ pub(crate) fn by_key_only(key: &Template) -> bool {
     !["events", "count", "first_at", "last_at", "event"]
         .iter()
         .any(|word| sources.has(word))
-}
-
-/// Truncates a reason to the length that the state accepts.
-fn cut(mut text: String) -> String {
-    text.truncate(text.floor_char_boundary(MESSAGE_BYTES_MAX));
-    text
 }

@@ -6,6 +6,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use values::first_chars;
 
 /// A text that is not a valid name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -187,7 +188,7 @@ macro_rules! uuid_id {
                     .map($name)
                     .map_err(|_| InvalidId {
                         what: $what,
-                        text: text.chars().take(80).collect(),
+                        text: first_chars(text, 80).to_owned(),
                         rule: "a UUID such as 01926b7e-3c1a-7c3e-8f21-0a1b2c3d4e5f",
                         instead: None,
                     })
@@ -212,7 +213,7 @@ impl FromStr for ApprovalId {
             .filter(|&n: &u64| n > 0 && !text.starts_with('+'));
         number.map(ApprovalId).ok_or_else(|| InvalidId {
             what: "approval id",
-            text: text.chars().take(80).collect(),
+            text: first_chars(text, 80).to_owned(),
             rule: "a number from 1",
             instead: None,
         })
@@ -268,7 +269,7 @@ impl FromStr for AgentId {
         } else {
             Err(InvalidId {
                 what: "agent id",
-                text: text.chars().take(80).collect(),
+                text: first_chars(text, 80).to_owned(),
                 rule: "1 to 63 of a-z, 0-9 and -",
                 instead: text
                     .contains(|c: char| c.is_ascii_alphanumeric())
@@ -341,7 +342,7 @@ impl FromStr for Digest {
             .map(|()| Digest(bytes))
             .map_err(|_| InvalidId {
                 what: "SHA-256",
-                text: text.chars().take(80).collect(),
+                text: first_chars(text, 80).to_owned(),
                 rule: "64 hex digits",
                 instead: None,
             })

@@ -15,6 +15,7 @@ use std::net::IpAddr;
 use expr::nearest;
 use serde::Deserialize;
 use serde_json::Value;
+use values::first_chars;
 
 use crate::id::{AgentId, id_from_hostname};
 use crate::state::State;
@@ -267,7 +268,7 @@ impl<'a> Names<'a> {
                 let means = |(field, name): (&str, &str), hosts: &BTreeSet<usize>| {
                     let hosts = hosts.iter().take(NAMED_MAX).map(|at| self.hosts[*at].id.as_str());
                     let hosts = hosts.collect::<Vec<_>>().join(" or ");
-                    format!("its {field} {:?} means {hosts}", truncated(name))
+                    format!("its {field} {:?} means {hosts}", first_chars(name, NAME_SHOWN))
                 };
                 let said = vec![means(first, &left), means((field, name), &fits)];
                 return Err(NoHost::Contradictory { said });
@@ -281,7 +282,7 @@ impl<'a> Names<'a> {
     }
 
     fn only(&self, fits: BTreeSet<usize>, is_reported: bool, name: &str) -> Result<ResolvedHost<'a>, NoHost> {
-        let name = || truncated(name);
+        let name = || first_chars(name, NAME_SHOWN).to_owned();
         let id = |at: &usize| self.hosts[*at].id;
         match (fits.first(), fits.len()) {
             (Some(at), 1) => Ok(ResolvedHost {
@@ -367,11 +368,6 @@ impl Index {
         }
         index
     }
-}
-
-/// A name in an error.
-fn truncated(name: &str) -> String {
-    name.chars().take(NAME_SHOWN).collect()
 }
 
 /// Normalises case, surrounding whitespace and the trailing dot.

@@ -488,9 +488,5 @@ fn how_often(times: Option<u64>) -> String {
 }
 
 fn shown(value: &Value) -> String {
-    let text = expr::canonical::canonical_json(value);
-    match text.char_indices().nth(SHOWN_MAX) {
-        None => text,
-        Some((end, _)) => format!("{}...", &text[..end]),
-    }
+    values::shorten(&expr::canonical::canonical_json(value), SHOWN_MAX).into_owned()
 }

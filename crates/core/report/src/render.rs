@@ -224,7 +224,7 @@ impl Markup {
 
 /// Writes a value as lines of `path: value`. Each item of a list takes one line.
 fn flatten(path: &str, value: &Value, lines: &mut Vec<String>) {
-    let path = &path[..path.floor_char_boundary(PATH_BYTES_MAX)];
+    let path = values::first_bytes(path, PATH_BYTES_MAX);
     let after_path = |separator: &str, text: &str| match path {
         "" => text.to_owned(),
         path => format!("{path}{separator}{text}"),

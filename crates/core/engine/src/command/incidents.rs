@@ -5,6 +5,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use values::first_chars;
 
 use crate::access::Permission;
 use crate::error::Refusal;
@@ -160,7 +161,7 @@ impl FromStr for IncidentId {
         let upper = text.trim().to_ascii_uppercase();
         let number = upper.strip_prefix("INC-").unwrap_or(&upper).parse();
         number.map(IncidentId).map_err(|_| {
-            let text: String = text.chars().take(80).collect();
+            let text = first_chars(text, 80);
             Refusal::Invalid(format!(
                 "{text:?} is not the number of an incident: write INC-7, or 7"
             ))

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use expr::ocsf::{canonicalize, category_uid, class_name, class_uid, restore_integers};
 use serde_json::{Map, Value, json};
 use sha2::Digest as _;
+use values::first_chars;
 
 use super::{Event, Source};
 use crate::id::Digest;
@@ -164,7 +165,7 @@ fn unknown_severity(event: &Value) -> Option<String> {
     let word = event["severity"]
         .as_str()
         .filter(|word| !word.eq_ignore_ascii_case("unknown"))?;
-    let word: String = word.chars().take(60).collect();
+    let word = first_chars(word, 60);
     (event["severity_id"] == 0).then(|| format!("the severity {word:?} is not known, so `severity_id` is 0"))
 }
 
@@ -229,7 +230,7 @@ fn check(event: &Map<String, Value>, class: u64) -> Result<(), EventProblem> {
 }
 
 fn attribute(name: &'static str, found: &Value, wanted: String) -> EventProblem {
-    let found: String = found.to_string().chars().take(60).collect();
+    let found = first_chars(&found.to_string(), 60).to_owned();
     EventProblem::Attribute { name, found, wanted }
 }
 

@@ -1,5 +1,7 @@
 //! Formatting for explanations: durations, and sanitised untrusted text.
 
+use values::shorten;
+
 use crate::time::Timestamp;
 
 /// The most characters of an untrusted text in a sentence.
@@ -8,11 +10,7 @@ const TEXT_SHOWN: usize = 200;
 /// Truncates untrusted text, and escapes control and invisible characters so that it is safe on one terminal line.
 pub(super) fn escape_for_terminal(text: &str) -> String {
     let mut clean = String::new();
-    for (at, c) in text.chars().enumerate() {
-        if at == TEXT_SHOWN {
-            clean.push('…');
-            break;
-        }
+    for c in shorten(text, TEXT_SHOWN).chars() {
         let hidden = matches!(c,
             '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}'
             | '\u{2060}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}');
@@ -79,8 +77,8 @@ mod tests {
             "a\\u{1b}[2J\\u{202e}\\u{a}ü"
         );
         let long = escape_for_terminal(&"x".repeat(10_000));
-        assert_eq!(long.chars().count(), TEXT_SHOWN + 1);
-        assert!(long.ends_with('…'));
+        assert_eq!(long.chars().count(), TEXT_SHOWN + 3);
+        assert!(long.ends_with("..."));
     }
 
     #[test]

@@ -12,6 +12,7 @@ mod task;
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use values::shorten;
 
 use self::format::{ago, escape_for_terminal, plural, span};
 pub use self::left_out::{LeftOut, left_out};
@@ -151,25 +152,20 @@ pub fn status(run: &Run, about: Subject) -> &'static str {
 /// If the run has no such step or task.
 pub fn explain(state: &State, run: &Run, about: Subject, now: Timestamp) -> String {
     let it = Explainer::new(state, run, now);
-    cut(match about {
+    let sentence = match about {
         Subject::Run => it.run() + &it.begun_by() + &it.cut_lists(None) + &it.cut_outputs(),
         Subject::Step(step) => it.step(step) + &it.left_out(step) + &it.cut_lists(Some(step)),
         Subject::Task(step, item) => {
             format!("task {}/{item}: {}", run.declared(step).name, it.task(step, item))
         }
-    })
+    };
+    shorten(&sentence, SENTENCE_SHOWN).into_owned()
 }
 
 /// Explains what a rollback failed to undo, why, and how to proceed. None: no undo failed.
 pub fn failed_rollback(state: &State, run: &Run, now: Timestamp) -> Option<String> {
-    Explainer::new(state, run, now).failed_rollback().map(cut)
-}
-
-fn cut(sentence: String) -> String {
-    match sentence.char_indices().nth(SENTENCE_SHOWN) {
-        Some((end, _)) => format!("{}…", &sentence[..end]),
-        None => sentence,
-    }
+    let sentence = Explainer::new(state, run, now).failed_rollback()?;
+    Some(shorten(&sentence, SENTENCE_SHOWN).into_owned())
 }
 
 /// The inputs of an explanation.

@@ -3,6 +3,8 @@
 //! Firings are handled one at a time. Playbooks take turns, so a storm on one blocks no other. Each playbook's firings
 //! keep their order, because an earlier run may conflict with a later one.
 
+use values::first_bytes;
+
 use super::proposals::{Purpose, StepContext};
 use super::{BUSY_PAUSE_MS, DRAFT_PAUSE_MS, Notice, Now, Output, ProposalResult, ROOM_PAUSE_MS, RunRequest};
 use crate::command::{Command, StartRun};
@@ -93,7 +95,7 @@ impl Firings {
                     return;
                 }
                 Stage::NoRun(why, at) if at <= now_ms => {
-                    let why = short(&why).to_owned();
+                    let why = first_bytes(&why, MESSAGE_BYTES_MAX).to_owned();
                     let notice = Notice::NotFired {
                         firing,
                         why: why.clone(),
@@ -166,9 +168,4 @@ impl Firings {
             Stage::Drafting | Stage::Drafted(_) | Stage::Proposed(_) => None,
         }
     }
-}
-
-/// Truncates a reason to the length that the state accepts.
-fn short(why: &str) -> &str {
-    &why[..why.floor_char_boundary(MESSAGE_BYTES_MAX)]
 }

@@ -7,6 +7,7 @@ use expr::canonical::canonical_json;
 use expr::eval::{Scope, steps_taken};
 use playbook::manifest::{FanOut, Field, Gate, Step, Template};
 use serde_json::{Map, Value};
+use values::first_chars;
 
 use super::run::RunPlanner;
 use crate::command::{Decision, Gated, StepMetadata};
@@ -86,7 +87,7 @@ impl RunPlanner<'_> {
             push_item(&mut gated.items, item);
         }
         gated.problem = first.map(|why| {
-            let why: String = why.chars().take(PROBLEM_SHOWN).collect();
+            let why = first_chars(&why, PROBLEM_SHOWN);
             format!(
                 "of {broken} of {total} tasks it could not be told whether they must wait, so they do: {why}"
             )

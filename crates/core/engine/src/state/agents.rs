@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use values::first_chars;
 
 use crate::command::{HostStatus, Problem};
 use crate::id::{AgentId, Digest, NodeId, TaskKey};
@@ -105,7 +106,7 @@ pub struct Isolation {
 impl Observed {
     /// Converts a status report, truncating it to the limits.
     pub(crate) fn new(status: &HostStatus, now: Timestamp) -> Observed {
-        let cut = |text: &str| text.chars().take(MESSAGE_BYTES_MAX / 4).collect::<String>();
+        let cut = |text: &str| first_chars(text, MESSAGE_BYTES_MAX / 4).to_owned();
         Observed {
             isolation: status.isolation.as_ref().map(|isolation| Isolation {
                 until: Timestamp(now.0.saturating_add(isolation.left_ms)),

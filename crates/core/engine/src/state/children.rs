@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 use playbook::manifest::{FanOut, Kind, Template};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use values::first_bytes;
 
 use crate::command::{Actor, Outcome, OutcomeStatus, StartChild, TaskError};
 use crate::effect::Reply;
@@ -345,10 +346,11 @@ impl State {
 
     fn cancel_children(&mut self, id: RunId, ctx: &mut ApplyContext<'_>) {
         let Some(run) = self.runs.get(&id) else { return };
-        let reason = bounded(format!("run {id}, which began it, was cancelled: {}", run.reason));
+        let reason = format!("run {id}, which began it, was cancelled: {}", run.reason);
+        let reason = first_bytes(&reason, MESSAGE_BYTES_MAX);
         let undo_by = run.undo.wanted.then(|| run.undo.asked_by.clone());
         for child in self.active_children(id, false) {
-            self.cancel_child(child, &reason, undo_by.clone(), ctx);
+            self.cancel_child(child, reason, undo_by.clone(), ctx);
         }
     }
 
@@ -427,7 +429,7 @@ impl State {
                         stop.reason()
                     ),
                 };
-                self.cancel_child(child, &bounded(reason), None, ctx);
+                self.cancel_child(child, first_bytes(&reason, MESSAGE_BYTES_MAX), None, ctx);
             }
             None => {
                 let why = error("cancelled", "its run was not begun");
@@ -559,18 +561,6 @@ fn run_limit_problem(root: RunId, below: usize, active: usize) -> Option<String>
     } else {
         None
     }
-}
-
-/// Truncates a reason to the size limit, which quoting another reason can exceed.
-fn bounded(mut text: String) -> String {
-    if text.len() > MESSAGE_BYTES_MAX {
-        let end = (0..=MESSAGE_BYTES_MAX)
-            .rev()
-            .find(|&at| text.is_char_boundary(at))
-            .unwrap_or(0);
-        text.truncate(end);
-    }
-    text
 }
 
 #[cfg(test)]

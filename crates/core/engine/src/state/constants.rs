@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::{Map, Value, json};
+use values::first_chars;
 
 use crate::effect::Reply;
 use crate::error::Refusal;
@@ -66,7 +67,7 @@ fn is_field(name: &str) -> Result<(), Refusal> {
     if valid {
         return Ok(());
     }
-    let name: String = name.chars().take(80).collect();
+    let name = first_chars(name, 80);
     Err(Refusal::Invalid(format!(
         "{name:?} is not the name of a constant: 1 to 63 of a-z, 0-9 and _, beginning with a letter or _"
     )))

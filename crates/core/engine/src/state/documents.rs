@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
+use values::first_chars;
 
 use crate::command::{Actor, DocumentKind, SetDocument};
 use crate::effect::{Effect, Reply};
@@ -157,7 +158,7 @@ fn check_name(name: &str) -> Result<(), Refusal> {
     if name.len() <= 63 && name.starts_with(is_alphanumeric) && name.chars().all(is_allowed) {
         return Ok(());
     }
-    let name: String = name.chars().take(80).collect();
+    let name = first_chars(name, 80);
     Err(Refusal::Invalid(format!(
         "{name:?} is not the name of a document: 1 to 63 of a-z, 0-9, -, _ and ., beginning with a letter or digit"
     )))

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::json;
+use values::first_chars;
 
 use crate::access::Party;
 use crate::command::NodeInfo;
@@ -484,6 +485,6 @@ pub(super) fn within(what: &str, value: usize, limit: usize) -> Result<(), Refus
 pub(super) fn not_found(what: &str, name: &str) -> Refusal {
     Refusal::NotFound {
         what: what.into(),
-        name: name.chars().take(80).collect(),
+        name: first_chars(name, 80).to_owned(),
     }
 }

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use expr::canonical::canonical_json;
 use playbook::manifest::OnExpiry;
 use serde_json::json;
+use values::first_chars;
 
 use crate::command::AnswerContent;
 use crate::error::Refusal;
@@ -129,7 +130,7 @@ impl Run {
             detail["answer"] = output.clone();
         }
         let no = (!answer.yes).then(|| {
-            let reason: String = answer.reason.chars().take(REASON_SHOWN).collect();
+            let reason = first_chars(&answer.reason, REASON_SHOWN);
             format!("by {}: {reason}", answer.operator)
         });
         approval.take(answer);

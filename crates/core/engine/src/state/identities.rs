@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::json;
+use values::first_chars;
 
 use crate::command::{RenewIdentity, ShownMachine};
 use crate::effect::{Effect, Reply};
@@ -341,7 +342,7 @@ impl State {
     /// An unused id with a numeric suffix, such as `web-3-2` for `web-3`.
     fn free_id_beside(&self, id: &AgentId) -> AgentId {
         // Room for the number: an id has 63 characters at most.
-        let stem: String = id.as_str().chars().take(50).collect();
+        let stem = first_chars(id.as_str(), 50);
         (2u64..)
             .filter_map(|number| format!("{stem}-{number}").parse().ok())
             .find(|id| !self.is_taken(id))

@@ -14,6 +14,7 @@
 
 use catalogue::Impact;
 use serde::{Deserialize, Serialize};
+use values::first_chars;
 
 use crate::command::ShownMachine;
 use crate::id::{AgentId, Digest};
@@ -273,7 +274,7 @@ impl Machine {
             key: Digest([0; 32]),
             next_key: None,
             becomes: None,
-            life: cut(&shown.life),
+            life: first_chars(&shown.life, TEXT_CHARS_MAX).to_owned(),
             lives_before: Vec::new(),
             mark: None,
             given: Vec::new(),
@@ -283,7 +284,10 @@ impl Machine {
 
     fn note(&mut self, shown: &ShownMachine, key: Digest, now: Timestamp) {
         if self.life != shown.life {
-            let before = std::mem::replace(&mut self.life, cut(&shown.life));
+            let before = std::mem::replace(
+                &mut self.life,
+                first_chars(&shown.life, TEXT_CHARS_MAX).to_owned(),
+            );
             // An agent that is upgraded, and taken back, tells its boot id again.
             if is_boot(&before) == is_boot(&self.life) {
                 self.lives_before.push(before);
@@ -304,9 +308,9 @@ impl Machine {
                 self.given.remove(0);
             }
         }
-        self.hardware = cut(&shown.hardware);
-        self.hostname = cut(&shown.hostname);
-        self.address = cut(&shown.address);
+        self.hardware = first_chars(&shown.hardware, TEXT_CHARS_MAX).to_owned();
+        self.hostname = first_chars(&shown.hostname, TEXT_CHARS_MAX).to_owned();
+        self.address = first_chars(&shown.address, TEXT_CHARS_MAX).to_owned();
         self.key = key;
         self.next_key = self.next_key.filter(|next| *next != key);
         self.seen_at = now;
@@ -325,7 +329,7 @@ impl Machine {
         self.mark == Some(*mark)
             && !self.hardware.is_empty()
             && !shown.hardware.is_empty()
-            && self.hardware != cut(&shown.hardware)
+            && self.hardware != first_chars(&shown.hardware, TEXT_CHARS_MAX)
     }
 
     /// The machine's number, host name and address, for display.
@@ -371,8 +375,4 @@ impl Agent {
 /// Whether this life is a boot id.
 fn is_boot(life: &str) -> bool {
     life.starts_with(BOOT)
-}
-
-fn cut(text: &str) -> String {
-    text.chars().take(TEXT_CHARS_MAX).collect()
 }

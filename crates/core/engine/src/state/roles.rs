@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use values::first_chars;
 
 use crate::access::ADMIN;
 use crate::command::Actor;
@@ -133,7 +134,7 @@ pub(super) fn is_name(what: &str, text: &str) -> Result<(), Refusal> {
     if valid {
         return Ok(());
     }
-    let text: String = text.chars().take(80).collect();
+    let text = first_chars(text, 80);
     Err(Refusal::Invalid(format!(
         "{text:?} is not {what}: 1 to 63 of a-z, 0-9 and -"
     )))

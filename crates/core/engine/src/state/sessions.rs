@@ -6,6 +6,7 @@
 pub(super) mod continuity;
 
 use serde_json::json;
+use values::first_chars;
 
 use crate::command::{HostStatus, SessionClosed, SessionOpened};
 use crate::compat::session_alarm;
@@ -118,13 +119,13 @@ impl State {
                 node,
                 session: opened.session,
                 since: self.now,
-                boot_id: opened.boot_id.chars().take(64).collect(),
+                boot_id: first_chars(&opened.boot_id, 64).to_owned(),
                 key: opened.key,
             }),
             self.now,
         );
         if let Some(agent) = self.agents.get_mut(&opened.agent) {
-            agent.version = opened.version.chars().take(64).collect();
+            agent.version = first_chars(&opened.version, 64).to_owned();
             if opened.facts.len() <= FACTS_BYTES_MAX && !opened.facts.is_empty() {
                 agent.facts = opened.facts.as_str().into();
             }

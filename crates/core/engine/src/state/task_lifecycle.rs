@@ -5,6 +5,7 @@ use std::sync::Arc;
 use catalogue::Impact;
 use expr::canonical::canonical_json;
 use sha2::Digest as _;
+use values::first_bytes;
 
 use crate::command::{Outcome, OutcomeStatus, TaskError};
 use crate::id::{AgentId, TaskKey};
@@ -513,15 +514,8 @@ pub(super) fn kept(outcome: &Outcome) -> (Option<Arc<str>>, Option<TaskError>) {
 
 /// Truncates the code and message of an error to their limits.
 pub(super) fn cut(error: TaskError) -> TaskError {
-    let bound = |mut text: String, max: usize| {
-        if text.len() > max {
-            let end = (0..=max).rev().find(|&i| text.is_char_boundary(i)).unwrap_or(0);
-            text.truncate(end);
-        }
-        text
-    };
     TaskError {
-        code: bound(error.code, 64),
-        message: bound(error.message, MESSAGE_BYTES_MAX),
+        code: first_bytes(&error.code, 64).to_owned(),
+        message: first_bytes(&error.message, MESSAGE_BYTES_MAX).to_owned(),
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use playbook::manifest::Need;
 use serde_json::Value;
+use values::shorten;
 
 use super::RunPlanner;
 use crate::planner::ALL_RULED_OUT;
@@ -208,7 +209,7 @@ impl RunPlanner<'_> {
             let error = error.filter(|_| among.contains(&status))?;
             let place = match (self.run.agent_of(step, item), &self.run.task(step, item).item) {
                 (Some(agent), _) => agent.to_string(),
-                (None, Some(item)) => short(item),
+                (None, Some(item)) => shorten(item, 60).into_owned(),
                 (None, None) => return Some(format!("{}: {}", error.code, error.message)),
             };
             Some(format!("{place}: {}: {}", error.code, error.message))
@@ -228,12 +229,4 @@ fn in_doubt(counts: &TaskCounts) -> String {
         counts.unknown,
         counts.total()
     )
-}
-
-/// Truncates an item for a failure message.
-fn short(item: &str) -> String {
-    match item.char_indices().nth(60) {
-        None => item.to_owned(),
-        Some((end, _)) => format!("{}...", &item[..end]),
-    }
 }

@@ -24,6 +24,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use values::first_chars;
 
 use crate::access::{Certificate, Policy, Scope};
 use crate::command::{AccessCommand, Actor, Command, RefusedCall};
@@ -178,7 +179,7 @@ fn check_reason(reason: &str) -> Result<(), Refusal> {
 fn unknown<'a>(what: &str, name: &str, known: impl IntoIterator<Item = &'a str>) -> Refusal {
     /// If no known name is similar, all are listed, provided there are at most this many.
     const LISTED_MAX: usize = 12;
-    let name: String = name.chars().take(80).collect();
+    let name = first_chars(name, 80);
     let known: Vec<&str> = known.into_iter().collect();
     let nearest = match expr::nearest::nearest(&name.to_ascii_lowercase(), known.iter().copied()) {
         Some(nearest) => format!("did you mean {nearest}?"),
@@ -187,7 +188,7 @@ fn unknown<'a>(what: &str, name: &str, known: impl IntoIterator<Item = &'a str>)
     };
     Refusal::Unknown {
         what: what.to_owned(),
-        name,
+        name: name.to_owned(),
         nearest,
     }
 }

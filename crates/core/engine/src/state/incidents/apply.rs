@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 use serde_json::json;
 use sha2::Digest as _;
+use values::first_bytes;
 
 use super::{Incident, Mirror, TimelineEntry, count_verdict};
 use crate::command::incidents::{IncidentChange, IncidentCommand, IncidentId, OpenIncident};
@@ -37,7 +38,9 @@ impl State {
                 mirror.error = None;
             }),
             IncidentCommand::MirrorFailed(id, why) => {
-                self.change_mirror(*id, |mirror| mirror.error = Some(shortened(why).to_owned()));
+                self.change_mirror(*id, |mirror| {
+                    mirror.error = Some(first_bytes(why, MESSAGE_BYTES_MAX).to_owned());
+                });
             }
             IncidentCommand::Archived(run, archive) => {
                 let is_newer = self
@@ -142,7 +145,8 @@ impl State {
         let closes = incident.closure.is_none() && change.verdict.is_some();
         let parts = headline.into_iter().chain(incident.apply(change, &by, self.now)?);
         let text = parts.collect::<Vec<_>>().join("; ");
-        let detail = (!text.is_empty()).then(|| json!({"by": by, "change": shortened(&text)}));
+        let detail =
+            (!text.is_empty()).then(|| json!({"by": by, "change": first_bytes(&text, MESSAGE_BYTES_MAX)}));
         if detail.is_some() {
             incident.timeline.push(TimelineEntry {
                 at: self.now,
@@ -247,8 +251,4 @@ enum Cause<'a> {
 /// other parameters makes a new call.
 pub(super) fn fingerprint(call: &impl Serialize) -> Digest {
     Digest(sha2::Sha256::digest(crate::codec::to_bytes(call)).into())
-}
-
-fn shortened(text: &str) -> &str {
-    &text[..text.floor_char_boundary(MESSAGE_BYTES_MAX)]
 }

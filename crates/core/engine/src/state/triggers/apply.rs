@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use playbook::manifest::{OnConflict, TriggerOn};
 use serde_json::json;
+use values::first_bytes;
 
 use super::keys::{DedupKeys, Windows};
 use super::outcomes::{Outcome, RequestFirings};
@@ -459,7 +460,7 @@ impl Ended {
         };
         Outcome::NotStarted(NotStarted {
             trigger: trigger.clone(),
-            reason: reason[..reason.floor_char_boundary(MESSAGE_BYTES_MAX)].to_owned(),
+            reason: first_bytes(reason, MESSAGE_BYTES_MAX).to_owned(),
             is_dropped: matches!(self, Ended::Dropped(_)),
         })
     }
