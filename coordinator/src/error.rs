@@ -106,7 +106,7 @@ pub enum ApiError {
         size_bytes: usize,
     },
     /// The state machine refused.
-    #[error(transparent)]
+    #[error("{}", .0.for_people())]
     Refused(#[from] Refusal),
     /// The command could not be committed.
     #[error(transparent)]

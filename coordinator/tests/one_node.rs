@@ -465,7 +465,7 @@ async fn a_rollback_does_what_was_shown_or_nothing() {
     };
     let key = session.assignment().await.key.unwrap();
     let early = operator.rollback_run(roll_back("", 0)).await.unwrap_err();
-    assert!(early.message().contains("only what is over"), "{early:?}");
+    assert!(early.message().contains("only a finished run"), "{early:?}");
     let before = operator.plan_rollback(plan.clone()).await.unwrap().into_inner();
     let going = &before.undo[0].tasks[0];
     assert!(going.goes_on && going.agent_id == "web-1", "{going:?}");

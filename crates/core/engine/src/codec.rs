@@ -78,6 +78,7 @@ pub(crate) fn is_zero(count: &u32) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use playbook::manifest::Template;
     use serde::de::IgnoredAny;
 
     use super::*;
@@ -97,9 +98,17 @@ mod tests {
 
     #[test]
     fn read_bounds_nesting() {
-        let lists = |depth| read::<IgnoredAny>(&[vec![0x91; depth], vec![0xc0]].concat());
-        assert!(lists(DEPTH_MAX).is_ok());
-        assert!(matches!(lists(DEPTH_MAX + 1), Err(Error::DepthLimitExceeded)));
+        let check = || {
+            let lists = |depth| read::<IgnoredAny>(&[vec![0x91; depth], vec![0xc0]].concat());
+            assert!(lists(DEPTH_MAX).is_ok());
+            assert!(matches!(lists(DEPTH_MAX + 1), Err(Error::DepthLimitExceeded)));
+            // The library does not count variants as levels, so a recursive type must pass through a list or a map.
+            let templates = read::<Template>(&b"\x81\xa4list\x91".repeat(100_000));
+            assert!(matches!(templates, Err(Error::DepthLimitExceeded)));
+        };
+        // Without optimisation, so many frames need 4 MiB.
+        let thread = std::thread::Builder::new().stack_size(8 << 20).spawn(check);
+        thread.expect("a thread").join().expect("no panic");
     }
 
     #[test]

@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 /// Why a command was refused.
+///
+/// Its text enters the audit and the state's hash, so it must never change. [`Refusal::for_people`] has better words.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Refusal {

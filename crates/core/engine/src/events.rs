@@ -515,7 +515,7 @@ fn hit(
         match text {
             Ok(text) if text.len() <= EVENT_KEY_BYTES_MAX => Ok(text),
             Ok(text) => Err(TriggerError::Key(format!(
-                "{what}: {} bytes, of at most {EVENT_KEY_BYTES_MAX}",
+                "{what}: the key has {} bytes; the limit is {EVENT_KEY_BYTES_MAX}",
                 text.len()
             ))),
             Err(why) => Err(TriggerError::Key(format!("{what}: {why}"))),

@@ -10,7 +10,7 @@ use values::first_chars;
 
 /// A text that is not a valid name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is no {what}: {rule}{}", .instead.as_ref().map_or(String::new(), |id| format!("; write {id}")))]
+#[error("{text:?} is not a valid {what}: expected {rule}{}", .instead.as_ref().map_or(String::new(), |id| format!("; write {id}")))]
 pub struct InvalidId {
     /// What it should have been.
     pub what: &'static str,

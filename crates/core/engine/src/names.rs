@@ -90,13 +90,15 @@ impl fmt::Display for NoHost {
             NoHost::Unknown { name, near } => {
                 write!(f, "there is no agent {name:?}; the nearest: {}", near.join(", "))
             }
-            NoHost::Several { name, hosts } => write!(
-                f,
-                "{name:?} may be {}: name the one that is meant by its id",
-                hosts.join(" or ")
-            ),
+            NoHost::Several { name, hosts } => {
+                write!(f, "{name:?} may be {}: use the agent's id", hosts.join(" or "))
+            }
             NoHost::Contradictory { said } => {
-                write!(f, "the device is no one host: {}", said.join(", and "))
+                write!(
+                    f,
+                    "the device's fields name different hosts: {}",
+                    said.join(", and ")
+                )
             }
         }
     }
@@ -503,8 +505,8 @@ mod tests {
         assert_eq!(
             found(&hosts, &names),
             [
-                r#""mail" may be mail-corp-example or mail-lab-example: name the one that is meant by its id"#,
-                r#""10.0.0.7" may be web-1 or web-2: name the one that is meant by its id"#,
+                r#""mail" may be mail-corp-example or mail-lab-example: use the agent's id"#,
+                r#""10.0.0.7" may be web-1 or web-2: use the agent's id"#,
                 r#"there is no agent "WEB-3"; the nearest: web-1, web-2"#,
                 r#"there is no agent "web 1"; the nearest: web-1, web-2"#,
                 r#"there is no agent "web_1"; the nearest: web-1, web-2"#,
@@ -555,9 +557,9 @@ mod tests {
                 "mail-lab-example says so",
                 "mail-corp-example says so",
                 "asset-7 says so",
-                r#""mail, 192.0.2.1" may be mail-corp-example or mail-lab-example: name the one that is meant by its id"#,
-                r#"the device is no one host: its hostname "db-1" means db-1, and its ip "10.0.0.7" means mail-corp-example"#,
-                r#"the device is no one host: its hostname "mail.corp.example" means mail-corp-example, and its uid "AB-12" means db-1"#,
+                r#""mail, 192.0.2.1" may be mail-corp-example or mail-lab-example: use the agent's id"#,
+                r#"the device's fields name different hosts: its hostname "db-1" means db-1, and its ip "10.0.0.7" means mail-corp-example"#,
+                r#"the device's fields name different hosts: its hostname "mail.corp.example" means mail-corp-example, and its uid "AB-12" means db-1"#,
             ]
         );
     }

@@ -2,7 +2,7 @@
 //!
 //! The log is applied again to a state from before the run. Wherever a leader planned the run, the decisions are
 //! recomputed from the state at that index and compared with the logged ones. External inputs (reports, answers, call
-//! results, the time) are taken from the log unchanged.
+//! results, the time) are taken from the log unchanged. The wording of failures is not compared.
 
 mod lists;
 
@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use crate::codec::{DecodeError, to_bytes};
 use crate::command::{Command, Decision, Entry};
+use crate::compat::without_wording;
 use crate::id::RunId;
 use crate::state::{Run, State};
 
@@ -34,7 +35,7 @@ pub struct Replayed {
 pub enum ReplayError {
     /// The log does not go back so far.
     #[error(
-        "run {run} began before entry {first}, the first that this node's log still holds behind a checkpoint: it cannot be decided again here"
+        "run {run} cannot be replayed: it began before entry {first}, and this coordinator has compacted the earlier log"
     )]
     TooOld {
         /// The run's id.
@@ -46,7 +47,7 @@ pub enum ReplayError {
     #[error("the run cannot be replayed: {0}")]
     ListUnavailable(String),
     /// The log has a gap or bytes that are no entry.
-    #[error("entry {index} of the log cannot be applied again: {why}")]
+    #[error("cannot replay log entry {index}: {why}")]
     Unreadable {
         /// The entry's index.
         index: u64,
@@ -54,9 +55,7 @@ pub enum ReplayError {
         why: String,
     },
     /// The logged decisions differ from the recomputed ones.
-    #[error(
-        "entry {index} has {recorded} of the run, and from the state as of entry {seen_index} that does not follow: drawn again it is {again}"
-    )]
+    #[error("entry {index} records {recorded}, but the state at entry {seen_index} gives {again}")]
     Decided {
         /// The index of the entry with the decision.
         index: u64,
@@ -68,7 +67,7 @@ pub enum ReplayError {
         again: String,
     },
     /// The replayed run differs from the run in the state.
-    #[error("applied again up to entry {last}, the log gives another run than the state holds: {what}")]
+    #[error("the run replayed up to entry {last} differs from the stored run: {what}")]
     Different {
         /// The last index.
         last: u64,
@@ -116,7 +115,7 @@ pub fn replay<B: AsRef<[u8]>>(
         if *index != state.applied_index() + 1 {
             return Err(ReplayError::Unreadable {
                 index: *index,
-                why: format!("the one before it is {}", state.applied_index()),
+                why: format!("the log has a gap after entry {}", state.applied_index()),
             });
         }
         match bytes.as_ref() {
@@ -192,7 +191,12 @@ fn compare(
     lists: &Lists<'_>,
 ) -> Result<usize, ReplayError> {
     // Compare the encoded form, because that is what was applied.
-    let bytes = |decisions: &[Decision]| -> Vec<Vec<u8>> { decisions.iter().map(to_bytes).collect() };
+    let bytes = |decisions: &[Decision]| -> Vec<Vec<u8>> {
+        decisions
+            .iter()
+            .map(|decision| to_bytes(&without_wording(decision)))
+            .collect()
+    };
     let all: Vec<_> = recorded.iter().flat_map(|entry| &entry.decisions).collect();
     let possible = lists.possible_decisions(state, run, &all);
     let possible_bytes: Vec<_> = possible.iter().map(|decisions| bytes(decisions)).collect();
@@ -233,7 +237,7 @@ fn compare(
 fn difference(replayed: &Run, held: &Run) -> String {
     if replayed.status_name() != held.status_name() {
         return format!(
-            "it is {} there, and {} here",
+            "it is {} in the replay, but {} in the state",
             replayed.status_name(),
             held.status_name()
         );
@@ -246,7 +250,7 @@ fn difference(replayed: &Run, held: &Run) -> String {
         let name = &held.declared(number as u16).name;
         if there.status != here.status {
             return format!(
-                "step {name} is {} there, and {} here",
+                "step {name} is {} in the replay, but {} in the state",
                 there.status.as_str(),
                 here.status.as_str()
             );
@@ -254,21 +258,21 @@ fn difference(replayed: &Run, held: &Run) -> String {
         let differ = there.tasks.iter().zip(&here.tasks).position(|(a, b)| a != b);
         return match differ {
             Some(item) => format!(
-                "task {name}/{item} is {} after {} attempts there, and {} after {} here",
+                "task {name}/{item} is {} after {} attempts in the replay, but {} after {} in the state",
                 there.tasks[item].status.as_str(),
                 there.tasks[item].attempt,
                 here.tasks[item].status.as_str(),
                 here.tasks[item].attempt
             ),
             None => format!(
-                "step {name} has {} tasks there, and {} here",
+                "step {name} has {} tasks in the replay, but {} in the state",
                 there.tasks.len(),
                 here.tasks.len()
             ),
         };
     }
     match replayed.outputs == held.outputs {
-        false => "its outputs are others".to_owned(),
-        true => "its record is another".to_owned(),
+        false => "its outputs differ".to_owned(),
+        true => "a field other than its status, steps and outputs differs".to_owned(),
     }
 }

@@ -49,7 +49,7 @@ pub const ALL: &[Explanation] = &[
     of(
         "T0202",
         "There is no answer",
-        "A step asked a host or a system, and no fake of the case fits. If the task should run out of time, \
+        "A step asked a host or a system, and no fake of the case matches. If the task should run out of time, \
          write `fault: silent`.",
     ),
     of(
@@ -66,7 +66,7 @@ pub const ALL: &[Explanation] = &[
         "T0205",
         "No case used this answer",
         "An unused answer shows that the test and the playbook differ: \
-         the step is never reached, the host is not among its targets, or an earlier fake fits first.",
+         the step is never reached, the host is not among its targets, or an earlier fake matches first.",
     ),
     of(
         "T0206",

@@ -28,7 +28,7 @@ pub(crate) fn report(suite: &Suite, case: &Case, world: World<'_>, stuck: Option
             findings.add("T0204", case.place, format!("the run does not end: {how}"), hint);
         }
         Some(CaseError::Broken(why)) => {
-            let hint = "correct what the case describes: a cluster would refuse it too";
+            let hint = "correct the setup of the case: a cluster would refuse it too";
             let message = format!("the case cannot be set up: {why}");
             findings.add("T0207", case.place, message, hint);
         }

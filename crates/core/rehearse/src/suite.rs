@@ -340,16 +340,18 @@ impl Suite {
             let mut all = Vec::new();
             for (step, fakes) in &case.given.fakes {
                 let message = format!("this fake answered no attempt of `{step}`");
-                let hint = "the first fake that fits answers, and a case's own come first: remove this one, or make it fit";
+                let hint = "the first matching fake answers, and those of the case come first: remove this \
+                    fake, or make it match";
                 all.extend(fakes.iter().map(|fake| (fake.place, message.clone(), hint)));
             }
             for (step, says) in &case.given.people {
                 let message = format!("`{step}` never asked for this answer");
-                let hint = "the run ended before, or the step was never reached: remove this answer, or let it come sooner";
+                let hint = "the run ended first, or never reached the step: remove this answer, or give it an earlier time";
                 all.extend(says.iter().map(|says| (says.place, message.clone(), hint)));
             }
             for incoming in &case.given.events {
-                let hint = "no step waited at that time, or the class or `when` does not fit: remove the event, or make it fit";
+                let hint = "no step waited at that time, or the class or `when` does not match: remove the \
+                    event, or make it match";
                 all.push((
                     incoming.place,
                     "no step continued with this event".to_owned(),

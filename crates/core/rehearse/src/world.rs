@@ -199,7 +199,7 @@ impl<'a> World<'a> {
                 let wake_ms = self.leader.next_wake_ms(&self.state, clock(self.now));
                 let wake = wake_ms.map(|ms| self.now.plus_ms(ms));
                 let Some(at) = next.into_iter().chain(wake).min() else {
-                    return Err(CaseError::Endless("nothing more can happen"));
+                    return Err(CaseError::Endless("it is stuck, with no timer or answer left"));
                 };
                 self.now = self.now.max(at);
                 if next.is_some_and(|next| next <= self.now) {
@@ -252,7 +252,7 @@ impl<'a> World<'a> {
                 self.sync_assignments(&host);
             }
         }
-        Err(CaseError::Endless("it never stops in one moment"))
+        Err(CaseError::Endless("it loops while no time passes"))
     }
 
     /// Carries out what the leader returns.
@@ -376,7 +376,7 @@ impl<'a> World<'a> {
                 Answer {
                     ends: FakeOutcome::Error {
                         code: "no_fake".to_owned(),
-                        message: "no fake of the case fits".to_owned(),
+                        message: "no fake of the case matches".to_owned(),
                     },
                     after_ms: 0,
                 }

@@ -8,6 +8,7 @@
 //! | `runs` | runs with the old label rule, without a plan hash, or of an old manifest format |
 //! | `peers` | what older coordinators and agents report |
 //! | `logged` | older coordinators, which must halt at a command that they would misread |
+//! | `wording` | logs and audit records with messages that have been reworded since |
 //!
 //! Old snapshots and entries need no code. A field that was added has `#[serde(default)]`, and is left out while it has
 //! that value, so that the hash of an old state stays the same.
@@ -16,7 +17,9 @@ pub(crate) mod logged;
 mod peers;
 mod roles_off;
 mod runs;
+mod wording;
 
 pub(crate) use peers::{is_whole_list_truncated, session_alarm};
 pub(crate) use roles_off::two_person_reason;
 pub use runs::LabelRule;
+pub(crate) use wording::without_wording;

@@ -45,10 +45,10 @@ pub enum EventProblem {
     #[error("it is not JSON: {0}")]
     NotJson(String),
     /// It is nested too deep.
-    #[error("it is nested more than {EVENT_DEPTH_MAX} deep: flatten it")]
+    #[error("it is nested more than {EVENT_DEPTH_MAX} levels deep: flatten it")]
     TooDeep,
     /// It is JSON, but not an object.
-    #[error("it is {0}, and an event is an object: {{\"class_uid\": 2004, ...}}")]
+    #[error("it is {0}, expected an object such as {{\"class_uid\": 2004, ...}}")]
     NoObject(&'static str),
     /// It has no class.
     #[error(
@@ -57,11 +57,11 @@ pub enum EventProblem {
     NoClass,
     /// Its class is unknown.
     #[error(
-        "{0} is no class of OCSF 1: see https://schema.ocsf.io/classes, or give the nearest class with `--class`"
+        "{0} is not an OCSF 1 class: see https://schema.ocsf.io/classes, or give the nearest class with `--class`"
     )]
     UnknownClass(String),
     /// An attribute has a wrong type or value.
-    #[error("`{name}` is {found}, and {wanted}")]
+    #[error("`{name}` is {found}, but {wanted}")]
     Attribute {
         /// The attribute.
         name: &'static str,
@@ -124,7 +124,7 @@ fn checked_class(event: &Map<String, Value>) -> Result<Source, EventProblem> {
     let uid = event.get("class_uid").ok_or(EventProblem::NoClass)?;
     let uid = uid
         .as_u64()
-        .ok_or_else(|| attribute("class_uid", uid, "it is a whole number, such as 2004".to_owned()))?;
+        .ok_or_else(|| attribute("class_uid", uid, "it must be an integer, such as 2004".to_owned()))?;
     let name = class_name(uid).ok_or_else(|| EventProblem::UnknownClass(uid.to_string()))?;
     check(event, uid)?;
     Ok(Source::Class(name.into_owned()))
@@ -200,12 +200,12 @@ fn wrap(uid: u64, fields: Map<String, Value>) -> Map<String, Value> {
 fn check(event: &Map<String, Value>, class: u64) -> Result<(), EventProblem> {
     for name in NUMBERS {
         if let Some(value) = event.get(*name).filter(|value| value.as_i64().is_none()) {
-            return Err(attribute(name, value, "it is a whole number".to_owned()));
+            return Err(attribute(name, value, "it must be an integer".to_owned()));
         }
     }
     for name in OBJECTS {
         if let Some(value) = event.get(*name).filter(|value| !value.is_object()) {
-            return Err(attribute(name, value, "it is an object".to_owned()));
+            return Err(attribute(name, value, "it must be an object".to_owned()));
         }
     }
     let number = |name: &str| event.get(name).and_then(Value::as_u64);
@@ -341,16 +341,16 @@ mod tests {
             ("{}", "no `class_uid`"),
             (
                 r#"{"class_uid": "2004"}"#,
-                "`class_uid` is \"2004\", and it is a whole number",
+                "`class_uid` is \"2004\", but it must be an integer",
             ),
-            (r#"{"class_uid": 7}"#, "7 is no class"),
+            (r#"{"class_uid": 7}"#, "7 is not an OCSF 1 class"),
             (
                 r#"{"class_uid": 2004, "severity_id": "high"}"#,
                 "`severity_id` is \"high\"",
             ),
             (
                 r#"{"class_uid": 2004, "device": "web-1"}"#,
-                "`device` is \"web-1\", and it is an object",
+                "`device` is \"web-1\", but it must be an object",
             ),
             (
                 r#"{"class_uid": 2004, "category_uid": 3}"#,

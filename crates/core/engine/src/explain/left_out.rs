@@ -56,7 +56,7 @@ fn why(run: &Run, step: u16, host: u32) -> Option<String> {
             (_, TaskStatus::Skipped) => "was skipped there",
             (_, TaskStatus::Cancelled) => "was cancelled there",
             (_, TaskStatus::Expired) => "expired there",
-            (_, TaskStatus::Unknown) => "may have been done there, or not",
+            (_, TaskStatus::Unknown) => "has an unknown outcome there",
             (_, TaskStatus::Succeeded) => "did not fail there",
             (_, _) => "failed there",
         };

@@ -184,7 +184,7 @@ impl Explainer<'_> {
             let mut asked = self.state.approvals_waiting(self.run.id);
             return match asked.find(|approval| approval.step == step) {
                 Some(approval) => format!("it {}", self.needs_approval(approval)),
-                None => "people are asked next".to_owned(),
+                None => "the leader sends its question next".to_owned(),
             };
         }
         if self.run.is_wait(step) {

@@ -36,7 +36,7 @@ impl Explainer<'_> {
             TaskStatus::Waiting => format!("{}{}", self.probed(step, item), self.waiting(step, item, task)),
             TaskStatus::Gated => match self.approval_of(step, item) {
                 Some(approval) => self.needs_approval(approval),
-                None => "needs an approval, which is asked for next".to_owned(),
+                None => "needs an approval, which is requested next".to_owned(),
             },
             TaskStatus::Assigned | TaskStatus::Started => {
                 format!("{}{}", self.probed(step, item), self.under_way(step, item, task))
@@ -98,7 +98,7 @@ impl Explainer<'_> {
                     _ => format!("stays failed ({})", self.error(task)),
                 };
                 let left = span(at.0.saturating_sub(self.now.0));
-                format!("; it is waited for {left} more, and then {then}")
+                format!("; the task waits {left} more, and then {then}")
             });
             return format!("{since}{until}");
         }
@@ -110,7 +110,7 @@ impl Explainer<'_> {
         let (under_way, most) = (state.counts.in_flight(), self.run.parallel_max(step));
         if under_way >= most {
             return format!(
-                "waits for its turn: {under_way} of at most {} are under way",
+                "waits for its turn: {under_way} running, and the limit is {} at once",
                 plural(most, "task")
             );
         }

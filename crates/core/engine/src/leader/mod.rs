@@ -142,7 +142,7 @@ pub enum Notice {
     #[error("ALARM: {0}")]
     Alarm(String),
     /// The state refused a command that it should always accept. This indicates a bug in the leader.
-    #[error("the state refused what its leader proposed: {0}")]
+    #[error("the state machine refused the leader's command: {0}")]
     Refused(String),
     /// Something did not fit a log entry.
     #[error("a command of the leader does not fit a log entry: {0}")]

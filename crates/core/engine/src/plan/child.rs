@@ -85,7 +85,8 @@ impl ChildRequest {
             return Some(Err(failed(
                 TOO_DEEP,
                 format!(
-                    "{depth} runs are above one another here already, and `max_depth` of a step above, or of this one, allows no more"
+                    "runs are already nested {depth} levels deep, the limit that `max_depth` sets: raise it on \
+                     this step and on its parent steps"
                 ),
             )));
         };
@@ -95,7 +96,7 @@ impl ChildRequest {
             });
             return Some(Err(failed(
                 NO_SUCH_PLAYBOOK,
-                format!("there is no playbook {name}: {which}; `cordon playbook publish` does that"),
+                format!("there is no playbook {name}: {which}; publish it with `cordon playbook publish`"),
             )));
         };
         let hosts = || run.targets.values().flatten().cloned().collect();
@@ -293,8 +294,9 @@ fn stays_within(
             return Err(failed(
                 TARGETS,
                 format!(
-                    "results decide the hosts of the set {set}, on which step {} acts, and {host} is in no target set of the run above: \
-                     name a set there that holds every host on which it may act",
+                    "results decide the hosts of the set {set}, on which step {} acts, and {host} is in no \
+                     target set of the parent run: add a target set to the parent playbook that holds every \
+                     host on which the child may act",
                     step.name
                 ),
             ));

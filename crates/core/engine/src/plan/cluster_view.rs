@@ -181,7 +181,8 @@ impl ClusterView {
             let rivals: Vec<_> = rivals.map(|(_, _, run)| run).collect();
             if rivals.len() >= limit.max as usize {
                 all.push(format!(
-                    "{} runs of the playbook go on, as many as limits.concurrency allows ({} among them): one more is refused",
+                    "{} runs of the playbook are active, as many as limits.concurrency allows ({} among them): \
+                     a new run would be refused",
                     rivals.len(),
                     rivals[0]
                 ));
@@ -193,7 +194,7 @@ impl ClusterView {
             .filter_map(|value| Some((value, self.held.get(value)?)))
         {
             all.push(format!(
-                "{value} is locked by run {run}: a run of this plan is refused until that one is over"
+                "{value} is locked by run {run}: this plan is refused until that run ends"
             ));
         }
         all

@@ -53,13 +53,13 @@ impl PlannedGate {
         }
         let roles = self.roles.join(" or ");
         let who = match (known, self.not_requester) {
-            (0, true) => "who starts the run may not answer, and nobody else holds it".to_owned(),
+            (0, true) => "the requester may not answer, and nobody else holds it".to_owned(),
             (0, false) => "nobody holds it".to_owned(),
             (_, _) => format!("only {} can answer", self.people.join(", ")),
         };
         let later = match known + self.people_later.len() >= needed {
             true => format!(
-                " (when its time is over {} can as well)",
+                " ({} can also answer after escalation)",
                 self.people_later.join(", ")
             ),
             false => String::new(),

@@ -130,8 +130,8 @@ pub enum PlanError {
     },
     /// Nobody reviews the plan, and every host of a set has a self-chosen, unconfirmed id.
     #[error(
-        "step {step} ({action}, {impact}) would act, before anybody looks, only on hosts that chose their ids themselves when they enrolled: \
-         {hosts}. Once you know that they are these hosts: `{command}`"
+        "step {step} ({action}, {impact}) would act without review, and only on hosts that chose their ids \
+         themselves when they enrolled: {hosts}. Check their identity, then run `{command}`"
     )]
     Unconfirmed {
         /// Their ids.
@@ -154,7 +154,7 @@ pub enum PlanError {
         problem: String,
     },
     /// Other runs hold everything that this one would lock.
-    #[error("all that limits.lock names is locked by other runs, such as {run}: nothing is left to do")]
+    #[error("every value of limits.lock is locked by other runs, such as {run}: nothing is left to do")]
     AllHeld {
         /// One of them.
         run: String,
@@ -250,7 +250,7 @@ fn make_plan(
     let empty = targets
         .iter()
         .filter(|(name, hosts)| hosts.is_empty() && is_used(name));
-    warnings.extend(empty.map(|(name, _)| format!("target set {name} has no host: nothing is done over it")));
+    warnings.extend(empty.map(|(name, _)| format!("target set {name} has no host: its steps do nothing")));
     for value in &held {
         let run = &cluster_view.held[value];
         warnings.push(format!("{value} is left out: run {run} has locked it"));
@@ -377,7 +377,7 @@ fn resolve(
         sets.map(|(name, hosts)| (name, ids(hosts))).collect(),
         untold
             .map(|(name, untold)| {
-                format!("target set {name}: {untold}. They are left out, and may be affected all the same")
+                format!("target set {name}: {untold}. They are left out, but may still be affected")
             })
             .collect(),
     ))
@@ -399,7 +399,8 @@ fn missing_constants(manifest: &Manifest, config: &Value, scope: &Scope<'_>) -> 
         }
         all.extend(missing.into_iter().map(|path| {
             format!(
-                "step {} reads {path}, which is not set: what needs it fails, and a gate that does holds all its tasks back (`cordon constant set` sets it)",
+                "step {} reads {path}, which is not set: an expression that reads it fails, and a gate that \
+                 reads it holds all tasks; set it with `cordon constant set`",
                 step.name
             )
         }));

@@ -171,7 +171,7 @@ impl PlannedStep {
             }
             if action.opt_in {
                 to.push(format!(
-                    "step {name}: {} is done only on hosts whose own policy names it",
+                    "step {name}: {} runs only on hosts whose own policy allows it",
                     action.name
                 ));
             }
@@ -188,7 +188,7 @@ impl PlannedStep {
         );
         if let Some(hosts) = &self.ungated {
             to.push(format!(
-                "step {name}: {} ({}) is done on {hosts} on the word of one person: give the step a `gate`, and two others must agree",
+                "step {name}: {} ({}) runs on {hosts} without approval: add a `gate` to the step to require two approvers",
                 self.action,
                 self.impact.map_or("unknown", Impact::as_str)
             ));

@@ -191,7 +191,7 @@ fn the_critical_need_two_and_the_plan_says_who_there_is() {
     assert_eq!(
         plan.warnings,
         [
-            "the gate of step cut needs 2 with the role commander, and who starts the run may not answer, and nobody else holds it: `cordon role grant` gives a role"
+            "the gate of step cut needs 2 with the role commander, and the requester may not answer, and nobody else holds it: `cordon role grant` gives a role"
         ]
     );
     let marks: Vec<_> = plan
@@ -222,7 +222,7 @@ fn hosts_that_a_label_keeps_out_are_not_warned_of() {
         plan.warnings
     );
     let kill = warned("kill").expect("it destroys, and nobody is asked");
-    assert!(kill.contains("1 of 100 hosts (1 %) on the word"), "{kill}");
+    assert!(kill.contains("1 of 100 hosts (1 %) without approval"), "{kill}");
     assert_eq!(warned("release"), None, "it is not asked for");
     let gate = |step: &str| {
         let step = plan.steps.iter().find(|planned| planned.name == step);

@@ -117,8 +117,8 @@ impl<'a> NamedHosts<'a> {
             let hosts: Vec<_> = hosts.iter().filter(|host| self.is_unconfirmed(host)).collect();
             if !hosts.is_empty() {
                 warnings.push(format!(
-                    "step {step} ({action}, {impact}) acts on hosts that chose their ids themselves when they enrolled: {}. Make sure that \
-                     they are the hosts you mean; `{}` says so for good",
+                    "step {step} ({action}, {impact}) acts on hosts that chose their ids themselves when they \
+                     enrolled: {}. Check that they are the hosts you mean, then confirm them with `{}`",
                     list_first_hosts(&hosts),
                     confirm(&hosts),
                 ));
@@ -158,8 +158,9 @@ impl<'a> NamedHosts<'a> {
                 });
             }
             left_out.push(format!(
-                "target set {set}: hosts that chose their ids themselves when they enrolled, for step {step} ({action}, {impact}) acts there before \
-                 anybody looks: {}. They are left out, and may be affected all the same. Once you know that they are these hosts: `{}`",
+                "target set {set}: step {step} ({action}, {impact}) acts without review, so it leaves out hosts \
+                 that chose their ids themselves when they enrolled: {}. They may still be affected. Check \
+                 their identity, then run `{}`",
                 list_first_hosts(&unconfirmed),
                 confirm(&unconfirmed),
             ));

@@ -49,8 +49,8 @@ impl RunPlanner<'_> {
         {
             ..=LARGE_CHILD_OUTPUTS_MAX => Ok(()),
             count => Err(format!(
-                "output_too_large: {count} child runs have outputs above {OUTPUT_BYTES_MAX} bytes, of at most \
-                 {LARGE_CHILD_OUTPUTS_MAX} for one step: in their playbook, {SHORTEN}"
+                "output_too_large: {count} child runs have outputs above {OUTPUT_BYTES_MAX} bytes; the limit is \
+                 {LARGE_CHILD_OUTPUTS_MAX} such runs for one step: in their playbook, {SHORTEN}"
             )),
         }
     }

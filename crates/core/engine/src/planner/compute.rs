@@ -58,6 +58,6 @@ impl RunPlanner<'_> {
                 ));
             }
         }
-        Err("no rule of the decide holds, and it has no else".into())
+        Err("no rule of the `decide` matches: add an `else` rule".into())
     }
 }

@@ -21,8 +21,8 @@ use crate::state::approvals::push_item;
 const PROBLEM_SHOWN: usize = 300;
 
 /// Why all tasks wait, whatever the condition says.
-const FACTS_DECIDE: &str = "the gate's condition reads what hosts report of themselves (target.facts, target.os), and none of them may choose \
-    to pass by people: all tasks wait";
+const FACTS_DECIDE: &str = "the gate's condition reads what hosts report of themselves (target.facts, \
+    target.os), so a host could bypass the approval: all tasks wait";
 
 /// A task, as far as a gate looks at it: its host, and the JSON text of its item.
 pub(super) type GatedTask<'a> = (u32, Option<&'a str>);
@@ -74,7 +74,7 @@ impl RunPlanner<'_> {
             }
             let holds = match steps_taken() - begun_at < GATE_STEPS_MAX {
                 true => holds(&scope, gate),
-                false => Err("the condition takes too long over so many tasks".to_owned()),
+                false => Err("the condition is too costly for this many tasks".to_owned()),
             };
             match holds {
                 Ok(false) => continue,
@@ -89,7 +89,7 @@ impl RunPlanner<'_> {
         gated.problem = first.map(|why| {
             let why = first_chars(&why, PROBLEM_SHOWN);
             format!(
-                "of {broken} of {total} tasks it could not be told whether they must wait, so they do: {why}"
+                "the gate's condition could not be evaluated for {broken} of {total} tasks, so they wait for approval: {why}"
             )
         });
         Some(gated)
@@ -142,7 +142,9 @@ impl RunPlanner<'_> {
         let defaults = canonical_json(&Value::Object(values));
         let size = text.len() + defaults.len();
         if size > OUTPUT_BYTES_MAX {
-            return Err(format!("form: {size} bytes, of at most {OUTPUT_BYTES_MAX}"));
+            return Err(format!(
+                "form: the defaults have {size} bytes; the limit is {OUTPUT_BYTES_MAX}"
+            ));
         }
         Ok((text, defaults.into()))
     }

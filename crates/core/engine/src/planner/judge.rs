@@ -74,7 +74,7 @@ impl RunPlanner<'_> {
             .run
             .may_probe(step, item, self.state.now(), &self.state.agents)
         {
-            return unknown("probe", "nobody looks any more".into());
+            return unknown("probe", "the probe was not run".into());
         }
         let work = match TaskWork::action(&probe.action) {
             Ok(work) => work,
@@ -137,7 +137,7 @@ impl RunPlanner<'_> {
                 Err(why) => return broken(why),
                 Ok(false) => TaskError {
                     code: EXPECTATION.into(),
-                    message: format!("its output does not hold {}", as_written(expect)),
+                    message: format!("its output does not satisfy {}", as_written(expect)),
                 },
             },
         };

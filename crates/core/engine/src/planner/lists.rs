@@ -19,7 +19,7 @@ use crate::lists::{
 use crate::sources::{Sources, parsed};
 
 /// Only the preview of a rollback meets this error. The leader proposes nothing that waits for a list.
-pub(super) const NOT_LOADED: &str = "it reads a long list, and is worked out when the step begins";
+pub(super) const NOT_LOADED: &str = "it reads a long list, and is evaluated when the step begins";
 
 /// Looks a list up for the planner.
 pub(crate) type Lookup<'a> = &'a dyn Fn(&ListRequest, Reader) -> ListState;

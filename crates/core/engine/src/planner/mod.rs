@@ -54,7 +54,7 @@ const SHORTEN: &str =
 
 /// The error for a value that exceeds the named limit.
 fn too_large(limit: &str, bytes: usize, bytes_max: usize) -> String {
-    format!("{bytes} bytes, of at most {bytes_max} for {limit}: {SHORTEN}")
+    format!("{bytes} bytes are too many for {limit}; the limit is {bytes_max}: {SHORTEN}")
 }
 
 /// The next decisions about a run. Empty if the run has ended or does not exist.

@@ -114,7 +114,9 @@ impl RunPlanner<'_> {
         let (gone, to_notify) = self.without_task(step, items.into_iter().flat_map(each).collect(), from);
         let total = self.kept(step, from) + gone.len() + to_notify.len();
         if total > STEP_TASKS_MAX {
-            return Err(format!("it has {total} tasks, of at most {STEP_TASKS_MAX}"));
+            return Err(format!(
+                "the step has {total} tasks; the limit is {STEP_TASKS_MAX}"
+            ));
         }
         let tasks = to_notify.iter().map(|(item, to)| {
             let render = |scope: &Scope<'_>| Ok(message.render(scope, &message.to[*to as usize])?.1);

@@ -178,7 +178,9 @@ impl RunPlanner<'_> {
             Items::Values(values) => self.kept(step, from) + gone.len() + values.len(),
         };
         if total > STEP_TASKS_MAX {
-            return Err(format!("it has {total} tasks, of at most {STEP_TASKS_MAX}"));
+            return Err(format!(
+                "the step has {total} tasks; the limit is {STEP_TASKS_MAX}"
+            ));
         }
         let render = |scope: &Scope<'_>| parameters(self.state, scope, with, work);
         let same = if own || total == 0 {
@@ -351,7 +353,7 @@ impl RunPlanner<'_> {
             Value::Array(values) => values,
             other => {
                 return Err(format!(
-                    "expression: {}: a list is needed, this is {}",
+                    "expression: {}: expected a list, found {}",
                     as_written(list),
                     kind_of(&other)
                 ));
@@ -560,8 +562,8 @@ pub(super) fn take_within_budget<T>(tasks: impl Iterator<Item = T>, total: usize
         let each = taken / made.len() as u64;
         if each.saturating_mul(total as u64) > STEP_STEPS_MAX {
             return Err(format!(
-                "expression: it takes some {each} steps for each of {total} tasks, more than {STEP_STEPS_MAX} in all: \
-                 work out once, in a step before it, what is the same for all"
+                "expression: it takes about {each} operations for each of {total} tasks; the limit is \
+                 {STEP_STEPS_MAX} in total: compute the shared part once, in an earlier step"
             ));
         }
         break;

@@ -83,8 +83,9 @@ pub fn undo_plan(state: &State, run: &Run) -> Vec<UndoView> {
                 let mut all = plan.all_parameters(of, &items, with, 10 * PASS_EVAL_STEPS_MAX);
                 let not_shown = TaskError {
                     code: "expression".into(),
-                    message: "working out all of them takes too long to be shown; it is done all the same"
-                        .into(),
+                    message:
+                        "the preview takes too long to compute; the rollback still runs all of these tasks"
+                            .into(),
                 };
                 all.resize(items.len(), Err(not_shown));
                 all

@@ -70,7 +70,8 @@ fn what_would_take_for_ever_is_refused_with_the_reason() {
     assert_eq!(run.status_name(), "failed");
     let reason = &run.steps[0].reason;
     assert!(
-        reason.contains("steps for each of 5000 tasks") && reason.contains("work out once"),
+        reason.contains("operations for each of 5000 tasks")
+            && reason.contains("compute the shared part once"),
         "{reason}"
     );
 }

@@ -109,12 +109,35 @@ fn a_decision_that_does_not_follow_is_found() {
 }
 
 #[test]
+fn replay_accepts_a_failure_that_another_version_worded() {
+    let world = lived();
+    let log = forged(&world, |decision| match decision {
+        Decision::Close {
+            status: StepStatus::Failed,
+            reason,
+            ..
+        } => {
+            *reason = "in other words".to_owned();
+            true
+        }
+        _ => false,
+    });
+    let mut state = State::default();
+    for (index, bytes) in &log {
+        let entry = Entry::decode(bytes).expect("an entry");
+        state.apply(*index, entry.at, &entry.envelope);
+    }
+    let run = state.run(&run_of(&world)).expect("the run");
+    replay(State::default(), &log, run, &|_| panic!("no list is long")).expect("the same decisions");
+}
+
+#[test]
 fn another_run_than_the_state_holds_is_found() {
     let world = lived();
     let mut log = log(&world);
     let last = log.pop().expect("entries");
     match again(&world, &log) {
-        Err(ReplayError::Different { what, .. }) => assert!(what.contains("there"), "{what}"),
+        Err(ReplayError::Different { what, .. }) => assert!(what.contains("in the replay"), "{what}"),
         other => panic!("the run had not ended yet: {other:?}"),
     }
     log.push((last.0 + 1, last.1));

@@ -59,7 +59,7 @@ pub(super) fn expect(reader: &mut Reader, manifest: &Manifest, fleet: &[&str], n
         reader.problem(
             "T0103",
             node.place,
-            "the expected end of the run is missing",
+            "the expected status of the run is missing",
             hint,
         );
     }
@@ -74,7 +74,7 @@ pub(super) fn expect(reader: &mut Reader, manifest: &Manifest, fleet: &[&str], n
         text.map(|value| Expected { place, value })
     };
     if let Some(node) = node.get("run") {
-        all.run = wanted(node, reader.word(node, "end of a run", RUN_ENDS));
+        all.run = wanted(node, reader.word(node, "run status", RUN_ENDS));
     }
     if let Some(node) = node.get("reason") {
         all.reason = wanted(node, reader.text(node, "`reason`"));
@@ -173,12 +173,12 @@ fn step(reader: &mut Reader, fleet: &[&str], name: &str, node: &Node) -> Option<
         items: Vec::new(),
     };
     if matches!(node.data, expr::yaml::Data::Text(_)) {
-        all.status = Some(reader.word(node, "end of a step", STEP_ENDS)?);
+        all.status = Some(reader.word(node, "step status", STEP_ENDS)?);
         return Some(all);
     }
     let node = reader.fields(node, "what is expected of a step", STEP)?;
     if let Some(node) = node.get("status") {
-        all.status = Some(reader.word(node, "end of a step", STEP_ENDS)?);
+        all.status = Some(reader.word(node, "step status", STEP_ENDS)?);
     }
     if let Some(node) = node.get("reason") {
         all.reason = Some(reader.text(node, "`reason`")?);
@@ -197,7 +197,7 @@ fn step(reader: &mut Reader, fleet: &[&str], name: &str, node: &Node) -> Option<
     if let Some(node) = node.get("items") {
         for node in reader.list(node, "`items`") {
             let Some(item) = node.get("item").map(Node::to_json) else {
-                let hint = "write `{item: VALUE, status: END}`";
+                let hint = "write `{item: VALUE, status: STATUS}`";
                 reader.problem("T0103", node.place, "the item is missing", hint);
                 continue;
             };
@@ -212,12 +212,12 @@ fn step(reader: &mut Reader, fleet: &[&str], name: &str, node: &Node) -> Option<
 fn task(reader: &mut Reader, node: &Node, known: &[&str]) -> Option<ExpectTask> {
     let mut all = ExpectTask::default();
     if matches!(node.data, expr::yaml::Data::Text(_)) {
-        all.status = Some(reader.word(node, "end of a task", TASK_ENDS)?);
+        all.status = Some(reader.word(node, "task status", TASK_ENDS)?);
         return Some(all);
     }
     let node = reader.fields(node, "what is expected of a task", known)?;
     if let Some(node) = node.get("status") {
-        all.status = Some(reader.word(node, "end of a task", TASK_ENDS)?);
+        all.status = Some(reader.word(node, "task status", TASK_ENDS)?);
     }
     if let Some(node) = node.get("error") {
         all.error = Some(reader.text(node, "`error`")?);
@@ -236,12 +236,12 @@ fn approval(reader: &mut Reader, fleet: &[&str], name: &str, node: &Node) -> Opt
         ..ExpectApproval::default()
     };
     if matches!(node.data, expr::yaml::Data::Text(_)) {
-        all.status = Some(reader.word(node, "end of an approval", APPROVAL_ENDS)?);
+        all.status = Some(reader.word(node, "approval status", APPROVAL_ENDS)?);
         return Some(all);
     }
     let node = reader.fields(node, "what is expected of an approval", APPROVAL)?;
     if let Some(node) = node.get("status") {
-        all.status = Some(reader.word(node, "end of an approval", APPROVAL_ENDS)?);
+        all.status = Some(reader.word(node, "approval status", APPROVAL_ENDS)?);
     }
     if let Some(node) = node.get("hosts") {
         let mut hosts = Vec::new();

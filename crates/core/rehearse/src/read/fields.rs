@@ -100,7 +100,7 @@ impl Reader {
         match node.data {
             Data::Int(number) if number >= 0 => Some(number as u64),
             _ => {
-                self.shape(node, what, "a whole number from 0 on");
+                self.shape(node, what, "a non-negative integer");
                 None
             }
         }
@@ -139,7 +139,7 @@ impl Reader {
     }
 
     fn shape(&mut self, node: &Node, what: &str, wanted: &str) {
-        let message = format!("{what} is {wanted}, this is {}", node.kind());
+        let message = format!("{what} must be {wanted}, found {}", node.kind());
         self.problem("T0101", node.place, message, "");
     }
 }

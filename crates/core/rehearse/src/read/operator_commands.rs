@@ -66,7 +66,7 @@ fn read_command(
     let (Some(at), [deed]) = (fields.get("at"), &deeds[..]) else {
         let hint = "write `{at: 10m, cancel: WHY}`, or one of `cancel_and_rollback: WHY`, `rollback: WHY`, `pause: WHY`, \
                     `resume: true`, `retry: {step: NAME}` and `settle: {step: NAME, as: succeeded, reason: WHY}`";
-        let what = "this needs a time (`at`) and exactly one field for what is done";
+        let what = "a command needs a time (`at`) and exactly one operation";
         reader.problem("T0103", node.place, what, hint);
         return None;
     };

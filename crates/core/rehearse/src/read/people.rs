@@ -101,7 +101,7 @@ fn one(reader: &mut Reader, step: &NamedStep<'_>, roles: &[&str], node: &Node) -
                 .collect::<Vec<_>>()
                 .join(" and ")
         );
-        let what = format!("an answer says exactly one thing, but this has {}", given.len());
+        let what = format!("an answer needs exactly one decision, found {}", given.len());
         reader.problem("T0103", node.place, what, hint);
         return None;
     };

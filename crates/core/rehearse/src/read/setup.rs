@@ -184,7 +184,12 @@ fn fake(reader: &mut Reader, asked: StepKind<'_>, fleet: Option<&[&str]>, node: 
         let named = reader.one_or_more(named);
         if named.is_empty() {
             let hint = "name a host, or leave `host` out for any";
-            reader.problem("T0103", node.place, "a fake for no host never answers", hint);
+            reader.problem(
+                "T0103",
+                node.place,
+                "the fake names no host, so it never answers",
+                hint,
+            );
             return None;
         }
         for node in named {
@@ -232,9 +237,9 @@ fn answer(reader: &mut Reader, asked: StepKind<'_>, node: &Node) -> Option<Answe
     if given.len() != 1 {
         let hint = "write one of `output: {...}`, `error: CODE` and `fault: timeout`, `lost` or `silent`";
         let what = match given.len() {
-            0 => "the end is missing".to_owned(),
+            0 => "the outcome is missing".to_owned(),
             _ => format!(
-                "it has {} ends ({}), but can have only one",
+                "found {} outcomes ({}), expected one",
                 given.len(),
                 given.join(", ")
             ),
