@@ -6,7 +6,6 @@
 //! | `commands` | one file per noun of it |
 //! | `demo` | a whole deployment on one computer, and a response through it |
 //! | `output` | tables and JSON; untrusted text escaped |
-//! | `shape` | the JSON shapes, stable: `docs/reference/json.md` |
 //! | `error`, `exit_codes` | what happened, why, how to fix it, and the code for scripts |
 //!
 //! The crate `client` talks to the cluster. The command keeps no state but its configuration file: the cluster makes
@@ -19,7 +18,6 @@ pub mod demo;
 mod error;
 mod exit_codes;
 mod output;
-mod shape;
 
 use std::process::ExitCode;
 

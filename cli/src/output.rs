@@ -6,7 +6,7 @@
 use std::io::{self, IsTerminal, Write};
 
 use comfy_table::{ColumnConstraint, ContentArrangement, Table, Width, presets};
-use serde_json::Value;
+use serde::Serialize;
 
 use crate::{
     error::{CliError, Result},
@@ -48,32 +48,49 @@ impl Output {
     }
 
     /// A list: a table with these columns, a JSON array, or a line of JSON for each.
-    pub fn list(self, columns: &[&str], rows: &[Vec<String>], items: &[Value]) -> Result<()> {
+    pub fn list<T: Serialize, const N: usize>(
+        self,
+        items: &[T],
+        columns: [&str; N],
+        row: impl Fn(&T) -> [String; N],
+    ) -> Result<()> {
         match self.format {
-            Format::Table => self.print(&self.table(columns, rows)),
-            Format::Json => self.json(&Value::Array(items.to_vec())),
-            Format::Jsonl => items
-                .iter()
-                .try_for_each(|item| self.line(&json_text(item, false))),
+            Format::Table => self.print(&self.rows(items, columns, row)),
+            Format::Json | Format::Jsonl => self.many(items),
+        }
+    }
+
+    /// A list for programs only: a JSON array, or a line of JSON for each.
+    pub fn many(self, items: &[impl Serialize]) -> Result<()> {
+        match self.format {
+            Format::Table => Ok(()),
+            Format::Json => self.one("", &items),
+            Format::Jsonl => items.iter().try_for_each(|item| self.one("", item)),
         }
     }
 
     /// One thing: text for people, or one JSON object.
-    pub fn one(self, text: &str, item: &Value) -> Result<()> {
+    pub fn one(self, text: &str, item: &impl Serialize) -> Result<()> {
         match self.format {
             Format::Table => self.print(text),
-            Format::Json => self.json(item),
-            Format::Jsonl => self.line(&json_text(item, false)),
+            format => self.line(&json_text(item, format == Format::Json)?),
         }
-    }
-
-    pub fn json(self, item: &Value) -> Result<()> {
-        self.line(&json_text(item, true))
     }
 
     /// One line, escaped by the caller where it holds text from elsewhere.
     pub fn line(self, text: &str) -> Result<()> {
         self.print(&format!("{text}\n"))
+    }
+
+    /// A [`table`](Output::table) with a row for each item.
+    pub fn rows<T, const N: usize>(
+        self,
+        items: &[T],
+        columns: [&str; N],
+        row: impl Fn(&T) -> [String; N],
+    ) -> String {
+        let rows: Vec<Vec<String>> = items.iter().map(|item| row(item).into()).collect();
+        self.table(&columns, &rows)
     }
 
     /// Columns without borders. Cells are escaped here. Off a terminal nothing wraps and nothing is cut.
@@ -217,14 +234,14 @@ pub fn clean(text: &str) -> String {
 }
 
 /// Formats JSON safely for a terminal. Control characters that serde leaves unescaped are written as `\uXXXX`.
-fn json_text(value: &Value, pretty: bool) -> String {
-    // Serialising a Value cannot fail: its keys are strings.
+fn json_text(value: &impl Serialize, pretty: bool) -> Result<String> {
     let text = if pretty {
         serde_json::to_string_pretty(value)
     } else {
         serde_json::to_string(value)
     };
-    let text = text.unwrap_or_default();
+    let text =
+        text.map_err(|error| CliError::new(exit_codes::INTERNAL, format!("cannot write JSON: {error}")))?;
     let mut safe = String::with_capacity(text.len());
     for character in text.chars() {
         // The line breaks between the members of a pretty document are our own; inside strings serde
@@ -238,7 +255,7 @@ fn json_text(value: &Value, pretty: bool) -> String {
             safe.push(character);
         }
     }
-    safe
+    Ok(safe)
 }
 
 fn drives_a_terminal(character: char) -> bool {
@@ -287,11 +304,11 @@ mod tests {
         assert_eq!(clean("a\x1b[31mb\r\u{202e}ü"), "a\\u{1b}[31mb\\r\\u{202e}ü");
         let value = serde_json::json!({ "a": "\u{9b}31m\u{202e}\u{e0001}\n" });
         assert_eq!(
-            json_text(&value, false),
+            json_text(&value, false).unwrap(),
             r#"{"a":"\u009b31m\u202e\udb40\udc01\n"}"#
         );
         assert_eq!(
-            serde_json::from_str::<Value>(&json_text(&value, true)).unwrap(),
+            serde_json::from_str::<serde_json::Value>(&json_text(&value, true).unwrap()).unwrap(),
             value
         );
     }

@@ -84,7 +84,8 @@ pub struct TestPlaybooks {
 }
 
 /// How a playbook is drawn.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, ValueEnum, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
 pub(crate) enum GraphFormat {
     /// A flowchart for code hosts and wikis.
     #[default]

@@ -1,7 +1,8 @@
 //! `action list|describe`: the catalogue, offline.
 
 use catalogue::RunsOn;
-use serde_json::{Value, json};
+use client::view;
+use serde_json::Value;
 
 use super::yes;
 use crate::{
@@ -10,6 +11,28 @@ use crate::{
     exit_codes,
     output::Output,
 };
+
+client::view! {
+    struct Summary(action: &catalogue::Action) {
+        name: &'static str, summary: &'static str, success: &'static str,
+        impact: &'static str = action.impact.as_str(),
+        inverse: Option<&'static str>, idempotent: bool, urgent: bool,
+        #[serde(skip)] place: &'static str = action.runs_on.as_str(),
+        runs_on: &'static str = released_place(action).as_str(),
+        runs_on_either: bool = action.runs_on == RunsOn::Either,
+        opt_in: bool,
+        /// Released programs read this field.
+        built: bool = true,
+        platforms: &'static [&'static str] = action.platforms,
+        default_timeout_ms: u64,
+    }
+
+    struct Description(action: &catalogue::Action) {
+        #[serde(flatten)] summary: Summary = Summary::new(action),
+        parameters_schema: Value = action.parameters_schema().clone(),
+        output_schema: Value = action.output_schema().clone(),
+    }
+}
 
 pub fn run(out: Output, command: &Action) -> Result<u8> {
     match command {
@@ -20,21 +43,18 @@ pub fn run(out: Output, command: &Action) -> Result<u8> {
 }
 
 fn list(out: Output) -> Result<()> {
-    let rows: Vec<Vec<String>> = catalogue::all()
-        .iter()
-        .map(|action| {
-            vec![
-                action.name.to_owned(),
-                action.impact.as_str().to_owned(),
-                action.runs_on.as_str().to_owned(),
-                action.inverse.unwrap_or_default().to_owned(),
-                action.summary.to_owned(),
-            ]
-        })
-        .collect();
-    let items: Vec<Value> = catalogue::all().iter().map(shape).collect();
+    let actions: Vec<Summary> = view::list(catalogue::all());
     let columns = ["action", "impact", "runs on", "undone by", "what it does"];
-    out.list(&columns, &rows, &items)
+    out.list(&actions, columns, |action| {
+        [
+            action.name,
+            action.impact,
+            action.place,
+            action.inverse.unwrap_or_default(),
+            action.summary,
+        ]
+        .map(str::to_owned)
+    })
 }
 
 fn describe(out: Output, name: &str) -> Result<()> {
@@ -66,10 +86,7 @@ fn describe(out: Output, name: &str) -> Result<()> {
         let pretty = serde_json::to_string_pretty(schema).unwrap_or_default();
         text.push_str(&format!("\n{title} (JSON Schema):\n{pretty}\n"));
     }
-    let mut value = shape(action);
-    value["parameters_schema"] = action.parameters_schema().clone();
-    value["output_schema"] = action.output_schema().clone();
-    out.one(&text, &value)
+    out.one(&text, &Description::new(action))
 }
 
 fn runs_on(action: &catalogue::Action) -> String {
@@ -85,19 +102,11 @@ fn runs_on(action: &catalogue::Action) -> String {
     }
 }
 
-fn shape(action: &catalogue::Action) -> Value {
-    // Released programs know two places, and expect each action in its released one.
-    let place = match (action.runs_on, action.name) {
+/// Released programs know two places, and expect each action in its released one.
+fn released_place(action: &catalogue::Action) -> RunsOn {
+    match (action.runs_on, action.name) {
         (RunsOn::Either, "backup.restore" | "identity.revoke_sessions") => RunsOn::Coordinator,
         (RunsOn::Either, _) => RunsOn::Agent,
         (place, _) => place,
-    };
-    json!({
-        "name": action.name, "summary": action.summary, "success": action.success, "impact": action.impact.as_str(),
-        "inverse": action.inverse, "idempotent": action.idempotent, "urgent": action.urgent,
-        "runs_on": place.as_str(), "runs_on_either": action.runs_on == RunsOn::Either, "opt_in": action.opt_in,
-        // Released programs read this field.
-        "built": true,
-        "platforms": action.platforms, "default_timeout_ms": action.default_timeout_ms,
-    })
+    }
 }

@@ -1,20 +1,19 @@
 //! `agent list|show|label|isolate|release|confirm|revoke|split`.
 
-use client::{Api, Client, request_id};
+use client::{Api, Client, request_id, view};
+use program::now_ms;
 use proto::v1::{
     self, ConfirmAgentRequest, GetAgentRequest, ListAgentsRequest, RevokeAgentRequest, SetAgentLabelsRequest,
     SplitAgentRequest,
 };
-use serde_json::json;
 
 use super::confirm::{ask, can_ask};
-use super::{labels_text, warn, yes};
+use super::{Revoked, labels_text, warn, yes};
 use crate::{
     args::{Agent, PlanArgs, Start},
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean, moment},
-    shape,
 };
 
 /// Agents per page.
@@ -33,7 +32,7 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
         }
         Agent::Label { id, labels } => {
             let agent = label(client, id, &labels).await?;
-            show(out, &agent, &[])?;
+            show(out, &view::Agent::new(&agent), &[])?;
             warn(&agent.warnings);
         }
         Agent::Isolate {
@@ -66,7 +65,7 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
             client.call(Api::revoke_agent, &request).await?;
             out.one(
                 &format!("Revoked {id}. The id is never used again.\n"),
-                &json!({ "id": id, "revoked": true }),
+                &Revoked::new(id),
             )?;
         }
         Agent::Split { id, machine, new_id } => {
@@ -155,15 +154,13 @@ async fn confirm_all(out: Output, client: &mut Client, ids: Vec<String>) -> Resu
             request_id: request_id(),
         };
         let agent = client.call(Api::confirm_agent, &request).await?;
-        confirmed.push(agent);
+        confirmed.push(view::Agent::new(&agent));
     }
-    let rows: Vec<Vec<String>> = confirmed.iter().map(|agent| vec![agent.id.clone()]).collect();
-    let items: Vec<_> = confirmed.iter().map(shape::agent).collect();
-    out.list(&["confirmed"], &rows, &items)
+    out.list(&confirmed, ["confirmed"], |agent| [agent.id.clone()])
 }
 
 /// Every agent, or those that are online, isolated or both, page by page.
-pub async fn all(client: &mut Client, online_only: bool, isolated_only: bool) -> Result<Vec<v1::Agent>> {
+pub async fn all(client: &mut Client, online_only: bool, isolated_only: bool) -> Result<Vec<view::Agent>> {
     let mut agents = Vec::new();
     let mut after_id = String::new();
     loop {
@@ -174,7 +171,7 @@ pub async fn all(client: &mut Client, online_only: bool, isolated_only: bool) ->
             isolated_only,
         };
         let page = client.call(Api::list_agents, &request).await?;
-        agents.extend(page.agents);
+        agents.extend(page.agents.iter().map(view::Agent::new));
         if page.next_after_id.is_empty() {
             return Ok(agents);
         }
@@ -184,44 +181,36 @@ pub async fn all(client: &mut Client, online_only: bool, isolated_only: bool) ->
 
 async fn list(out: Output, client: &mut Client, online_only: bool, isolated_only: bool) -> Result<()> {
     let agents = all(client, online_only, isolated_only).await?;
-    let rows: Vec<Vec<String>> = agents
-        .iter()
-        .map(|agent| {
-            let state = match (agent.revoked, agent.online) {
-                (true, _) => "revoked",
-                (false, true) => "online",
-                (false, false) => "offline",
-            };
-            let state = match isolated(agent, now_ms()) {
-                Some(isolated) => format!("{state}, {isolated}"),
-                None => state.to_owned(),
-            };
-            let doubt = if agent.unconfirmed {
-                ", id not confirmed"
-            } else {
-                ""
-            };
-            vec![
-                agent.id.clone(),
-                format!("{state}{doubt}"),
-                agent.node_id.clone(),
-                labels_text(&agent.labels),
-                agent.tasks_open.to_string(),
-                moment(agent.last_attached_ms),
-                agent.alarm.clone(),
-            ]
-        })
-        .collect();
-    let items: Vec<_> = agents.iter().map(shape::agent).collect();
-    out.list(
-        &["id", "state", "node", "labels", "tasks", "last attached", "alarm"],
-        &rows,
-        &items,
-    )
+    let columns = ["id", "state", "node", "labels", "tasks", "last attached", "alarm"];
+    out.list(&agents, columns, |agent| {
+        let state = match (agent.revoked, agent.online) {
+            (true, _) => "revoked",
+            (false, true) => "online",
+            (false, false) => "offline",
+        };
+        let state = match isolated(agent, now_ms()) {
+            Some(isolated) => format!("{state}, {isolated}"),
+            None => state.to_owned(),
+        };
+        let doubt = if agent.unconfirmed {
+            ", id not confirmed"
+        } else {
+            ""
+        };
+        [
+            agent.id.clone(),
+            format!("{state}{doubt}"),
+            agent.node_id.clone(),
+            labels_text(&agent.labels),
+            agent.tasks_open.to_string(),
+            moment(agent.last_attached_ms),
+            agent.alarm.clone(),
+        ]
+    })
 }
 
 /// `ISOLATED 3h12m`, with the time that is left; None: the agent sees no isolation in force.
-pub fn isolated(agent: &v1::Agent, now_ms: u64) -> Option<String> {
+pub fn isolated(agent: &view::Agent, now_ms: u64) -> Option<String> {
     let left_ms = agent.isolation.as_ref()?.until_ms.saturating_sub(now_ms);
     let left = match left_ms {
         // The time left is unknown: only the agent checks the rules, and no time counts while a host is off.
@@ -233,20 +222,13 @@ pub fn isolated(agent: &v1::Agent, now_ms: u64) -> Option<String> {
     Some(format!("ISOLATED {left}"))
 }
 
-/// Milliseconds since 1970.
-pub fn now_ms() -> u64 {
-    std::time::SystemTime::now()
-        .duration_since(std::time::UNIX_EPOCH)
-        .map_or(0, |since| since.as_millis() as u64)
-}
-
-pub(super) async fn get(client: &mut Client, id: &str) -> Result<v1::Agent> {
+pub(super) async fn get(client: &mut Client, id: &str) -> Result<view::Agent> {
     let request = GetAgentRequest { id: id.to_owned() };
-    Ok(client.call(Api::get_agent, &request).await?)
+    Ok(view::Agent::new(&client.call(Api::get_agent, &request).await?))
 }
 
 /// Describes the runs that hold a host isolated: who started each, and why. A pruned run is shown by its id.
-async fn isolating_runs(client: &mut Client, agent: &v1::Agent) -> Vec<String> {
+async fn isolating_runs(client: &mut Client, agent: &view::Agent) -> Vec<String> {
     let ids = agent.isolation.iter().flat_map(|isolation| &isolation.run_ids);
     let mut runs = Vec::new();
     for id in ids.take(RUNS_NAMED_MAX) {
@@ -260,7 +242,7 @@ async fn isolating_runs(client: &mut Client, agent: &v1::Agent) -> Vec<String> {
     runs
 }
 
-fn show(out: Output, agent: &v1::Agent, isolating: &[String]) -> Result<()> {
+fn show(out: Output, agent: &view::Agent, isolating: &[String]) -> Result<()> {
     let mut text = out.fields(&[
         ("id", agent.id.clone()),
         ("id chosen by", id_chosen_by(agent)),
@@ -303,7 +285,7 @@ fn show(out: Output, agent: &v1::Agent, isolating: &[String]) -> Result<()> {
     if !agent.machines.is_empty() {
         text.push('\n');
     }
-    if let serde_json::Value::Object(facts) = shape::parsed(&agent.facts_json) {
+    if let serde_json::Value::Object(facts) = agent.facts.value() {
         let facts: Vec<_> = facts
             .iter()
             .map(|(name, value)| (name.as_str(), value.to_string()))
@@ -311,11 +293,11 @@ fn show(out: Output, agent: &v1::Agent, isolating: &[String]) -> Result<()> {
         text.push_str("\nReported by the agent:\n");
         text.push_str(&out.fields(&facts));
     }
-    out.one(&text, &shape::agent(agent))
+    out.one(&text, agent)
 }
 
 /// A hint to confirm an id that the host chose itself. Empty for a confirmed id.
-fn id_chosen_by(agent: &v1::Agent) -> String {
+fn id_chosen_by(agent: &view::Agent) -> String {
     match agent.unconfirmed {
         true => format!(
             "the host itself; `cordon agent confirm {}` once you know that it is this host",
@@ -326,8 +308,9 @@ fn id_chosen_by(agent: &v1::Agent) -> String {
 }
 
 async fn split(out: Output, client: &mut Client, request: SplitAgentRequest) -> Result<()> {
-    let split = client.call(Api::split_agent, &request).await?;
-    let machine = split.machine.unwrap_or_default();
+    let reply = client.call(Api::split_agent, &request).await?;
+    let split = view::Split::new(&reply, request.id);
+    let machine = &split.machine;
     let text = format!(
         "Machine {} ({} at {}) is now {}. If it is online, it takes the new identity within a minute.\n\
          It has no labels; add some with `cordon agent label {} KEY=VALUE`. The original agent remains \
@@ -337,10 +320,9 @@ async fn split(out: Output, client: &mut Client, request: SplitAgentRequest) -> 
         clean(&machine.address),
         clean(&split.new_id),
         clean(&split.new_id),
-        clean(&request.id),
+        clean(&split.id),
     );
-    let value = json!({ "id": request.id, "new_id": split.new_id, "machine": shape::machine(&machine) });
-    out.one(&text, &value)
+    out.one(&text, &split)
 }
 
 /// The RPC replaces all labels, so what is there already is read first.
@@ -367,7 +349,7 @@ async fn label(client: &mut Client, id: String, changes: &[String]) -> Result<v1
     }
     let request = SetAgentLabelsRequest {
         id,
-        labels,
+        labels: labels.into_iter().collect(),
         request_id: request_id(),
     };
     Ok(client.call(Api::set_agent_labels, &request).await?)
@@ -394,8 +376,11 @@ mod tests {
             (true, 500, "ISOLATED 0s"),
             (false, 1_000 + 42_000, "ISOLATED when last seen"),
         ] {
-            assert_eq!(isolated(&host(online, until_ms), 1_000).as_deref(), Some(says));
+            assert_eq!(
+                isolated(&view::Agent::new(&host(online, until_ms)), 1_000).as_deref(),
+                Some(says)
+            );
         }
-        assert_eq!(isolated(&v1::Agent::default(), 1_000), None);
+        assert_eq!(isolated(&view::Agent::new(&v1::Agent::default()), 1_000), None);
     }
 }

@@ -1,8 +1,7 @@
 //! `allowlist add|remove|list`: what no `net.block` may cover, and `intel.lookup` calls benign.
 
-use client::{Api, Client, request_id};
-use proto::v1::{AllowedValue, ListAllowedRequest, SetAllowedRequest};
-use serde_json::json;
+use client::{Api, Client, request_id, view};
+use proto::v1::{ListAllowedRequest, SetAllowedRequest};
 
 use crate::{
     args::Allowlist,
@@ -10,6 +9,13 @@ use crate::{
     exit_codes,
     output::{Output, clean, moment},
 };
+
+#[derive(serde::Serialize)]
+#[serde(rename_all = "lowercase")]
+enum Change {
+    Added(Vec<String>),
+    Removed(Vec<String>),
+}
 
 pub async fn run(out: Output, client: &mut Client, command: Allowlist) -> Result<u8> {
     match command {
@@ -31,27 +37,28 @@ async fn set(out: Output, client: &mut Client, values: Vec<String>, reason: Opti
         request_id: request_id(),
     };
     let reply = client.call(Api::set_allowed, &request).await?;
-    let (field, verb) = if request.remove {
-        ("removed", "Removed from")
-    } else {
-        ("added", "Added to")
-    };
-    let text = format!("{verb} the allow list: {}\n", clean(&reply.values.join(", ")));
-    out.one(&text, &json!({field: reply.values}))
+    let values = clean(&reply.values.join(", "));
+    match request.remove {
+        true => out.one(
+            &format!("Removed from the allow list: {values}\n"),
+            &Change::Removed(reply.values),
+        ),
+        false => out.one(
+            &format!("Added to the allow list: {values}\n"),
+            &Change::Added(reply.values),
+        ),
+    }
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<()> {
     let reply = client.call(Api::list_allowed, &ListAllowedRequest {}).await?;
-    let forms = |AllowedValue {
-                     value,
-                     reason,
-                     added_by,
-                     added_at_ms,
-                 }| {
-        let item =
-            json!({"value": value, "reason": reason, "added_by": added_by, "added_at_ms": added_at_ms});
-        (vec![value, moment(added_at_ms), added_by, reason], item)
-    };
-    let (rows, items): (Vec<_>, Vec<_>) = reply.entries.into_iter().map(forms).unzip();
-    out.list(&["value", "added", "by", "reason"], &rows, &items)
+    let entries: Vec<view::AllowedValue> = view::list(&reply.entries);
+    out.list(&entries, ["value", "added", "by", "reason"], |entry| {
+        [
+            entry.value.clone(),
+            moment(entry.added_at_ms),
+            entry.added_by.clone(),
+            entry.reason.clone(),
+        ]
+    })
 }

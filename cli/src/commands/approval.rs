@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use client::{Api, Client, request_id};
-use proto::v1::{
-    self, AnswerApprovalRequest, GetApprovalRequest, ListApprovalsRequest, WatchApprovalsRequest,
-};
-use serde_json::{Map, Value, json};
+use client::{Api, Client, request_id, view};
+use proto::v1::{AnswerApprovalRequest, GetApprovalRequest, ListApprovalsRequest, WatchApprovalsRequest};
+use serde_json::{Map, Value};
 use tokio::time::{Instant, sleep};
 
 use crate::{
@@ -14,7 +12,6 @@ use crate::{
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, moment},
-    shape,
 };
 
 /// Approvals per page.
@@ -24,12 +21,17 @@ const PATIENCE: Duration = Duration::from_secs(120);
 
 const PAUSE: Duration = Duration::from_millis(300);
 
+client::view! {
+    /// A change that waits for approvers.
+    struct Waiting(id: u64) { done: bool = false, approval_id: u64 = id }
+}
+
 pub async fn run(out: Output, client: &mut Client, command: Approval) -> Result<u8> {
     match command {
         Approval::List { all, run, limit } => list(out, client, all, &run, limit).await?,
         Approval::Show { id } => {
             let approval = whole(client, id).await?;
-            out.one(&in_words(&approval), &shape::approval(&approval))?;
+            out.one(&in_words(&approval), &approval)?;
         }
         Approval::Approve(say) => send_verdict(out, client, say, "approve", &[]).await?,
         Approval::Deny(say) => send_verdict(out, client, say, "deny", &[]).await?,
@@ -42,7 +44,7 @@ pub async fn run(out: Output, client: &mut Client, command: Approval) -> Result<
 /// Passes an error on. If it means that a change waits for approvers, programs first get the approval's id as JSON.
 pub(crate) fn report_waiting(out: Output, mut error: CliError) -> Result<u8> {
     if let Some(id) = error.approval_id {
-        out.one("", &json!({ "done": false, "approval_id": id }))?;
+        out.one("", &Waiting::new(id))?;
         error.hint = Some(format!(
             "not done yet: the change is applied once two approvers have run `cordon approval approve \
              {id} --reason ...`; `cordon user grant NAME approver` appoints an approver"
@@ -52,14 +54,15 @@ pub(crate) fn report_waiting(out: Output, mut error: CliError) -> Result<u8> {
 }
 
 /// Fetches an approval with one page of its tasks, starting at `from_item`.
-async fn get(client: &mut Client, id: u64, from_item: u32) -> Result<v1::Approval> {
-    Ok(client
-        .call(Api::get_approval, &GetApprovalRequest { id, from_item })
-        .await?)
+async fn get(client: &mut Client, id: u64, from_item: u32) -> Result<view::Approval> {
+    let request = GetApprovalRequest { id, from_item };
+    Ok(view::Approval::new(
+        &client.call(Api::get_approval, &request).await?,
+    ))
 }
 
 /// Fetches an approval with all of its tasks, because approvers must see everything that they approve.
-async fn whole(client: &mut Client, id: u64) -> Result<v1::Approval> {
+async fn whole(client: &mut Client, id: u64) -> Result<view::Approval> {
     let mut approval = get(client, id, 0).await?;
     while let Some(last) = approval.tasks.last().map(|task| task.item)
         && approval.tasks.len() < approval.tasks_total as usize
@@ -89,33 +92,25 @@ async fn list(out: Output, client: &mut Client, all: bool, run_id: &str, limit: 
             run_id: run_id.to_owned(),
         };
         let page = client.call(Api::list_approvals, &request).await?;
-        approvals.extend(page.approvals);
+        approvals.extend(page.approvals.iter().map(view::Approval::new));
         if page.next_before_id == 0 {
             break;
         }
         before_id = page.next_before_id;
     }
-    let rows: Vec<Vec<String>> = approvals
-        .iter()
-        .map(|approval| {
-            vec![
-                approval.id.to_string(),
-                approval.status.clone(),
-                approval.run_id.clone(),
-                approval.step.clone(),
-                describe_subject(approval),
-                asks(approval),
-                format!("{} of {}", approval.missing, approval.quorum),
-                format!("{}{}", left(approval), paused(approval)),
-            ]
-        })
-        .collect();
-    let items: Vec<_> = approvals.iter().map(shape::approval).collect();
-    out.list(
-        &["id", "status", "run", "step", "for", "asks", "missing", "left"],
-        &rows,
-        &items,
-    )
+    let columns = ["id", "status", "run", "step", "for", "asks", "missing", "left"];
+    out.list(&approvals, columns, |approval| {
+        [
+            approval.id.to_string(),
+            approval.status.clone(),
+            approval.run_id.clone(),
+            approval.step.clone(),
+            describe_subject(approval),
+            asks(approval),
+            format!("{} of {}", approval.missing, approval.quorum),
+            format!("{}{}", left(approval), paused(approval)),
+        ]
+    })
 }
 
 /// Answers a request. The answer is bound to the request as it was read, and is refused if that has changed.
@@ -139,7 +134,7 @@ async fn send_verdict(
         output_json,
         request_id: request_id(),
     };
-    let approval = client.call(Api::answer_approval, &request).await?;
+    let approval = view::Approval::new(&client.call(Api::answer_approval, &request).await?);
     let text = match (approval.status.as_str(), approval.missing) {
         ("waiting", 1) => format!("Noted. One more must answer approval {}.\n", approval.id),
         ("waiting", missing) => format!("Noted. {missing} more must answer approval {}.\n", approval.id),
@@ -150,11 +145,11 @@ async fn send_verdict(
             clean(&describe_subject(&approval))
         ),
     };
-    out.one(&text, &shape::approval(&approval))
+    out.one(&text, &approval)
 }
 
 /// Parses the given form fields. A value is JSON if its type needs that. A list may be given item by item.
-fn filled_in(asked: &v1::Approval, set: &[String]) -> Result<Value> {
+fn filled_in(asked: &view::Approval, set: &[String]) -> Result<Value> {
     let mut fields: Map<String, Value> = Map::new();
     for text in set {
         let (name, value) = text
@@ -213,14 +208,11 @@ async fn watch(mut out: Output, client: &mut Client) -> Result<()> {
             Err(error) => error,
             Ok(mut stream) => loop {
                 let approval = match client.receive(&mut stream).await {
-                    Ok(approval) => approval,
+                    Ok(approval) => view::Approval::new(&approval),
                     Err(error) => break error,
                 };
                 give_up = Instant::now() + PATIENCE;
-                out.one(
-                    &(clean(&line_of_run(&approval)) + "\n"),
-                    &shape::approval(&approval),
-                )?;
+                out.one(&(clean(&line_of_run(&approval)) + "\n"), &approval)?;
             },
         };
         if broken.kind != client::ErrorKind::Unavailable || Instant::now() >= give_up {
@@ -232,7 +224,7 @@ async fn watch(mut out: Output, client: &mut Client) -> Result<()> {
 }
 
 /// An approval in a line. Not escaped yet.
-pub fn line(approval: &v1::Approval) -> String {
+pub fn line(approval: &view::Approval) -> String {
     let subject = match is_change(approval) {
         true => format!("a change by {}", approval.requester),
         false => format!("step {}", approval.step),
@@ -251,7 +243,7 @@ pub fn line(approval: &v1::Approval) -> String {
 }
 
 /// Like `line`, for a list that covers several runs.
-pub(crate) fn line_of_run(approval: &v1::Approval) -> String {
+pub(crate) fn line_of_run(approval: &view::Approval) -> String {
     if is_change(approval) {
         return line(approval);
     }
@@ -265,18 +257,18 @@ pub(crate) fn line_of_run(approval: &v1::Approval) -> String {
 }
 
 /// A short description of the approval's subject.
-fn describe_subject(approval: &v1::Approval) -> String {
+fn describe_subject(approval: &view::Approval) -> String {
     match approval.kind.as_str() {
         "change" => approval.text.clone(),
         "question" => match approval.text.as_str() {
             "" => "a question".to_owned(),
-            text => text.chars().take(60).collect(),
+            text => values::first_chars(text, 60).to_owned(),
         },
         _ => format!("{} ({}) {}", approval.action, approval.impact, tasks(approval)),
     }
 }
 
-fn tasks(approval: &v1::Approval) -> String {
+fn tasks(approval: &view::Approval) -> String {
     match (approval.tasks_total, approval.on_hosts) {
         (1, true) => "on 1 host".into(),
         (many, true) => format!("on {many} hosts"),
@@ -286,7 +278,7 @@ fn tasks(approval: &v1::Approval) -> String {
 }
 
 /// The time left to answer. Empty if the request has ended.
-fn left(approval: &v1::Approval) -> String {
+fn left(approval: &view::Approval) -> String {
     if approval.status != "waiting" {
         return String::new();
     }
@@ -303,7 +295,7 @@ fn left(approval: &v1::Approval) -> String {
 }
 
 /// The suffix for the time left while the deadline is paused.
-fn paused(approval: &v1::Approval) -> &'static str {
+fn paused(approval: &view::Approval) -> &'static str {
     match approval.paused_at_ms {
         0 => "",
         _ => " (paused)",
@@ -311,7 +303,7 @@ fn paused(approval: &v1::Approval) -> &'static str {
 }
 
 /// Everything that an approver must know, in words, escaped.
-fn in_words(approval: &v1::Approval) -> String {
+fn in_words(approval: &view::Approval) -> String {
     let mut text = String::new();
     let mut say = |line: String| {
         text.push_str(&clean(&line));
@@ -363,11 +355,11 @@ fn in_words(approval: &v1::Approval) -> String {
 }
 
 /// A change of labels, the policy or a document belongs to no run.
-fn is_change(approval: &v1::Approval) -> bool {
+fn is_change(approval: &view::Approval) -> bool {
     approval.kind == "change"
 }
 
-fn change(approval: &v1::Approval, say: &mut impl FnMut(String)) {
+fn change(approval: &view::Approval, say: &mut impl FnMut(String)) {
     say(format!(
         "Approval {} ({}) for a change that {} asked for",
         approval.id, approval.status, approval.requester
@@ -379,7 +371,7 @@ fn change(approval: &v1::Approval, say: &mut impl FnMut(String)) {
     }
 }
 
-fn step(approval: &v1::Approval, say: &mut impl FnMut(String)) {
+fn step(approval: &view::Approval, say: &mut impl FnMut(String)) {
     say(format!(
         "Approval {} ({}) for step {} of {} v{}",
         approval.id, approval.status, approval.step, approval.playbook, approval.version
@@ -399,7 +391,7 @@ fn step(approval: &v1::Approval, say: &mut impl FnMut(String)) {
     }
 }
 
-fn who_must_answer(approval: &v1::Approval, say: &mut impl FnMut(String)) {
+fn who_must_answer(approval: &view::Approval, say: &mut impl FnMut(String)) {
     let people = |quorum: u32, roles: &[String]| match quorum {
         1 => format!("One person with the role {}", roles.join(" or ")),
         many => format!("{many} different people with the role {}", roles.join(" or ")),
@@ -432,7 +424,7 @@ fn who_must_answer(approval: &v1::Approval, say: &mut impl FnMut(String)) {
 }
 
 /// Whose answers are still needed.
-fn missing(approval: &v1::Approval) -> String {
+fn missing(approval: &view::Approval) -> String {
     let open = approval.needs.iter().filter(|need| need.missing > 0);
     let open: Vec<String> = open
         .map(|need| {
@@ -451,7 +443,7 @@ fn missing(approval: &v1::Approval) -> String {
 }
 
 /// The roles that are asked, for a table's cell.
-fn asks(approval: &v1::Approval) -> String {
+fn asks(approval: &view::Approval) -> String {
     let needs = approval
         .needs
         .iter()
@@ -462,7 +454,7 @@ fn asks(approval: &v1::Approval) -> String {
     }
 }
 
-fn effect(approval: &v1::Approval, say: &mut impl FnMut(String)) {
+fn effect(approval: &view::Approval, say: &mut impl FnMut(String)) {
     let done = match approval.status.as_str() {
         "waiting" => "is done if it is approved",
         "approved" => "was approved",
@@ -487,7 +479,7 @@ fn effect(approval: &v1::Approval, say: &mut impl FnMut(String)) {
             (agent, true) => agent.to_owned(),
             (agent, false) => format!("{agent} (offline)"),
         };
-        let item = match task.item_json.as_str() {
+        let item = match task.item_value.text.as_str() {
             "" => String::new(),
             item => format!("  for {item}"),
         };
@@ -495,15 +487,11 @@ fn effect(approval: &v1::Approval, say: &mut impl FnMut(String)) {
             .trim_end()
             .to_owned());
         // Hosts often share parameters, so they are printed only when they change.
-        if before != Some(&task.parameters_json) {
-            for (name, value) in shape::parsed(&task.parameters_json)
-                .as_object()
-                .into_iter()
-                .flatten()
-            {
+        if before != Some(&task.parameters.text) {
+            for (name, value) in task.parameters.value().as_object().into_iter().flatten() {
                 say(format!("     with {name}: {value}"));
             }
-            before = Some(&task.parameters_json);
+            before = Some(&task.parameters.text);
         } else {
             say("     with the same".to_owned());
         }
@@ -514,13 +502,13 @@ fn effect(approval: &v1::Approval, say: &mut impl FnMut(String)) {
     }
 }
 
-fn question(approval: &v1::Approval, say: &mut impl FnMut(String)) {
+fn question(approval: &view::Approval, say: &mut impl FnMut(String)) {
     if !approval.text.is_empty() {
         say(approval.text.clone());
     }
-    let given = shape::parsed(&approval.output_json);
+    let given = approval.output.value();
     for field in &approval.form {
-        let value = match (given.get(&field.name), field.default_json.as_str()) {
+        let value = match (given.get(&field.name), field.default.text.as_str()) {
             (Some(value), _) => format!("= {value}"),
             (None, "") => "must be given".to_owned(),
             (None, default) => format!("= {default} by default"),
@@ -531,9 +519,11 @@ fn question(approval: &v1::Approval, say: &mut impl FnMut(String)) {
 
 #[cfg(test)]
 mod tests {
+    use proto::v1;
+
     use super::*;
 
-    fn gate() -> v1::Approval {
+    fn gate() -> view::Approval {
         let task = |item: u32, agent: &str, mode: &str| v1::ApprovalTask {
             item,
             agent_id: agent.into(),
@@ -542,7 +532,7 @@ mod tests {
             labels: [("criticality".to_owned(), "critical".to_owned())].into(),
             ..v1::ApprovalTask::default()
         };
-        v1::Approval {
+        view::Approval::new(&v1::Approval {
             id: 3,
             kind: "gate".into(),
             status: "waiting".into(),
@@ -578,12 +568,12 @@ mod tests {
                 task(2, "db-3", "\u{202e}x"),
             ],
             ..v1::Approval::default()
-        }
+        })
     }
 
     #[test]
     fn whoever_asked_for_the_rollback_is_named_as_barred() {
-        let undo = v1::Approval {
+        let undo = view::Approval {
             barred: "bob".into(),
             ..gate()
         };
@@ -596,7 +586,7 @@ mod tests {
 
     #[test]
     fn the_time_that_is_left_stands_still_while_the_run_is_paused() {
-        let paused = v1::Approval {
+        let paused = view::Approval {
             paused_at_ms: 1_700_000_030_000,
             ..gate()
         };
@@ -641,7 +631,7 @@ Bound to beef
             r#type: kind.into(),
             default_json: default.into(),
         };
-        let asked = v1::Approval {
+        let asked = view::Approval::new(&v1::Approval {
             kind: "question".into(),
             status: "waiting".into(),
             text: "Which backup?".into(),
@@ -652,7 +642,7 @@ Bound to beef
             ],
             quorum: 1,
             ..v1::Approval::default()
-        };
+        });
         let text = in_words(&asked);
         assert!(text.contains("Which backup?\n  hosts (list<host>) = [\"db-1\"] by default\n  point (timestamp) must be given\n"), "{text}");
         let set = |all: &[&str]| filled_in(&asked, &all.iter().map(|s| (*s).to_owned()).collect::<Vec<_>>());

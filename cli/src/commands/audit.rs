@@ -1,14 +1,13 @@
 //! `audit list`.
 
-use client::{Api, Client};
-use proto::v1::{AuditRecord, ListAuditReply, ListAuditRequest};
+use client::{Api, Client, view};
+use proto::v1::{ListAuditReply, ListAuditRequest};
 
 use crate::{
     args::Audit,
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, moment, print_stderr},
-    shape,
 };
 
 /// Records per page.
@@ -53,19 +52,11 @@ pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8>
         let what = format!("{} can filter the audit only by --run", client.endpoint());
         return Err(CliError::new(exit_codes::REFUSED, what).with_hint("upgrade that coordinator"));
     }
-    let rows: Vec<_> = found
-        .records
-        .iter()
-        .map(|record| row(record, &filter.host))
-        .collect();
-    let items: Vec<_> = found.records.iter().map(shape::audit).collect();
-    out.list(
-        &[
-            "sequence", "at", "who", "what", "action", "hosts", "whom", "detail",
-        ],
-        &rows,
-        &items,
-    )?;
+    let records: Vec<view::AuditRecord> = view::list(&found.records);
+    let columns = [
+        "sequence", "at", "who", "what", "action", "hosts", "whom", "detail",
+    ];
+    out.list(&records, columns, |record| row(record, &filter.host))?;
     if newest && found.records.len() as u32 == limit {
         print_stderr(format_args!(
             "these are the newest {limit}; --limit shows more, --after 0 begins with the oldest"
@@ -144,7 +135,7 @@ async fn newest_of(client: &mut Client, limit: u32, filter: &ListAuditRequest) -
     Ok(found)
 }
 
-fn row(record: &AuditRecord, wanted_host: &str) -> Vec<String> {
+fn row(record: &view::AuditRecord, wanted_host: &str) -> [String; 8] {
     let (actor, person) = (&record.actor, record.person.as_str());
     let who = match person.is_empty() || actor.strip_prefix("operator/") == Some(person) {
         true => actor.clone(),
@@ -157,7 +148,7 @@ fn row(record: &AuditRecord, wanted_host: &str) -> Vec<String> {
         0 => named.join(", "),
         more => format!("{} and {more} more", named.join(", ")),
     };
-    vec![
+    [
         record.sequence.to_string(),
         moment(record.at_ms),
         who,
@@ -165,6 +156,6 @@ fn row(record: &AuditRecord, wanted_host: &str) -> Vec<String> {
         record.action.clone(),
         hosts,
         record.subject.clone(),
-        record.detail_json.clone(),
+        record.detail.text.clone(),
     ]
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use cacao::{Imported, Key, Mode, Origin, Signature};
 use certs::document::{Algorithm, PublicKey};
-use serde_json::{Value, json};
+use client::view;
 
 use super::playbook::read;
 use crate::{
@@ -18,6 +18,35 @@ use crate::{
 
 /// The author of an export without `--created-by`.
 const EXPORTER: &str = "cordon";
+
+client::view! {
+    struct ImportResult(imported: &Imported, verdicts: &[Verdict], files: Vec<String>) {
+        playbook: String = imported.mapped.name.clone(),
+        text: String = imported.mapped.text.clone(),
+        carried: bool,
+        notes: Vec<Note> = view::list(&imported.mapped.notes),
+        repairs: Vec<Repair>, warnings: Vec<Warning>,
+        signatures: Vec<CheckedSignature> = view::list(verdicts),
+        rulesets: Vec<Ruleset> = view::list(&imported.mapped.rulesets),
+        files: Vec<String> = files,
+    }
+
+    struct Note(note: &cacao::Note) { id: String, message: String }
+    struct Repair(repair: &cacao::Repair) { path: String, message: String }
+    struct Warning(warning: &cacao::Violation) {
+        code: &'static str, path: String, message: String, hint: String,
+    }
+    struct Ruleset(rules: &cacao::Ruleset) { name: String, sha256: String, text: String }
+
+    struct CheckedSignature(verdict: &Verdict) {
+        id: String = verdict.signature.id.clone(),
+        signee: String = verdict.signature.signee.clone(),
+        algorithm: String = verdict.signature.algorithm.clone(),
+        key_sha256: Option<String>, status: &'static str, why: String,
+    }
+
+    struct ExportResult(args: &Export, to: &Path) { playbook: String, to: String = to.display().to_string() }
+}
 
 /// Converts a CACAO document to a Cordon playbook, and prints or writes it.
 ///
@@ -78,7 +107,7 @@ pub fn import(out: Output, args: &Import) -> Result<u8> {
             )?,
         }
     } else {
-        out.one("", &shape(&imported, &verdicts, &files))?;
+        out.one("", &ImportResult::new(&imported, &verdicts, files))?;
     }
     Ok(exit_codes::OK)
 }
@@ -168,10 +197,7 @@ pub fn export(out: Output, args: &Export) -> Result<u8> {
         Some(to) => {
             write_all(&[(to.clone(), document.as_bytes())])?;
             let text = format!("Wrote {}\n", clean(&to.display().to_string()));
-            out.one(
-                &text,
-                &json!({ "playbook": args.playbook, "to": to.to_string_lossy() }),
-            )?;
+            out.one(&text, &ExportResult::new(args, to))?;
         }
     }
     Ok(exit_codes::OK)
@@ -338,28 +364,6 @@ fn report(imported: &Imported, verdicts: &[Verdict]) {
             "The document was exported by Cordon. The embedded playbook was used, and its hash was verified."
         );
     }
-}
-
-fn shape(imported: &Imported, verdicts: &[Verdict], files: &[String]) -> Value {
-    let mapped = &imported.mapped;
-    json!({
-        "playbook": mapped.name,
-        "text": mapped.text,
-        "carried": imported.carried,
-        "notes": mapped.notes.iter().map(|note| json!({ "id": note.id, "message": note.message })).collect::<Vec<_>>(),
-        "repairs": imported.repairs.iter().map(|repair| json!({ "path": repair.path, "message": repair.message })).collect::<Vec<_>>(),
-        "warnings": imported.warnings.iter().map(|warning| json!({
-            "code": warning.code, "path": warning.path, "message": warning.message, "hint": warning.hint,
-        })).collect::<Vec<_>>(),
-        "signatures": verdicts.iter().map(|verdict| json!({
-            "id": verdict.signature.id, "signee": verdict.signature.signee, "algorithm": verdict.signature.algorithm,
-            "key_sha256": verdict.key_sha256, "status": verdict.status, "why": verdict.why,
-        })).collect::<Vec<_>>(),
-        "rulesets": mapped.rulesets.iter().map(|rules| json!({
-            "name": rules.name, "sha256": rules.sha256, "text": rules.text,
-        })).collect::<Vec<_>>(),
-        "files": files,
-    })
 }
 
 /// `DIR/NAME.ENDING` for `DIR/NAME.yaml`.

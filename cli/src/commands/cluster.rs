@@ -1,8 +1,7 @@
 //! `cluster status|add|remove|transfer`.
 
-use client::{Api, Client, request_id};
-use proto::v1::{AddMemberRequest, ClusterStatusRequest, Member, RemoveMemberRequest, TransferLeaderRequest};
-use serde_json::json;
+use client::{Api, Client, request_id, view};
+use proto::v1::{AddMemberRequest, ClusterStatusRequest, RemoveMemberRequest, TransferLeaderRequest};
 
 use super::{
     confirm::{ask, can_ask},
@@ -12,9 +11,14 @@ use crate::{
     args::Cluster,
     error::{CliError, Result},
     exit_codes,
-    output::{Format, Output, clean},
-    shape,
+    output::{Output, clean},
 };
+
+client::view! {
+    struct Added(request: &AddMemberRequest) { node_id: String, raft_id: u64, added: bool = true }
+    struct Removed(request: &RemoveMemberRequest) { raft_id: u64, removed: bool = true }
+    struct Transferred(raft_id: u64) { raft_id: u64 = raft_id, asked: bool = true }
+}
 
 pub async fn run(out: Output, client: &mut Client, command: Cluster) -> Result<u8> {
     match command {
@@ -38,10 +42,7 @@ pub async fn run(out: Output, client: &mut Client, command: Cluster) -> Result<u
             };
             client.call(Api::add_member, &request).await?;
             let text = format!("Added {name} as a learner; it votes once it has caught up.\n");
-            out.one(
-                &text,
-                &json!({ "node_id": name, "raft_id": raft_id, "added": true }),
-            )?;
+            out.one(&text, &Added::new(&request))?;
         }
         Cluster::Remove {
             raft_id,
@@ -58,14 +59,14 @@ pub async fn run(out: Output, client: &mut Client, command: Cluster) -> Result<u
             };
             client.call(Api::remove_member, &request).await?;
             let text = format!("Removed member {raft_id}; its Raft id is never used again.\n");
-            out.one(&text, &json!({ "raft_id": raft_id, "removed": true }))?;
+            out.one(&text, &Removed::new(&request))?;
         }
         Cluster::Transfer { raft_id } => {
             client
                 .call(Api::transfer_leader, &TransferLeaderRequest { raft_id })
                 .await?;
             let text = format!("Member {raft_id} leads.\n");
-            out.one(&text, &json!({ "raft_id": raft_id, "asked": true }))?;
+            out.one(&text, &Transferred::new(raft_id))?;
         }
     }
     Ok(exit_codes::OK)
@@ -80,8 +81,8 @@ async fn confirm_removal(client: &mut Client, raft_id: u64) -> Result<()> {
     if !can_ask() {
         return Err(refusal("there is no terminal to confirm it on"));
     }
-    let status = client.call(Api::cluster_status, &ClusterStatusRequest {}).await?;
-    let member = status
+    let member = get(client)
+        .await?
         .members
         .into_iter()
         .find(|member| member.raft_id == raft_id);
@@ -102,51 +103,42 @@ async fn confirm_removal(client: &mut Client, raft_id: u64) -> Result<()> {
     }
 }
 
+pub async fn get(client: &mut Client) -> client::Result<view::Cluster> {
+    let reply = client.call(Api::cluster_status, &ClusterStatusRequest {}).await?;
+    Ok(view::Cluster::new(&reply))
+}
+
 async fn status(out: Output, client: &mut Client) -> Result<()> {
-    let status = client.call(Api::cluster_status, &ClusterStatusRequest {}).await?;
-    let items: Vec<_> = status.members.iter().map(shape::member).collect();
-    if out.format == Format::Table {
-        let rows: Vec<Vec<String>> = status
-            .members
-            .iter()
-            .map(|member| {
-                vec![
-                    member.node_id.clone(),
-                    member.raft_id.to_string(),
-                    member.role.clone(),
-                    member.peer_endpoint.clone(),
-                    known(member.matched_index),
-                    known(member.applied_index),
-                    yes(member.self_),
-                    member
-                        .clock_ahead_ms
-                        .map_or_else(String::new, catalogue::format_clock_offset),
-                ]
-            })
-            .collect();
-        let columns = [
-            "name", "raft id", "role", "peer", "matched", "applied", "asked", "clock",
-        ];
-        let head = out.fields(&[
-            ("cluster", status.cluster_id.clone()),
-            ("committed", status.committed_index.to_string()),
-        ]);
-        let mut text = format!("{head}\n{}", out.table(&columns, &rows));
-        for problem in problems(&status.members) {
-            text.push_str(&clean(&problem));
-            text.push('\n');
-        }
-        return out.print(&text);
-    }
-    let value = json!({
-        "cluster_id": status.cluster_id, "committed_index": status.committed_index, "members": items,
+    let cluster = get(client).await?;
+    let head = out.fields(&[
+        ("cluster", cluster.cluster_id.clone()),
+        ("committed", cluster.committed_index.to_string()),
+    ]);
+    let columns = [
+        "name", "raft id", "role", "peer", "matched", "applied", "asked", "clock",
+    ];
+    let table = out.rows(&cluster.members, columns, |member| {
+        [
+            member.node_id.clone(),
+            member.raft_id.to_string(),
+            member.role.clone(),
+            member.peer_endpoint.clone(),
+            known(member.matched_index),
+            known(member.applied_index),
+            yes(member.is_self),
+            member
+                .clock_ahead_ms
+                .map_or_else(String::new, catalogue::format_clock_offset),
+        ]
     });
-    out.one("", &value)
+    let mut text = format!("{head}\n{table}");
+    text.extend(problems(&cluster.members).iter().map(|line| clean(line) + "\n"));
+    out.one(&text, &cluster)
 }
 
 /// What is wrong with the members, one a line.
-pub fn problems(members: &[Member]) -> Vec<String> {
-    let of_member = |member: &Member| {
+pub fn problems(members: &[view::Member]) -> Vec<String> {
+    let of_member = |member: &view::Member| {
         let silent = (member.role == "unreachable").then(|| "it cannot be reached".to_owned());
         let all: Vec<String> = silent.into_iter().chain(member.problems.clone()).collect();
         (!all.is_empty()).then(|| format!("{}: {}", member.node_id, all.join(", ")))

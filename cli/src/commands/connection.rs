@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use client::{Api, Client, Context};
+use client::{Api, Client, Context, view};
 use proto::v1::{ListConnectionsRequest, TestConnectionReply, TestConnectionRequest};
-use serde_json::json;
 
 use super::with_client;
 use crate::{
@@ -17,6 +16,14 @@ use crate::{
 /// Longer than a coordinator waits for the other system.
 const TEST_TIMEOUT: Duration = Duration::from_secs(35);
 
+client::view! {
+    struct Tested(name: &str, tests: Vec<view::ConnectionTest>) {
+        name: String = name.to_owned(),
+        ok: bool = tests.iter().all(|test| test.result == "ok"),
+        coordinators: Vec<view::ConnectionTest> = tests,
+    }
+}
+
 pub fn run(out: Output, global: &Global, command: Connection) -> Result<u8> {
     with_client(global, async |client| match command {
         Connection::List => list(out, client).await,
@@ -28,20 +35,16 @@ async fn list(out: Output, client: &mut Client) -> Result<u8> {
     let reply = client
         .call(Api::list_connections, &ListConnectionsRequest {})
         .await?;
-    let (mut rows, mut items) = (Vec::new(), Vec::new());
-    for connection in reply.connections {
-        items.push(json!({
-            "name": connection.name, "kind": connection.kind, "actions": connection.actions,
-            "problem": connection.problem, "coordinator": reply.coordinator,
-        }));
-        rows.push(vec![
-            connection.name,
-            connection.kind,
-            connection.actions.join(" "),
-            connection.problem,
-        ]);
-    }
-    out.list(&["name", "kind", "provides", "problem"], &rows, &items)?;
+    let view = |connection| view::Connection::new(connection, &reply.coordinator);
+    let connections: Vec<_> = reply.connections.iter().map(view).collect();
+    out.list(&connections, ["name", "kind", "provides", "problem"], |one| {
+        [
+            one.name.clone(),
+            one.kind.clone(),
+            one.actions.join(" "),
+            one.problem.clone(),
+        ]
+    })?;
     Ok(exit_codes::OK)
 }
 
@@ -57,7 +60,7 @@ async fn test(out: Output, mut context: Context, name: &str) -> Result<u8> {
     {
         return Err(error);
     }
-    let (mut text, mut items, mut works) = (String::new(), Vec::new(), true);
+    let (mut text, mut tests) = (String::new(), Vec::new());
     for (endpoint, answer) in answers {
         let reply = answer.unwrap_or_else(|error| TestConnectionReply {
             coordinator: endpoint,
@@ -65,22 +68,18 @@ async fn test(out: Output, mut context: Context, name: &str) -> Result<u8> {
             message: error.to_string(),
             elapsed_ms: 0,
         });
-        let result = if reply.error_code.is_empty() {
-            "ok"
-        } else {
-            &reply.error_code
-        };
-        works &= reply.error_code.is_empty();
-        text += &clean(&format!(
-            "{}: {result}: {}",
-            reply.coordinator,
-            reply.message.replace('\n', " ")
-        ));
-        text.push('\n');
-        items.push(json!({"coordinator": reply.coordinator, "result": result, "message": reply.message, "elapsed_ms": reply.elapsed_ms}));
+        let test = view::ConnectionTest::new(&reply);
+        let message = test.message.replace('\n', " ");
+        text += &(clean(&format!("{}: {}: {message}", test.coordinator, test.result)) + "\n");
+        tests.push(test);
     }
-    out.one(&text, &json!({"name": name, "ok": works, "coordinators": items}))?;
-    Ok(if works { exit_codes::OK } else { exit_codes::FAILED })
+    let tested = Tested::new(name, tests);
+    out.one(&text, &tested)?;
+    Ok(if tested.ok {
+        exit_codes::OK
+    } else {
+        exit_codes::FAILED
+    })
 }
 
 async fn test_on(context: &Context, name: &str) -> Result<TestConnectionReply> {

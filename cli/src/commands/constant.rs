@@ -1,9 +1,9 @@
 //! `constant set|unset|list`: what playbooks read as `config.NAME`.
 
-use client::{Api, Client, request_id};
+use client::{Api, Client, request_id, view};
 use playbook::manifest::Type;
 use proto::v1::{ListConstantsRequest, SetConstantRequest};
-use serde_json::{Value, json};
+use serde_json::Value;
 use values::Kind;
 
 use super::{agent, warn, warn_refanged};
@@ -24,14 +24,14 @@ pub async fn run(out: Output, client: &mut Client, command: Constant) -> Result<
                 None => warn(spelling_warning(&value).as_slice()),
                 Some(kind) => resolve_hosts(client, kind, &mut value).await?,
             }
-            set(client, &name, value.to_string()).await?;
+            let constant = set(client, &name, value.to_string()).await?;
             let text = format!("config.{} is {} now.\n", clean(&name), clean(&value.to_string()));
-            out.one(&text, &json!({ "name": name, "value": value }))?;
+            out.one(&text, &constant)?;
         }
         Constant::Unset { name } => {
-            set(client, &name, String::new()).await?;
+            let constant = set(client, &name, String::new()).await?;
             let text = format!("There is no config.{} any more.\n", clean(&name));
-            out.one(&text, &json!({ "name": name, "value": null }))?;
+            out.one(&text, &constant)?;
         }
     }
     Ok(exit_codes::OK)
@@ -125,28 +125,23 @@ fn spelling_warning(value: &Value) -> Option<String> {
     }
 }
 
-async fn set(client: &mut Client, name: &str, value_json: String) -> Result<()> {
+async fn set(client: &mut Client, name: &str, value_json: String) -> Result<view::Constant> {
     let request = SetConstantRequest {
         name: name.to_owned(),
         value_json,
         request_id: request_id(),
     };
     client.call(Api::set_constant, &request).await?;
-    Ok(())
+    Ok(view::Constant {
+        name: request.name,
+        value: view::Json::new(&request.value_json),
+    })
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<()> {
     let reply = client.call(Api::list_constants, &ListConstantsRequest {}).await?;
-    let rows: Vec<Vec<String>> = reply
-        .constants
-        .iter()
-        .map(|constant| vec![constant.name.clone(), constant.value_json.clone()])
-        .collect();
-    let value = |text: &str| serde_json::from_str(text).unwrap_or(Value::Null);
-    let items: Vec<_> = reply
-        .constants
-        .iter()
-        .map(|constant| json!({ "name": constant.name, "value": value(&constant.value_json) }))
-        .collect();
-    out.list(&["name", "value"], &rows, &items)
+    let constants: Vec<view::Constant> = view::list(&reply.constants);
+    out.list(&constants, ["name", "value"], |constant| {
+        [constant.name.clone(), constant.value.text.clone()]
+    })
 }

@@ -1,10 +1,13 @@
 //! What the commands for integrations, mappings, sources and rule sets share. `kind` is the API's name for one of them.
 
-use client::{Api, Client, request_id};
+use client::{Api, Client, request_id, view};
 use proto::v1::{self, Document};
-use serde_json::{Value, json};
 
 use crate::{error::Result, exit_codes, output::Output};
+
+client::view! {
+    struct Removed(request: &v1::RemoveDocumentRequest) { kind: String, name: String, removed: bool = true }
+}
 
 pub async fn publish(out: Output, client: &mut Client, kind: &str, name: &str, text: &str) -> Result<u8> {
     let request = v1::PublishDocumentRequest {
@@ -14,16 +17,15 @@ pub async fn publish(out: Output, client: &mut Client, kind: &str, name: &str, t
         request_id: request_id(),
     };
     let reply = client.call(Api::publish_document, &request).await?;
-    let document = reply.document.unwrap_or_default();
+    let document = view::PublishedDocument::new(&reply.document.unwrap_or_default(), reply.unchanged);
     let state = if reply.unchanged { "was already" } else { "is" };
-    let mut item = shape(&document);
-    item["unchanged"] = reply.unchanged.into();
+
     out.one(
         &format!(
             "The {kind} {name} {state} published as version {}.\n",
             document.version
         ),
-        &item,
+        &document,
     )?;
     Ok(exit_codes::OK)
 }
@@ -37,7 +39,7 @@ pub async fn remove(out: Output, client: &mut Client, kind: &str, name: &str) ->
     client.call(Api::remove_document, &request).await?;
     out.one(
         &format!("The {kind} {name} is removed.\n"),
-        &json!({"kind": kind, "name": name, "removed": true}),
+        &Removed::new(&request),
     )?;
     Ok(exit_codes::OK)
 }
@@ -57,11 +59,4 @@ pub async fn fetch(client: &mut Client, kind: &str, name: &str) -> Result<Docume
         name: name.to_owned(),
     };
     Ok(client.call(Api::get_document, &request).await?)
-}
-
-fn shape(document: &Document) -> Value {
-    json!({
-        "kind": document.kind, "name": document.name, "version": document.version,
-        "published_by": document.published_by, "published_at_ms": document.published_at_ms,
-    })
 }

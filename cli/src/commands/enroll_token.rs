@@ -1,16 +1,14 @@
 //! `enroll-token create|list|revoke`.
 
-use client::{Api, Client, request_id};
+use client::{Api, Client, request_id, view};
 use proto::v1::{CreateEnrollTokenRequest, ListEnrollTokensRequest, RevokeEnrollTokenRequest};
-use serde_json::json;
 
-use super::{key_values, labels_text, yes};
+use super::{Revoked, key_values, labels_text, yes};
 use crate::{
     args::EnrollToken,
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean, moment, print_stderr},
-    shape,
 };
 
 pub async fn run(out: Output, client: &mut Client, command: EnrollToken) -> Result<u8> {
@@ -49,7 +47,7 @@ pub async fn run(out: Output, client: &mut Client, command: EnrollToken) -> Resu
                 request_id: request_id(),
             };
             client.call(Api::revoke_enroll_token, &request).await?;
-            out.one(&format!("Revoked {id}.\n"), &json!({ "id": id, "revoked": true }))?;
+            out.one(&format!("Revoked {id}.\n"), &Revoked::new(id))?;
         }
     }
     Ok(exit_codes::OK)
@@ -83,35 +81,23 @@ async fn create(
         clean(&token.token),
         clean(&token.enroll_endpoints.join(", ")),
     );
-    let value = json!({
-        "id": token.id, "token": token.token, "ca_sha256": token.ca_sha256,
-        "enroll_endpoints": token.enroll_endpoints, "expires_at_ms": token.expires_at_ms,
-    });
-    out.one(&text, &value)
+    out.one(&text, &view::NewToken::new(&token))
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<()> {
     let reply = client
         .call(Api::list_enroll_tokens, &ListEnrollTokensRequest {})
         .await?;
-    let rows: Vec<Vec<String>> = reply
-        .tokens
-        .iter()
-        .map(|token| {
-            vec![
-                token.id.clone(),
-                format!("{}/{}", token.used, token.uses),
-                moment(token.expires_at_ms),
-                yes(token.revoked),
-                labels_text(&token.labels),
-                token.created_by.clone(),
-            ]
-        })
-        .collect();
-    let items: Vec<_> = reply.tokens.iter().map(shape::token).collect();
-    out.list(
-        &["id", "used", "expires", "revoked", "labels", "by"],
-        &rows,
-        &items,
-    )
+    let tokens: Vec<view::Token> = view::list(&reply.tokens);
+    let columns = ["id", "used", "expires", "revoked", "labels", "by"];
+    out.list(&tokens, columns, |token| {
+        [
+            token.id.clone(),
+            format!("{}/{}", token.used, token.uses),
+            moment(token.expires_at_ms),
+            yes(token.revoked),
+            labels_text(&token.labels),
+            token.created_by.clone(),
+        ]
+    })
 }

@@ -11,7 +11,7 @@ use std::{ops::ControlFlow, time::Duration};
 use client::{Api, Client};
 use mapping::records::ParsedRecord;
 use proto::v1::{SendEventsReply, SendEventsRequest};
-use serde_json::{Value, json};
+use serde::Serialize;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -37,19 +37,29 @@ const LISTED_MAX: usize = 1_000;
 /// Different notes that are shown.
 const NOTES_MAX: usize = 20;
 
-#[derive(Default)]
+#[derive(Default, Serialize)]
 struct Sent {
     /// The cluster has taken events.
+    #[serde(skip)]
     answered: bool,
-    sent: u64,
+    taken: u64,
+    refused: u64,
     matched: u64,
     fired: u64,
     deduplicated: u64,
     heard: u64,
-    refused: Vec<(u64, String)>,
-    refused_more: u64,
+    /// The first refusals.
+    problems: Vec<Refusal>,
     notes: Vec<String>,
     runs: Runs,
+    /// The records that the mapping ignored.
+    ignored: u64,
+}
+
+#[derive(Serialize)]
+struct Refusal {
+    line: u64,
+    problem: String,
 }
 
 pub async fn run(out: Output, client: &mut Client, command: Event) -> Result<u8> {
@@ -91,11 +101,11 @@ async fn send(out: Output, client: &mut Client, args: SendEvents) -> Result<u8> 
         posted.map_err(|error| batch::with_resume_line(error, open, sent.answered))?;
         sent.runs.poll(client).await;
     }
-    let ignored = reader
+    sent.ignored = reader
         .join()
         .map_err(|_| CliError::new(exit_codes::INTERNAL, "the input was not read to its end"))?;
     sent.runs.finish(client, args.no_wait).await;
-    sent.report(out, ignored)
+    sent.report(out)
 }
 
 impl Sent {
@@ -125,21 +135,20 @@ impl Sent {
 
     fn refuse(&mut self, line: u64, why: String) {
         print_stderr(format_args!("line {line}: {}", clean(&why)));
-        if self.refused.len() < LISTED_MAX {
-            self.refused.push((line, why));
-        } else {
-            self.refused_more += 1;
+        self.refused += 1;
+        if self.problems.len() < LISTED_MAX {
+            self.problems.push(Refusal { line, problem: why });
         }
     }
 
     fn count(&mut self, batch: &[(u64, String)], reply: SendEventsReply) {
-        self.sent += batch.len() as u64;
+        self.taken += batch.len() as u64;
         self.fired += u64::from(reply.fired);
         self.deduplicated += u64::from(reply.deduplicated);
         self.heard += u64::from(reply.heard);
         for ((line, _), event) in batch.iter().zip(reply.events) {
             if !event.problem.is_empty() {
-                self.sent -= 1;
+                self.taken -= 1;
                 self.refuse(*line, event.problem);
                 continue;
             }
@@ -153,35 +162,24 @@ impl Sent {
         }
     }
 
-    fn report(mut self, out: Output, ignored: u64) -> Result<u8> {
+    fn report(mut self, out: Output) -> Result<u8> {
+        let Sent { ignored, refused, .. } = self;
         if ignored > 0 {
             print_stderr(format_args!("note: the mapping ignored {ignored} of the records"));
         }
-        self.refused.sort_by_key(|(line, _)| *line);
+        self.problems.sort_by_key(|refusal| refusal.line);
         self.notes.extend_from_slice(self.runs.notes());
-        let refused = self.refused.len() as u64 + self.refused_more;
+
         let text = format!(
             "{} events taken, {refused} refused: {} matched, {} to become runs, {} seen before, {} waiting steps went on\n{}",
-            self.sent,
+            self.taken,
             self.matched,
             self.runs.remaining(self.fired),
             self.deduplicated + self.runs.deduplicated(),
             self.heard,
             self.runs.summary()
         );
-        let problems: Vec<Value> = self
-            .refused
-            .iter()
-            .map(|(line, problem)| json!({"line": line, "problem": problem}))
-            .collect();
-        out.one(
-            &text,
-            &json!({
-                "taken": self.sent, "refused": refused, "matched": self.matched, "fired": self.fired,
-                "deduplicated": self.deduplicated, "heard": self.heard, "problems": problems, "notes": self.notes,
-                "runs": self.runs.to_json(), "ignored": ignored,
-            }),
-        )?;
+        out.one(&text, &self)?;
         Ok(if refused == 0 {
             self.runs.exit_code()
         } else {

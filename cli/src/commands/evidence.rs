@@ -9,9 +9,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use client::{Api, Client};
+use client::{Api, Client, view};
 use proto::v1::{ListEvidenceRequest, VerifyEvidenceRequest};
-use serde_json::json;
 use sha2::{Digest, Sha256};
 
 use self::zip::{PASSWORD, Zip};
@@ -21,8 +20,14 @@ use crate::{
     error::{CliError, Result},
     exit_codes,
     output::{Output, moment, size},
-    shape,
 };
+
+client::view! {
+    struct Written(sha256: &str, size_bytes: u64, to: &Path) {
+        sha256: String = sha256.to_owned(), size_bytes: u64 = size_bytes,
+        to: String = to.display().to_string(), verified: bool = true,
+    }
+}
 
 pub async fn run(out: Output, client: &mut Client, command: Evidence) -> Result<u8> {
     match command {
@@ -44,75 +49,53 @@ pub async fn run(out: Output, client: &mut Client, command: Evidence) -> Result<
 
 async fn list(out: Output, client: &mut Client, request: ListEvidenceRequest) -> Result<u8> {
     let reply = client.call(Api::list_evidence, &request).await?;
-    let rows: Vec<Vec<String>> = reply
-        .records
-        .iter()
-        .map(|record| {
-            vec![
-                record.sha256.clone(),
-                size(record.size_bytes),
-                match record.operator.is_empty() {
-                    true => record.agent_id.clone(),
-                    false => format!("{} for {}", record.operator, record.submission),
-                },
-                moment(record.collected_at_ms),
-                record.nodes.join(","),
-                match (record.quarantined, record.changed_during_read) {
-                    (true, true) => "in quarantine, changed while read",
-                    (true, false) => "in quarantine",
-                    (false, true) => "changed while read",
-                    (false, false) => "",
-                }
-                .to_owned(),
-                record.path.clone(),
-            ]
-        })
-        .collect();
-    let items: Vec<_> = reply.records.iter().map(shape::evidence).collect();
-    out.list(
-        &["sha256", "size", "agent", "collected", "copies", "note", "path"],
-        &rows,
-        &items,
-    )?;
+    let records: Vec<view::Evidence> = view::list(&reply.records);
+    let columns = ["sha256", "size", "agent", "collected", "copies", "note", "path"];
+    out.list(&records, columns, |record| {
+        [
+            record.sha256.clone(),
+            size(record.size_bytes),
+            match record.operator.is_empty() {
+                true => record.agent_id.clone(),
+                false => format!("{} for {}", record.operator, record.submission),
+            },
+            moment(record.collected_at_ms),
+            record.nodes.join(","),
+            match (record.quarantined, record.changed_during_read) {
+                (true, true) => "in quarantine, changed while read",
+                (true, false) => "in quarantine",
+                (false, true) => "changed while read",
+                (false, false) => "",
+            }
+            .to_owned(),
+            record.path.clone(),
+        ]
+    })?;
     Ok(exit_codes::OK)
 }
 
 async fn verify(out: Output, client: &mut Client, sha256: String) -> Result<u8> {
-    let request = VerifyEvidenceRequest {
-        sha256: sha256.clone(),
-    };
+    let request = VerifyEvidenceRequest { sha256 };
     let reply = client.call(Api::verify_evidence, &request).await?;
-    let rows: Vec<Vec<String>> = reply
-        .copies
-        .iter()
-        .map(|copy| {
-            vec![
+    let found = view::Verification::new(&reply, request.sha256);
+    let table = out.rows(
+        &found.copies,
+        ["node", "present", "verified", "problem"],
+        |copy| {
+            [
                 copy.node_id.clone(),
                 yes(copy.present),
                 yes(copy.verified),
                 copy.problem.clone(),
             ]
-        })
-        .collect();
-    let verdict = if reply.ok {
-        "Every copy verifies."
-    } else {
-        "NOT every copy verifies."
-    };
-    let text = format!(
-        "{}{verdict}\n",
-        out.table(&["node", "present", "verified", "problem"], &rows)
+        },
     );
-    let copies: Vec<_> = reply.copies.iter().map(shape::copy).collect();
-    out.one(
-        &text,
-        &json!({ "sha256": sha256, "ok": reply.ok, "copies": copies }),
-    )?;
-    Ok(if reply.ok {
-        exit_codes::OK
-    } else {
-        exit_codes::FAILED
-    })
+    let (verdict, exit_code) = match found.ok {
+        true => ("Every copy verifies.", exit_codes::OK),
+        false => ("NOT every copy verifies.", exit_codes::FAILED),
+    };
+    out.one(&format!("{table}{verdict}\n"), &found)?;
+    Ok(exit_code)
 }
 
 async fn get(out: Output, client: &mut Client, sha256: &str, to: &Path, zip: bool) -> Result<u8> {
@@ -142,8 +125,7 @@ async fn get(out: Output, client: &mut Client, sha256: &str, to: &Path, zip: boo
                     size(size_bytes),
                     to.display()
                 );
-                let value = json!({ "sha256": sha256, "size_bytes": size_bytes, "to": to.to_string_lossy(), "verified": true });
-                out.one(&text, &value)?;
+                out.one(&text, &Written::new(sha256, size_bytes, to))?;
             }
             Ok(exit_codes::OK)
         }

@@ -1,13 +1,20 @@
 //! `explain CODE`: what a problem of a playbook means, offline.
 
 use playbook::explain::{self, Explanation};
-use serde_json::{Value, json};
 
 use crate::{
     error::{CliError, Result},
     exit_codes,
     output::Output,
 };
+
+client::view! {
+    struct Code(known: &Explanation) {
+        code: &'static str, title: &'static str, reason: &'static str,
+        wrong: Option<&'static str> = known.example.map(|example| example.wrong),
+        right: Option<&'static str> = known.example.map(|example| example.right),
+    }
+}
 
 /// One code, or the list of all.
 ///
@@ -30,11 +37,10 @@ fn all() -> impl Iterator<Item = &'static Explanation> {
 }
 
 fn list(out: Output) -> Result<()> {
-    let rows: Vec<Vec<String>> = all()
-        .map(|known| vec![known.code.to_owned(), known.title.to_owned()])
-        .collect();
-    let items: Vec<Value> = all().map(shape).collect();
-    out.list(&["code", "what it says"], &rows, &items)
+    let codes: Vec<Code> = all().map(Code::new).collect();
+    out.list(&codes, ["code", "what it says"], |known| {
+        [known.code, known.title].map(str::to_owned)
+    })
 }
 
 fn one(out: Output, code: &str) -> Result<()> {
@@ -52,13 +58,5 @@ fn one(out: Output, code: &str) -> Result<()> {
             }
         }
     }
-    out.one(&text, &shape(known))
-}
-
-fn shape(known: &Explanation) -> Value {
-    json!({
-        "code": known.code, "title": known.title, "reason": known.reason,
-        "wrong": known.example.map(|example| example.wrong),
-        "right": known.example.map(|example| example.right),
-    })
+    out.one(&text, &Code::new(known))
 }

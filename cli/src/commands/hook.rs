@@ -1,8 +1,7 @@
 //! `hook`: the addresses at which other products hand in events.
 
-use client::{Api, Client, request_id};
+use client::{Api, Client, request_id, view};
 use proto::v1;
-use serde_json::{Value, json};
 
 use super::event;
 use crate::{
@@ -19,6 +18,15 @@ struct Credential {
     certificate: Option<v1::HookCertificate>,
     /// The secret was made here, so it must be shown.
     is_new: bool,
+}
+
+client::view! {
+    struct Deleted(request: &v1::DeleteHookRequest) { name: String, deleted: bool = true }
+
+    struct Endpoint(name: &str, url: String, secret: Option<String>) {
+        name: String = name.to_owned(), path: String = format!("/hooks/{name}"),
+        url: String = url, secret: Option<String> = secret,
+    }
 }
 
 pub async fn run(out: Output, client: &mut Client, command: Hook) -> Result<u8> {
@@ -55,10 +63,7 @@ pub async fn run(out: Output, client: &mut Client, command: Hook) -> Result<u8> 
                 request_id: request_id(),
             };
             client.call(Api::delete_hook, &request).await?;
-            out.one(
-                &format!("The hook {name} is deleted.\n"),
-                &json!({"name": name, "deleted": true}),
-            )?;
+            out.one(&format!("The hook {name} is deleted.\n"), &Deleted::new(&request))?;
         }
     }
     Ok(exit_codes::OK)
@@ -96,7 +101,7 @@ async fn rotate(
     args: HookCredential,
 ) -> Result<()> {
     let credential = Credential::read(args)?;
-    let has_certificate = |hook: &v1::Hook| hook.name == name && hook.authentication == "certificate";
+    let has_certificate = |hook: &view::Hook| hook.name == name && hook.authentication == "certificate";
     if credential.is_new && fetch(client).await?.iter().any(has_certificate) {
         return Err(CliError::new(
             exit_codes::USAGE,
@@ -125,59 +130,35 @@ async fn rotate(
 
 async fn list(out: Output, client: &mut Client) -> Result<()> {
     let hooks = fetch(client).await?;
-    let items: Vec<_> = hooks.iter().map(shape).collect();
-    let row = |hook: v1::Hook| {
+    let columns = [
+        "name",
+        "format",
+        "credential",
+        "events",
+        "last event",
+        "last problem on this coordinator",
+    ];
+    out.list(&hooks, columns, |hook| {
         let overlap = hook
             .overlap_until_ms
             .map(|until| format!(" (old one until {})", moment(until)));
         let problem = hook
             .last_problem_at_ms
             .map(|at| format!("{} {}", moment(at), hook.last_problem));
-        vec![
-            hook.name,
-            hook.format,
-            hook.authentication + &overlap.unwrap_or_default(),
+        [
+            hook.name.clone(),
+            hook.format.clone(),
+            hook.authentication.clone() + &overlap.unwrap_or_default(),
             hook.events.to_string(),
             moment(hook.last_event_at_ms.unwrap_or_default()),
             problem.unwrap_or_default(),
         ]
-    };
-    let rows: Vec<_> = hooks.into_iter().map(row).collect();
-    out.list(
-        &[
-            "name",
-            "format",
-            "credential",
-            "events",
-            "last event",
-            "last problem on this coordinator",
-        ],
-        &rows,
-        &items,
-    )
-}
-
-async fn fetch(client: &mut Client) -> Result<Vec<v1::Hook>> {
-    Ok(client
-        .call(Api::list_hooks, &v1::ListHooksRequest {})
-        .await?
-        .hooks)
-}
-
-fn shape(hook: &v1::Hook) -> Value {
-    let signature = hook.signature.as_ref().map(|scheme| {
-        json!({
-            "header": scheme.header, "algorithm": scheme.algorithm, "signed": scheme.signed,
-            "timestamp_header": scheme.timestamp_header, "window_ms": scheme.window_ms,
-        })
-    });
-    json!({
-        "name": hook.name, "url": hook.url, "format": hook.format, "authentication": hook.authentication,
-        "signature": signature, "events_per_second": hook.events_per_second, "retry_window_ms": hook.retry_window_ms,
-        "overlap_until_ms": hook.overlap_until_ms, "created_by": hook.created_by, "events": hook.events,
-        "last_event_at_ms": hook.last_event_at_ms, "last_problem": hook.last_problem,
-        "last_problem_at_ms": hook.last_problem_at_ms,
     })
+}
+
+async fn fetch(client: &mut Client) -> Result<Vec<view::Hook>> {
+    let reply = client.call(Api::list_hooks, &v1::ListHooksRequest {}).await?;
+    Ok(view::list(&reply.hooks))
 }
 
 impl Credential {
@@ -213,7 +194,7 @@ impl Credential {
             );
         }
         let secret = self.is_new.then_some(self.secret);
-        let item = json!({"name": name, "path": format!("/hooks/{name}"), "url": url, "secret": secret});
+        let item = Endpoint::new(name, url.clone(), secret.clone());
         out.one(
             &out.fields(&[
                 ("hook", name.to_owned()),

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use client::Client;
 use indicators::{Kind, List};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{inputs::Inputs, key_values, lists, plan, playbook, run as runs, warn, watch, with_client};
 use crate::{
@@ -22,6 +22,14 @@ use crate::{
 const PLAYBOOK: &str = "library:hunt";
 const EMPTY_TARGET_SET: &str = "E0512";
 const UNKNOWN_HOST: &str = "target set `named`: ";
+
+client::view! {
+    struct DryRun(lists: &[lists::Summary], indicators: Value) {
+        lists: Vec<lists::Summary> = lists.to_vec(),
+        /// A list for each kind.
+        indicators: Value = indicators,
+    }
+}
 
 pub(super) fn run(out: Output, global: &Global, args: &Hunt) -> Result<u8> {
     check_flags(args)?;
@@ -108,14 +116,14 @@ async fn start(client: &mut Client, args: &Hunt, list: List) -> Result<String> {
     let mut inputs = Inputs::default();
     inputs.set_indicators("indicators", &list)?;
     let given = [
-        ("indicators_unread", json!(list.unread())),
-        ("accept_unread", json!(args.accept_unread)),
-        ("hosts", json!(args.hosts)),
-        ("labels", json!(args.labels)),
-        ("search", json!(args.only)),
-        ("roots", json!(args.roots)),
-        ("logs", json!(args.logs)),
-        ("size_max", json!(args.max_file_size)),
+        ("indicators_unread", Value::from(list.unread())),
+        ("accept_unread", args.accept_unread.into()),
+        ("hosts", args.hosts.clone().into()),
+        ("labels", args.labels.clone().into()),
+        ("search", args.only.clone().into()),
+        ("roots", args.roots.clone().into()),
+        ("logs", args.logs.clone().into()),
+        ("size_max", args.max_file_size.clone().into()),
     ];
     let given = given.into_iter().filter(|(_, value)| !value.is_null());
     inputs
@@ -126,17 +134,17 @@ async fn start(client: &mut Client, args: &Hunt, list: List) -> Result<String> {
     let request = plan::Request::new(client, yaml, checked, inputs).await?;
     let plan = plan::fetch(client, &request).await.map_err(explain_targets)?;
     warn(&plan.warnings);
-    let id = runs::submit(client, request, plan.sha256).await?.run_id;
+    let id = runs::submit(client, request, plan.plan_sha256).await?.run_id;
     print_stderr(clean(&format!(
         "Searching {} for {}. To see the result later:",
-        plural(plan.hosts.len() as u32, "host"),
+        plural(plan.hosts_total as u32, "host"),
         plural(list.len() as u32, "indicator"),
     )));
     print_stderr(clean(&format!("  cordon hunt --run {id}")));
     Ok(id)
 }
 
-fn show_indicators(out: Output, list: &List, reports: &[Value]) -> Result<u8> {
+fn show_indicators(out: Output, list: &List, reports: &[lists::Summary]) -> Result<u8> {
     let kinds = Kind::ALL.into_iter().filter(|kind| !list.of(*kind).is_empty());
     if out.format == Format::Table {
         let lines = kinds.flat_map(|kind| {
@@ -146,8 +154,8 @@ fn show_indicators(out: Output, list: &List, reports: &[Value]) -> Result<u8> {
         });
         out.print(&lines.collect::<String>())?;
     } else {
-        let indicators: Value = kinds.map(|kind| (kind.name(), json!(list.of(kind)))).collect();
-        out.one("", &json!({"lists": reports, "indicators": indicators}))?;
+        let of_kind = |kind: Kind| (kind.name(), Value::from_iter(list.of(kind).iter().cloned()));
+        out.one("", &DryRun::new(reports, kinds.map(of_kind).collect()))?;
     }
     Ok(exit_codes::OK)
 }

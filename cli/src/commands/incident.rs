@@ -1,9 +1,9 @@
 //! `incident list|show|assign|note|task|close|report|accuracy`.
 
-use client::{Api, Client, request_id};
+use client::{Api, Client, request_id, view};
 use proto::v1;
 use report::Overview;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::warn;
 use crate::{
@@ -11,11 +11,16 @@ use crate::{
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, moment, print_stderr},
-    shape,
 };
 
 /// The pieces of evidence that `show` prints for people.
 const EVIDENCE_SHOWN: usize = 20;
+
+client::view! {
+    struct Report(request: &v1::GetIncidentReportRequest, text: &str) {
+        format: String, text: String = text.to_owned(),
+    }
+}
 
 pub async fn run(out: Output, client: &mut Client, command: Incident) -> Result<u8> {
     match command {
@@ -36,32 +41,17 @@ pub async fn run(out: Output, client: &mut Client, command: Incident) -> Result<
         }
         Incident::Show { id } => show(out, client, id).await,
         Incident::Assign { id, owner } => {
-            change(
-                out,
-                client,
-                id,
-                json!({"owner": owner.trim()}),
-                &format!("is assigned to {owner}"),
-            )
-            .await
+            let fields = [("owner", owner.trim().into())];
+            change(out, client, id, fields, &format!("is assigned to {owner}")).await
         }
-        Incident::Note { id, text } => change(out, client, id, json!({"note": text}), "has the note").await,
+        Incident::Note { id, text } => change(out, client, id, [("note", text.into())], "has the note").await,
         Incident::Task { id, add, done } => {
-            change(
-                out,
-                client,
-                id,
-                json!({"tasks": add, "done": done}),
-                "has its tasks updated",
-            )
-            .await
+            let fields = [("tasks", add.into()), ("done", done.into())];
+            change(out, client, id, fields, "has its tasks updated").await
         }
         Incident::Close { id, verdict, reason } => {
             let verdict = verdict.to_ascii_lowercase().replace('-', "_");
-            let fields = match reason {
-                Some(reason) => json!({"verdict": verdict, "note": reason}),
-                None => json!({"verdict": verdict}),
-            };
+            let fields = [("verdict", verdict.as_str().into()), ("note", reason.into())];
             change(out, client, id, fields, &format!("is closed as {verdict}")).await
         }
         Incident::Report { id, format, sections } => report(out, client, id, format, sections).await,
@@ -78,11 +68,14 @@ async fn list(out: Output, client: &mut Client, mut request: v1::ListIncidentsRe
         let Some(last) = page.incidents.last() else { break };
         request.before.clone_from(&last.id);
         request.limit = request.limit.saturating_sub(page.incidents.len() as u32);
-        incidents.extend(page.incidents);
+        incidents.extend(page.incidents.iter().map(view::Incident::new));
     }
-    let items: Vec<_> = incidents.iter().map(summary).collect();
-    let row = |incident: v1::IncidentSummary| {
-        vec![
+    let columns = [
+        "id", "opened", "status", "severity", "priority", "category", "owner", "title",
+    ];
+    out.list(&incidents, columns, |incident| {
+        let incident = incident.clone();
+        [
             incident.id,
             moment(incident.opened_at_ms),
             incident.verdict.unwrap_or(incident.status),
@@ -92,15 +85,7 @@ async fn list(out: Output, client: &mut Client, mut request: v1::ListIncidentsRe
             incident.owner.unwrap_or_default(),
             incident.title,
         ]
-    };
-    let rows: Vec<_> = incidents.into_iter().map(row).collect();
-    out.list(
-        &[
-            "id", "opened", "status", "severity", "priority", "category", "owner", "title",
-        ],
-        &rows,
-        &items,
-    )?;
+    })?;
     if more {
         print_stderr("There are older incidents: raise --limit to see them.");
     }
@@ -114,7 +99,7 @@ async fn show(out: Output, client: &mut Client, id: String) -> Result<()> {
         CliError::invalid(format!("the incident cannot be read: {error}"))
             .with_hint("use the `cordon` of the cluster's version")
     })?;
-    out.one(&describe(out, incident), &shape::parsed(&reply.incident_json))
+    out.one(&describe(out, incident), &view::Json::new(&reply.incident_json))
 }
 
 fn describe(out: Output, incident: Overview) -> String {
@@ -179,7 +164,15 @@ fn describe(out: Output, incident: Overview) -> String {
     text
 }
 
-async fn change(out: Output, client: &mut Client, id: String, fields: Value, result: &str) -> Result<()> {
+/// Changes an incident by the parameters of `incident.update` that are not null.
+async fn change<const N: usize>(
+    out: Output,
+    client: &mut Client,
+    id: String,
+    fields: [(&str, Value); N],
+    result: &str,
+) -> Result<()> {
+    let fields = Value::from_iter(fields.into_iter().filter(|(_, value)| !value.is_null()));
     let request = v1::ChangeIncidentRequest {
         id,
         change_json: fields.to_string(),
@@ -187,10 +180,10 @@ async fn change(out: Output, client: &mut Client, id: String, fields: Value, res
     };
     let reply = client.call(Api::change_incident, &request).await?;
     warn(&reply.warnings);
-    let incident = reply.incident.unwrap_or_default();
+    let incident = view::Incident::new(&reply.incident.unwrap_or_default());
     out.one(
         &format!("{} {}.\n", clean(&incident.id), clean(result)),
-        &summary(&incident),
+        &incident,
     )
 }
 
@@ -212,63 +205,40 @@ async fn report(
         sections,
     };
     let text = client.call(Api::get_incident_report, &request).await?.text;
-    let item = match request.format.as_str() {
-        "json" => shape::parsed(&text),
-        format => json!({"format": format, "text": text}),
-    };
     // Every format is free of control characters.
-    out.one(&text, &item)
+    match request.format.as_str() {
+        "json" => out.one(&text, &view::Json::new(&text)),
+        _ => out.one(&text, &Report::new(&request, &text)),
+    }
 }
 
 async fn accuracy(out: Output, client: &mut Client, since_ms: Option<u64>) -> Result<()> {
     let reply = client
         .call(Api::get_accuracy, &v1::GetAccuracyRequest { since_ms })
         .await?;
-    let forms = |counts: v1::PlaybookAccuracy| {
-        let judged = counts.true_positive + counts.false_positive + counts.benign;
-        let precision = (judged > 0).then(|| counts.true_positive as f64 / judged as f64);
-        let item = json!({
-            "playbook": counts.playbook, "precision": precision, "true_positive": counts.true_positive,
-            "false_positive": counts.false_positive, "benign": counts.benign, "duplicate": counts.duplicate,
-            "inconclusive": counts.inconclusive, "open": counts.open,
-        });
-        let numbers = [
-            counts.true_positive,
-            counts.false_positive,
-            counts.benign,
-            counts.duplicate,
-            counts.inconclusive,
-            counts.open,
-        ];
-        let mut row = vec![
-            counts.playbook,
-            precision.map_or("-".into(), |share| format!("{:.1}%", share * 100.0)),
-        ];
-        row.extend(numbers.map(|number| number.to_string()));
-        (row, item)
-    };
-    let (rows, items): (Vec<_>, Vec<_>) = reply.playbooks.into_iter().map(forms).unzip();
-    out.list(
-        &[
-            "playbook",
-            "precision",
-            "true",
-            "false",
-            "benign",
-            "duplicate",
-            "inconclusive",
-            "open",
-        ],
-        &rows,
-        &items,
-    )
-}
-
-fn summary(incident: &v1::IncidentSummary) -> Value {
-    json!({
-        "id": incident.id, "title": incident.title, "status": incident.status, "verdict": incident.verdict,
-        "category": incident.category, "severity": incident.severity, "priority": incident.priority,
-        "owner": incident.owner, "opened_at_ms": incident.opened_at_ms, "runs": incident.runs,
-        "open_tasks": incident.open_tasks,
+    let playbooks: Vec<view::Accuracy> = view::list(&reply.playbooks);
+    let columns = [
+        "playbook",
+        "precision",
+        "true",
+        "false",
+        "benign",
+        "duplicate",
+        "inconclusive",
+        "open",
+    ];
+    out.list(&playbooks, columns, |counts| {
+        [
+            counts.playbook.clone(),
+            counts
+                .precision
+                .map_or("-".into(), |share| format!("{:.1}%", share * 100.0)),
+            counts.true_positive.to_string(),
+            counts.false_positive.to_string(),
+            counts.benign.to_string(),
+            counts.duplicate.to_string(),
+            counts.inconclusive.to_string(),
+            counts.open.to_string(),
+        ]
     })
 }

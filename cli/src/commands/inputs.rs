@@ -433,7 +433,7 @@ fn read_indicators(name: &str, texts: &[&str], notes: &mut Vec<String>) -> Resul
     Ok(list)
 }
 
-fn add_file(list: &mut List, file: &str, notes: &mut Vec<String>) -> Result<Value> {
+fn add_file(list: &mut List, file: &str, notes: &mut Vec<String>) -> Result<lists::Summary> {
     let (path, columns) = file_and_column(file);
     lists::add(list, path, &lists::content(Path::new(path))?, &columns, notes)
 }

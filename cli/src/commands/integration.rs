@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use client::Client;
+use client::{Client, view};
 use integration::{Integration, library};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{
     documents,
-    playbook::{LIBRARY, in_lines, shapes},
+    playbook::{LIBRARY, ProblemView, in_lines},
     with_client,
 };
 use crate::{
@@ -21,12 +21,44 @@ use crate::{
 const KIND: &str = "integration";
 
 /// The result of testing one file.
+#[derive(Default, serde::Serialize)]
 struct Report {
+    file: String,
+    ok: bool,
+    problems: Vec<ProblemView>,
+    examples: Vec<Example>,
+    untested: Vec<String>,
+    warnings: Vec<String>,
+    #[serde(skip)]
     exit_code: u8,
+    #[serde(skip)]
     text: String,
-    item: Value,
     /// The integration's name, if all is well.
+    #[serde(skip)]
     passed: Option<String>,
+}
+
+client::view! {
+    struct Example(result: &integration::ExampleResult) { name: String, failure: Option<String> }
+
+    /// Without `compiled`, this version cannot read the file. Without `version`, it is the library's.
+    struct Summary(name: &str, compiled: Option<&Integration>, version: Option<u64>) {
+        name: String = name.to_owned(), version: Option<u64> = version,
+        summary: Option<String> = compiled.map(|one| one.summary.clone()),
+        tried_against: Option<String> = compiled.and_then(|one| one.tried_against.clone()),
+        actions: Vec<String> = compiled.into_iter().flat_map(Integration::actions).map(str::to_owned).collect(),
+        settings: Vec<Setting> = compiled.map(|one| view::list(&one.settings)).unwrap_or_default(),
+    }
+
+    struct Setting(setting: &integration::Setting) {
+        name: String, about: String, secret: bool = setting.is_secret, required: bool = setting.is_required,
+        default: Option<Value>,
+    }
+
+    struct WithText(summary: Summary, text: &str) {
+        #[serde(flatten)] summary: Summary = summary,
+        text: String = text.to_owned(),
+    }
 }
 
 pub fn run(out: Output, global: &Global, command: args::Integration) -> Result<u8> {
@@ -86,30 +118,25 @@ fn list(out: Output, published: &[proto::v1::Document]) -> Result<u8> {
     for document in published {
         all.insert(&document.name, (&document.text, Some(document.version)));
     }
-    let (mut rows, mut items) = (Vec::new(), Vec::new());
-    for (name, (text, version)) in all {
-        let integration = integration::compile(text).ok();
-        let (actions, summary) = match &integration {
-            Some(integration) => (integration.actions().collect(), integration.summary.as_str()),
-            None => (Vec::new(), "(this version of `cordon` cannot read it)"),
-        };
-        let from = version.map_or("library".to_owned(), |version| format!("version {version}"));
-        rows.push(vec![
-            name.to_owned(),
-            from,
-            actions.join(", "),
-            summary.to_owned(),
-        ]);
-        items.push(shape(name, integration.as_ref(), version));
-    }
-    out.list(&["name", "from", "actions", "what it does"], &rows, &items)?;
+    let summary =
+        |(name, (text, version))| Summary::new(name, integration::compile(text).ok().as_ref(), version);
+    let all: Vec<Summary> = all.into_iter().map(summary).collect();
+    out.list(&all, ["name", "from", "actions", "what it does"], |one| {
+        let from = one
+            .version
+            .map_or("library".to_owned(), |version| format!("version {version}"));
+        let summary = one
+            .summary
+            .as_deref()
+            .unwrap_or("(this version of `cordon` cannot read it)");
+        [one.name.clone(), from, one.actions.join(", "), summary.to_owned()]
+    })?;
     Ok(exit_codes::OK)
 }
 
 fn show(out: Output, name: &str, text: &str, version: Option<u64>) -> Result<u8> {
-    let mut item = shape(name, integration::compile(text).ok().as_ref(), version);
-    item["text"] = text.into();
-    out.one(&in_lines(text), &item)?;
+    let summary = Summary::new(name, integration::compile(text).ok().as_ref(), version);
+    out.one(&in_lines(text), &WithText::new(summary, text))?;
     Ok(exit_codes::OK)
 }
 
@@ -121,8 +148,9 @@ fn test(file: &str, text: &str) -> Report {
             return Report {
                 exit_code: exit_codes::INVALID,
                 text: format!("{shown}: not valid\n{}", in_lines(&problems.to_string())),
-                item: json!({"file": file, "ok": false, "problems": shapes(&problems.list), "examples": [], "untested": [], "warnings": []}),
-                passed: None,
+                file: file.to_owned(),
+                problems: view::list(&problems.list),
+                ..Report::default()
             };
         }
     };
@@ -143,9 +171,7 @@ fn test(file: &str, text: &str) -> Report {
     }
     let warnings = integration.rollback_warnings();
     text.extend(warnings.iter().map(|warning| format!("  warning: {warning}\n")));
-    let examples = results
-        .iter()
-        .map(|result| json!({"name": result.name, "failure": result.failure}));
+
     Report {
         exit_code: if failed == 0 {
             exit_codes::OK
@@ -153,10 +179,12 @@ fn test(file: &str, text: &str) -> Report {
             exit_codes::FAILED
         },
         text,
-        item: json!({
-            "file": file, "ok": failed == 0, "problems": [], "examples": examples.collect::<Value>(), "untested": untested,
-            "warnings": warnings,
-        }),
+        file: file.to_owned(),
+        ok: failed == 0,
+        problems: Vec::new(),
+        examples: view::list(&results),
+        untested: untested.into_iter().map(str::to_owned).collect(),
+        warnings,
         passed: (failed == 0).then_some(integration.name),
     }
 }
@@ -164,16 +192,8 @@ fn test(file: &str, text: &str) -> Report {
 fn print_reports(out: Output, reports: &[Report]) -> Result<u8> {
     if out.format == Format::Table {
         reports.iter().try_for_each(|report| out.print(&report.text))?;
-    } else {
-        out.list(
-            &[],
-            &[],
-            &reports
-                .iter()
-                .map(|report| report.item.clone())
-                .collect::<Vec<_>>(),
-        )?;
     }
+    out.many(reports)?;
     Ok(reports
         .iter()
         .map(|report| report.exit_code)
@@ -205,24 +225,4 @@ fn with_offline_hint(mut error: CliError, command: &str) -> CliError {
     }
     let before = error.hint.take().map_or(String::new(), |hint| hint + "; ");
     error.with_hint(format!("{before}`cordon integration {command}` works offline"))
-}
-
-fn shape(name: &str, integration: Option<&Integration>, version: Option<u64>) -> Value {
-    let settings = integration
-        .iter()
-        .flat_map(|integration| &integration.settings)
-        .map(|setting| {
-            json!({
-                "name": setting.name, "about": setting.about, "secret": setting.is_secret,
-                "required": setting.is_required, "default": setting.default,
-            })
-        });
-    json!({
-        "name": name,
-        "version": version,
-        "summary": integration.map(|integration| &integration.summary),
-        "tried_against": integration.map(|integration| &integration.tried_against),
-        "actions": integration.into_iter().flat_map(Integration::actions).collect::<Vec<_>>(),
-        "settings": settings.collect::<Value>(),
-    })
 }

@@ -1,21 +1,49 @@
 //! `auth request`, `operator sign` and `auth install`: a certificate for a key that stays with its owner. All are offline.
 
-use std::{fs::File, io, path::Path};
+use std::{borrow::Cow, fs::File, io, path::Path};
 
 use certs::{
     files, init,
     person::{self, Request, Signed},
 };
 use client::context::IdentityLocation;
-use serde_json::{Value, json};
+use serde::Serialize;
 
-use super::{offline::unix_ms, submission::bounded};
+use super::submission::bounded;
 use crate::{
     args::{Global, Sign},
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, moment, print_stderr},
 };
+
+#[derive(Serialize)]
+struct Delivered<'a, T> {
+    #[serde(flatten)]
+    about: T,
+    pem: &'a str,
+    to: Option<Cow<'a, str>>,
+}
+
+client::view! {
+    struct NewKey(key: String, folder: &Path) {
+        key_sha256: String = key, identity: String = folder.display().to_string(),
+    }
+
+    struct Certificate(signed: &Signed) {
+        name: String = signed.leaf.spiffe.to_string(),
+        not_after_ms: u64 = program::unix_ms(signed.leaf.not_after),
+        key_sha256: String = hex::encode(signed.leaf.key_sha256),
+        serial: String = signed.leaf.serial.to_string(),
+        ca_sha256: String = hex::encode(signed.roots.pin()),
+        endpoints: Vec<String>,
+    }
+
+    struct Installed(certificate: Certificate, config: &Path) {
+        #[serde(flatten)] certificate: Certificate = certificate,
+        config: String = config.display().to_string(),
+    }
+}
 
 pub fn request(out: Output, global: &Global, to: Option<&Path>) -> Result<u8> {
     let home = IdentityLocation::find(global.config.as_deref(), global.context.as_deref())?;
@@ -28,7 +56,7 @@ pub fn request(out: Output, global: &Global, to: Option<&Path>) -> Result<u8> {
          3. Run `cordon auth install signed.pem` here.\n",
         home.identity.display()
     );
-    let value = json!({ "key_sha256": key, "identity": home.identity.to_string_lossy() });
+    let value = NewKey::new(key, &home.identity);
     deliver(out, to, &request.to_pem(), &text, value)
 }
 
@@ -42,7 +70,7 @@ pub fn sign(out: Output, args: &Sign) -> Result<u8> {
             .with_hint("nothing was signed; ask the person for the request again"));
     }
     let signed = init::sign_operator(&args.dir, &cluster, &args.name, &request)?;
-    let (fields, value) = describe(out, &signed)?;
+    let (fields, value) = describe(out, &signed);
     let name = &args.name;
     let text = format!(
         "Signed {fields}Send the answer back only if {name} sees the same key. It holds no secret; `cordon auth install` takes it.\n\
@@ -56,14 +84,14 @@ pub fn install(out: Output, global: &Global, file: &Path, key_file: Option<&Path
     let mut home = IdentityLocation::find(global.config.as_deref(), global.context.as_deref())?;
     let identity = person::install(&signed, &home.identity, &home.roots, key_file)?;
     home.complete(&signed.endpoints, identity.spiffe().trust_domain())?;
-    let (fields, mut value) = describe(out, &signed)?;
-    value["config"] = json!(home.config.to_string_lossy());
+    let (fields, certificate) = describe(out, &signed);
+
     let config = home.config.display();
     let text = format!(
         "Installed {fields}Check that the signer sees the same cluster CA.\n\
          The configuration is {config}. `cordon auth whoami` shows your roles.\n"
     );
-    out.one(&text, &value)?;
+    out.one(&text, &Installed::new(certificate, &home.config))?;
     if home.endpoints != signed.endpoints {
         print_stderr(format_args!(
             "note: {config} keeps its own endpoints, which differ from the signer's"
@@ -73,31 +101,29 @@ pub fn install(out: Output, global: &Global, file: &Path, key_file: Option<&Path
 }
 
 /// The summary that the signer and the key's owner compare.
-fn describe(out: Output, signed: &Signed) -> Result<(String, Value)> {
-    let leaf = &signed.leaf;
-    let until_ms = unix_ms(leaf.not_after)?;
-    let (key, ca) = (hex::encode(leaf.key_sha256), hex::encode(signed.roots.pin()));
-    let value = json!({
-        "name": leaf.spiffe.to_string(), "not_after_ms": until_ms, "key_sha256": key,
-        "serial": leaf.serial.to_string(), "ca_sha256": ca, "endpoints": signed.endpoints,
-    });
+fn describe(out: Output, signed: &Signed) -> (String, Certificate) {
+    let certificate = Certificate::new(signed);
     let fields = out.fields(&[
-        ("  key", key),
-        ("  serial", leaf.serial.to_string()),
-        ("  cluster CA", ca),
-        ("  endpoints", signed.endpoints.join(", ")),
+        ("  key", certificate.key_sha256.clone()),
+        ("  serial", certificate.serial.clone()),
+        ("  cluster CA", certificate.ca_sha256.clone()),
+        ("  endpoints", certificate.endpoints.join(", ")),
     ]);
-    Ok((
-        format!("{} until {}.\n{fields}", leaf.spiffe, moment(until_ms)),
-        value,
-    ))
+    let until = moment(certificate.not_after_ms);
+    (
+        format!("{} until {until}.\n{fields}", certificate.name),
+        certificate,
+    )
 }
 
 /// Writes a request or a reply to its file. Without a file it goes to standard output, and `text` to standard error.
-fn deliver(out: Output, to: Option<&Path>, pem: &str, text: &str, mut value: Value) -> Result<u8> {
+fn deliver(out: Output, to: Option<&Path>, pem: &str, text: &str, about: impl Serialize) -> Result<u8> {
     let to = to.filter(|path| path.as_os_str() != "-");
-    value["pem"] = json!(pem);
-    value["to"] = json!(to.map(Path::to_string_lossy));
+    let value = Delivered {
+        about,
+        pem,
+        to: to.map(Path::to_string_lossy),
+    };
     match to {
         Some(path) => {
             write(path, pem)?;

@@ -1,9 +1,14 @@
 //! Reads lists of indicators for `hunt` and `--input NAME=@FILE`, and says what was read.
 
-use std::{fs::File, io, path::Path};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::File,
+    io,
+    path::Path,
+};
 
 use indicators::{LeftOut, List, Report};
-use serde_json::{Map, Value, json};
+use serde_json::Value;
 
 use super::submission::bounded;
 use crate::{
@@ -16,6 +21,21 @@ const FILE_BYTES_MAX: u64 = 512 << 20;
 const LEFT_OUT_SHOWN_MAX: usize = 10;
 const UNREAD_SHOWN_MAX: usize = 20;
 
+client::view! {
+    /// What was read from one file.
+    pub(super) struct Summary(report: &Report, file: &str) {
+        file: String = file.to_owned(), format: &'static str,
+        /// A number for each kind.
+        counts: Value = report.counts.iter().map(|(kind, count)| (kind.name(), *count)).collect(),
+        duplicates: usize, refanged: usize, comments: usize,
+        left_out: Vec<Entry>, unread: Vec<Entry>, unread_total: usize, left_out_total: usize,
+        ignored_columns: BTreeSet<String> = report.ignored_columns.clone(),
+        notes: BTreeMap<&'static str, usize> = report.notes.clone(),
+    }
+
+    pub(super) struct Entry(entry: &LeftOut) { place: String, text: String, reason: String }
+}
+
 /// The content of a file, or for `-` of standard input.
 pub(super) fn content(path: &Path) -> Result<Vec<u8>> {
     if path == Path::new("-") {
@@ -25,7 +45,7 @@ pub(super) fn content(path: &Path) -> Result<Vec<u8>> {
     bounded(file, path, FILE_BYTES_MAX, "list file")
 }
 
-/// Adds the content of a file to the list, and its summary to `notes`. Returns the summary as JSON.
+/// Adds the content of a file to the list, and its summary to `notes`.
 ///
 /// # Errors
 /// The content cannot be read, or has no indicator.
@@ -35,7 +55,7 @@ pub(super) fn add(
     content: &[u8],
     columns: &[String],
     notes: &mut Vec<String>,
-) -> Result<Value> {
+) -> Result<Summary> {
     if content.trim_ascii().is_empty() {
         return Err(
             CliError::invalid(format!("{name} is empty")).with_hint("check the export or the download")
@@ -53,23 +73,7 @@ pub(super) fn add(
             "write one on each line, or name the column: `hunt FILE --column NAME`, `--input NAME=@FILE#COLUMN`",
         ));
     }
-    let counts: Map<_, _> = report
-        .counts
-        .iter()
-        .map(|(kind, count)| (kind.name().to_owned(), json!(count)))
-        .collect();
-    let entries = |entries: &[LeftOut]| -> Vec<Value> {
-        entries
-            .iter()
-            .map(|entry| json!({"place": entry.place, "text": entry.text, "reason": entry.reason}))
-            .collect()
-    };
-    Ok(json!({
-        "file": name, "format": report.format, "counts": counts, "duplicates": report.duplicates,
-        "refanged": report.refanged, "comments": report.comments, "left_out": entries(&report.left_out),
-        "unread": entries(&report.unread), "unread_total": report.unread_total,
-        "left_out_total": report.left_out_total, "ignored_columns": report.ignored_columns, "notes": report.notes,
-    }))
+    Ok(Summary::new(&report, name))
 }
 
 /// Writes notes to standard error.

@@ -7,7 +7,8 @@ use std::path::Path;
 use client::Client;
 use mapping::{Mapping, library};
 use proto::v1::Document;
-use serde_json::json;
+use serde::Serialize;
+use serde_json::Value;
 
 use super::event::input;
 use super::{documents, with_client};
@@ -19,6 +20,28 @@ use crate::{
 };
 
 const KIND: &str = "mapping";
+
+#[derive(Serialize)]
+struct Tested<'a> {
+    name: &'a str,
+    failed: usize,
+    examples: Vec<mapping::ExampleResult>,
+}
+
+#[derive(Serialize)]
+struct Converted<'a> {
+    events: &'a [Value],
+    ignored: u64,
+    refused: u32,
+}
+
+client::view! {
+    struct Summary(name: &str, version: Option<u64>, summary: String) {
+        name: String = name.to_owned(), version: Option<u64> = version, summary: String = summary,
+    }
+
+    struct Text(name: &str, text: &str) { name: String = name.to_owned(), text: String = text.to_owned() }
+}
 
 pub fn run(out: Output, global: &Global, command: args::Mapping) -> Result<u8> {
     use args::Mapping::{List, Publish, Remove, Show, Test};
@@ -104,22 +127,20 @@ fn list(out: Output, published: &[Document]) -> Result<u8> {
             ),
         );
     }
-    let (mut rows, mut items) = (Vec::new(), Vec::new());
-    for (name, (version, summary)) in all {
-        items.push(json!({"name": name, "version": version, "summary": summary}));
-        rows.push(vec![
-            name.to_owned(),
-            version.map_or("built in".to_owned(), |version| version.to_string()),
-            summary,
-        ]);
-    }
-    out.list(&["name", "version", "summary"], &rows, &items)?;
+    let summary = |(name, (version, summary))| Summary::new(name, version, summary);
+    let all: Vec<Summary> = all.into_iter().map(summary).collect();
+    out.list(&all, ["name", "version", "summary"], |one| {
+        let version = one
+            .version
+            .map_or("built in".to_owned(), |version| version.to_string());
+        [one.name.clone(), version, one.summary.clone()]
+    })?;
     Ok(exit_codes::OK)
 }
 
 fn show(out: Output, name: &str, text: &str) -> Result<u8> {
     let shown: String = text.lines().map(|line| clean(line) + "\n").collect();
-    out.one(&shown, &json!({"name": name, "text": text}))?;
+    out.one(&shown, &Text::new(name, text))?;
     Ok(exit_codes::OK)
 }
 
@@ -140,7 +161,11 @@ fn test(out: Output, mapping: &Mapping) -> Result<u8> {
     );
     out.one(
         &text,
-        &json!({"name": mapping.name, "failed": failed, "examples": results}),
+        &Tested {
+            name: &mapping.name,
+            failed,
+            examples: results,
+        },
     )?;
     Ok(if failed == 0 {
         exit_codes::OK
@@ -173,7 +198,11 @@ fn apply(out: Output, mapping: &Mapping, file: &Path) -> Result<u8> {
         .collect();
     out.one(
         &text,
-        &json!({"events": events, "ignored": ignored, "refused": refused}),
+        &Converted {
+            events: &events,
+            ignored,
+            refused,
+        },
     )?;
     print_stderr(format_args!(
         "{}, {ignored} ignored, {refused} refused",

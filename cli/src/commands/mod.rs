@@ -50,7 +50,7 @@ mod why;
 use std::collections::HashMap;
 
 use clap::CommandFactory;
-use client::{Client, Context};
+use client::{Client, Context, view::Labels};
 
 use crate::{
     args::{Cli, Command, Global},
@@ -58,6 +58,11 @@ use crate::{
     exit_codes,
     output::{Output, clean, print_stderr},
 };
+
+client::view! {
+    /// The answer of a command that revokes an agent or a token.
+    struct Revoked(id: String) { id: String = id, revoked: bool = true }
+}
 
 /// Runs one command; the answer is the exit code.
 ///
@@ -177,7 +182,7 @@ fn key_values(given: &[String]) -> Result<HashMap<String, String>> {
 }
 
 /// Labels for a table's cell, in order.
-fn labels_text(labels: &HashMap<String, String>) -> String {
+fn labels_text(labels: &Labels) -> String {
     let mut labels: Vec<String> = labels
         .iter()
         .map(|(key, value)| format!("{key}={value}"))

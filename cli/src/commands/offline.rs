@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use certs::init::{self, InitError, Member};
-use serde_json::json;
 
 use crate::{
     args::Init,
@@ -11,6 +10,34 @@ use crate::{
     exit_codes,
     output::{Output, moment, print_stderr},
 };
+
+client::view! {
+    struct NewCluster(cluster: &init::Cluster, args: &Init) {
+        cluster_id: String = cluster.id.clone(), trust_domain: String,
+        dir: String = args.dir.display().to_string(), members: Vec<MemberId>,
+        operator: String = args.operator.clone(), admin: String = args.operator.clone(),
+    }
+
+    struct MemberId(member: &Member) { name: String, raft_id: u64 }
+
+    struct NewOperator(identity: &certs::Identity, home: &Path) {
+        name: String = identity.spiffe().to_string(), not_after_ms: u64 = program::unix_ms(identity.not_after()),
+        dir: String = home.display().to_string(), key_sha256: String = hex::encode(identity.key_sha256()),
+    }
+
+    struct Renewed(name: &str, until_ms: u64, home: &Path) {
+        name: String = name.to_owned(), not_after_ms: u64 = until_ms, dir: String = home.display().to_string(),
+    }
+
+    struct MemberFolder(member: &Member, home: Option<&Path>) {
+        name: String, raft_id: u64, dir: Option<String> = home.map(|home| home.display().to_string()),
+    }
+
+    struct Replaced(change: &init::Replacement) {
+        #[serde(flatten)] new: MemberFolder = MemberFolder::new(&change.member, Some(&change.home)),
+        replaced: MemberFolder = MemberFolder::new(&change.old, change.aside.as_deref()),
+    }
+}
 
 pub fn init(out: Output, args: &Init) -> Result<u8> {
     let members: Vec<Member> = if args.members.is_empty() {
@@ -47,11 +74,7 @@ pub fn init(out: Output, args: &Init) -> Result<u8> {
         domain = cluster.trust_domain,
         members = names.join(", "),
     );
-    let value = json!({
-        "cluster_id": cluster.id, "trust_domain": cluster.trust_domain, "dir": args.dir.to_string_lossy(),
-        "members": cluster.members.iter().map(|member| json!({ "name": member.name, "raft_id": member.raft_id })).collect::<Vec<_>>(),
-        "operator": operator, "admin": operator,
-    });
+    let value = NewCluster::new(&cluster, args);
     out.one(&text, &value)?;
     Ok(exit_codes::OK)
 }
@@ -59,17 +82,14 @@ pub fn init(out: Output, args: &Init) -> Result<u8> {
 pub fn operator(out: Output, dir: &Path, name: &str) -> Result<u8> {
     let cluster = init::load(dir)?;
     let (home, identity) = init::issue_operator(dir, &cluster, name)?;
-    let until = unix_ms(identity.not_after())?;
+    let until = program::unix_ms(identity.not_after());
     let text = format!(
         "Issued {} until {}: {}\nOn another machine, copy that folder with its modes.\n",
         identity.spiffe(),
         moment(until),
         home.display()
     );
-    let value = json!({
-        "name": identity.spiffe().to_string(), "not_after_ms": until, "dir": home.to_string_lossy(),
-        "key_sha256": hex::encode(identity.key_sha256()),
-    });
+    let value = NewOperator::new(&identity, &home);
     out.one(&text, &value)?;
     print_stderr(
         "note: the key was made here. With `cordon auth request` and `cordon operator sign`, only its owner ever has it",
@@ -86,22 +106,19 @@ pub fn coordinator(
 ) -> Result<u8> {
     let mut cluster = init::load(dir)?;
     let add: Option<Member> = add.map(str::parse).transpose()?;
-    let (text, value) = match (name, replace, add) {
+    match (name, replace, add) {
         (Some(name), _, _) => {
             let (home, identity) = init::renew_coordinator(dir, &cluster, name)?;
-            let until = unix_ms(identity.not_after())?;
+            let until = program::unix_ms(identity.not_after());
             let text = format!(
                 "Issued {} until {}.\nCopy {}/identity to that coordinator, and restart it.\n",
                 identity.spiffe(),
                 moment(until),
                 home.display()
             );
-            (
-                text,
-                json!({ "name": name, "not_after_ms": until, "dir": home.to_string_lossy() }),
-            )
+            out.one(&text, &Renewed::new(name, until, &home))?;
         }
-        (None, Some(old), add) => replaced(&init::replace_coordinator(dir, &mut cluster, old, add)?),
+        (None, Some(old), add) => replaced(out, &init::replace_coordinator(dir, &mut cluster, old, add)?)?,
         (None, None, Some(add)) => {
             let added = init::add_coordinator(dir, &mut cluster, add);
             let (home, member) = added.map_err(|error| match error {
@@ -115,10 +132,7 @@ pub fn coordinator(
                 cluster_add(&member),
                 home = home.display(),
             );
-            (
-                text,
-                json!({ "name": member.name, "raft_id": member.raft_id, "dir": home.to_string_lossy() }),
-            )
+            out.one(&text, &MemberFolder::new(&member, Some(&home)))?;
         }
         (None, None, None) => {
             return Err(CliError::new(
@@ -126,12 +140,11 @@ pub fn coordinator(
                 "give a member's name, --add NAME=HOST or --replace NAME",
             ));
         }
-    };
-    out.one(&text, &value)?;
+    }
     Ok(exit_codes::OK)
 }
 
-fn replaced(replacement: &init::Replacement) -> (String, serde_json::Value) {
+fn replaced(out: Output, replacement: &init::Replacement) -> Result<()> {
     let init::Replacement {
         home,
         member,
@@ -154,14 +167,7 @@ fn replaced(replacement: &init::Replacement) -> (String, serde_json::Value) {
         cluster_add(member),
         home = home.display(),
     );
-    let value = json!({
-        "name": member.name, "raft_id": member.raft_id, "dir": home.to_string_lossy(),
-        "replaced": {
-            "name": old.name, "raft_id": old.raft_id,
-            "dir": aside.as_ref().map(|aside| aside.to_string_lossy()),
-        },
-    });
-    (text, value)
+    out.one(&text, &Replaced::new(replacement))
 }
 
 /// The command that makes a new folder's member one of the cluster.
@@ -175,10 +181,4 @@ fn cluster_add(member: &Member) -> String {
         member.endpoint(member.operator_port),
         member.endpoint(member.enroll_port),
     )
-}
-
-pub fn unix_ms(at: std::time::SystemTime) -> Result<u64> {
-    at.duration_since(std::time::UNIX_EPOCH)
-        .map(|since| since.as_millis() as u64)
-        .map_err(|_| CliError::new(exit_codes::INTERNAL, "the certificate ends before 1970"))
 }

@@ -1,10 +1,13 @@
 //! `playbook plan`: what a run would do.
 
-use std::collections::HashMap;
+use std::{
+    borrow::Borrow,
+    collections::{BTreeSet, HashMap},
+};
 
-use client::{Api, Client};
+use client::{Api, Client, view};
 use playbook::{Loops, YaraRules};
-use proto::v1::{self, PlanRunRequest};
+use proto::v1::PlanRunRequest;
 use serde_json::Value;
 
 use super::inputs::Inputs;
@@ -15,7 +18,6 @@ use crate::{
     error::Result,
     exit_codes,
     output::{Format, Output, clean, plural},
-    shape,
 };
 
 /// The most hosts listed by name. `-o json` has all.
@@ -33,15 +35,21 @@ pub struct Request {
     loops: Loops,
 }
 
+client::view! {
+    struct WithNotes(plan: view::Plan, notes: Vec<String>) {
+        #[serde(flatten)] plan: view::Plan = plan,
+        input_notes: Vec<String> = notes,
+    }
+}
+
 pub async fn plan(out: Output, client: &mut Client, args: &PlanArgs) -> Result<u8> {
     let request = prepare(client, args).await?;
     let plan = fetch(client, &request).await?;
     if out.format == Format::Table {
         super::lists::show(&request.notes);
     }
-    let mut value = shape::plan(&plan);
-    value["input_notes"] = request.notes.as_slice().into();
-    out.one(&request.in_words(out, &plan), &value)?;
+    let text = request.in_words(out, &plan);
+    out.one(&text, &WithNotes::new(plan, request.notes))?;
     Ok(exit_codes::OK)
 }
 
@@ -89,13 +97,13 @@ impl Request {
     }
 
     /// The plan as escaped text, with the playbook's own names of steps. It ends in the plan's hash.
-    pub fn in_words(&self, out: Output, plan: &v1::Plan) -> String {
+    pub fn in_words(&self, out: Output, plan: &view::Plan) -> String {
         in_words(out, &as_written(plan, &self.loops))
     }
 }
 
 /// The same plan with each loop once, and not in each of its rounds.
-fn as_written(plan: &v1::Plan, loops: &Loops) -> v1::Plan {
+fn as_written(plan: &view::Plan, loops: &Loops) -> view::Plan {
     let mut plan = plan.clone();
     plan.steps.retain(|step| loops.is_shown(&step.name));
     for step in &mut plan.steps {
@@ -107,13 +115,13 @@ fn as_written(plan: &v1::Plan, loops: &Loops) -> v1::Plan {
             Some(declared) => {
                 step.kind = format!("up to {} rounds", declared.rounds_max);
                 step.when.clone_from(&declared.condition);
-                step.parameters_json.clear();
+                step.parameters.text.clear();
             }
             None => {
                 step.when = loops.text(std::mem::take(&mut step.when));
-                step.parameters_json = loops.text(std::mem::take(&mut step.parameters_json));
+                step.parameters.text = loops.text(std::mem::take(&mut step.parameters.text));
                 if let Some(each) = &mut step.each {
-                    each.list_json = loops.text(std::mem::take(&mut each.list_json));
+                    each.of.text = loops.text(std::mem::take(&mut each.of.text));
                 }
             }
         }
@@ -133,21 +141,18 @@ fn as_written(plan: &v1::Plan, loops: &Loops) -> v1::Plan {
 ///
 /// # Errors
 /// The cluster refuses the run.
-pub async fn fetch(client: &mut Client, request: &Request) -> Result<v1::Plan> {
+pub async fn fetch(client: &mut Client, request: &Request) -> Result<view::Plan> {
     let request = PlanRunRequest {
         playbook_yaml: request.yaml.clone(),
         inputs_json: request.inputs_json.clone(),
     };
-    Ok(client.call(Api::plan_run, &request).await?)
+    Ok(view::Plan::new(&client.call(Api::plan_run, &request).await?))
 }
 
-fn in_words(out: Output, plan: &v1::Plan) -> String {
+fn in_words(out: Output, plan: &view::Plan) -> String {
     let mut text = clean(&format!(
         "Plan of {} v{}: {} of {} hosts",
-        plan.playbook,
-        plan.version,
-        plan.hosts.len(),
-        plan.fleet
+        plan.playbook, plan.version, plan.hosts_total, plan.fleet
     ));
     text.push_str("\n\n");
     if !plan.targets.is_empty() {
@@ -167,13 +172,10 @@ fn in_words(out: Output, plan: &v1::Plan) -> String {
         say(String::new());
         say(format!("{}:{}", step.name, left_out_text(&step.left_out)));
     }
-    for (what, hosts) in [
-        ("Offline", of(plan, |host| !host.online)),
-        ("Critical", of(plan, |host| host.critical)),
-    ] {
+    for (what, hosts) in [("Offline", &plan.offline), ("Critical", &plan.critical)] {
         if !hosts.is_empty() {
             say(String::new());
-            say(format!("{what}: {}", named(&hosts)));
+            say(format!("{what}: {}", named(hosts)));
         }
     }
     if !plan.warnings.is_empty() {
@@ -183,68 +185,61 @@ fn in_words(out: Output, plan: &v1::Plan) -> String {
         say(format!("warning: {warning}"));
     }
     say(String::new());
-    say(format!("Plan {}", plan.sha256));
+    say(format!("Plan {}", plan.plan_sha256));
     text
 }
 
-fn targets(out: Output, plan: &v1::Plan) -> String {
-    let rows: Vec<Vec<String>> = plan
-        .targets
-        .iter()
-        .map(|set| {
-            let hosts: Vec<&v1::PlannedHost> = shape::hosts_of(plan, set).collect();
-            let count =
-                |holds: fn(&v1::PlannedHost) -> bool| match hosts.iter().filter(|host| holds(host)).count() {
-                    0 => String::new(),
-                    many => many.to_string(),
-                };
-            let ids: Vec<&str> = hosts.iter().map(|host| host.agent_id.as_str()).collect();
-            vec![
+fn targets(out: Output, plan: &view::Plan) -> String {
+    out.rows(
+        &plan.targets,
+        ["targets", "hosts", "offline", "critical", "which"],
+        |set| {
+            let ids: BTreeSet<&String> = set.agent_ids.iter().collect();
+            let count = |among: &[String]| match among.iter().filter(|id| ids.contains(id)).count() {
+                0 => String::new(),
+                many => many.to_string(),
+            };
+            [
                 set.name.clone(),
-                ids.len().to_string(),
-                count(|host| !host.online),
-                count(|host| host.critical),
-                named(&ids),
+                set.agent_ids.len().to_string(),
+                count(&plan.offline),
+                count(&plan.critical),
+                named(&set.agent_ids),
             ]
-        })
-        .collect();
-    out.table(&["targets", "hosts", "offline", "critical", "which"], &rows)
+        },
+    )
 }
 
-fn steps(out: Output, plan: &v1::Plan) -> String {
-    let rows: Vec<Vec<String>> = plan
-        .steps
-        .iter()
-        .map(|step| {
-            let name = match step.finally {
-                true => format!("{} (finally)", step.name),
-                false => step.name.clone(),
-            };
-            let does = match (step.kind.as_str(), step.action.as_str()) {
-                ("do" | "notify", action) => action.to_owned(),
-                (kind, "") => kind.to_owned(),
-                (kind, action) => format!("{kind} {action}"),
-            };
-            let undo = match step.undo.as_str() {
-                "compensate" | "inverse" => step.undo_action.clone(),
-                "runs" => "rollback of its runs".to_owned(),
-                "impossible" => "cannot be undone".to_owned(),
-                _ => String::new(),
-            };
-            vec![
-                name,
-                does,
-                place(step),
-                step.impact.clone(),
-                gate_in_brief(step),
-                undo,
-            ]
-        })
-        .collect();
-    out.table(&["step", "does", "on", "impact", "waits for", "undone by"], &rows)
+fn steps(out: Output, plan: &view::Plan) -> String {
+    let columns = ["step", "does", "on", "impact", "waits for", "undone by"];
+    out.rows(&plan.steps, columns, |step| {
+        let name = match step.finally {
+            true => format!("{} (finally)", step.name),
+            false => step.name.clone(),
+        };
+        let does = match (step.kind.as_str(), step.action.as_str()) {
+            ("do" | "notify", action) => action.to_owned(),
+            (kind, "") => kind.to_owned(),
+            (kind, action) => format!("{kind} {action}"),
+        };
+        let undo = match step.undo.as_str() {
+            "compensate" | "inverse" => step.undo_action.clone(),
+            "runs" => "rollback of its runs".to_owned(),
+            "impossible" => "cannot be undone".to_owned(),
+            _ => String::new(),
+        };
+        [
+            name,
+            does,
+            place(step),
+            step.impact.clone(),
+            gate_in_brief(step),
+            undo,
+        ]
+    })
 }
 
-fn place(step: &v1::PlannedStep) -> String {
+fn place(step: &view::PlannedStep) -> String {
     match (step.target_set.as_str(), step.runs_on.as_str(), step.tasks) {
         ("", place, _) => place.to_owned(),
         (set, _, Some(tasks)) => format!("{set}: {}", plural(tasks, "host")),
@@ -252,8 +247,8 @@ fn place(step: &v1::PlannedStep) -> String {
     }
 }
 
-fn gate_in_brief(step: &v1::PlannedStep) -> String {
-    let who = |gate: &v1::PlannedGate| format!("{} of {}", gate.quorum, gate.roles.join(" or "));
+fn gate_in_brief(step: &view::PlannedStep) -> String {
+    let who = |gate: &view::PlannedGate| format!("{} of {}", gate.quorum, gate.roles.join(" or "));
     let own = step.gate.as_ref().filter(|gate| gate.waits != Some(0));
     match (own, &step.policy_gate) {
         (Some(own), Some(policy)) => format!("{}, who may also be the {} (policy)", who(own), who(policy)),
@@ -264,11 +259,11 @@ fn gate_in_brief(step: &v1::PlannedStep) -> String {
     }
 }
 
-fn parameters(plan: &v1::Plan, say: &mut impl FnMut(String)) {
+fn parameters(plan: &view::Plan, say: &mut impl FnMut(String)) {
     // The step with which each long value was first shown.
     let mut long: HashMap<String, &str> = HashMap::new();
     for step in &plan.steps {
-        let with = shape::parsed(&step.parameters_json);
+        let with = step.parameters.value();
         let with: Vec<_> = with.as_object().into_iter().flatten().collect();
         if with.is_empty() && step.when.is_empty() && step.each.is_none() {
             continue;
@@ -276,7 +271,7 @@ fn parameters(plan: &v1::Plan, say: &mut impl FnMut(String)) {
         say(String::new());
         say(format!("{}:", step.name));
         if let Some(each) = &step.each {
-            let list = match shape::parsed(&each.list_json) {
+            let list = match each.of.value() {
                 Value::String(written) => written,
                 items => items.to_string(),
             };
@@ -300,7 +295,7 @@ fn parameters(plan: &v1::Plan, say: &mut impl FnMut(String)) {
     }
 }
 
-fn people(plan: &v1::Plan, say: &mut impl FnMut(String)) {
+fn people(plan: &view::Plan, say: &mut impl FnMut(String)) {
     for step in &plan.steps {
         let Some(gate) = &step.gate else { continue };
         if gate.waits == Some(0) && step.policy_gate.is_some() {
@@ -357,7 +352,7 @@ fn people(plan: &v1::Plan, say: &mut impl FnMut(String)) {
     }
 }
 
-fn policy(plan: &v1::Plan, say: &mut impl FnMut(String)) {
+fn policy(plan: &view::Plan, say: &mut impl FnMut(String)) {
     for step in &plan.steps {
         let Some(gate) = &step.policy_gate else { continue };
         let tasks = match gate.waits {
@@ -379,14 +374,14 @@ fn policy(plan: &v1::Plan, say: &mut impl FnMut(String)) {
     }
 }
 
-fn who_can(gate: &v1::PlannedGate) -> String {
+fn who_can(gate: &view::PlannedGate) -> String {
     match gate.people.is_empty() {
         true => "nobody".to_owned(),
         false => gate.people.join(", "),
     }
 }
 
-fn undo(plan: &v1::Plan, say: &mut impl FnMut(String)) {
+fn undo(plan: &view::Plan, say: &mut impl FnMut(String)) {
     let never: Vec<String> = plan
         .steps
         .iter()
@@ -399,17 +394,9 @@ fn undo(plan: &v1::Plan, say: &mut impl FnMut(String)) {
     }
 }
 
-fn of(plan: &v1::Plan, holds: impl Fn(&v1::PlannedHost) -> bool) -> Vec<&str> {
-    plan.hosts
-        .iter()
-        .filter(|host| holds(host))
-        .map(|host| host.agent_id.as_str())
-        .collect()
-}
-
 /// The first names, and the number of the others.
-pub(super) fn named(ids: &[&str]) -> String {
-    let first = ids.iter().take(NAMED_MAX).copied().collect::<Vec<_>>().join(", ");
+pub(super) fn named(ids: &[impl Borrow<str>]) -> String {
+    let first = ids[..ids.len().min(NAMED_MAX)].join(", ");
     match ids.len().saturating_sub(NAMED_MAX) {
         0 => first,
         more => format!("{first} and {more} more"),

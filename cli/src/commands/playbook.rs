@@ -1,10 +1,9 @@
 //! `playbook`: its subcommands, of which `validate`, `schema` and `graph` are here, and the local checks before a playbook is sent.
 
-use std::path::Path;
+use std::{collections::BTreeMap, path::Path};
 
+use client::view;
 use playbook::{Compiled, Loops, Problem, Problems, YaraRules, manifest::Manifest};
-use proto::v1;
-use serde_json::{Value, json};
 
 use super::{cacao, plan, playbook_test, published, with_client};
 use crate::{
@@ -19,6 +18,37 @@ pub(super) const LIBRARY: &str = "library:";
 
 /// The suffix of a test file's name.
 pub(super) const TEST: &str = ".test.yaml";
+
+client::view! {
+    struct Validated(name: &str, problems: Vec<ProblemView>, warnings: &[Problem]) {
+        playbook: String = name.to_owned(), ok: bool = problems.is_empty(),
+        problems: Vec<ProblemView> = problems, warnings: Vec<ProblemView> = view::list(warnings),
+    }
+
+    pub(super) struct ProblemView(problem: &Problem) {
+        code: Option<&'static str> = Some(problem.code),
+        line: Option<u32> = Some(problem.place.line), column: Option<u32> = Some(problem.place.column),
+        message: String, hint: Option<String> = Some(problem.hint.clone()),
+    }
+
+    struct Drawing(manifest: &Manifest, format: GraphFormat, text: &str) {
+        playbook: String, manifest_sha256: String = manifest.sha256(),
+        /// The text, under the name of its format.
+        #[serde(flatten)] text: BTreeMap<GraphFormat, String> = [(format, text.to_owned())].into(),
+    }
+}
+
+impl ProblemView {
+    fn unreadable(error: &CliError) -> ProblemView {
+        ProblemView {
+            code: None,
+            line: None,
+            column: None,
+            message: error.what.clone(),
+            hint: error.hint.clone(),
+        }
+    }
+}
 
 pub fn run(out: Output, global: &Global, command: Playbook) -> Result<u8> {
     use Playbook::{Diff, Export, Graph, History, Import, List, Plan, Publish, Schema, Show, Test, Validate};
@@ -85,12 +115,10 @@ fn validate(out: Output, playbooks: &[String]) -> Result<u8> {
         let (text, item) = match compiled {
             Err(error) => {
                 all_valid = false;
-                let problem = json!({
-                    "code": null, "line": null, "column": null, "message": error.what, "hint": error.hint,
-                });
+
                 (
                     format!("{shown}: cannot be checked\n{error}\n"),
-                    json!({ "playbook": name, "ok": false, "problems": [problem], "warnings": [] }),
+                    Validated::new(name, vec![ProblemView::unreadable(&error)], &[]),
                 )
             }
             Ok((Ok(compiled), yaml)) => {
@@ -103,22 +131,14 @@ fn validate(out: Output, playbooks: &[String]) -> Result<u8> {
                 let mut text = format!("{shown}: valid, {steps}\n");
                 let warnings = Problems::new(compiled.warnings, &yaml);
                 text.push_str(&in_lines(&warnings.to_string()));
-                (
-                    text,
-                    json!({ "playbook": name, "ok": true, "problems": [], "warnings": shapes(&warnings.list) }),
-                )
+                (text, Validated::new(name, Vec::new(), &warnings.list))
             }
             Ok((Err(problems), _)) => {
                 all_valid = false;
                 let text = format!("{shown}: not valid\n{}", in_lines(&problems.to_string()));
                 let (warnings, problems): (Vec<_>, Vec<_>) =
                     problems.list.into_iter().partition(Problem::is_warning);
-                (
-                    text,
-                    json!({
-                        "playbook": name, "ok": false, "problems": shapes(&problems), "warnings": shapes(&warnings),
-                    }),
-                )
+                (text, Validated::new(name, view::list(&problems), &warnings))
             }
         };
         if out.format == Format::Table {
@@ -126,9 +146,7 @@ fn validate(out: Output, playbooks: &[String]) -> Result<u8> {
         }
         items.push(item);
     }
-    if out.format != Format::Table {
-        out.list(&[], &[], &items)?;
-    }
+    out.many(&items)?;
     Ok(if all_valid {
         exit_codes::OK
     } else {
@@ -147,7 +165,7 @@ fn schema(out: Output) -> Result<u8> {
 ///
 /// # Errors
 /// The playbook is invalid, or the run belongs to another playbook.
-fn graph(out: Output, name: &str, yaml: &str, format: GraphFormat, run: Option<&v1::Run>) -> Result<u8> {
+fn graph(out: Output, name: &str, yaml: &str, format: GraphFormat, run: Option<&view::Run>) -> Result<u8> {
     let compiled = playbook::compile(yaml).map_err(|problems| invalid(name, &problems))?;
     let (manifest, loops) = (compiled.manifest, compiled.loops);
     if let Some(run) = run.filter(|run| run.manifest_sha256 != manifest.sha256()) {
@@ -160,23 +178,22 @@ fn graph(out: Output, name: &str, yaml: &str, format: GraphFormat, run: Option<&
         ));
     }
     let status = |step: &str| status(run?, &loops, step);
-    let (field, text) = match format {
-        GraphFormat::Mermaid => ("mermaid", playbook::graph::mermaid(&manifest, &loops, status)),
-        GraphFormat::Svg => ("svg", playbook::graph::svg(&manifest, &loops, status)),
+    let text = match format {
+        GraphFormat::Mermaid => playbook::graph::mermaid(&manifest, &loops, status),
+        GraphFormat::Svg => playbook::graph::svg(&manifest, &loops, status),
     };
-    let value = json!({ "playbook": manifest.playbook, "manifest_sha256": manifest.sha256(), field: text });
-    out.one(&text, &value)?;
+    out.one(&text, &Drawing::new(&manifest, format, &text))?;
     Ok(exit_codes::OK)
 }
 
 /// The status of a drawn step. In a loop it is that of the last round that began.
-fn status(run: &v1::Run, loops: &Loops, name: &str) -> Option<String> {
-    let is_round = |step: &&v1::Step| match loops.find(&step.name) {
+fn status(run: &view::Run, loops: &Loops, name: &str) -> Option<String> {
+    let is_round = |step: &&view::Step| match loops.find(&step.name) {
         Some(unrolled) => unrolled.body.is_some() && unrolled.whole_name() == name,
         None => step.name == name,
     };
-    let has_begun = |step: &&v1::Step| !matches!(step.status.as_str(), "waiting" | "skipped" | "cancelled");
-    let rounds: Vec<&v1::Step> = run.steps.iter().filter(is_round).collect();
+    let has_begun = |step: &&view::Step| !matches!(step.status.as_str(), "waiting" | "skipped" | "cancelled");
+    let rounds: Vec<&view::Step> = run.steps.iter().filter(is_round).collect();
     let step = rounds
         .iter()
         .copied()
@@ -256,18 +273,6 @@ fn compile(yaml: &str) -> Result<std::result::Result<Compiled, Problems>> {
 
 pub(super) fn invalid(name: &str, problems: &Problems) -> CliError {
     CliError::invalid(format!("{name} is not valid\n{problems}"))
-}
-
-pub(super) fn shapes(problems: &[Problem]) -> Vec<Value> {
-    problems
-        .iter()
-        .map(|problem| {
-            json!({
-                "code": problem.code, "line": problem.place.line, "column": problem.place.column,
-                "message": problem.message, "hint": problem.hint,
-            })
-        })
-        .collect()
 }
 
 /// Escapes all but the line breaks.

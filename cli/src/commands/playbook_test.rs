@@ -3,11 +3,12 @@
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use client::view;
 use playbook::Problems;
 use rehearse::{CaseReport, Coverage, Suite};
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use super::playbook::{LIBRARY, TEST, in_lines, invalid, library_names, read, shapes};
+use super::playbook::{LIBRARY, ProblemView, TEST, in_lines, invalid, library_names, read};
 use crate::{
     args::TestPlaybooks,
     error::{CliError, Result},
@@ -28,6 +29,40 @@ struct TestFileResults<'a> {
     unused: Option<Problems>,
     /// The required branch coverage, if it was missed.
     short_of: Option<u8>,
+}
+
+client::view! {
+    struct Tested(played: &TestFileResults<'_>) {
+        playbook: String = played.name.to_owned(), ok: bool = played.is_good(),
+        cases: Vec<Case> = played.reports.iter().map(|(report, took)| Case::new(report, *took)).collect(),
+        /// Released programs read this field.
+        faked_only: Vec<String> = Vec::new(),
+        unused: Vec<ProblemView> = problems(played.unused.as_ref()),
+        coverage: Covered = Covered::new(&played.coverage, played.short_of),
+    }
+
+    struct Case(report: &CaseReport, elapsed_us: u64) {
+        name: String, ok: bool = report.findings.is_none(), status: String, reason: String,
+        problems: Vec<ProblemView> = problems(report.findings.as_ref()),
+        took_ms: u64, elapsed_us: u64 = elapsed_us, left_out: Vec<String>, steps: Vec<Step>, asked: Vec<Attempt>,
+    }
+
+    struct Step(step: &rehearse::StepEnd) { name: String, status: &'static str, reason: String }
+
+    struct Attempt(asked: &rehearse::RecordedAttempt) {
+        at_ms: u64, step: String, action: String, host: Option<String>, item: Option<Value>, attempt: u32,
+        parameters: Value,
+    }
+
+    struct Covered(coverage: &Coverage, short_of: Option<u8>) {
+        percent: f64 = coverage.percent(), short_of_percent: Option<u8> = short_of,
+        taken: usize = coverage.total() - coverage.missed().count(), total: usize = coverage.total(),
+        branches: Vec<Branch> = view::list(coverage.branches()),
+    }
+
+    struct Branch(branch: &rehearse::Branch) {
+        step: String, way: String, line: u32 = branch.place.line, cases: u32,
+    }
 }
 
 /// Runs every case of every file; the exit code says whether all hold, every fake was used, and enough branches were
@@ -53,7 +88,7 @@ pub fn run(out: Output, asked: &TestPlaybooks) -> Result<u8> {
         if out.format == Format::Table {
             out.print(&text(&played, asked))?;
         }
-        items.push(shape(&played));
+        items.push(Tested::new(&played));
     }
     if let (0, Some(case)) = (cases, &asked.case) {
         return Err(CliError::new(
@@ -63,7 +98,7 @@ pub fn run(out: Output, asked: &TestPlaybooks) -> Result<u8> {
     }
     match out.format {
         Format::Table => out.print(&format!("{passed} of {cases} cases passed\n"))?,
-        _ => out.list(&[], &[], &items)?,
+        _ => out.many(&items)?,
     }
     Ok(if all_good {
         exit_codes::OK
@@ -230,39 +265,6 @@ fn ends(report: &CaseReport) -> String {
     text
 }
 
-fn shape(played: &TestFileResults<'_>) -> Value {
-    let coverage = &played.coverage;
-    let cases: Vec<Value> = played
-        .reports
-        .iter()
-        .map(|(report, elapsed_us)| {
-            json!({
-                "name": report.name, "ok": report.findings.is_none(), "status": report.status, "reason": report.reason,
-                "problems": report.findings.as_ref().map(|found| shapes(&found.list)).unwrap_or_default(),
-                "took_ms": report.took_ms, "elapsed_us": elapsed_us, "left_out": report.left_out,
-                "steps": report.steps.iter().map(|step| json!({
-                    "name": step.name, "status": step.status, "reason": step.reason,
-                })).collect::<Vec<_>>(),
-                "asked": report.asked.iter().map(|asked| json!({
-                    "at_ms": asked.at_ms, "step": asked.step, "action": asked.action, "host": asked.host,
-                    "item": asked.item, "attempt": asked.attempt, "parameters": asked.parameters,
-                })).collect::<Vec<_>>(),
-            })
-        })
-        .collect();
-    let branches: Vec<Value> = coverage
-        .branches()
-        .iter()
-        .map(|branch| json!({"step": branch.step, "way": branch.way, "line": branch.place.line, "cases": branch.cases}))
-        .collect();
-    json!({
-        "playbook": played.name, "ok": played.is_good(), "cases": cases,
-        // Released programs read this field.
-        "faked_only": [],
-        "unused": played.unused.as_ref().map(|unused| shapes(&unused.list)).unwrap_or_default(),
-        "coverage": {
-            "percent": coverage.percent(), "short_of_percent": played.short_of,
-            "taken": coverage.total() - coverage.missed().count(), "total": coverage.total(), "branches": branches,
-        },
-    })
+fn problems(found: Option<&Problems>) -> Vec<ProblemView> {
+    found.map(|found| view::list(&found.list)).unwrap_or_default()
 }

@@ -1,7 +1,7 @@
 //! `policy show|set`.
 
-use client::{Api, Client, request_id};
-use proto::v1::{GetPolicyReply, GetPolicyRequest, Policy, SetPolicyRequest};
+use client::{Api, Client, request_id, view};
+use proto::v1::{GetPolicyRequest, Policy, SetPolicyRequest};
 
 use super::{online, policy_test, user::ROLES_OFF, with_client};
 use crate::{
@@ -9,7 +9,6 @@ use crate::{
     error::{CliError, Result},
     exit_codes,
     output::{Output, print_stderr},
-    shape,
 };
 
 pub fn run(out: Output, global: &Global, command: args::Policy) -> Result<u8> {
@@ -22,7 +21,7 @@ pub fn run(out: Output, global: &Global, command: args::Policy) -> Result<u8> {
 
 async fn show(out: Output, client: &mut Client) -> Result<u8> {
     let reply = client.call(Api::get_policy, &GetPolicyRequest {}).await?;
-    print(out, &reply)
+    print(out, &view::Policy::new(&reply))
 }
 
 async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
@@ -44,45 +43,57 @@ async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
         request_id: request_id(),
     };
     let reply = client.call(Api::set_policy, &request).await?;
-    print(out, &reply)
+    print(out, &view::Policy::new(&reply))
 }
 
-fn print(out: Output, reply: &GetPolicyReply) -> Result<u8> {
-    let text = match reply.policy.as_ref().filter(|_| !reply.roles_off) {
-        Some(policy) => in_words(out, policy, reply),
-        None => format!("Roles are {ROLES_OFF}.\n"),
+fn print(out: Output, policy: &view::Policy) -> Result<u8> {
+    let text = match policy.is_in_force {
+        true => in_words(out, policy),
+        false => format!("Roles are {ROLES_OFF}.\n"),
     };
-    out.one(&text, &shape::policy(reply))?;
-    if !reply.roles_off && reply.approvers.len() < 2 {
+    out.one(&text, policy)?;
+    if !policy.roles_off && policy.approvers.len() < 2 {
         print_stderr("warning: fewer than two people can approve; `cordon user grant` gives a role");
     }
     Ok(exit_codes::OK)
 }
 
-fn in_words(out: Output, policy: &Policy, reply: &GetPolicyReply) -> String {
-    let approvers = match reply.approvers.is_empty() {
+fn in_words(out: Output, policy: &view::Policy) -> String {
+    let view::Policy { settings, used, .. } = policy;
+    let approvers = match policy.approvers.is_empty() {
         true => "nobody".to_owned(),
-        false => reply.approvers.join(", "),
+        false => policy.approvers.join(", "),
     };
     let fields = out.fields(&[
         (
             "fleet percent",
-            format!("{} % with one run", policy.fleet_percent()),
+            format!("{} % with one run", settings.fleet_percent.unwrap_or(0)),
         ),
-        ("hosts per run", policy.hosts_per_run().to_string()),
+        ("hosts per run", settings.hosts_per_run.unwrap_or(0).to_string()),
         (
             "hosts per hour",
-            format!("{} ({} used)", policy.hosts_per_hour(), reply.hosts_last_hour),
+            format!(
+                "{} ({} used)",
+                settings.hosts_per_hour.unwrap_or(0),
+                used.hosts_per_hour
+            ),
         ),
         (
             "hosts isolated",
-            format!("{} ({} used)", policy.hosts_isolated(), reply.hosts_isolated),
+            format!(
+                "{} ({} used)",
+                settings.hosts_isolated.unwrap_or(0),
+                used.hosts_isolated
+            ),
         ),
-        ("approver roles", policy.approver_roles.join(" or ")),
+        ("approver roles", settings.approver_roles.join(" or ")),
         ("approvers", approvers),
         (
             "expires",
-            format!("after {}", catalogue::format_duration(policy.expires_ms())),
+            format!(
+                "after {}",
+                catalogue::format_duration(settings.expires_ms.unwrap_or(0))
+            ),
         ),
     ]);
     format!(

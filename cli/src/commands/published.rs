@@ -2,9 +2,8 @@
 
 use std::{fmt::Write as _, path::Path};
 
-use client::{Api, Client, request_id};
+use client::{Api, Client, request_id, view};
 use proto::v1;
-use serde_json::{Value, json};
 use similar::TextDiff;
 
 use super::playbook;
@@ -16,6 +15,16 @@ use crate::{
 
 /// The prefix of a published playbook's name.
 const PUBLISHED: &str = "published:";
+
+client::view! {
+    struct Text(name: &str, text: &str) {
+        name: String = name.to_owned(), playbook_yaml: String = text.to_owned(),
+    }
+
+    struct Diff(from: &str, to: &str, same: bool, diff: &str) {
+        from: String = from.to_owned(), to: String = to.to_owned(), same: bool = same, diff: String = diff.to_owned(),
+    }
+}
 
 /// Whether a name refers to a published playbook.
 pub(crate) fn is_published(name: &str) -> bool {
@@ -34,28 +43,28 @@ pub async fn publish(out: Output, client: &mut Client, name: &str, note: String)
     for warning in &published.warnings {
         let _ = writeln!(text, "warning: {}", clean(warning));
     }
-    out.one(&text, &shape(&published))?;
+    out.one(&text, &view::Playbook::new(&published))?;
     Ok(exit_codes::OK)
 }
 
 /// Lists the newest version of each playbook, or all versions of one playbook, newest first.
 pub async fn list(out: Output, client: &mut Client, name: &str) -> Result<u8> {
     let request = v1::ListPlaybooksRequest { name: name.into() };
-    let playbooks = client.call(Api::list_playbooks, &request).await?.playbooks;
-    let rows: Vec<_> = playbooks
-        .iter()
-        .map(|one| {
-            vec![
+    let reply = client.call(Api::list_playbooks, &request).await?;
+    let playbooks: Vec<view::Playbook> = view::list(&reply.playbooks);
+    out.list(
+        &playbooks,
+        ["name", "version", "published", "by", "note"],
+        |one| {
+            [
                 one.name.clone(),
                 one.version.to_string(),
                 moment(one.published_at_ms),
                 one.published_by.clone(),
-                clean(&one.note),
+                one.note.clone(),
             ]
-        })
-        .collect();
-    let items: Vec<_> = playbooks.iter().map(shape).collect();
-    out.list(&["NAME", "VERSION", "PUBLISHED", "BY", "NOTE"], &rows, &items)?;
+        },
+    )?;
     if name.is_empty() && out.format == Format::Table {
         print_stderr(format_args!(
             "The library, which needs no publishing, has {}: `cordon playbook show library:NAME`",
@@ -68,20 +77,14 @@ pub async fn list(out: Output, client: &mut Client, name: &str) -> Result<u8> {
 /// The text of a playbook of the library.
 pub(crate) fn show_offline(out: Output, name: &str) -> Result<u8> {
     let text = local(name)?;
-    out.one(&text, &json!({"name": name, "playbook_yaml": text}))?;
+    out.one(&text, &Text::new(name, &text))?;
     Ok(exit_codes::OK)
 }
 
 /// Prints the text of a playbook.
 pub async fn show(out: Output, client: &mut Client, name: &str) -> Result<u8> {
-    let published = get(client, name).await?;
-    let mut value = shape(&published);
-    value["playbook_yaml"] = published.playbook_yaml.clone().into();
-    let text = published
-        .playbook_yaml
-        .lines()
-        .fold(String::new(), |all, line| all + &clean(line) + "\n");
-    out.one(&text, &value)?;
+    let published = view::PlaybookWithText::new(&get(client, name).await?);
+    out.one(&playbook::in_lines(&published.playbook_yaml), &published)?;
     Ok(exit_codes::OK)
 }
 
@@ -99,19 +102,11 @@ pub(crate) fn diff_offline(out: Output, from: &str, to: &str) -> Result<u8> {
 
 fn show_diff(out: Output, from: &str, before: &str, to: &str, after: &str) -> Result<u8> {
     let changes = TextDiff::from_lines(before, after);
-    let text: String = changes
-        .unified_diff()
-        .header(from, to)
-        .to_string()
-        .lines()
-        .fold(String::new(), |all, line| all + &clean(line) + "\n");
+    let text = playbook::in_lines(&changes.unified_diff().header(from, to).to_string());
     let same = before == after;
     match out.format {
         Format::Table if same => out.print("No difference.\n")?,
-        _ => out.one(
-            &text,
-            &json!({"from": from, "to": to, "same": same, "diff": text}),
-        )?,
+        _ => out.one(&text, &Diff::new(from, to, same, &text))?,
     }
     Ok(exit_codes::OK)
 }
@@ -164,16 +159,4 @@ async fn get(client: &mut Client, name: &str) -> Result<v1::PublishedPlaybook> {
         version,
     };
     Ok(client.call(Api::get_playbook, &request).await?)
-}
-
-fn shape(published: &v1::PublishedPlaybook) -> Value {
-    json!({
-        "name": published.name,
-        "version": published.version,
-        "manifest_sha256": published.manifest_sha256,
-        "note": published.note,
-        "published_by": published.published_by,
-        "published_at_ms": published.published_at_ms,
-        "warnings": published.warnings,
-    })
 }

@@ -1,9 +1,8 @@
 //! `operator revoke`, `coordinator revoke` and `auth revocations`.
 
 use certs::Role;
-use client::{Api, Client, request_id};
+use client::{Api, Client, request_id, view};
 use proto::v1::{ListRevocationsRequest, Revocation, RevokeCertificatesRequest, revocation::Only};
-use serde_json::json;
 
 use super::warn;
 use crate::{
@@ -11,8 +10,14 @@ use crate::{
     error::Result,
     exit_codes,
     output::{Output, clean, moment},
-    shape,
 };
+
+client::view! {
+    struct Revoked(reply: &proto::v1::RevokeCertificatesReply, revocation: view::Revocation) {
+        #[serde(flatten)] revocation: view::Revocation = revocation,
+        warnings: Vec<String>,
+    }
+}
 
 pub async fn revoke(out: Output, client: &mut Client, party: Role, args: Revoke) -> Result<u8> {
     let only = args
@@ -27,20 +32,19 @@ pub async fn revoke(out: Output, client: &mut Client, party: Role, args: Revoke)
         reason: args.reason,
         ..Revocation::default()
     };
+    let revoked = view::Revocation::new(&revocation);
     let text = format!(
         "Revoked certificates of {party} {}: {}.\n",
-        clean(&revocation.id),
-        describe_revocation(&revocation)
+        clean(&revoked.id),
+        describe(&revoked)
     );
-    let mut value = shape::revocation(&revocation);
     let request = RevokeCertificatesRequest {
         revocation: Some(revocation),
         new: args.new,
         request_id: request_id(),
     };
     let reply = client.call(Api::revoke_certificates, &request).await?;
-    value["warnings"] = json!(reply.warnings);
-    out.one(&text, &value)?;
+    out.one(&text, &Revoked::new(&reply, revoked))?;
     warn(&reply.warnings);
     Ok(exit_codes::OK)
 }
@@ -49,33 +53,29 @@ pub async fn list(out: Output, client: &mut Client) -> Result<u8> {
     let reply = client
         .call(Api::list_revocations, &ListRevocationsRequest {})
         .await?;
-    let (mut rows, mut items) = (Vec::new(), Vec::new());
-    for revocation in reply.revocations {
-        let mut value = shape::revocation(&revocation);
-        value["revoked_by"] = json!(revocation.revoked_by);
-        value["revoked_at_ms"] = json!(revocation.revoked_at_ms);
-        items.push(value);
-        rows.push(vec![
-            format!("{} {}", revocation.party, revocation.id),
-            describe_revocation(&revocation),
-            moment(revocation.revoked_at_ms),
-            revocation.revoked_by,
-            revocation.reason,
-        ]);
-    }
-    out.list(
-        &["whose", "certificates", "revoked", "by", "reason"],
-        &rows,
-        &items,
-    )?;
+    let revocations: Vec<view::ListedRevocation> = view::list(&reply.revocations);
+    let columns = ["whose", "certificates", "revoked", "by", "reason"];
+    out.list(&revocations, columns, |listed| {
+        [
+            format!("{} {}", listed.revocation.party, listed.revocation.id),
+            describe(&listed.revocation),
+            moment(listed.revoked_at_ms),
+            listed.revoked_by.clone(),
+            listed.revocation.reason.clone(),
+        ]
+    })?;
     Ok(exit_codes::OK)
 }
 
-fn describe_revocation(revocation: &Revocation) -> String {
-    match &revocation.only {
-        None => "all, for good".to_owned(),
-        Some(Only::KeySha256(key)) => format!("those for the key {key}"),
-        Some(Only::Serial(serial)) => format!("the one with the serial {serial}"),
-        Some(Only::IssuedBeforeMs(ms)) => format!("those issued before {}", moment(*ms)),
+fn describe(revocation: &view::Revocation) -> String {
+    match (
+        &revocation.key_sha256,
+        &revocation.serial,
+        revocation.issued_before_ms,
+    ) {
+        (Some(key), _, _) => format!("those for the key {key}"),
+        (_, Some(serial), _) => format!("the one with the serial {serial}"),
+        (_, _, Some(ms)) => format!("those issued before {}", moment(ms)),
+        (None, None, None) => "all, for good".to_owned(),
     }
 }

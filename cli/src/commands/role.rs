@@ -1,16 +1,20 @@
 //! `role grant|revoke|list`.
 
-use client::{Api, Client, request_id};
+use client::{Api, Client, request_id, view};
 use proto::v1::{GrantRoleRequest, ListRolesRequest, RevokeRoleRequest};
-use serde_json::json;
 
 use crate::{
     args::Role,
     error::Result,
     exit_codes,
     output::{Output, clean},
-    shape,
 };
+
+client::view! {
+    struct Held(operator: String, role: String, held: bool) {
+        operator_id: String = operator, role: String = role, held: bool = held,
+    }
+}
 
 pub async fn run(out: Output, client: &mut Client, command: Role) -> Result<u8> {
     match command {
@@ -24,10 +28,7 @@ pub async fn run(out: Output, client: &mut Client, command: Role) -> Result<u8> 
             let reply = client.call(Api::grant_role, &request).await?;
             super::warn(&reply.warnings);
             let text = format!("{} holds {} now.\n", clean(&operator), clean(&role));
-            out.one(
-                &text,
-                &json!({ "operator_id": operator, "role": role, "held": true }),
-            )?;
+            out.one(&text, &Held::new(operator, role, true))?;
         }
         Role::Revoke { operator, role } => {
             let request = RevokeRoleRequest {
@@ -37,10 +38,7 @@ pub async fn run(out: Output, client: &mut Client, command: Role) -> Result<u8> 
             };
             client.call(Api::revoke_role, &request).await?;
             let text = format!("{} no longer holds {}.\n", clean(&operator), clean(&role));
-            out.one(
-                &text,
-                &json!({ "operator_id": operator, "role": role, "held": false }),
-            )?;
+            out.one(&text, &Held::new(operator, role, false))?;
         }
     }
     Ok(exit_codes::OK)
@@ -48,11 +46,9 @@ pub async fn run(out: Output, client: &mut Client, command: Role) -> Result<u8> 
 
 async fn list(out: Output, client: &mut Client) -> Result<()> {
     let reply = client.call(Api::list_roles, &ListRolesRequest {}).await?;
-    let rows: Vec<Vec<String>> = reply
-        .bindings
-        .iter()
-        .map(|binding| vec![binding.operator_id.clone(), binding.role.clone()])
-        .collect();
-    let items: Vec<_> = reply.bindings.iter().map(shape::role).collect();
-    out.list(&["operator", "role"], &rows, &items)
+    let bindings: Vec<view::RoleBinding> = view::list(&reply.bindings);
+    let columns = ["operator", "role"];
+    out.list(&bindings, columns, |binding| {
+        [binding.operator_id.clone(), binding.role.clone()]
+    })
 }

@@ -1,17 +1,13 @@
 //! `run rollback` and `run cancel --rollback`. Both show the rollback plan first and ask for confirmation.
 
-use client::{Api, Client, request_id};
-use proto::v1::{
-    CancelRunRequest, PlanRollbackReply, PlanRollbackRequest, RollbackRunRequest, Undo, UndoTask,
-};
-use serde_json::{Value, json};
+use client::{Api, Client, request_id, view};
+use proto::v1::{CancelRunRequest, PlanRollbackReply, PlanRollbackRequest, RollbackRunRequest};
 
 use super::confirm::{ask, can_ask};
 use crate::{
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, plural},
-    shape,
 };
 
 /// Rolls back an ended run. The cluster carries out exactly the plan that was shown, or refuses.
@@ -74,7 +70,8 @@ fn agree(out: Output, id: &str, plan: &PlanRollbackReply, confirm: bool) -> Resu
     let asks = !confirm && tasks > 0;
     // `-o json` prints one document, so the plan is printed by itself only if it will not be carried out.
     if out.format == Format::Table || (asks && !can_ask()) {
-        out.one(&plan_text(out, plan), &document(id, "", plan))?;
+        let planned = view::Rollback::new(plan, id, "");
+        out.one(&plan_text(out, &planned), &planned)?;
     }
     if !asks {
         return Ok(());
@@ -98,12 +95,12 @@ fn agree(out: Output, id: &str, plan: &PlanRollbackReply, confirm: bool) -> Resu
 
 fn done(out: Output, id: &str, status: &str, plan: &PlanRollbackReply) -> Result<u8> {
     let text = format!("Run {} is {}.\n", clean(id), clean(status));
-    out.one(&text, &document(id, status, plan))?;
+    out.one(&text, &view::Rollback::new(plan, id, status))?;
     Ok(exit_codes::OK)
 }
 
 /// The plan for people: a line for each task, in the order in which they are done.
-fn plan_text(out: Output, plan: &PlanRollbackReply) -> String {
+fn plan_text(out: Output, plan: &view::Rollback) -> String {
     let mut rows = Vec::new();
     for undo in &plan.undo {
         let by = match undo.action.as_str() {
@@ -134,12 +131,12 @@ fn plan_text(out: Output, plan: &PlanRollbackReply) -> String {
 }
 
 /// The action that undoes a task, or the reason why none does, with any notes.
-fn with(undo: &Undo, task: &UndoTask) -> String {
+fn with(undo: &view::Undo, task: &view::UndoTask) -> String {
     let mut text = match (task.problem.as_str(), undo.action.as_str()) {
-        ("", _) if task.parameters_json.is_empty() && !task.goes_on => {
+        ("", _) if task.parameters.text.is_empty() && !task.goes_on => {
             "computed later, from a long list".to_owned()
         }
-        ("", _) => task.parameters_json.clone(),
+        ("", _) => task.parameters.text.clone(),
         (problem, "") => problem.to_owned(),
         (problem, _) => format!("will fail: {problem}"),
     };
@@ -157,9 +154,4 @@ fn with(undo: &Undo, task: &UndoTask) -> String {
         text.push_str(&format!(" (offline; the rollback waits up to {most})"));
     }
     text
-}
-
-fn document(id: &str, status: &str, plan: &PlanRollbackReply) -> Value {
-    let undo: Vec<Value> = plan.undo.iter().map(shape::undo).collect();
-    json!({"id": id, "status": status, "plan_sha256": plan.plan_sha256, "undo": undo})
 }

@@ -2,10 +2,9 @@
 
 use std::path::Path;
 
-use client::{Client, request_id};
+use client::{Client, request_id, view};
 use playbook::YaraRules;
 use proto::v1::SubmitHeader;
-use serde_json::json;
 
 use super::{documents, submission};
 use crate::{
@@ -45,23 +44,20 @@ async fn publish(out: Output, client: &mut Client, name: &str, file: &Path) -> R
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<u8> {
-    let (mut rows, mut items) = (Vec::new(), Vec::new());
+    let mut sets = Vec::new();
     for listed in documents::fetch_all(client, KIND).await? {
-        let set = documents::fetch(client, KIND, &listed.name).await?;
-        let mut earlier: Vec<&str> = set.text.lines().collect();
-        let sha256 = earlier.pop().unwrap_or_default().to_owned();
-        items.push(json!({
-            "name": set.name, "version": set.version, "sha256": sha256, "earlier": earlier,
-            "published_by": set.published_by, "published_at_ms": set.published_at_ms,
-        }));
-        rows.push(vec![
-            set.name,
-            set.version.to_string(),
-            sha256,
-            moment(set.published_at_ms),
-            set.published_by,
-        ]);
+        sets.push(view::Ruleset::new(
+            &documents::fetch(client, KIND, &listed.name).await?,
+        ));
     }
-    out.list(&["name", "version", "sha256", "published", "by"], &rows, &items)?;
+    out.list(&sets, ["name", "version", "sha256", "published", "by"], |set| {
+        [
+            set.name.clone(),
+            set.version.to_string(),
+            set.sha256.clone(),
+            moment(set.published_at_ms),
+            set.published_by.clone(),
+        ]
+    })?;
     Ok(exit_codes::OK)
 }

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use client::{Api, Client, request_id};
-use proto::v1::{self, GetRunRequest, ListRunsRequest, ListTasksRequest, StartRunRequest};
-use serde_json::{Value, json};
+use client::{Api, Client, request_id, view};
+use proto::v1::{GetRunRequest, ListRunsRequest, ListTasksRequest, StartRunRequest};
+use serde_json::Value;
 
 use super::{
     agent,
@@ -20,11 +20,19 @@ use crate::{
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, moment, plural, print_stderr},
-    shape,
 };
 
 /// Runs or tasks per page.
 const PAGE: u32 = 200;
+
+client::view! {
+    struct Shown(run: view::Run, isolated: &[view::Agent], offline: &[view::Agent], tasks: Option<Vec<view::Task>>) {
+        #[serde(flatten)] run: view::Run = run,
+        isolated_now: Vec<String> = isolated.iter().map(|agent| agent.id.clone()).collect(),
+        isolated_when_last_seen: Vec<String> = offline.iter().map(|agent| agent.id.clone()).collect(),
+        #[serde(skip_serializing_if = "Option::is_none")] tasks: Option<Vec<view::Task>> = tasks,
+    }
+}
 
 pub async fn run(out: Output, client: &mut Client, command: Run) -> Result<u8> {
     match command {
@@ -52,10 +60,10 @@ pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> 
     if shown {
         print_stderr(request.in_words(out, &plan).trim_end());
     }
-    if let Some(expected) = args.plan.filter(|expected| *expected != plan.sha256) {
+    if let Some(expected) = args.plan.filter(|expected| *expected != plan.plan_sha256) {
         let what = format!(
             "the plan has changed: its hash is now {}, but --plan is {expected}",
-            plan.sha256
+            plan.plan_sha256
         );
         return Err(CliError::new(exit_codes::REFUSED, what).with_hint(
             "compare the new plan with the approved one; if it is right, have it approved and pass its hash",
@@ -64,7 +72,7 @@ pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> 
     if asks {
         confirm(&plan)?;
     }
-    let reply = submit(client, request, plan.sha256).await?;
+    let reply = submit(client, request, plan.plan_sha256).await?;
     for warning in reply.warnings.iter().filter(|_| !shown) {
         print_stderr(format_args!("warning: {}", clean(warning)));
     }
@@ -78,13 +86,10 @@ pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> 
         clean(&reply.run_id),
         clean(&hosts.join(", "))
     );
-    let value = json!({
-        "run_id": reply.run_id, "manifest_sha256": reply.manifest_sha256, "plan_sha256": reply.plan_sha256,
-        "targets": shape::targets(&reply.targets), "warnings": reply.warnings,
-    });
+
     // `-o json` prints one document. With --watch, that is the ended run.
     if !(args.watch && out.format == Format::Json) {
-        out.one(&text, &value)?;
+        out.one(&text, &reply)?;
     }
     if args.watch {
         watch(out, client, &reply.run_id).await
@@ -98,19 +103,21 @@ pub(super) async fn submit(
     client: &mut Client,
     request: plan::Request,
     plan_sha256: String,
-) -> Result<v1::StartRunReply> {
+) -> Result<view::StartedRun> {
     let request = StartRunRequest {
         playbook_yaml: request.yaml,
         inputs_json: request.inputs_json,
         request_id: request_id(),
         plan_sha256,
     };
-    Ok(client.call(Api::start_run, &request).await?)
+    Ok(view::StartedRun::new(
+        &client.call(Api::start_run, &request).await?,
+    ))
 }
 
 /// Confirms a run that does more than observe. The operator must type the number of hosts, so that nobody approves a
 /// whole fleet by habit. Without a terminal, `--confirm` is required.
-fn confirm(plan: &v1::Plan) -> Result<()> {
+fn confirm(plan: &view::Plan) -> Result<()> {
     let what = plan.above_observe.join(", ");
     let refusal = |why: &str| {
         CliError::new(
@@ -130,7 +137,7 @@ fn confirm(plan: &v1::Plan) -> Result<()> {
         .collect();
     let begun: Vec<&str> = begun.into_iter().collect();
     let others = format!("hosts that are chosen when {} begins", begun.join(" or "));
-    let (answer, places) = match plan.hosts.iter().filter(|host| host.touched).count() {
+    let (answer, places) = match plan.touched.len() {
         0 if begun.is_empty() => ("yes".to_owned(), "on no host.\nType yes".to_owned()),
         0 => ("yes".to_owned(), format!("on {others}.\nType yes")),
         touched => {
@@ -163,42 +170,34 @@ async fn list(out: Output, client: &mut Client, limit: u32, active_only: bool) -
             active_only,
         };
         let page = client.call(Api::list_runs, &request).await?;
-        runs.extend(page.runs);
+        runs.extend(page.runs.iter().map(view::Run::new));
         if page.next_before_id.is_empty() {
             break;
         }
         before_id = page.next_before_id;
     }
-    let rows: Vec<Vec<String>> = runs
-        .iter()
-        .map(|run| {
-            vec![
-                run.id.clone(),
-                format!("{} v{}", run.playbook, run.version),
-                format!("{}{}{}", run.status, in_doubt(run), rollback_text(run)),
-                run.requester.clone(),
-                moment(run.created_at_ms),
-                moment(run.ended_at_ms),
-                run.parent
-                    .as_ref()
-                    .map(|parent| parent.run_id.clone())
-                    .or_else(|| Some(format!("trigger {}", run.trigger.as_ref()?.trigger_id)))
-                    .unwrap_or_default(),
-                match run.waits.first() {
-                    Some(approval) if run.reason.is_empty() => format!("waits for approval {}", approval.id),
-                    _ => run.reason.clone(),
-                },
-            ]
-        })
-        .collect();
-    let items: Vec<_> = runs.iter().map(shape::run).collect();
-    out.list(
-        &[
-            "id", "playbook", "status", "by", "started", "ended", "begun by", "reason",
-        ],
-        &rows,
-        &items,
-    )?;
+    let columns = [
+        "id", "playbook", "status", "by", "started", "ended", "begun by", "reason",
+    ];
+    out.list(&runs, columns, |run| {
+        [
+            run.id.clone(),
+            format!("{} v{}", run.playbook, run.version),
+            format!("{}{}{}", run.status, in_doubt(run), rollback_text(run)),
+            run.requester.clone(),
+            moment(run.created_at_ms),
+            moment(run.ended_at_ms),
+            run.parent
+                .as_ref()
+                .map(|parent| parent.run_id.clone())
+                .or_else(|| Some(format!("trigger {}", run.trigger.as_ref()?.id)))
+                .unwrap_or_default(),
+            match run.waits.first() {
+                Some(approval) if run.reason.is_empty() => format!("waits for approval {}", approval.id),
+                _ => run.reason.clone(),
+            },
+        ]
+    })?;
     Ok(exit_codes::OK)
 }
 
@@ -206,9 +205,9 @@ async fn list(out: Output, client: &mut Client, limit: u32, active_only: bool) -
 ///
 /// # Errors
 /// When there is no such run, or no coordinator answers.
-pub async fn get(client: &mut Client, id: String) -> Result<v1::Run> {
+pub async fn get(client: &mut Client, id: String) -> Result<view::Run> {
     let request = GetRunRequest { id };
-    Ok(client.call(Api::get_run, &request).await?)
+    Ok(view::Run::new(&client.call(Api::get_run, &request).await?))
 }
 
 async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) -> Result<u8> {
@@ -241,14 +240,14 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
             "set off by",
             run.trigger.as_ref().map(trigger_text).unwrap_or_default(),
         ),
-        ("event", run.event_json.clone()),
-        ("group", run.group_json.clone()),
+        ("event", run.event.text.clone()),
+        ("group", run.group.text.clone()),
         ("started", moment(run.created_at_ms)),
         ("ended", moment(run.ended_at_ms)),
         ("manifest", run.manifest_sha256.clone()),
         ("plan", run.plan_sha256.clone()),
-        ("inputs", run.inputs_json.clone()),
-        (outputs, run.outputs_json.clone()),
+        ("inputs", run.inputs.text.clone()),
+        (outputs, run.outputs.text.clone()),
         ("isolated now", isolated_text(&isolated, &run.id)),
         (
             "offline, isolated when last seen",
@@ -261,64 +260,54 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
     for hosts in &run.left_out {
         text.push_str(&out.fields(&[("left out", hosts.clone())]));
     }
-    let rows: Vec<Vec<String>> = run
-        .steps
-        .iter()
-        .map(|step| {
-            let name = match (step.finally, step.about.as_str()) {
-                (true, _) => format!("{} (finally)", step.name),
-                (false, "") => step.name.clone(),
-                (false, about) => format!("{} (about {about})", step.name),
-            };
-            let what = if step.action.is_empty() {
-                step.kind.clone()
-            } else {
-                step.action.clone()
-            };
-            vec![
-                name,
-                what,
-                step.status.clone(),
-                counts_text(step).trim().to_owned(),
-            ]
-        })
-        .collect();
+    let steps = out.rows(&run.steps, ["step", "does", "status", "tasks"], |step| {
+        let name = match (step.finally, step.about.as_str()) {
+            (true, _) => format!("{} (finally)", step.name),
+            (false, "") => step.name.clone(),
+            (false, about) => format!("{} (about {about})", step.name),
+        };
+        let what = if step.action.is_empty() {
+            step.kind.clone()
+        } else {
+            step.action.clone()
+        };
+        [
+            name,
+            what,
+            step.status.clone(),
+            counts_text(step).trim().to_owned(),
+        ]
+    });
     text.push('\n');
-    text.push_str(&out.table(&["step", "does", "status", "tasks"], &rows));
+    text.push_str(&steps);
     for approval in &run.waits {
         text.push_str(&clean(&line_within(&run, approval)));
         text.push('\n');
     }
     if !run.children.is_empty() {
-        let rows: Vec<Vec<String>> = run.children.iter().map(child_row).collect();
+        let columns = ["began run", "playbook", "status", "step", "item", "attempt"];
         text.push('\n');
-        text.push_str(&out.table(
-            &["began run", "playbook", "status", "step", "item", "attempt"],
-            &rows,
-        ));
+        text.push_str(&out.rows(&run.children, columns, child_row));
         let more = run.children_total as usize - run.children.len().min(run.children_total as usize);
         if more > 0 {
             text.push_str(&format!("and {more} more\n"));
         }
     }
     if with_tasks {
-        let rows: Vec<Vec<String>> = tasks.iter().map(task_row).collect();
+        let columns = ["task", "for", "agent", "status", "attempts", "error"];
         text.push('\n');
-        text.push_str(&out.table(&["task", "for", "agent", "status", "attempts", "error"], &rows));
+        text.push_str(&out.rows(&tasks, columns, task_row));
     }
-    let mut value = shape::run(&run);
-    value["isolated_now"] = isolated.iter().map(|agent| agent.id.as_str()).collect();
-    value["isolated_when_last_seen"] = offline.iter().map(|agent| agent.id.as_str()).collect();
-    if with_tasks {
-        value["tasks"] = tasks.iter().map(shape::task).collect();
-    }
-    out.one(&text, &value)?;
+    out.one(
+        &text,
+        &Shown::new(run, &isolated, &offline, with_tasks.then_some(tasks)),
+    )?;
     Ok(exit_codes::OK)
 }
 
 /// The hosts of an isolating run that last reported being isolated. Its outputs miss later releases.
-async fn isolated_now(client: &mut Client, run: &v1::Run) -> Result<Vec<v1::Agent>> {
-    let isolates = |step: &v1::Step| ["host.isolate", "host.release"].contains(&step.action.as_str());
+async fn isolated_now(client: &mut Client, run: &view::Run) -> Result<Vec<view::Agent>> {
+    let isolates = |step: &view::Step| ["host.isolate", "host.release"].contains(&step.action.as_str());
     if !run.steps.iter().any(isolates) {
         return Ok(Vec::new());
     }
@@ -331,7 +320,7 @@ async fn isolated_now(client: &mut Client, run: &v1::Run) -> Result<Vec<v1::Agen
 }
 
 /// The hosts, with a mark at those that only other runs want isolated.
-fn isolated_text(hosts: &[v1::Agent], run: &str) -> String {
+fn isolated_text(hosts: &[view::Agent], run: &str) -> String {
     let named = hosts.iter().map(|agent| {
         let runs = agent.isolation.as_ref().map(|isolation| &isolation.run_ids);
         match runs.is_some_and(|runs| !runs.is_empty() && !runs.iter().any(|id| id == run)) {
@@ -343,7 +332,7 @@ fn isolated_text(hosts: &[v1::Agent], run: &str) -> String {
 }
 
 /// One line about an approval. It names the child run if the approval belongs to one.
-pub(crate) fn line_within(run: &v1::Run, approval: &v1::Approval) -> String {
+pub(crate) fn line_within(run: &view::Run, approval: &view::Approval) -> String {
     match approval.run_id == run.id {
         true => super::approval::line(approval),
         false => super::approval::line_of_run(approval),
@@ -351,7 +340,7 @@ pub(crate) fn line_within(run: &v1::Run, approval: &v1::Approval) -> String {
 }
 
 /// The result of a finished rollback, as a suffix of the run's status.
-pub(crate) fn rollback_text(run: &v1::Run) -> &'static str {
+pub(crate) fn rollback_text(run: &view::Run) -> &'static str {
     match run.rollback.as_str() {
         "failed" => ", its rollback failed",
         "incomplete" => ", its rollback is incomplete",
@@ -362,14 +351,14 @@ pub(crate) fn rollback_text(run: &v1::Run) -> &'static str {
 }
 
 /// Whether a rollback failed to undo something.
-pub(crate) fn is_left_undone(run: &v1::Run) -> bool {
+pub(crate) fn is_left_undone(run: &view::Run) -> bool {
     ["failed", "incomplete"].contains(&run.rollback.as_str())
 }
 
 /// The number of unsettled `unknown` tasks of an ended run, as a suffix of its status.
-fn in_doubt(run: &v1::Run) -> String {
+fn in_doubt(run: &view::Run) -> String {
     let over = run.ended_at_ms > 0 && run.rollback.is_empty();
-    let tasks = run.steps.iter().filter_map(|step| step.tasks.as_ref());
+    let tasks = run.steps.iter().map(|step| &step.tasks);
     match tasks.map(|tasks| tasks.unknown).sum::<u32>() {
         unknown if over && unknown > 0 => format!(", {unknown} unknown"),
         _ => String::new(),
@@ -377,23 +366,23 @@ fn in_doubt(run: &v1::Run) -> String {
 }
 
 /// The trigger, and the hash of its event.
-fn trigger_text(trigger: &v1::SetOff) -> String {
+fn trigger_text(trigger: &view::Firing) -> String {
     format!(
         "trigger {}, SHA-256 of the event or group {}",
-        trigger.trigger_id, trigger.sha256
+        trigger.id, trigger.sha256
     )
 }
 
 /// Names the parent run and the step that started this run.
-fn begun_by(parent: &v1::ParentRun) -> String {
+fn begun_by(parent: &view::ParentRun) -> String {
     format!(
         "run {}, step {}, item {}, attempt {}",
         parent.run_id, parent.step, parent.item, parent.attempt
     )
 }
 
-fn child_row(child: &v1::ChildRun) -> Vec<String> {
-    vec![
+fn child_row(child: &view::ChildRun) -> [String; 6] {
+    [
         child.run_id.clone(),
         format!("{} v{}", child.playbook, child.version),
         child.status.clone(),
@@ -403,24 +392,24 @@ fn child_row(child: &v1::ChildRun) -> Vec<String> {
     ]
 }
 
-fn task_row(task: &v1::Task) -> Vec<String> {
-    let error = match task.error_code.as_str() {
-        "" => String::new(),
-        code => format!("{code}: {}", task.error_message),
-    };
-    vec![
+fn task_row(task: &view::Task) -> [String; 6] {
+    let error = task
+        .error
+        .as_ref()
+        .map(|error| format!("{}: {}", error.code, error.message));
+    [
         format!("{}/{}", task.step, task.item),
         item_value(task),
         task.agent_id.clone(),
         task.status.clone(),
         task.attempts.to_string(),
-        error,
+        error.unwrap_or_default(),
     ]
 }
 
 /// The `foreach` item of a task. Empty for other steps.
-pub fn item_value(task: &v1::Task) -> String {
-    match shape::parsed(&task.item_json) {
+pub fn item_value(task: &view::Task) -> String {
+    match task.item_value.value() {
         Value::Null => String::new(),
         Value::String(text) => text,
         value => value.to_string(),
@@ -428,7 +417,7 @@ pub fn item_value(task: &v1::Task) -> String {
 }
 
 /// One task; None: the step has none with this number.
-pub async fn task(client: &mut Client, run_id: &str, step: &str, item: u32) -> Result<Option<v1::Task>> {
+pub async fn task(client: &mut Client, run_id: &str, step: &str, item: u32) -> Result<Option<view::Task>> {
     let request = ListTasksRequest {
         run_id: run_id.to_owned(),
         step: step.to_owned(),
@@ -436,10 +425,14 @@ pub async fn task(client: &mut Client, run_id: &str, step: &str, item: u32) -> R
         limit: 1,
     };
     let page = client.call(Api::list_tasks, &request).await?;
-    Ok(page.tasks.into_iter().find(|task| task.item == item))
+    Ok(page
+        .tasks
+        .iter()
+        .find(|task| task.item == item)
+        .map(view::Task::new))
 }
 
-pub(super) async fn tasks_of(client: &mut Client, run_id: &str, step: &str) -> Result<Vec<v1::Task>> {
+pub(super) async fn tasks_of(client: &mut Client, run_id: &str, step: &str) -> Result<Vec<view::Task>> {
     let mut tasks = Vec::new();
     let mut after = 0;
     loop {
@@ -450,7 +443,7 @@ pub(super) async fn tasks_of(client: &mut Client, run_id: &str, step: &str) -> R
             limit: PAGE,
         };
         let page = client.call(Api::list_tasks, &request).await?;
-        tasks.extend(page.tasks);
+        tasks.extend(page.tasks.iter().map(view::Task::new));
         if page.next_after <= after {
             return Ok(tasks);
         }

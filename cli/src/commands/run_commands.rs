@@ -1,10 +1,7 @@
 //! `run cancel|rollback|pause|resume|retry|settle`.
 
 use client::{Api, Client, request_id};
-use proto::v1::{
-    CancelRunRequest, ControlRunReply, PauseRunRequest, ResumeRunRequest, RetryRunRequest, SettleTaskRequest,
-};
-use serde_json::json;
+use proto::v1::{CancelRunRequest, PauseRunRequest, ResumeRunRequest, RetryRunRequest, SettleTaskRequest};
 
 use super::{rollback, run};
 use crate::{
@@ -13,6 +10,10 @@ use crate::{
     exit_codes,
     output::{Output, clean},
 };
+
+client::view! {
+    struct NewStatus(id: String, status: String) { id: String = id, status: String = status }
+}
 
 pub async fn send_command(out: Output, client: &mut Client, command: RunCommand) -> Result<u8> {
     let request_id = request_id();
@@ -42,14 +43,14 @@ pub async fn send_command(out: Output, client: &mut Client, command: RunCommand)
                 reason,
                 request_id,
             };
-            (id, status(client.call(Api::pause_run, &request).await?))
+            (id, client.call(Api::pause_run, &request).await?.status)
         }
         RunCommand::Resume { id } => {
             let request = ResumeRunRequest {
                 run_id: id.clone(),
                 request_id,
             };
-            (id, status(client.call(Api::resume_run, &request).await?))
+            (id, client.call(Api::resume_run, &request).await?.status)
         }
         RunCommand::Retry { id, step, unknown } => {
             let request = RetryRunRequest {
@@ -58,7 +59,7 @@ pub async fn send_command(out: Output, client: &mut Client, command: RunCommand)
                 unknown,
                 request_id,
             };
-            (id, status(client.call(Api::retry_run, &request).await?))
+            (id, client.call(Api::retry_run, &request).await?.status)
         }
         RunCommand::Settle {
             id,
@@ -69,7 +70,7 @@ pub async fn send_command(out: Output, client: &mut Client, command: RunCommand)
     };
     out.one(
         &format!("Run {} is {}.\n", clean(&id), clean(&status)),
-        &json!({ "id": id, "status": status }),
+        &NewStatus::new(id, status),
     )?;
     Ok(exit_codes::OK)
 }
@@ -92,7 +93,7 @@ async fn settle(
         reason,
         request_id: request_id(),
     };
-    let status = status(client.call(Api::settle_task, &request).await?);
+    let status = client.call(Api::settle_task, &request).await?.status;
     let about = task.map_or(String::new(), |task| {
         match (run::item_value(&task), task.agent_id) {
             (item, agent) if item.is_empty() && agent.is_empty() => String::new(),
@@ -108,13 +109,6 @@ async fn settle(
         "Task {step}/{item}{about} is settled as {}. Run {id} is {status}.{next}",
         outcome.as_str()
     );
-    out.one(
-        &format!("{}\n", clean(&text)),
-        &json!({ "id": id, "status": status }),
-    )?;
+    out.one(&format!("{}\n", clean(&text)), &NewStatus::new(id, status))?;
     Ok(exit_codes::OK)
-}
-
-fn status(reply: ControlRunReply) -> String {
-    reply.status
 }

@@ -2,10 +2,9 @@
 
 use std::path::Path;
 
-use client::{Api, Client};
+use client::{Api, Client, view};
 use expr::yaml::{self, Data};
 use proto::v1;
-use serde_json::{Value, json};
 
 use super::documents;
 use crate::{
@@ -21,11 +20,11 @@ pub async fn run(out: Output, client: &mut Client, command: LogSource) -> Result
     match command {
         LogSource::Publish { file } => return publish(out, client, &file).await,
         LogSource::Remove { name } => return documents::remove(out, client, KIND, &name).await,
-        LogSource::List => list(out, &fetch(client, "").await?)?,
+        LogSource::List => list(out, &view::list(&fetch(client, "").await?))?,
         LogSource::Show { name } => fetch(client, &name)
             .await?
             .iter()
-            .try_for_each(|source| show(out, source))?,
+            .try_for_each(|source| show(out, &view::SourceWithHosts::new(source)))?,
     }
     Ok(exit_codes::OK)
 }
@@ -56,9 +55,18 @@ async fn fetch(client: &mut Client, name: &str) -> Result<Vec<v1::LogSource>> {
     Ok(client.call(Api::list_sources, &request).await?.sources)
 }
 
-fn list(out: Output, sources: &[v1::LogSource]) -> Result<()> {
-    let row = |source: &v1::LogSource| {
-        vec![
+fn list(out: Output, sources: &[view::Source]) -> Result<()> {
+    let columns = [
+        "name",
+        "version",
+        "log",
+        "mapping",
+        "following",
+        "events",
+        "losses",
+    ];
+    out.list(sources, columns, |source| {
+        [
             source.name.clone(),
             source.version.to_string(),
             source.log.clone(),
@@ -67,52 +75,39 @@ fn list(out: Output, sources: &[v1::LogSource]) -> Result<()> {
             source.events.to_string(),
             source.losses.to_string(),
         ]
-    };
-    let (rows, items): (Vec<_>, Vec<_>) = sources.iter().map(|source| (row(source), shape(source))).unzip();
-    out.list(
-        &[
-            "name",
-            "version",
-            "log",
-            "mapping",
-            "following",
-            "events",
-            "losses",
-        ],
-        &rows,
-        &items,
-    )
+    })
 }
 
-fn show(out: Output, source: &v1::LogSource) -> Result<()> {
-    let row = |host: &v1::SourceHost| {
-        let counts = [host.lines, host.events, host.unreadable, host.losses].map(|count| count.to_string());
-        [host.host.clone(), host.state.clone(), moment(host.updated_at_ms)]
-            .into_iter()
-            .chain(counts)
-            .collect()
+fn show(out: Output, source: &view::SourceWithHosts) -> Result<()> {
+    let columns = [
+        "host",
+        "state",
+        "last batch",
+        "lines",
+        "events",
+        "unreadable",
+        "losses",
+    ];
+    let row = |host: &view::SourceHost| {
+        [
+            host.host.clone(),
+            host.state.clone(),
+            moment(host.updated_at_ms),
+            host.lines.to_string(),
+            host.events.to_string(),
+            host.unreadable.to_string(),
+            host.losses.to_string(),
+        ]
     };
-    let rows: Vec<Vec<String>> = source.hosts.iter().map(row).collect();
     let mut text: String = source
         .text
         .lines()
         .chain([""])
         .map(|line| clean(line) + "\n")
         .collect();
-    text += &match rows.is_empty() {
+    text += &match source.hosts.is_empty() {
         true => "It chooses no host.\n".to_owned(),
-        false => out.table(
-            &[
-                "host",
-                "state",
-                "last batch",
-                "lines",
-                "events",
-                "unreadable",
-                "losses",
-            ],
-            &rows,
-        ),
+        false => out.rows(&source.hosts, columns, row),
     };
     for host in &source.hosts {
         for (what, note) in [
@@ -125,24 +120,5 @@ fn show(out: Output, source: &v1::LogSource) -> Result<()> {
             }
         }
     }
-    let mut item = shape(source);
-    item["text"] = source.text.as_str().into();
-    item["hosts"] = source.hosts.iter().map(shape_host).collect();
-    out.one(&text, &item)
-}
-
-fn shape(source: &v1::LogSource) -> Value {
-    json!({
-        "name": source.name, "version": source.version, "log": source.log, "mapping": source.mapping,
-        "hosts_chosen": source.hosts_chosen, "hosts_following": source.hosts_following,
-        "events": source.events, "losses": source.losses,
-    })
-}
-
-fn shape_host(host: &v1::SourceHost) -> Value {
-    json!({
-        "host": host.host, "state": host.state, "problem": host.problem, "updated_at_ms": host.updated_at_ms,
-        "lines": host.lines, "events": host.events, "losses": host.losses, "last_loss": host.last_loss,
-        "unreadable": host.unreadable, "last_unreadable": host.last_unreadable,
-    })
+    out.one(&text, source)
 }

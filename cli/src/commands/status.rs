@@ -1,21 +1,18 @@
 //! `status`: a summary of the cluster's health.
 
-use client::{Api, Client};
-use proto::v1::ClusterStatusRequest;
+use client::{Client, view};
 
 use super::{cluster, stop, user::ROLES_OFF};
 use crate::{
     error::Result,
     exit_codes,
     output::{Output, plural},
-    shape,
 };
 
 pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
     let status = client.status().await?;
     // If this call fails, the status is still printed, with the failure as a problem.
-    let members = client.call(Api::cluster_status, &ClusterStatusRequest {}).await;
-    let mut problems = match members {
+    let mut problems = match cluster::get(client).await {
         Ok(cluster) => cluster::problems(&cluster.members),
         Err(error) => vec![format!("the members cannot be asked: {error}")],
     };
@@ -31,6 +28,7 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
             catalogue::format_clock_offset(status.time_ahead_ms as i64)
         ));
     }
+    let status = view::Status::new(&status, problems);
     let leader = match status.leader_id.as_str() {
         "" => "none known".to_owned(),
         leader => format!("{leader} (term {})", status.term),
@@ -62,7 +60,7 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
             ),
         ),
         ("leader", leader),
-        ("problems", problems.join("; ")),
+        ("problems", status.problems.join("; ")),
         ("applied index", status.applied_index.to_string()),
         (
             "agents",
@@ -72,6 +70,6 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
         ("you are", status.operator_id.clone()),
         ("roles", if status.roles_off { ROLES_OFF } else { "" }.to_owned()),
     ]);
-    out.one(&text, &shape::status(&status, &problems))?;
+    out.one(&text, &status)?;
     Ok(exit_codes::OK)
 }

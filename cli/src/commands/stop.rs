@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use client::{Api, Client, request_id};
-use proto::v1::{EmergencyStop, LiftStopRequest, StopAllRequest};
-use serde_json::json;
+use client::{Api, Client, request_id, view};
+use proto::v1::{self, LiftStopRequest, StopAllRequest};
 use tokio::time::{sleep, timeout};
 
 use crate::{
@@ -12,12 +11,21 @@ use crate::{
     error::Result,
     exit_codes,
     output::{Output, clean, moment, plural, print_stderr},
-    shape,
 };
 
 /// How long the command waits for tasks to stop.
 const PATIENCE: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(50);
+
+client::view! {
+    struct Stopped(reply: &v1::StopAllReply, stopping: u32) {
+        stopped: bool = true,
+        stop: view::Stop = view::Stop::new(&reply.stop.clone().unwrap_or_default()),
+        runs: u32, tasks: u32, tasks_stopping: u32 = stopping,
+    }
+
+    struct Lifted(reply: &v1::LiftStopReply) { stopped: bool = false, runs: u32 }
+}
 
 pub async fn run(out: Output, client: &mut Client, args: Stop) -> Result<u8> {
     let reason = args.reason.unwrap_or_default();
@@ -29,7 +37,7 @@ pub async fn run(out: Output, client: &mut Client, args: Stop) -> Result<u8> {
 }
 
 /// Who stopped the cluster, when and why. Not escaped yet.
-pub fn in_words(stop: &EmergencyStop) -> String {
+pub fn in_words(stop: &view::Stop) -> String {
     format!("by {} at {}: {}", stop.by, moment(stop.at_ms), stop.reason)
 }
 
@@ -56,16 +64,13 @@ async fn stop(out: Output, client: &mut Client, reason: String) -> Result<()> {
             plural(left, "task")
         ),
     };
-    let stop = reply.stop.unwrap_or_default();
+    let stopped = Stopped::new(&reply, stopping);
     let text = format!(
         "The cluster is stopped, {}\n{} halted. {tasks}\nNothing was undone. `cordon stop --lift` lets the runs go on.\n",
-        clean(&in_words(&stop)),
+        clean(&in_words(&stopped.stop)),
         plural(reply.runs, "run"),
     );
-    let value = json!({
-        "stopped": true, "stop": shape::stop(&stop), "runs": reply.runs, "tasks": reply.tasks, "tasks_stopping": stopping,
-    });
-    out.one(&text, &value)
+    out.one(&text, &stopped)
 }
 
 async fn count_down(client: &mut Client, stopping: &mut u32) -> Result<()> {
@@ -87,5 +92,5 @@ async fn lift(out: Output, client: &mut Client, reason: String) -> Result<()> {
     };
     let reply = client.call(Api::lift_stop, &request).await?;
     let text = format!("The stop is lifted: {} can go on.\n", plural(reply.runs, "run"));
-    out.one(&text, &json!({ "stopped": false, "runs": reply.runs }))
+    out.one(&text, &Lifted::new(&reply))
 }

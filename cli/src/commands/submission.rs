@@ -11,7 +11,6 @@ use bytes::Bytes;
 use client::{Api, Client, request_id};
 use proto::limits::{SUBMISSION_BYTES_MAX, SUBMISSION_CHUNK_BYTES_MAX};
 use proto::v1::{SubmitChunk, SubmitHeader, SubmitReply};
-use serde_json::{Value, json};
 
 use super::event::runs::Runs;
 use crate::{
@@ -30,8 +29,28 @@ const LONGEST: Duration = Duration::from_secs(300);
 /// The result of submitting one file.
 struct Report {
     text: String,
-    json: Value,
+    json: Outcome,
     exit_code: u8,
+}
+
+#[derive(serde::Serialize)]
+#[serde(untagged)]
+enum Outcome {
+    Stored {
+        sha256: String,
+        size_bytes: u64,
+        copies: u32,
+        fired: u32,
+        deduplicated: u32,
+        notes: Vec<String>,
+        file: String,
+        media: String,
+        runs: Box<Runs>,
+    },
+    Refused {
+        file: String,
+        problem: String,
+    },
 }
 
 pub async fn submit_file(
@@ -98,7 +117,10 @@ async fn submit_mbox(
             Ok(report) => report,
             Err(error) if error.exit_code == exit_codes::INVALID => Report {
                 text: format!("refused: {}\n", clean(&error.what)),
-                json: json!({"file": file, "problem": error.what}),
+                json: Outcome::Refused {
+                    file: file.clone(),
+                    problem: error.what,
+                },
                 exit_code: error.exit_code,
             },
             Err(error) => {
@@ -113,7 +135,7 @@ async fn submit_mbox(
         }
     }
     if let Format::Json = out.format {
-        out.json(&all.into())?;
+        out.many(&all)?;
     }
     Ok(exit_code)
 }
@@ -145,12 +167,18 @@ async fn hand_in_one(
             event.deduplicated,
             runs.summary()
         ),
-        json: json!({
-            "sha256": reply.sha256, "size_bytes": reply.size_bytes, "copies": reply.copies, "fired": event.fired,
-            "deduplicated": event.deduplicated, "notes": notes, "file": header.file, "media": header.media,
-            "runs": runs.to_json(),
-        }),
         exit_code: runs.exit_code(),
+        json: Outcome::Stored {
+            sha256: reply.sha256,
+            size_bytes: reply.size_bytes,
+            copies: reply.copies,
+            fired: event.fired,
+            deduplicated: event.deduplicated,
+            notes,
+            file: header.file,
+            media: header.media,
+            runs: Box::new(runs),
+        },
     })
 }
 

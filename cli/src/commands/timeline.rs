@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use client::{Api, Client};
-use proto::v1::{AuditRecord, ListAuditReply, ListAuditRequest, ListTasksRequest};
-use serde_json::{Value, json};
+use client::{Api, Client, view};
+use proto::v1::{ListAuditReply, ListAuditRequest, ListTasksRequest};
+use serde_json::Value;
 
 use super::audit::records_after;
 use super::run::{get, item_value};
@@ -15,7 +15,6 @@ use crate::{
     error::Result,
     exit_codes,
     output::{Output, moment, print_stderr},
-    shape::parsed,
 };
 
 /// Tasks per page.
@@ -27,6 +26,18 @@ const HOSTS_SHOWN: usize = 3;
 
 /// The host of each task, by step and item.
 type Places = BTreeMap<(String, u64), String>;
+
+client::view! {
+    struct Entry(record: &view::AuditRecord, detail: Value, places: &Places) {
+        sequence: u64, at_ms: u64,
+        /// A person by name, the leader and nodes by their function.
+        who: String = record.actor.strip_prefix("operator/").unwrap_or(&record.actor).to_owned(),
+        step: String = detail["step"].as_str().unwrap_or_default().to_owned(),
+        verb: String,
+        what: String = describe_event(&record.verb, &detail, places),
+        hosts: Vec<String> = hosts(&detail, places), detail: Value = detail,
+    }
+}
 
 pub async fn timeline(out: Output, client: &mut Client, id: String, after: u64, limit: u32) -> Result<u8> {
     // This fails for an unknown run, and returns the id as the audit spells it.
@@ -44,32 +55,17 @@ pub async fn timeline(out: Output, client: &mut Client, id: String, after: u64, 
         );
     }
     let places = places(client, &run.id).await?;
-    let rows: Vec<Vec<String>> = records
-        .iter()
-        .map(|record| {
-            let detail = parsed(&record.detail_json);
-            let step = detail["step"].as_str().unwrap_or_default().to_owned();
-            vec![
-                record.sequence.to_string(),
-                moment(record.at_ms),
-                actor_name(record),
-                step,
-                describe_event(&record.verb, &detail, &places),
-            ]
-        })
-        .collect();
-    let items: Vec<Value> = records
-        .iter()
-        .zip(&rows)
-        .map(|(record, row)| {
-            let detail = parsed(&record.detail_json);
-            json!({
-                "sequence": record.sequence, "at_ms": record.at_ms, "who": row[2], "step": row[3],
-                "verb": record.verb, "what": row[4], "hosts": hosts(&detail, &places), "detail": detail,
-            })
-        })
-        .collect();
-    out.list(&["sequence", "at", "who", "step", "what"], &rows, &items)?;
+    let entry = |record: view::AuditRecord| Entry::new(&record, record.detail.value(), &places);
+    let entries: Vec<Entry> = records.iter().map(view::AuditRecord::new).map(entry).collect();
+    out.list(&entries, ["sequence", "at", "who", "step", "what"], |entry| {
+        [
+            entry.sequence.to_string(),
+            moment(entry.at_ms),
+            entry.who.clone(),
+            entry.step.clone(),
+            entry.what.clone(),
+        ]
+    })?;
     if next_after > 0 {
         print_stderr(format_args!("there is more: go on with --after {next_after}"));
     }
@@ -87,7 +83,7 @@ async fn places(client: &mut Client, run_id: &str) -> Result<Places> {
             limit: PAGE,
         };
         let page = client.call(Api::list_tasks, &request).await?;
-        for task in page.tasks {
+        for task in page.tasks.iter().map(view::Task::new) {
             let place = match task.agent_id.as_str() {
                 "" => item_value(&task),
                 agent => agent.to_owned(),
@@ -101,12 +97,6 @@ async fn places(client: &mut Client, run_id: &str) -> Result<Places> {
         }
         after = page.next_after;
     }
-}
-
-/// The actor of a record: a person by name, the leader and nodes by their function.
-fn actor_name(record: &AuditRecord) -> String {
-    let actor = record.actor.as_str();
-    actor.strip_prefix("operator/").unwrap_or(actor).to_owned()
 }
 
 /// The first hosts that a record concerns, as far as they are known.
@@ -264,6 +254,8 @@ fn names(list: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

@@ -1,8 +1,10 @@
 //! `trigger list|show|enable|disable`.
 
-use client::{Api, Client, request_id};
-use proto::v1::{ListTriggersRequest, SetTriggerRequest, Trigger};
-use serde_json::{Value, json};
+use client::{
+    Api, Client, request_id,
+    view::{self, Trigger},
+};
+use proto::v1::{ListTriggersRequest, SetTriggerRequest};
 
 use crate::{
     args,
@@ -26,27 +28,11 @@ async fn all(client: &mut Client, playbook: &str) -> Result<Vec<Trigger>> {
         playbook: playbook.to_owned(),
     };
     let reply = client.call(Api::list_triggers, &request);
-    Ok(reply.await?.triggers)
+    Ok(view::list(&reply.await?.triggers))
 }
 
 async fn list(out: Output, client: &mut Client, playbook: Option<String>) -> Result<()> {
     let triggers = all(client, playbook.as_deref().unwrap_or_default()).await?;
-    let rows: Vec<Vec<String>> = triggers
-        .iter()
-        .map(|trigger| {
-            vec![
-                trigger.id.clone(),
-                trigger.on.clone(),
-                state(trigger).to_owned(),
-                trigger.matched.to_string(),
-                trigger.fired.to_string(),
-                trigger.deduplicated.to_string(),
-                (trigger.dropped + trigger.refused + trigger.missed).to_string(),
-                trigger.what.clone(),
-            ]
-        })
-        .collect();
-    let items: Vec<_> = triggers.iter().map(shape).collect();
     let columns = [
         "id",
         "on",
@@ -57,7 +43,18 @@ async fn list(out: Output, client: &mut Client, playbook: Option<String>) -> Res
         "no run",
         "what",
     ];
-    out.list(&columns, &rows, &items)
+    out.list(&triggers, columns, |trigger| {
+        [
+            trigger.id.clone(),
+            trigger.on.clone(),
+            if trigger.armed { "armed" } else { "held back" }.to_owned(),
+            trigger.matched.to_string(),
+            trigger.fired.to_string(),
+            trigger.deduplicated.to_string(),
+            (trigger.dropped + trigger.refused + trigger.missed).to_string(),
+            trigger.what.clone(),
+        ]
+    })
 }
 
 async fn show(out: Output, client: &mut Client, id: &str) -> Result<()> {
@@ -77,7 +74,7 @@ async fn show(out: Output, client: &mut Client, id: &str) -> Result<()> {
         )
         .with_hint(hint));
     };
-    out.one(&in_words(trigger), &shape(trigger))
+    out.one(&in_words(trigger), trigger)
 }
 
 async fn set(out: Output, client: &mut Client, id: String, enabled: bool, reason: String) -> Result<()> {
@@ -87,15 +84,8 @@ async fn set(out: Output, client: &mut Client, id: String, enabled: bool, reason
         reason,
         request_id: request_id(),
     };
-    let trigger = client.call(Api::set_trigger, &request).await?;
-    out.one(&in_words(&trigger), &shape(&trigger))
-}
-
-fn state(trigger: &Trigger) -> &'static str {
-    match trigger.disabled_by.as_str() {
-        "" => "armed",
-        _ => "held back",
-    }
+    let trigger = Trigger::new(&client.call(Api::set_trigger, &request).await?);
+    out.one(&in_words(&trigger), &trigger)
 }
 
 /// Describes a trigger. Empty fields are left out.
@@ -104,23 +94,16 @@ fn in_words(trigger: &Trigger) -> String {
         ("trigger", format!("{} (version {})", trigger.id, trigger.version)),
         ("on", format!("{}: {}", trigger.on, trigger.what)),
     ];
-    if !trigger.dedupe.is_empty() {
-        lines.push(("once for", trigger.dedupe.clone()));
-    }
-    lines.push((
-        "state",
-        match trigger.disabled_by.as_str() {
-            "" => "armed".to_owned(),
-            by => format!(
-                "disabled by {by} since {}: {}",
-                moment(trigger.disabled_at_ms),
-                trigger.disabled_reason
-            ),
-        },
-    ));
-    if trigger.next_at_ms > 0 {
-        lines.push(("next", moment(trigger.next_at_ms)));
-    }
+    lines.extend(trigger.dedupe.clone().map(|key| ("once for", key)));
+    let state = trigger.disabled_by.as_ref().map_or("armed".to_owned(), |by| {
+        let since = moment(trigger.disabled_at_ms.unwrap_or(0));
+        format!(
+            "disabled by {by} since {since}: {}",
+            trigger.disabled_reason.as_deref().unwrap_or_default()
+        )
+    });
+    lines.push(("state", state));
+    lines.extend(trigger.next_at_ms.map(|at_ms| ("next", moment(at_ms))));
     lines.push((
         "matched",
         format!(
@@ -143,39 +126,13 @@ fn in_words(trigger: &Trigger) -> String {
     if !others.is_empty() {
         lines.push(("no run", others.join(", ")));
     }
-    if !trigger.problem.is_empty() {
-        lines.push((
-            "last problem",
-            format!("{} at {}", trigger.problem, moment(trigger.problem_at_ms)),
-        ));
+    if let Some(problem) = &trigger.problem {
+        let at = moment(trigger.problem_at_ms.unwrap_or(0));
+        lines.push(("last problem", format!("{problem} at {at}")));
     }
-    if !trigger.last_run_id.is_empty() {
-        lines.push(("last run", trigger.last_run_id.clone()));
-    }
+    lines.extend(trigger.last_run_id.clone().map(|id| ("last run", id)));
     lines
         .iter()
         .map(|(name, value)| format!("{name:<13} {}\n", clean(value)))
         .collect()
-}
-
-fn shape(trigger: &Trigger) -> Value {
-    let text = |text: &str| match text {
-        "" => Value::Null,
-        text => json!(text),
-    };
-    let ms = |ms: u64| match ms {
-        0 => Value::Null,
-        ms => json!(ms),
-    };
-    json!({
-        "id": trigger.id, "version": trigger.version, "on": trigger.on, "what": trigger.what,
-        "dedupe": text(&trigger.dedupe), "armed": trigger.disabled_by.is_empty(),
-        "disabled_by": text(&trigger.disabled_by), "disabled_reason": text(&trigger.disabled_reason),
-        "disabled_at_ms": ms(trigger.disabled_at_ms), "matched": trigger.matched, "fired": trigger.fired,
-        "deduplicated": trigger.deduplicated, "dropped": trigger.dropped, "refused": trigger.refused,
-        "broken": trigger.broken, "evicted": trigger.evicted, "missed": trigger.missed,
-        "problem": text(&trigger.problem), "problem_at_ms": ms(trigger.problem_at_ms),
-        "last_run_id": text(&trigger.last_run_id), "next_at_ms": ms(trigger.next_at_ms),
-        "waiting": trigger.waiting, "keys_seen": trigger.keys_seen, "keys_counted": trigger.keys_counted,
-    })
 }

@@ -1,10 +1,7 @@
 //! `user list|grant|revoke|scope` and `auth whoami`.
 
-use client::{Api, Client, request_id};
-use proto::v1::{
-    self, GrantUserRequest, ListUsersRequest, RevokeUserRequest, SetUserScopeRequest, WhoAmIRequest,
-};
-use serde_json::json;
+use client::{Api, Client, request_id, view};
+use proto::v1::{GrantUserRequest, ListUsersRequest, RevokeUserRequest, SetUserScopeRequest, WhoAmIRequest};
 
 use super::{key_values, labels_text, warn, yes};
 use crate::{
@@ -12,7 +9,6 @@ use crate::{
     error::Result,
     exit_codes,
     output::{Output, clean, moment, print_stderr},
-    shape,
 };
 
 /// The notice about roles in a cluster without an admin.
@@ -55,78 +51,71 @@ pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> 
             client.call(Api::set_user_scope, &request).await?
         }
     };
-    let user = reply.user.unwrap_or_default();
+    let changed = view::ChangedUser::new(&reply);
+    let user = &changed.user;
     let text = match (user.roles.is_empty(), user.scope.is_empty()) {
         (true, true) => format!("{} now holds no role.", user.id),
         _ => format!(
             "{} now holds {}, for {}.",
             user.id,
-            roles_text(&user),
-            scope_text(&user)
+            roles_text(user),
+            scope_text(user)
         ),
     };
-    let mut value = shape::user(&user);
-    value["warnings"] = json!(reply.warnings);
-    out.one(&(clean(&text) + "\n"), &value)?;
+
+    out.one(&(clean(&text) + "\n"), &changed)?;
     warn(&reply.warnings);
     Ok(exit_codes::OK)
 }
 
 pub async fn whoami(out: Output, client: &mut Client) -> Result<u8> {
     let reply = client.call(Api::who_am_i, &WhoAmIRequest {}).await?;
-    let user = reply.user.unwrap_or_default();
-    let mut value = shape::user(&user);
-    value["roles_off"] = json!(reply.roles_off);
-    value["admins"] = json!(reply.admins);
-    value["key_sha256"] = json!(reply.key_sha256);
-    value["serial"] = json!(reply.serial);
-    value["expires_at_ms"] = json!(reply.expires_at_ms);
-    let note = match (reply.roles_off, user.roles.is_empty()) {
+    let caller = view::Caller::new(&reply);
+    let user = &caller.user;
+    let note = match (caller.roles_off, user.roles.is_empty()) {
         (true, _) => format!("roles are {ROLES_OFF}"),
         (false, true) => format!("ask an admin for `cordon user grant {} ROLE`", user.id),
         (false, false) => String::new(),
     };
     let text = out.fields(&[
         ("you are", user.id.clone()),
-        ("roles", roles_text(&user)),
-        ("scope", scope_text(&user)),
-        ("key", reply.key_sha256),
-        ("serial", reply.serial),
-        ("expires", moment(reply.expires_at_ms)),
-        ("admins", reply.admins.join(", ")),
+        ("roles", roles_text(user)),
+        ("scope", scope_text(user)),
+        ("key", caller.key_sha256.clone()),
+        ("serial", caller.serial.clone()),
+        ("expires", moment(caller.expires_at_ms)),
+        ("admins", caller.admins.join(", ")),
         ("note", note),
     ]);
-    out.one(&text, &value)?;
+    out.one(&text, &caller)?;
     Ok(exit_codes::OK)
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<u8> {
     let reply = client.call(Api::list_users, &ListUsersRequest {}).await?;
-    let row = |user: &v1::User| {
-        vec![
+    let users: Vec<view::User> = view::list(&reply.users);
+    out.list(&users, ["person", "roles", "scope", "revoked"], |user| {
+        [
             user.id.clone(),
             roles_text(user),
             scope_text(user),
             yes(user.revoked),
         ]
-    };
-    let rows: Vec<_> = reply.users.iter().map(row).collect();
-    let items: Vec<_> = reply.users.iter().map(shape::user).collect();
-    out.list(&["person", "roles", "scope", "revoked"], &rows, &items)?;
+    })?;
     if reply.roles_off {
         print_stderr(format_args!("note: roles are {ROLES_OFF}"));
     }
     Ok(exit_codes::OK)
 }
 
-fn roles_text(user: &v1::User) -> String {
+fn roles_text(user: &view::User) -> String {
     match user.roles.is_empty() {
         true => "no role".to_owned(),
         false => user.roles.join(", "),
     }
 }
 
-fn scope_text(user: &v1::User) -> String {
+fn scope_text(user: &view::User) -> String {
     match user.scope.is_empty() {
         true => "the whole fleet".to_owned(),
         false => format!("hosts with {}", labels_text(&user.scope)),

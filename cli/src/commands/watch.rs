@@ -3,9 +3,12 @@
 
 use std::{collections::HashMap, io::IsTerminal, time::Duration};
 
-use client::{Api, Client};
+use client::{
+    Api, Client,
+    view::{Approval, LeftOut, Run, Step},
+};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use proto::v1::{Run, WatchRunRequest};
+use proto::v1::WatchRunRequest;
 use serde_json::Value;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -14,7 +17,6 @@ use crate::{
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, moment, plural, print_stderr},
-    shape,
 };
 
 /// How long to look for a reachable node before the watch fails. The run is not affected.
@@ -89,7 +91,9 @@ async fn follow(
                 match message {
                     Ok(event) => {
                         give_up = Instant::now() + PATIENCE;
-                        let Some(run) = event.run else { continue };
+                        let Some(run) = event.run.as_ref().map(Run::new) else {
+                            continue;
+                        };
                         after_revision = run.revision;
                         view.show(&run)?;
                         if is_over(&run.status) || (view.is_quiet && run.status == "cancelling") {
@@ -156,7 +160,7 @@ impl View {
 
     fn show(&mut self, run: &Run) -> Result<()> {
         if self.out.format == Format::Jsonl && !self.is_quiet {
-            self.out.one("", &shape::run(run))?;
+            self.out.one("", run)?;
         }
         let is_paused = run.status == "paused";
         // No step has a space in its name.
@@ -174,7 +178,7 @@ impl View {
         let (mut total, mut open) = (0, 0);
         let mut running = Vec::new();
         for step in &run.steps {
-            let counts = step.tasks.unwrap_or_default();
+            let counts = &step.tasks;
             total += counts.total;
             open += counts.waiting + counts.gated + counts.running;
             if step.status == "running" {
@@ -224,7 +228,7 @@ impl View {
 
     /// Reports an approval that the policy requires. The playbook does not show it, so it is reported in every format.
     /// With JSON it goes to standard error.
-    fn policy_waits(&self, approval: &proto::v1::Approval) -> Result<()> {
+    fn policy_waits(&self, approval: &Approval) -> Result<()> {
         if approval.needs.iter().all(|need| need.source != "policy") {
             return Ok(());
         }
@@ -284,7 +288,7 @@ impl View {
                     rollback_text(run)
                 ))?;
             }
-            Format::Json => self.out.json(&shape::run(run))?,
+            Format::Json => self.out.one("", run)?,
             Format::Jsonl => {}
         }
         // A failed rollback fails the command, even after a successful run.
@@ -299,7 +303,7 @@ impl View {
 /// The outputs that are not empty. A run that succeeded may still have the verdict `incomplete`.
 fn output_lines(run: &Run) -> Vec<String> {
     let (mut lines, mut warning) = (Vec::new(), None);
-    let outputs = shape::parsed(&run.outputs_json);
+    let outputs = run.outputs.value();
     for (name, value) in outputs.as_object().into_iter().flatten() {
         let text = match value {
             Value::String(text) => text.clone(),
@@ -326,8 +330,8 @@ fn output_lines(run: &Run) -> Vec<String> {
 }
 
 /// How a fan-out went, and why a step failed.
-pub(crate) fn counts_text(step: &proto::v1::Step) -> String {
-    let counts = step.tasks.unwrap_or_default();
+pub(crate) fn counts_text(step: &Step) -> String {
+    let counts = &step.tasks;
     let parts: Vec<String> = [
         (counts.waiting, "waiting"),
         (counts.gated, "waiting for approval"),
@@ -357,7 +361,7 @@ pub(crate) fn counts_text(step: &proto::v1::Step) -> String {
 }
 
 /// The hosts that a step leaves out, with the reasons.
-pub(crate) fn left_out_text(left_out: &[proto::v1::LeftOut]) -> String {
+pub(crate) fn left_out_text(left_out: &[LeftOut]) -> String {
     let texts = left_out.iter().map(|left_out| {
         let named: Vec<&str> = left_out
             .agent_ids

@@ -1,8 +1,7 @@
 //! `run explain` and `run replay`: explain the state of a run, step or task, and check it against the log.
 
-use client::{Api, Client};
+use client::{Api, Client, view};
 use proto::v1::{ExplainRunRequest, ReplayRunRequest};
-use serde_json::json;
 
 use crate::{
     error::Result,
@@ -22,37 +21,25 @@ pub async fn explain(out: Output, client: &mut Client, id: String, step: String,
         task,
     };
     let reply = client.call(Api::explain_run, &request).await?;
-    out.one(
-        &format!("{}\n", clean(&reply.sentence)),
-        &json!({
-            "id": id, "step": reply.step, "item": reply.item, "status": reply.status,
-            "sentence": reply.sentence, "at_ms": reply.at_ms,
-        }),
-    )?;
+    let why = view::Explanation::new(&reply, id);
+    out.one(&(clean(&why.sentence) + "\n"), &why)?;
     Ok(exit_codes::OK)
 }
 
 pub async fn replay(out: Output, client: &mut Client, id: String) -> Result<u8> {
     let request = ReplayRunRequest { run_id: id.clone() };
-    let reply = client.call(Api::replay_run, &request).await?;
-    let same = reply.difference.is_empty();
-    let text = match same {
+    let replay = view::Replay::new(&client.call(Api::replay_run, &request).await?, id);
+    let result = match replay.same {
         true => format!(
-            "run {}: the replay came out the same ({} decisions in {} passes, log entries {} to {})\n",
-            clean(&id),
-            reply.decisions,
-            reply.drawn,
-            reply.first_index,
-            reply.last_index
+            "the replay came out the same ({} decisions in {} passes, log entries {} to {})",
+            replay.decisions, replay.drawn, replay.first_index, replay.last_index
         ),
-        false => format!("run {}: {}\n", clean(&id), clean(&reply.difference)),
+        false => clean(&replay.difference),
     };
-    out.one(
-        &text,
-        &json!({
-            "id": id, "same": same, "difference": reply.difference, "first_index": reply.first_index,
-            "last_index": reply.last_index, "drawn": reply.drawn, "decisions": reply.decisions,
-        }),
-    )?;
-    Ok(if same { exit_codes::OK } else { exit_codes::FAILED })
+    out.one(&format!("run {}: {result}\n", clean(&replay.id)), &replay)?;
+    Ok(if replay.same {
+        exit_codes::OK
+    } else {
+        exit_codes::FAILED
+    })
 }

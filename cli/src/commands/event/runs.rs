@@ -6,7 +6,7 @@ use std::{collections::VecDeque, time::Duration};
 
 use client::{Api, Client};
 use proto::v1::{RunNotStarted, SendEventsRequest, TriggeredRuns};
-use serde_json::{Value, json};
+use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 use tokio::time::Instant;
 
@@ -26,9 +26,10 @@ const ANNOUNCED_MIN: u32 = 100;
 /// Requests that are followed at once: as many as runs can wait in the cluster.
 const FOLLOWED_MAX: usize = 10_000;
 
-#[derive(Default)]
+#[derive(Default, Serialize)]
 pub(crate) struct Runs {
     /// The oldest first.
+    #[serde(skip)]
     open: VecDeque<Request>,
     refused: u64,
     dropped: u64,
@@ -40,9 +41,11 @@ pub(crate) struct Runs {
     duplicates_refused: u64,
     /// The same, for a run that was not decided when the command stopped following it.
     duplicates_unconfirmed: u64,
-    problems: Vec<Value>,
+    problems: Vec<NotStarted>,
+    #[serde(skip)]
     notes: Vec<String>,
     /// The last reason why runs were not confirmed.
+    #[serde(skip)]
     blocked: String,
 }
 
@@ -52,6 +55,16 @@ struct Request {
     /// The line and the SHA-256 of each event.
     events: Vec<(u64, String)>,
     runs: TriggeredRuns,
+}
+
+client::view! {
+    struct NotStarted(run: &RunNotStarted, line: Option<u64>) {
+        line: Option<u64> = line, trigger: String,
+        problem: String = run.reason.clone(),
+        dropped: bool,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        duplicates: Option<u32> = (run.duplicates > 0).then_some(run.duplicates),
+    }
 }
 
 impl Runs {
@@ -150,15 +163,6 @@ impl Runs {
         }
     }
 
-    pub(crate) fn to_json(&self) -> Value {
-        json!({
-            "refused": self.refused, "dropped": self.dropped, "unconfirmed": self.unconfirmed,
-            "deduplicated": self.deduplicated,
-            "duplicates_refused": self.duplicates_refused, "duplicates_unconfirmed": self.duplicates_unconfirmed,
-            "problems": self.problems,
-        })
-    }
-
     /// A dropped run is no failure, because its playbook asks for that.
     pub(crate) fn exit_code(&self) -> u8 {
         match self.refused + self.duplicates_refused {
@@ -203,11 +207,7 @@ impl Runs {
             let line = line_of(&run.event_sha256, run.occurrence);
             print_at(line, &describe(&run));
             if self.problems.len() < LISTED_MAX {
-                let mut problem = json!({"line": line, "trigger": run.trigger, "problem": run.reason, "dropped": run.dropped});
-                if run.duplicates > 0 {
-                    problem["duplicates"] = run.duplicates.into();
-                }
-                self.problems.push(problem);
+                self.problems.push(NotStarted::new(&run, line));
             }
         }
     }

@@ -2,17 +2,16 @@
 
 use std::{mem::discriminant, time::Duration};
 
-use client::{Api, Client};
+use client::{Api, Client, view};
 use expr::eval::{Condition, Requirement};
 use proto::v1::SearchEventsRequest;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::{
     args::SearchEvents,
     error::Result,
     exit_codes,
     output::{Output, clean, moment, print_stderr},
-    shape,
 };
 
 /// Longer than the coordinator's own limit for a search.
@@ -58,8 +57,8 @@ pub async fn run(out: Output, client: &mut Client, args: SearchEvents) -> Result
     let reply = client
         .call_within(SEARCH_TIMEOUT, Api::search_events, &request)
         .await?;
-    let events: Vec<Value> = reply.events_json.iter().map(|text| shape::parsed(text)).collect();
-    let incomplete = Some(reply.incomplete).filter(|reason| !reason.is_empty());
+    let found = view::EventSearch::new(&reply);
+    let (events, incomplete) = (&found.events, &found.incomplete);
 
     let mut text = String::new();
     if !events.is_empty() {
@@ -76,14 +75,14 @@ pub async fn run(out: Output, client: &mut Client, args: SearchEvents) -> Result
         ),
         false => format!("Found {} of {} searched.\n", events.len(), reply.searched),
     };
-    out.one(&text, &json!({"events": events, "searched": reply.searched, "truncated": reply.truncated, "incomplete": incomplete}))?;
+    out.one(&text, &found)?;
     let Some(reason) = incomplete else {
         if events.is_empty() && reply.searched > 0 && request.connections.is_empty() {
             explain_empty_result(client, request).await;
         }
         return Ok(exit_codes::OK);
     };
-    print_stderr(format!("The search is incomplete: {}", clean(&reason)));
+    print_stderr(format!("The search is incomplete: {}", clean(reason)));
     Ok(exit_codes::INCOMPLETE)
 }
 
@@ -93,7 +92,7 @@ async fn explain_empty_result(client: &mut Client, mut request: SearchEventsRequ
     request.limit = SAMPLE_EVENTS;
     let reply = client.call(Api::search_events, &request).await;
     if let (Ok(reply), Ok(condition)) = (reply, Condition::new(&condition, &Value::Null, &Value::Null)) {
-        let sample: Vec<Value> = reply.events_json.iter().map(|text| shape::parsed(text)).collect();
+        let sample = view::EventSearch::new(&reply).events;
         for warning in mismatches(&condition.requirement(), &sample) {
             print_stderr(format!("warning: {}", clean(&warning)));
         }
@@ -133,7 +132,7 @@ fn mismatches(requirement: &Requirement<'_>, sample: &[Value]) -> Vec<String> {
 fn row(event: &Value) -> Vec<String> {
     let cells = COLUMNS.map(|(_, fields)| {
         let text = fields.iter().find_map(|field| event.pointer(field)?.as_str());
-        text.unwrap_or("-").chars().take(CELL_CHARS_MAX).collect()
+        values::first_chars(text.unwrap_or("-"), CELL_CHARS_MAX).to_owned()
     });
     [engine::events::time_ms(event).map_or_else(|| "-".to_owned(), moment)]
         .into_iter()

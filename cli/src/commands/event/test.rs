@@ -3,10 +3,12 @@
 use std::io::Read as _;
 use std::path::Path;
 
-use client::{Api, Client};
+use client::{
+    Api, Client,
+    view::{self, TestedEvent, TestedTrigger},
+};
 use proto::limits::REQUEST_BYTES_MAX;
-use proto::v1::{TestEventsRequest, TestedEvent, TestedTrigger};
-use serde_json::{Value, json};
+use proto::v1::TestEventsRequest;
 
 use super::input;
 use crate::{
@@ -15,8 +17,13 @@ use crate::{
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean, plural},
-    shape::parsed,
 };
+
+client::view! {
+    struct Tested(runs: usize, events: &[TestedEvent]) {
+        runs: usize = runs, events: Vec<TestedEvent> = events.to_vec(),
+    }
+}
 
 pub(crate) async fn run(out: Output, client: &mut Client, args: TestEvents) -> Result<u8> {
     let request = TestEventsRequest {
@@ -50,7 +57,7 @@ pub(crate) async fn explain(
         .with_hint("test a part of it"));
     }
     request.body = body.into();
-    let events = client.call(Api::test_events, &request).await?.events;
+    let events: Vec<TestedEvent> = view::list(&client.call(Api::test_events, &request).await?.events);
     if events.is_empty() {
         return Err(CliError::invalid("the input holds no event"));
     }
@@ -70,10 +77,7 @@ pub(crate) async fn explain(
         "{} would start. Nothing was stored or started.\n",
         plural(runs("runs") as u32, "run")
     );
-    out.one(
-        &text,
-        &json!({"runs": runs("runs"), "events": Value::from_iter(events.iter().map(shape))}),
-    )?;
+    out.one(&text, &Tested::new(runs("runs"), &events))?;
     Ok(if events.iter().any(|event| !event.problem.is_empty()) {
         exit_codes::INVALID
     } else if runs("refused") > 0 {
@@ -90,12 +94,12 @@ fn describe(event: &TestedEvent) -> Vec<String> {
     if !problem.is_empty() {
         return vec![format!("line {line}: refused: {problem}")];
     }
-    if event.event_json.is_empty() {
+    if event.event.text.is_empty() {
         return vec![format!("line {line}: ignored by the mapping")];
     }
     let mut lines = vec![
         format!("line {line}: {kind}"),
-        format!("  {}", parsed(&event.event_json)),
+        format!("  {}", event.event.value()),
     ];
     if event.triggers.is_empty() {
         lines.push(format!("  no published playbook has a trigger for {kind}"));
@@ -131,22 +135,8 @@ fn describe_run(tested: &TestedTrigger) -> Vec<String> {
     };
     vec![
         format!("  {} would start a run", tested.trigger),
-        format!("    inputs  {}", tested.inputs_json),
+        format!("    inputs  {}", tested.inputs.text),
         format!("    hosts   {hosts}"),
         format!("    steps   {}", tested.steps.join(", ")),
     ]
-}
-
-fn shape(event: &TestedEvent) -> Value {
-    let trigger = |tested: &TestedTrigger| {
-        json!({
-            "trigger": tested.trigger, "outcome": tested.outcome, "reason": tested.reason,
-            "inputs": parsed(&tested.inputs_json), "hosts": tested.hosts, "host_count": tested.host_count,
-            "steps": tested.steps,
-        })
-    };
-    json!({
-        "line": event.line, "problem": event.problem, "kind": event.kind, "event": parsed(&event.event_json),
-        "triggers": Value::from_iter(event.triggers.iter().map(trigger)), "waits": event.waits, "notes": event.notes,
-    })
 }

@@ -2,14 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client::Client;
-use proto::v1;
-use serde_json::{Value, json};
+use client::{Client, view};
+use serde_json::Value;
 
 use crate::{
     commands::{evidence, plan::named, run::tasks_of},
     error::{CliError, Result},
-    shape,
 };
 
 pub(super) struct Host {
@@ -39,20 +37,9 @@ impl Host {
             None => "none",
         }
     }
-
-    pub(super) fn into_json(self) -> Value {
-        let mut host = json!({
-            "agent_id": self.id, "coverage": self.coverage(), "found": self.found(), "not_searched": self.gaps,
-            "searched": self.output["searched"], "matches_not_listed": self.not_listed(), "list_error": self.list_error,
-        });
-        for field in ["matches", "roots", "skipped", "kinds_not_searched"] {
-            host[field] = items(&self.output[field]).into();
-        }
-        host
-    }
 }
 
-pub(super) fn search_step(run: &v1::Run) -> Result<&v1::Step> {
+pub(super) fn search_step(run: &view::Run) -> Result<&view::Step> {
     let mut steps = run.steps.iter().filter(|step| step.action == "scan.indicators");
     let (Some(step), None) = (steps.next(), steps.next()) else {
         return Err(CliError::invalid(format!(
@@ -65,7 +52,7 @@ pub(super) fn search_step(run: &v1::Run) -> Result<&v1::Step> {
 }
 
 /// Every target of the run, also those without a task.
-pub(super) async fn load_all(client: &mut Client, run: &v1::Run) -> Result<Vec<Host>> {
+pub(super) async fn load_all(client: &mut Client, run: &view::Run) -> Result<Vec<Host>> {
     let tasks = tasks_of(client, &run.id, &search_step(run)?.name).await?;
     let tasks: BTreeMap<_, _> = tasks.iter().map(|task| (&task.agent_id, task)).collect();
     let ids: BTreeSet<_> = run.targets.iter().flat_map(|set| &set.agent_ids).collect();
@@ -76,8 +63,8 @@ pub(super) async fn load_all(client: &mut Client, run: &v1::Run) -> Result<Vec<H
     Ok(hosts)
 }
 
-pub(super) async fn load(client: &mut Client, run: &v1::Run, id: &str, task: Option<&v1::Task>) -> Host {
-    let mut output = task.map_or(Value::Null, |task| shape::parsed(&task.output_json));
+pub(super) async fn load(client: &mut Client, run: &view::Run, id: &str, task: Option<&view::Task>) -> Host {
+    let mut output = task.map_or(Value::Null, |task| task.output.value());
     let (mut gaps, mut list_error) = (gaps(&output), None);
     if !output["matches"].is_array() {
         output = Value::Null;
@@ -96,7 +83,7 @@ pub(super) async fn load(client: &mut Client, run: &v1::Run, id: &str, task: Opt
     }
 }
 
-pub(super) fn is_open(task: &v1::Task) -> bool {
+pub(super) fn is_open(task: &view::Task) -> bool {
     matches!(task.status.as_str(), "waiting" | "gated" | "assigned" | "running")
 }
 
@@ -108,7 +95,7 @@ async fn all_matches(client: &mut Client, sha256: &str) -> Result<Value> {
     matches.map_err(|error| CliError::invalid(format!("evidence {sha256} is not a list: {error}")))
 }
 
-fn failure(run: &v1::Run, task: Option<&v1::Task>) -> String {
+fn failure(run: &view::Run, task: Option<&view::Task>) -> String {
     match task {
         None => format!(
             "the run has no result of this host ({})",
@@ -119,9 +106,11 @@ fn failure(run: &v1::Run, task: Option<&v1::Task>) -> String {
             "the hunt was cancelled".to_owned()
         }
         Some(task) if is_open(task) => "the host has not answered yet".to_owned(),
-        Some(task) if task.error_code == "heartbeat" => "the host went offline during the search".to_owned(),
-        Some(task) if task.error_message.is_empty() => format!("the task ended as {}", task.status),
-        Some(task) => format!("{} ({})", task.error_message, task.error_code),
+        Some(task) => match &task.error {
+            Some(error) if error.code == "heartbeat" => "the host went offline during the search".to_owned(),
+            Some(error) if !error.message.is_empty() => format!("{} ({})", error.message, error.code),
+            _ => format!("the task ended as {}", task.status),
+        },
     }
 }
 

@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use client::Client;
+use client::{Client, view};
 use indicatif::ProgressBar;
-use proto::v1;
 
 use super::{
     host::{self, Host},
@@ -45,7 +44,7 @@ impl Progress {
     pub(super) async fn update(
         &mut self,
         client: &mut Client,
-        run: &v1::Run,
+        run: &view::Run,
         bar: &ProgressBar,
     ) -> Result<()> {
         if run.revision == self.revision {

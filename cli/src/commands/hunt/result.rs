@@ -2,28 +2,47 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use proto::v1;
-use serde_json::{Value, json};
+use client::view;
+use serde_json::Value;
 
 use super::host::{Host, items, number, text};
 use crate::{
-    commands::plan::named,
+    commands::{lists::Summary, plan::named},
     error::Result,
     exit_codes,
     output::{Output, clean, plural},
-    shape,
 };
 
 const GAPS_SHOWN_MAX: usize = 50;
 
+client::view! {
+    struct Answer(run: &view::Run, verdict: &'static str, lists: &[Summary], unread: u64, accepted: bool, hosts: &[Host]) {
+        run_id: String = run.id.clone(), status: String, verdict: &'static str = verdict,
+        lists: Vec<Summary> = lists.to_vec(), unread: u64 = unread, unread_accepted: bool = accepted,
+        hosts: Vec<HostAnswer> = view::list(hosts), left_out: Vec<String>,
+    }
+
+    /// The values are passed on as the host reported them.
+    struct HostAnswer(host: &Host) {
+        agent_id: String = host.id.clone(), coverage: &'static str = host.coverage(), found: u64 = host.found(),
+        not_searched: Vec<String> = host.gaps.clone(),
+        searched: Value = host.output["searched"].clone(),
+        matches_not_listed: u64 = host.not_listed(), list_error: Option<String>,
+        matches: Vec<Value> = items(&host.output["matches"]).to_vec(),
+        roots: Vec<Value> = items(&host.output["roots"]).to_vec(),
+        skipped: Vec<Value> = items(&host.output["skipped"]).to_vec(),
+        kinds_not_searched: Vec<Value> = items(&host.output["kinds_not_searched"]).to_vec(),
+    }
+}
+
 pub(super) fn show(
     out: Output,
-    run: &v1::Run,
+    run: &view::Run,
     hosts: Vec<Host>,
-    lists: &[Value],
+    lists: &[Summary],
     accept_unread: bool,
 ) -> Result<u8> {
-    let inputs = shape::parsed(&run.inputs_json);
+    let inputs = run.inputs.value();
     let unread = number(&inputs["indicators_unread"]);
     let is_accepted = accept_unread || inputs["accept_unread"] == true;
     let found = hosts.iter().filter(|host| host.found() > 0).count();
@@ -63,11 +82,7 @@ pub(super) fn show(
     }
     lines.push(sentence);
     let text = lines.iter().map(|line| clean(line) + "\n").collect::<String>();
-    let hosts: Vec<Value> = hosts.into_iter().map(Host::into_json).collect();
-    let answer = json!({
-        "run_id": run.id, "status": run.status, "verdict": verdict, "lists": lists, "unread": unread,
-        "unread_accepted": is_accepted, "hosts": hosts, "left_out": run.left_out,
-    });
+    let answer = Answer::new(run, verdict, lists, unread, is_accepted, &hosts);
     out.one(&text, &answer)?;
     Ok(code)
 }

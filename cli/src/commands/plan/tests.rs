@@ -1,3 +1,5 @@
+use proto::v1;
+
 use super::*;
 use crate::output::Format;
 
@@ -93,7 +95,7 @@ fn a_plan_says_what_will_happen_where_and_who_must_agree() {
         text.lines().map(|line| words(line) + "\n").collect()
     };
     assert_eq!(
-        columns(&in_words(out, &planned())),
+        columns(&in_words(out, &view::Plan::new(&planned()))),
         "\
 Plan of contain v3: 2 of 40 hosts
 
@@ -146,9 +148,10 @@ fn many_hosts_are_counted_and_a_program_gets_all() {
         format: Format::Table,
         terminal: false,
     };
+    let plan = view::Plan::new(&plan);
     let text = in_words(out, &plan);
     assert!(text.contains("h18, h19 and 10 more"), "{text}");
-    let shape = shape::plan(&plan);
+    let shape = serde_json::to_value(&plan).unwrap();
     assert_eq!(
         shape["targets"][0]["agent_ids"].as_array().map(Vec::len),
         Some(30)
@@ -179,7 +182,7 @@ fn a_loop_is_planned_once() {
         ],
         ..v1::Plan::default()
     };
-    let shown = as_written(&plan, &compiled.loops);
+    let shown = as_written(&view::Plan::new(&plan), &compiled.loops);
     let steps: Vec<_> = shown
         .steps
         .iter()

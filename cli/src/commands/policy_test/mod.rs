@@ -5,7 +5,6 @@ mod rpcs;
 
 use client::Api;
 use proto::v1::{TestPolicyReply, TestPolicyRequest};
-use serde_json::json;
 
 use self::{line::Line, rpcs::RPCS};
 use super::{agent, plan, playbook::LIBRARY, published::is_published, with_client};
@@ -19,6 +18,13 @@ use crate::{
 /// Stands in for a `--reason` that a playbook needs and the tested command lacks.
 const REASON: &str = "a test of the policy";
 
+client::view! {
+    struct Verdict(reply: &TestPolicyReply, person: &str, line: &Line, rpc: Option<&'static str>) {
+        person: String = person.to_owned(), command: String = line.name.clone(), rpc: Option<&'static str> = rpc,
+        allowed: bool, why: String, notes: Vec<String>,
+    }
+}
+
 pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
     let line = Line::parse(words)?;
     let global = line.global(global);
@@ -26,10 +32,7 @@ pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
     let print = |reply: TestPolicyReply| {
         let mut text = format!("{}: {}\n", super::yes(reply.allowed), clean(&reply.why));
         text.extend(reply.notes.iter().map(|note| format!("note: {}\n", clean(note))));
-        let value = json!({
-            "person": person, "command": line.name, "rpc": rpc, "allowed": reply.allowed, "why": reply.why,
-            "notes": reply.notes,
-        });
+        let value = Verdict::new(&reply, person, &line, rpc);
         Output::new(global.output).one(&text, &value)?;
         Ok(if reply.allowed {
             exit_codes::OK

@@ -1,0 +1,52 @@
+//! People, their roles, the policy, and revoked certificates.
+
+use proto::v1::{self, revocation::Only};
+
+use super::Labels;
+
+crate::view! {
+    pub struct User(user: &v1::User) { id: String, roles: Vec<String>, scope: Labels, revoked: bool }
+
+    pub struct ChangedUser(reply: &v1::ChangeUserReply) {
+        #[serde(flatten)] user: User = User::new(&reply.user.clone().unwrap_or_default()),
+        warnings: Vec<String>,
+    }
+
+    /// The operator who calls.
+    pub struct Caller(reply: &v1::WhoAmIReply) {
+        #[serde(flatten)] user: User = User::new(&reply.user.clone().unwrap_or_default()),
+        roles_off: bool, admins: Vec<String>, key_sha256: String, serial: String, expires_at_ms: u64,
+    }
+
+    pub struct RoleBinding(binding: &v1::RoleBinding) { operator_id: String, role: String }
+
+    pub struct Policy(reply: &v1::GetPolicyReply) {
+        #[serde(flatten)] settings: PolicySettings = PolicySettings::new(&reply.policy.clone().unwrap_or_default()),
+        roles_off: bool, approvers: Vec<String>,
+        used: CapsUsed = CapsUsed::new(reply),
+        #[serde(skip)] is_in_force: bool = reply.policy.is_some() && !reply.roles_off,
+    }
+
+    pub struct PolicySettings(policy: &v1::Policy) {
+        approver_roles: Vec<String>, fleet_percent: Option<u32>, expires_ms: Option<u64>,
+        hosts_per_run: Option<u32>, hosts_per_hour: Option<u32>, hosts_isolated: Option<u32>,
+    }
+
+    pub struct CapsUsed(reply: &v1::GetPolicyReply) {
+        hosts_per_hour: u32 = reply.hosts_last_hour, hosts_isolated: u32,
+    }
+
+    /// The certificates that a revocation covers: all of the party's, unless one of the options narrows them.
+    pub struct Revocation(revocation: &v1::Revocation) {
+        party: String, id: String,
+        key_sha256: Option<String> = match &revocation.only { Some(Only::KeySha256(key)) => Some(key.clone()), _ => None },
+        serial: Option<String> = match &revocation.only { Some(Only::Serial(serial)) => Some(serial.clone()), _ => None },
+        issued_before_ms: Option<u64> = match revocation.only { Some(Only::IssuedBeforeMs(ms)) => Some(ms), _ => None },
+        reason: String,
+    }
+
+    pub struct ListedRevocation(listed: &v1::Revocation) {
+        #[serde(flatten)] revocation: Revocation = Revocation::new(listed),
+        revoked_by: String, revoked_at_ms: u64,
+    }
+}

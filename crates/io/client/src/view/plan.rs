@@ -1,0 +1,51 @@
+//! What a run would do.
+
+use proto::v1;
+
+use super::{Json, LeftOut, TargetSet};
+
+crate::view! {
+    pub struct Plan(plan: &v1::Plan) {
+        plan_sha256: String = plan.sha256.clone(),
+        playbook: String, version: u32, manifest_sha256: String,
+        inputs: Json = Json::new(&plan.inputs_json),
+        fleet: u32,
+        #[serde(skip)] hosts_total: usize = plan.hosts.len(),
+        targets: Vec<TargetSet> = plan.targets.iter().map(|set| target_set(plan, set)).collect(),
+        offline: Vec<String> = ids(plan.hosts.iter().filter(|host| !host.online)),
+        critical: Vec<String> = ids(plan.hosts.iter().filter(|host| host.critical)),
+        touched: Vec<String> = ids(plan.hosts.iter().filter(|host| host.touched)),
+        above_observe: Vec<String>, steps: Vec<PlannedStep>, warnings: Vec<String>,
+    }
+
+    pub struct PlannedStep(step: &v1::PlannedStep) {
+        name: String, finally: bool, kind: String, action: String, impact: String, runs_on: String,
+        target_set: String, tasks: Option<u32>, each: Option<PlannedItems>, when: String,
+        parameters: Json = Json::new(&step.parameters_json),
+        gate: Option<PlannedGate>, undo: String, undo_action: String, policy_gate: Option<PlannedGate>,
+        starts: Option<PlannedRun>, left_out: Vec<LeftOut>,
+    }
+
+    pub struct PlannedItems(each: &v1::PlannedItems) { name: String, of: Json = Json::new(&each.list_json) }
+
+    pub struct PlannedRun(run: &v1::PlannedRun) { playbook: String, version: u32, found: u32, wait: bool }
+
+    pub struct PlannedGate(gate: &v1::PlannedGate) {
+        kind: &'static str = if gate.question { "question" } else { "gate" },
+        #[serde(skip)] question: bool,
+        when: String, waits: Option<u32>, of: Option<u32>, roles: Vec<String>, quorum: u32, why: String,
+        expires_ms: u64, on_expiry: String, escalate_to: Vec<String>, not_requester: bool,
+        people: Vec<String>, people_later: Vec<String>,
+    }
+}
+
+fn target_set(plan: &v1::Plan, set: &v1::PlannedSet) -> TargetSet {
+    TargetSet {
+        name: set.name.clone(),
+        agent_ids: ids(set.hosts.iter().filter_map(|&at| plan.hosts.get(at as usize))),
+    }
+}
+
+fn ids<'a>(hosts: impl Iterator<Item = &'a v1::PlannedHost>) -> Vec<String> {
+    hosts.map(|host| host.agent_id.clone()).collect()
+}
