@@ -51,7 +51,7 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// The command line as data. A test compares `docs/reference/cli.md` with it.
+/// The command line as data. `docs/reference/cli.md` is generated from it.
 pub fn command() -> clap::Command {
     Cli::command()
 }

@@ -2,9 +2,14 @@
 
 use clap::Subcommand;
 
+use super::example;
+
 #[derive(Debug, Subcommand)]
 pub enum Agent {
     /// List agents, sorted by id.
+    ///
+    /// An isolated host is shown with the time that is left. A `*` after the version marks an unoptimised build.
+    #[command(after_help = example("cordon agent list --isolated"))]
     List {
         /// Only agents that are connected.
         #[arg(long)]
@@ -14,12 +19,21 @@ pub enum Agent {
         isolated: bool,
     },
     /// Show an agent with its isolation, labels and facts.
+    #[command(after_help = example("cordon agent show web-1"))]
     Show {
         /// The agent's id, host name or address.
         #[arg(value_name = "HOST")]
         id: String,
     },
     /// Set labels (KEY=VALUE) and remove them (KEY-).
+    ///
+    /// Blanks around a label are removed, and a label needs a value. Playbooks compare labels exactly, so the command
+    /// warns about one that differs only slightly from an existing one, such as `criticality=Critical`. Only the rule
+    /// that two people approve actions on hosts with `criticality=critical` ignores case. Separate labels by blanks:
+    /// `criticality=critical,env=prod` is one label, and gets a warning.
+    ///
+    /// Removing `criticality=critical` waits for two approvers, with exit code 6.
+    #[command(after_help = example("cordon agent label web-1 criticality=critical role-"))]
     Label {
         /// The agent's id or host name.
         #[arg(value_name = "HOST")]
@@ -28,6 +42,10 @@ pub enum Agent {
         labels: Vec<String>,
     },
     /// Isolate hosts from the network. Runs library:isolate and follows the run.
+    ///
+    /// The plan, approvals and audit records are those of `run start library:isolate`. See
+    /// docs/reference/library/isolate.md#approvals-and-undo.
+    #[command(after_help = example(r#"cordon agent isolate web-1 web-2 --reason "beacons to a known address""#))]
     Isolate {
         /// The agents' ids or host names.
         #[arg(required = true, value_name = "HOST")]
@@ -46,6 +64,7 @@ pub enum Agent {
         confirm: bool,
     },
     /// End the isolation of hosts after another person approves. Runs library:un-isolate and follows the run.
+    #[command(after_help = example(r#"cordon agent release web-1 web-2 --reason "cleaned and patched""#))]
     Release {
         /// The agents' ids or host names.
         #[arg(required = true, value_name = "HOST")]
@@ -58,6 +77,10 @@ pub enum Agent {
         confirm: bool,
     },
     /// Confirm the identity of agents that chose their own ids.
+    ///
+    /// A host that joined with a token without --agent-id chose its id itself. Until you confirm it, some things are
+    /// not done there; see docs/guides/plans.md#hosts-that-chose-their-ids-themselves.
+    #[command(after_help = example("cordon agent confirm web-1 web-2"))]
     Confirm {
         /// The agents' ids.
         #[arg(value_name = "ID", required_unless_present = "all")]
@@ -70,14 +93,19 @@ pub enum Agent {
         confirm: bool,
     },
     /// Revoke an agent's identity permanently and disconnect the agent.
+    #[command(after_help = example(r#"cordon agent revoke web-1 --reason "disk was sold""#))]
     Revoke {
         /// The agent's id or host name.
         #[arg(value_name = "HOST")]
         id: String,
+        /// Why, for the audit.
         #[arg(long)]
         reason: String,
     },
     /// Give a cloned machine its own identity.
+    ///
+    /// See docs/guides/operations.md#a-machine-that-was-copied-with-its-agent.
+    #[command(after_help = example("cordon agent split web-3 --machine 2 --new-id web-4"))]
     Split {
         id: String,
         /// The machine that gets the new identity, as numbered by `agent show` [default: the one detected last]
@@ -92,6 +120,9 @@ pub enum Agent {
 #[derive(Debug, Subcommand)]
 pub enum EnrollToken {
     /// Create a token. Its secret is shown only once.
+    ///
+    /// Also prints the command to run on the host. An id that --agent-id sets needs no confirmation.
+    #[command(after_help = example("cordon enroll-token create --agent-id web-1"))]
     Create {
         /// The number of agents that may use the token.
         #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
@@ -112,5 +143,6 @@ pub enum EnrollToken {
     /// List tokens, without their secrets.
     List,
     /// Revoke a token.
+    #[command(after_help = example("cordon enroll-token revoke t-2a98f30ec076"))]
     Revoke { id: String },
 }

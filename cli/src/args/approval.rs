@@ -2,25 +2,35 @@
 
 use clap::{Args, Subcommand};
 
+use super::example;
+
 #[derive(Debug, Subcommand)]
 pub enum Approval {
     /// List pending approvals and questions, the newest first.
+    ///
+    /// These are steps of runs, and changes of the policy or of labels. See docs/guides/approvals.md.
     List {
         /// Include those that have ended.
         #[arg(long)]
         all: bool,
+        /// Only those of this run.
         #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
         run: String,
+        /// The maximum number of requests.
         #[arg(long, default_value_t = 50)]
         limit: u32,
     },
     /// Show a request: its effect on each host, who has answered, and how many answers are missing.
+    #[command(after_help = example("cordon approval show 7"))]
     Show { id: u64 },
     /// Approve a request. It may need other approvers too.
+    #[command(after_help = example(r#"cordon approval approve 7 --reason "seen with the team""#))]
     Approve(AnswerArgs),
     /// Deny a request. One denial overrides all approvals.
+    #[command(after_help = example(r#"cordon approval deny 7 --reason "that is the payment gateway""#))]
     Deny(AnswerArgs),
     /// Fill in the form of a question.
+    #[command(after_help = example(r#"cordon approval answer 8 --reason "the last good backup" --set point=2026-03-01T00:00:00Z --set hosts=db-1 --set hosts=db-2"#))]
     Answer {
         #[command(flatten)]
         say: AnswerArgs,
@@ -29,6 +39,8 @@ pub enum Approval {
         set: Vec<String>,
     },
     /// Follow pending requests until interrupted.
+    ///
+    /// `-o json` and `-o jsonl` both print one document a line.
     Watch,
 }
 

@@ -2,11 +2,15 @@
 
 use clap::{Subcommand, builder::NonEmptyStringValueParser};
 
-use super::time::moment_ms;
+use super::{example, time::moment_ms};
 
 #[derive(Debug, Subcommand)]
 pub enum Audit {
     /// List audit records in order. Shows the newest; with JSON output or --after, starts from the oldest.
+    ///
+    /// Each record contains the hash of the one before, so a changed record is noticed. A record must pass all
+    /// filters. Standard error says where the audit begins; with JSON output only if older records are gone.
+    #[command(after_help = example("cordon audit list --host web-1 --action host.isolate --since 2h"))]
     List {
         /// Start after this sequence number.
         #[arg(long, value_name = "SEQUENCE")]
@@ -14,8 +18,10 @@ pub enum Audit {
         /// Show the newest records, also with JSON output.
         #[arg(long, conflicts_with = "after")]
         newest: bool,
+        /// The maximum number of records.
         #[arg(long, default_value_t = 200)]
         limit: u32,
+        /// Only records of this run.
         #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
         run: String,
         /// Only records of this person's actions and runs, and of changes to this person.

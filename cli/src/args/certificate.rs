@@ -4,13 +4,18 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 
+use super::example;
+
 #[derive(Debug, Args)]
 pub(crate) struct Init {
     /// A folder that is empty or does not exist yet.
     pub dir: PathBuf,
+    /// The name that all certificates of the cluster carry.
     #[arg(long, default_value = certs::init::TRUST_DOMAIN_DEFAULT, value_name = "DOMAIN")]
     pub trust_domain: String,
-    /// A coordinator: NAME=HOST, NAME=HOST:PORT or NAME=HOST,operator=PORT,agent=PORT,... [default: c1=127.0.0.1]
+    /// A coordinator. `NAME=HOST` uses the ports 7400 (operators), 7401 (agents), 7402 (peers) and 7403 (enrolment);
+    /// `NAME=HOST:PORT` four ports from PORT on; `NAME=HOST,operator=PORT,agent=PORT,peer=PORT,enroll=PORT,listen=ADDRESS`
+    /// sets each [default: c1=127.0.0.1]
     #[arg(long = "member", value_name = "NAME=HOST")]
     pub members: Vec<String>,
     /// The first operator's id. That person becomes admin and responder.
@@ -21,10 +26,25 @@ pub(crate) struct Init {
 #[derive(Debug, Subcommand)]
 pub enum Operator {
     /// Sign the request of `cordon auth request` for 12 hours, offline.
+    ///
+    /// Only the key is taken from the request: PKCS#10 for an ECDSA P-256 key, as PEM or DER. Mail text around the
+    /// PEM, `>` before its lines, CRLF and byte order marks are ignored.
+    ///
+    /// The answer is one file with the certificate, the CAs' certificates and the endpoints. It holds no secret, and
+    /// nothing is written into DIR. Without --key, compare the printed fingerprint with the person before you send
+    /// the answer. --to replaces an earlier request or answer, and no other file.
+    #[command(after_help = example("cordon operator sign /secure/cordon bob request.pem --to signed.pem"))]
     Sign(Sign),
     /// Revoke a person's certificates and close that person's streams.
+    ///
+    /// Without --key, --serial or --issued-before, the name is refused for good, also in certificates that are signed
+    /// later.
+    #[command(after_help = example(r#"cordon operator revoke bob --issued-before now --reason "laptop was stolen""#))]
     Revoke(Revoke),
     /// Issue a certificate for 12 hours, with a new key. Prefer `sign`, with which the key stays with its owner.
+    ///
+    /// Works offline, and writes DIR/operators/NAME. Run it again to renew. Whoever reads DIR can act as that person.
+    #[command(after_help = example("cordon operator issue /secure/cordon alice"))]
     Issue {
         /// The folder of `cordon init`.
         dir: PathBuf,
@@ -35,6 +55,11 @@ pub enum Operator {
 #[derive(Debug, Subcommand)]
 pub enum Coordinator {
     /// Issue a member's certificate for 7 days, with a new key.
+    ///
+    /// Works offline. Coordinators renew their certificates themselves, so NAME alone is needed only when one says
+    /// that it cannot: copy DIR/coordinators/NAME/identity over its own, and restart it. A replacement gets a new
+    /// raft id; see docs/guides/operations.md#replace-a-coordinator.
+    #[command(after_help = example("cordon coordinator issue /secure/cordon --add c4=10.0.0.4"))]
     Issue {
         /// The folder of `cordon init`.
         dir: PathBuf,
@@ -50,18 +75,30 @@ pub enum Coordinator {
         replace: Option<String>,
     },
     /// Revoke a coordinator's certificates and close its connections.
+    #[command(after_help = example(r#"cordon coordinator revoke c3 --reason "disk was stolen""#))]
     Revoke(Revoke),
 }
 
 #[derive(Debug, Subcommand)]
 pub enum Auth {
     /// Create a key on this machine and a signing request. Your current certificate stays valid.
+    ///
+    /// Prints the key's fingerprint. Works offline, and needs no configuration. Renew in the same way: the new key
+    /// waits in `requested-key.pem` in your identity folder, and a second request uses the same key. --to replaces an
+    /// earlier request or answer, and no other file.
+    #[command(after_help = example("cordon auth request --to request.pem"))]
     Request {
         /// A file for the request [default: standard output]
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
     /// Use the certificate that `cordon operator sign` made, and write the configuration if there is none.
+    ///
+    /// Works offline. An existing context keeps its endpoints and roots. The first answer decides which cluster you
+    /// trust, so compare the printed `cluster CA` with the signer. An answer that is damaged, has expired, or is for
+    /// another key, person or cluster changes nothing. For a second cluster, give the same new --context to `auth
+    /// request` and `auth install`.
+    #[command(after_help = example("cordon auth install signed.pem"))]
     Install {
         /// The signer's answer; `-` is standard input.
         file: PathBuf,
@@ -70,6 +107,8 @@ pub enum Auth {
         key_file: Option<PathBuf>,
     },
     /// Show your name, roles, scope and certificate.
+    ///
+    /// Also names the admins. It needs no role, and makes you known to the cluster.
     Whoami,
     /// List the revoked certificates of operators and coordinators.
     Revocations,

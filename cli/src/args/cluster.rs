@@ -3,26 +3,43 @@
 use clap::Subcommand;
 use playbook::manifest::Type;
 
+use super::example;
+
 #[derive(Debug, Subcommand)]
 pub enum Cluster {
     /// Show the members and whether each one responds.
+    ///
+    /// `asked` marks the coordinator that answered. An empty index or version is one that it does not know. `clock`
+    /// compares each clock with those of most members; see docs/guides/operations.md#clocks.
     Status,
     /// Add a member that was started with `join = true`.
+    ///
+    /// `cordon coordinator issue --add` prints this command ready to use.
+    #[command(after_help = example("cordon cluster add c4 --raft-id 4 --peer 10.0.0.4:7402 --agent 10.0.0.4:7401 --operator 10.0.0.4:7400 --enroll 10.0.0.4:7403"))]
     Add {
         /// The member's name.
         name: String,
+        /// The `raft_id` of the member's configuration.
         #[arg(long)]
         raft_id: u64,
+        /// Its address for other coordinators.
         #[arg(long, value_name = "HOST:PORT")]
         peer: String,
+        /// Its address for agents.
         #[arg(long, value_name = "HOST:PORT")]
         agent: String,
+        /// Its address for operators.
         #[arg(long, value_name = "HOST:PORT")]
         operator: String,
+        /// Its address for enrolment.
         #[arg(long, value_name = "HOST:PORT")]
         enroll: String,
     },
     /// Remove a member permanently.
+    ///
+    /// You confirm by typing its name. Without --lose-evidence, a member with the only copy of some evidence is
+    /// refused with exit code 6.
+    #[command(after_help = example("cordon cluster remove 1"))]
     Remove {
         raft_id: u64,
         /// Do not ask for confirmation.
@@ -33,12 +50,17 @@ pub enum Cluster {
         lose_evidence: bool,
     },
     /// Transfer leadership to a member.
+    #[command(after_help = example("cordon cluster transfer 2"))]
     Transfer { raft_id: u64 },
 }
 
 #[derive(Debug, Subcommand)]
 pub enum Constant {
     /// Set a constant. Active runs keep the value that they were planned with.
+    ///
+    /// Playbooks read it as `config.NAME`. A plan that reads a changed constant gets a new hash. The total size of
+    /// constants is limited; see docs/reference/limits.md and docs/reference/values.md.
+    #[command(after_help = example("cordon constant set edge_firewall fw-1"))]
     Set {
         name: String,
         /// The value: JSON or plain text
@@ -48,6 +70,7 @@ pub enum Constant {
         kind: Option<Type>,
     },
     /// Remove a constant.
+    #[command(after_help = example("cordon constant unset edge_firewall"))]
     Unset { name: String },
     /// List the constants.
     List,

@@ -4,13 +4,25 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 
+use super::example;
+
 #[derive(Debug, Subcommand)]
 pub enum Event {
     /// Send OCSF events: one JSON object, a list, or a stream of objects. The exit code is 7 if an event was refused, and 6 if a run was refused.
+    ///
+    /// The events that were not refused are accepted. See docs/guides/triggers.md#refused-runs.
+    #[command(after_help = example("tail -f findings.jsonl | cordon event send"))]
     Send(SendEvents),
     /// Find stored events, the newest first. The exit code is 10 when some could not be checked.
+    ///
+    /// JSON output has the whole events. See docs/guides/events.md#search.
+    #[command(after_help = example("cordon event search authentication --where 'event.status_id == 2' --within 1h"))]
     Search(SearchEvents),
     /// Show how events are parsed, which triggers match and what would run. Nothing is stored or started.
+    ///
+    /// The exit codes are those of `event send`. People with a scope cannot use it. See
+    /// docs/guides/alerts.md#try-an-alert.
+    #[command(after_help = example("cordon event test alert.json --mapping wazuh"))]
     Test(TestEvents),
 }
 
@@ -85,16 +97,21 @@ pub struct SendEvents {
 #[derive(Debug, Subcommand)]
 pub enum Trigger {
     /// List the triggers of the newest version of each published playbook.
+    ///
+    /// See docs/guides/triggers.md.
+    #[command(after_help = example("cordon trigger list contain"))]
     List {
         /// Only the triggers of this playbook.
         playbook: Option<String>,
     },
     /// Show a trigger with its state and counters.
+    #[command(after_help = example("cordon trigger show contain/1"))]
     Show {
         /// The trigger's id from `trigger list`: PLAYBOOK/NUMBER.
         id: String,
     },
     /// Disable a trigger. New events and pending firings start no runs.
+    #[command(after_help = example(r#"cordon trigger disable contain/1 --reason "the sensor reports too much""#))]
     Disable {
         /// The trigger's id from `trigger list`: PLAYBOOK/NUMBER.
         id: String,
@@ -103,6 +120,9 @@ pub enum Trigger {
         reason: String,
     },
     /// Enable a disabled trigger.
+    ///
+    /// Events and times that it missed start no runs.
+    #[command(after_help = example("cordon trigger enable contain/1"))]
     Enable {
         /// The trigger's id from `trigger list`: PLAYBOOK/NUMBER.
         id: String,

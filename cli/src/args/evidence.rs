@@ -6,16 +6,24 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use values::Kind;
 
+use super::example;
+
 #[derive(Debug, Subcommand)]
 pub enum Evidence {
     /// List collected evidence.
+    #[command(after_help = example("cordon evidence list --agent web-1"))]
     List {
+        /// Only evidence of this run.
         #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
         run: String,
+        /// Only evidence from this host.
         #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
         agent: String,
     },
     /// Download a piece of evidence and verify its hash.
+    ///
+    /// See docs/guides/mail.md for the quarantine.
+    #[command(after_help = example("cordon evidence get $SHA256 --to sample.bin"))]
     Get {
         #[arg(value_parser = sha256)]
         sha256: String,
@@ -27,6 +35,8 @@ pub enum Evidence {
         zip: bool,
     },
     /// Read every copy again and compare its hash.
+    ///
+    /// The exit code is 1 if a copy is missing or damaged.
     Verify {
         #[arg(value_parser = sha256)]
         sha256: String,

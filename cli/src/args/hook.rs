@@ -5,22 +5,31 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use values::parse_duration;
 
+use super::example;
+
 #[derive(Debug, Subcommand)]
 pub enum Hook {
     /// Create an HTTPS endpoint for one sender. Its secret is shown only once.
+    ///
+    /// See docs/guides/alerts.md.
+    #[command(after_help = example("cordon hook create wazuh --mapping wazuh"))]
     Create(Box<CreateHook>),
     /// List the hooks, each with its last event and its last problem.
     List,
     /// Give a hook a new secret or certificate. The old one remains valid for a time.
+    #[command(after_help = example("cordon hook rotate wazuh --overlap 1h"))]
     Rotate {
         name: String,
-        /// How long earlier credentials remain valid; `0s` after a leak.
+        /// How long earlier credentials remain valid, up to 30d; `0s` after a leak.
         #[arg(long, value_name = "DURATION", default_value = "24h", value_parser = parse_duration)]
         overlap: u64,
         #[command(flatten)]
         credential: HookCredential,
     },
     /// Show how a hook would parse a body and what would run. Nothing is stored or started.
+    ///
+    /// Like `event test`, with a hook's settings. It does not connect to the listener.
+    #[command(after_help = example("cordon hook test wazuh alert.json"))]
     Test {
         name: String,
         /// The body; `-` is standard input.
@@ -30,6 +39,7 @@ pub enum Hook {
         headers: Option<PathBuf>,
     },
     /// Delete a hook. Its sender is refused at once.
+    #[command(after_help = example("cordon hook delete wazuh"))]
     #[command(alias = "remove")]
     Delete { name: String },
 }
@@ -67,7 +77,7 @@ pub struct CreateHook {
     /// The number of events per second that each coordinator accepts [default: 1000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub rate: Option<u32>,
-    /// How long the same request counts as a retry [default: 1h]
+    /// How long the same request counts as a retry, from 1m to 30d [default: 1h]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub retry_window: Option<u64>,
 }
@@ -93,8 +103,12 @@ pub enum Mapping {
     /// List the built-in and the published mappings.
     List,
     /// Print the text of a mapping.
+    #[command(after_help = example("cordon mapping show wazuh"))]
     Show { name: String },
     /// Run a mapping's examples, or convert a file and print the events. Works offline.
+    ///
+    /// The exit code is 1 if an example fails, and 7 if a record is refused. See docs/guides/mappings.md.
+    #[command(after_help = example("cordon mapping test sshd /var/log/auth.log"))]
     Test {
         /// A file, or the name of a built-in mapping.
         mapping: String,
@@ -102,8 +116,14 @@ pub enum Mapping {
         input: Option<PathBuf>,
     },
     /// Publish a mapping whose examples pass. It replaces a built-in one of the same name.
+    ///
+    /// Hooks and log sources use it at once.
+    #[command(after_help = example("cordon mapping publish canary.yaml"))]
     Publish { file: PathBuf },
     /// Remove a published mapping.
+    ///
+    /// A built-in mapping of its name applies again.
+    #[command(after_help = example("cordon mapping remove canary"))]
     #[command(alias = "delete")]
     Remove { name: String },
 }

@@ -5,9 +5,6 @@ use std::path::PathBuf;
 use clap::Args;
 
 #[derive(Debug, Args)]
-#[command(
-    after_help = "Exit codes: 0 nothing found, 9 found, 10 nothing found but not everything searched. See docs/guides/hunting.md."
-)]
 pub(crate) struct Hunt {
     /// Lists of indicators: text, CSV, JSON, STIX 2.1 or MISP. `-` is standard input.
     #[arg(value_name = "FILE", required_unless_present = "run")]

@@ -2,11 +2,14 @@
 
 use clap::{ArgGroup, Subcommand, builder::NonEmptyStringValueParser, builder::PossibleValue};
 
-use super::time::moment_ms;
+use super::{example, time::moment_ms};
 
 #[derive(Debug, Subcommand)]
 pub enum Incident {
     /// List the open incidents, the newest first.
+    ///
+    /// See docs/guides/incidents.md.
+    #[command(after_help = example("cordon incident list --category phishing"))]
     List {
         /// Include closed incidents.
         #[arg(long)]
@@ -17,19 +20,26 @@ pub enum Incident {
         /// Only incidents with this owner.
         #[arg(long, value_parser = NonEmptyStringValueParser::new())]
         owner: Option<String>,
+        /// The maximum number of incidents.
         #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
         limit: u32,
     },
     /// Show an incident with its runs, observables, evidence, tasks and timeline.
+    #[command(after_help = example("cordon incident show INC-7"))]
     Show {
         /// INC-7, or 7.
         id: String,
     },
     /// Assign an incident to a person or a team.
+    ///
+    /// Warns if the owner cannot see the incident.
+    #[command(after_help = example("cordon incident assign INC-7 soc"))]
     Assign { id: String, owner: String },
     /// Add a note to the timeline.
+    #[command(after_help = example(r#"cordon incident note INC-7 "the user did not click""#))]
     Note { id: String, text: String },
     /// Add tasks for people, or mark them as done.
+    #[command(after_help = example(r#"cordon incident task INC-7 --add "reset the password" --done 1"#))]
     #[command(group(ArgGroup::new("change").required(true).multiple(true)))]
     Task {
         id: String,
@@ -41,6 +51,9 @@ pub enum Incident {
         done: Vec<String>,
     },
     /// Close an incident with a verdict, or correct its verdict. This stops and undoes nothing.
+    ///
+    /// Warns of active runs and open tasks. See docs/guides/incidents.md#verdicts-and-accuracy.
+    #[command(after_help = example(r#"cordon incident close INC-7 --verdict false-positive --reason "our own scanner""#))]
     Close {
         id: String,
         #[arg(long, ignore_case = true, value_parser = [
@@ -56,6 +69,9 @@ pub enum Incident {
         reason: Option<String>,
     },
     /// Print the report of an incident as it stands now.
+    ///
+    /// See docs/guides/incidents.md#the-report.
+    #[command(after_help = example("cordon incident report INC-7 --format html --sections summary,actions"))]
     Report {
         id: String,
         /// Default: markdown, or json with `-o json`.
@@ -66,6 +82,7 @@ pub enum Incident {
         sections: Vec<String>,
     },
     /// Show how often each playbook's incidents were real.
+    #[command(after_help = example("cordon incident accuracy --since 30d"))]
     Accuracy {
         /// Only incidents opened from this time on: RFC 3339, a date, or how long ago, such as `30d`.
         #[arg(long, value_name = "TIME", value_parser = moment_ms)]
@@ -76,6 +93,9 @@ pub enum Incident {
 #[derive(Debug, Subcommand)]
 pub enum Allowlist {
     /// Add values. Blocks that are already in force stay.
+    ///
+    /// If one value is invalid, none is added. See docs/guides/intel.md#the-allow-list.
+    #[command(after_help = example(r#"cordon allowlist add 198.51.100.0/24 --reason "our offices""#))]
     Add {
         /// Addresses, networks, domains, *.DOMAIN for subdomains, URLs, mail addresses or SHA-256 hashes.
         #[arg(required = true)]
@@ -85,6 +105,7 @@ pub enum Allowlist {
         reason: String,
     },
     /// Remove entries.
+    #[command(after_help = example("cordon allowlist remove 198.51.100.0/24"))]
     Remove {
         #[arg(required = true)]
         values: Vec<String>,

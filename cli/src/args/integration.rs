@@ -4,20 +4,29 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 
+use super::example;
+
 #[derive(Debug, Subcommand)]
 pub enum Integration {
     /// List the published integrations and those of the library.
+    ///
+    /// See docs/guides/integrations.md and docs/reference/integration-library.md.
+    #[command(after_help = example("cordon integration list --library"))]
     List {
         /// Only the integrations that come with Cordon. Works offline.
         #[arg(long)]
         library: bool,
     },
     /// Print an integration's file.
+    #[command(after_help = example("cordon integration show library:okta"))]
     Show {
         /// The integration's name, or library:NAME (offline).
         name: String,
     },
     /// Check integrations and run their example exchanges, offline.
+    ///
+    /// The exit code is 7 for an invalid file, and 1 for a failed example. See docs/guides/integrations.md#examples.
+    #[command(after_help = example("cordon integration test library:okta"))]
     #[command(alias = "validate")]
     Test {
         /// Files, or library:NAME.
@@ -25,8 +34,15 @@ pub enum Integration {
         files: Vec<String>,
     },
     /// Test an integration and publish it to the cluster.
+    ///
+    /// Calls that start afterwards use it. It replaces the library's integration of the same name. While roles are
+    /// on, two people must approve.
+    #[command(after_help = example("cordon integration publish reputation.yaml"))]
     Publish { file: PathBuf },
     /// Remove a published integration.
+    ///
+    /// Its connections fall back to the library's integration of that name, or fail.
+    #[command(after_help = example("cordon integration remove reputation"))]
     #[command(alias = "delete")]
     Remove { name: String },
 }

@@ -1,4 +1,4 @@
-//! The command line, with a file for each noun.
+//! The command line, with a file for each noun. Its comments are the help, the man pages and `docs/reference/cli.md`.
 
 mod agent;
 mod approval;
@@ -62,6 +62,9 @@ pub(crate) struct Global {
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Make a new cluster's keys and folders, offline, in an empty folder.
+    ///
+    /// See docs/guides/deployment.md.
+    #[command(after_help = example("cordon init /secure/cordon --member c1=10.0.0.1 --member c2=10.0.0.2 --member c3=10.0.0.3 --operator alice"))]
     Init(Init),
     /// Sign an operator's certificate, offline, or revoke it.
     #[command(subcommand)]
@@ -79,8 +82,16 @@ pub enum Command {
     #[command(subcommand)]
     Policy(Policy),
     /// Halt all runs at once, or lift the stop.
+    ///
+    /// Nothing is undone. --all waits up to 2 seconds for running tasks, and says how many have not stopped. The exit
+    /// code is 0 once the stop holds, also if some tasks go on: programs read `tasks_stopping`.
+    #[command(after_help = example("cordon stop --all --reason \"the playbook isolates the wrong hosts\"\ncordon stop --lift"))]
     Stop(Stop),
     /// Show the cluster's status.
+    ///
+    /// Shows the leader, coordinators with problems, the numbers of agents and active runs, and who you are. It also
+    /// says when the cluster is stopped, when roles are off, and when a coordinator or agent runs an unoptimised
+    /// build. It needs no role. See docs/guides/operations.md#a-coordinator-with-a-bad-disk-or-a-wrong-clock.
     Status,
     /// List and manage agents.
     #[command(subcommand)]
@@ -92,11 +103,17 @@ pub enum Command {
     #[command(subcommand)]
     Playbook(Playbook),
     /// Explain a problem code, such as E0301, or list all codes. Works offline.
+    #[command(after_help = example("cordon explain E0301"))]
     Explain { code: Option<String> },
     /// List and describe the actions that run on hosts and coordinators. Works offline.
     #[command(subcommand)]
     Action(Action),
     /// Search the fleet for a list of indicators: hashes, addresses, domains, URLs, file names.
+    ///
+    /// The exit code is 0 if nothing was found, 9 if something was found, and 10 if nothing was found but not
+    /// everything was searched. A hunt continues if you interrupt the command; --run follows it again. With
+    /// --no-wait, hosts that have not answered are gaps. See docs/guides/hunting.md.
+    #[command(after_help = example("cordon hunt iocs.csv bundle.json --label site=berlin --root /data"))]
     Hunt(Hunt),
     /// Start runs and follow them.
     #[command(subcommand)]
@@ -150,8 +167,21 @@ pub enum Command {
     #[command(subcommand)]
     Integration(Integration),
     /// Run a demo cluster on this computer and show a ransomware response.
+    ///
+    /// The files are planted and harmless. Roles are on: the demo plays two approvers. The exit code is 0 only if
+    /// every check held. See docs/guides/stories.md.
+    #[command(after_help = example("cordon demo --chaos\ncordon demo phishing"))]
     #[cfg(feature = "demo")]
     Demo(crate::demo::Args),
     /// Print a completion script for a shell.
+    #[command(after_help = example("cordon completions bash > /etc/bash_completion.d/cordon"))]
     Completions { shell: clap_complete::Shell },
+    /// Write a man page for each command into a folder.
+    #[command(hide = true)]
+    Manual { dir: PathBuf },
+}
+
+/// The end of a command's help. A test checks that each line is a valid command.
+fn example(lines: &str) -> String {
+    format!("Example:\n  {}", lines.replace('\n', "\n  "))
 }

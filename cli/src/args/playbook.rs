@@ -4,21 +4,32 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 
-use super::PlanArgs;
+use super::{PlanArgs, example};
 
 #[derive(Debug, Subcommand)]
 pub enum Playbook {
     /// Check playbooks and show all problems at once.
+    ///
+    /// Works offline. The exit code is 7 if a playbook is not valid.
+    #[command(after_help = example("cordon playbook validate playbooks/*.yaml"))]
     Validate {
         /// A file, or library:NAME.
         #[arg(required = true, value_name = "FILE|library:NAME")]
         playbooks: Vec<String>,
     },
     /// Run the test cases of playbooks in virtual time. The exit code is 1 unless all pass.
+    ///
+    /// Works offline. The exit code is also 1 if an answer in the test file was never used, and 7 if a file is not
+    /// valid. See docs/guides/playbook-tests.md.
+    #[command(after_help = example("cordon playbook test contain.yaml --min-coverage 100"))]
     Test(TestPlaybooks),
     /// Print the JSON Schema of the playbook language, for editors.
+    ///
+    /// See docs/guides/editors.md.
+    #[command(after_help = example("cordon playbook schema > playbook.schema.json"))]
     Schema,
     /// Draw a playbook as a Mermaid flowchart, or as SVG.
+    #[command(after_help = example("cordon playbook graph contain.yaml --format svg > contain.svg"))]
     Graph {
         /// A file, library:NAME, published:NAME or published:NAME@VERSION.
         #[arg(value_name = "FILE|library:NAME|published:NAME")]
@@ -31,8 +42,16 @@ pub enum Playbook {
         run: Option<String>,
     },
     /// Show what a run would do, where, who must agree and what can be undone. Nothing is started.
+    ///
+    /// An input that the playbook declares as `string` is taken as you type it. See docs/guides/plans.md, and for
+    /// files docs/guides/hunting.md#lists-as-inputs.
+    #[command(after_help = example(r#"cordon playbook plan contain.yaml --input 'hosts=["web-1"]' --input ttl=4h"#))]
     Plan(PlanArgs),
     /// Publish a playbook to the cluster, under the name and version in its file.
+    ///
+    /// This also arms its triggers. A published version never changes: the next one needs a greater number, also if
+    /// you return to an older text.
+    #[command(after_help = example(r#"cordon playbook publish contain.yaml --note "asks the new team""#))]
     Publish {
         /// A file, or library:NAME.
         #[arg(value_name = "FILE|library:NAME")]
@@ -44,17 +63,22 @@ pub enum Playbook {
     /// List the published playbooks, the newest version of each.
     List,
     /// List all versions of a published playbook.
+    #[command(after_help = example("cordon playbook history contain"))]
     History {
         /// The playbook's name.
         name: String,
     },
     /// Show the text of a published playbook.
+    ///
+    /// `library:NAME` shows a playbook of the library, offline.
+    #[command(after_help = example("cordon playbook show contain@3"))]
     Show {
         /// The playbook's name and version. The default is the newest version.
         #[arg(value_name = "NAME[@VERSION]")]
         name: String,
     },
     /// Show the differences between two playbooks.
+    #[command(after_help = example("cordon playbook diff published:contain contain.yaml"))]
     Diff {
         /// A file, library:NAME, published:NAME or published:NAME@VERSION.
         from: String,
@@ -62,8 +86,15 @@ pub enum Playbook {
         to: String,
     },
     /// Convert a playbook from another format to Cordon's. Nothing is run.
+    ///
+    /// Standard error lists what to review. No file is overwritten. The exit code is 6 if the key of --signer did not
+    /// sign the document. See docs/guides/cacao.md.
+    #[command(after_help = example("cordon playbook import --cacao shared.json --to shared.yaml"))]
     Import(Import),
     /// Write a playbook in another format.
+    ///
+    /// With --created-by, --created and --modified, the bytes are the same every time.
+    #[command(after_help = example("cordon playbook export --cacao contain.yaml --to contain.json"))]
     Export(Export),
 }
 
@@ -140,8 +171,11 @@ pub struct Export {
 #[derive(Debug, Subcommand)]
 pub enum Action {
     /// List the catalogue.
+    ///
+    /// See docs/reference/actions.md.
     List,
     /// Show an action's parameters, its output, and what success means.
+    #[command(after_help = example("cordon action describe host.isolate"))]
     #[command(visible_alias = "show")]
     Describe { name: String },
 }

@@ -2,13 +2,22 @@
 
 use clap::{Args, Subcommand};
 
+use super::example;
+
 #[derive(Debug, Subcommand)]
 pub enum Policy {
     /// Show when two approvers are needed, who can approve, and how much of each cap is used.
     Show,
     /// Change the policy. Lower caps apply at once. Other changes wait for two approvers, with exit code 6.
+    ///
+    /// A change that waits has the code `approval_needed` and the approval's id. The second approval applies it.
+    #[command(after_help = example(r#"cordon policy set --hosts-per-run 80 --reason "the fleet has doubled""#))]
     Set(SetPolicy),
     /// Check whether a person may use a command, and show why. Nothing is run. The exit code is 5 if not.
+    ///
+    /// A command's name alone tests the role. With hosts, a run, evidence, an approval or a playbook, it also tests
+    /// the scope and says what would wait for approvers. Commands that work offline are answered without the cluster.
+    #[command(after_help = example("cordon policy test bob run cancel\ncordon policy test bob \"run start contain.yaml --input hosts=web-1\""))]
     Test {
         person: String,
         /// A `cordon` command, with or without its arguments. Quotes are optional.

@@ -4,12 +4,21 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 
+use super::example;
+
 #[derive(Debug, Subcommand)]
 pub enum Run {
     /// Start a playbook.
+    ///
+    /// Shows the plan on standard error, and starts exactly that plan. With JSON output, the plan is shown only if
+    /// you must confirm it. You confirm a run that does more than observe by typing the number of hosts. If the plan
+    /// does not match --plan, the exit code is 6. See docs/guides/plans.md#confirmation.
+    #[command(after_help = example(r#"cordon run start library:ioc-sweep --input 'hosts=["web-1","web-2"]' --input rules=@rules.yar --watch"#))]
     Start(Start),
     /// List runs, the newest first.
+    #[command(after_help = example("cordon run list --active"))]
     List {
+        /// The maximum number of runs.
         #[arg(long, default_value_t = 50)]
         limit: u32,
         /// Only runs that have not ended.
@@ -17,15 +26,30 @@ pub enum Run {
         active: bool,
     },
     /// Show a run with its steps.
+    ///
+    /// Also shows the approvals that it waits for, the state of a rollback, and which of its hosts are isolated now.
+    #[command(after_help = example("cordon run show $RUN --tasks"))]
     Show {
         id: String,
-        /// Also show the tasks.
+        /// Also show the tasks, by the names that `run settle` takes.
         #[arg(long)]
         tasks: bool,
     },
     /// Follow a run until it ends. The exit code is 1 unless it succeeded.
+    ///
+    /// After a rollback, the exit code is 0 only if everything was undone. It is 5 when your certificate expires or
+    /// is revoked, or when you may no longer see the run. If the coordinator stops, the command continues with the
+    /// next one.
+    ///
+    /// Hosts that a step leaves out are named with the reason. At the end come the outputs that are not empty; `run
+    /// show` has the long ones. `-o jsonl` prints the run at each change, `-o json` once at its end. When the policy
+    /// holds tasks back, `NOT DONE YET` gives the reason and the command for the approvers; beside JSON, on standard
+    /// error.
     Watch { id: String },
     /// Show a run's history: who did what, and when.
+    ///
+    /// The cluster keeps the newest 200,000 audit records of all runs. If some of this run are gone, standard error
+    /// says so.
     Timeline {
         id: String,
         /// Start after this sequence number.
@@ -36,6 +60,14 @@ pub enum Run {
         limit: u32,
     },
     /// Explain in one sentence why a run, step or task is waiting, or why it ended as it did.
+    ///
+    /// The sentence names the root cause, as in: step last waits: it needs cut to end, which waits: host-3 needs an
+    /// approval by commander (1 of 2 given).
+    ///
+    /// If many tasks wait, it names the one that most needs a person, and counts the others. The sentence may change
+    /// between versions: programs read `status`. Tasks of an old run that were deleted to make room cannot be
+    /// explained.
+    #[command(after_help = example("cordon run explain $RUN cut host-3"))]
     Explain {
         id: String,
         /// A step, or a task as named by `run show --tasks` [default: the whole run]
@@ -47,6 +79,10 @@ pub enum Run {
     },
     /// Replay a run from the log, and check that every decision and the result are the same. The exit code is 1
     /// if something differs, and 6 if the log no longer has the whole run.
+    ///
+    /// The answer names the first difference; another version of Cordon may decide differently. What hosts, people
+    /// and other systems answered is taken from the log, which keeps at least 100,000 entries or 64 MiB.
+    /// The wording of failures is not compared.
     Replay { id: String },
     #[command(flatten)]
     RunCommand(RunCommand),
@@ -85,8 +121,13 @@ pub(crate) struct PlanArgs {
 #[derive(Debug, Subcommand)]
 pub enum RunCommand {
     /// Cancel a run. Waiting tasks do not start; running tasks are stopped if possible.
+    ///
+    /// Then the steps in `finally` run. --rollback comes before them, and includes running tasks. If another step has
+    /// begun since its plan was shown, nothing is cancelled and the exit code is 6.
+    #[command(after_help = example(r#"cordon run cancel $RUN --reason "false alarm" --rollback"#))]
     Cancel {
         id: String,
+        /// Why, for the audit.
         #[arg(long)]
         reason: String,
         /// Also undo the run's steps, in reverse order of completion. Shows the plan and asks first.
@@ -97,8 +138,18 @@ pub enum RunCommand {
         confirm: bool,
     },
     /// Undo the steps of a finished run, in reverse order of completion. Shows the plan and asks first.
+    ///
+    /// The plan has each task with its parameters, and what cannot be undone. You confirm by typing the number of
+    /// tasks. If the plan has changed meanwhile, nothing is undone and the exit code is 6. The run's status is
+    /// `rolling_back` until the rollback ends, then again what it was.
+    ///
+    /// `run explain` says why a task was not undone. If it failed, was denied or was not approved in time, use `run
+    /// retry`, after settling tasks that ended `unknown`. If its parameters could not be computed, use `run rollback`
+    /// again. See docs/reference/playbook-reference.md#undo.
+    #[command(after_help = example(r#"cordon run rollback $RUN --reason "hosts are clean""#))]
     Rollback {
         id: String,
+        /// Why, for the audit.
         #[arg(long)]
         reason: String,
         /// Do not ask for confirmation.
@@ -106,14 +157,28 @@ pub enum RunCommand {
         confirm: bool,
     },
     /// Pause a run. No new tasks start; tasks that are running on hosts continue.
+    ///
+    /// Timeouts, delays and approvals of the run stand still.
+    #[command(after_help = example(r#"cordon run pause $RUN --reason "waiting for the network team""#))]
     Pause {
         id: String,
+        /// Why, for the audit.
         #[arg(long)]
         reason: String,
     },
     /// Resume a paused run.
     Resume { id: String },
     /// Retry the tasks that failed, expired or never started. The run may be active or finished.
+    ///
+    /// Steps that were skipped because of the failure are decided again, and `finally` runs again. --unknown also
+    /// repeats tasks that were done but did not meet their `expect`.
+    ///
+    /// If a step ran another playbook and that run failed, retry that run first, then this one, which takes the
+    /// result and repeats nothing. The other run cannot be retried while this one still works on the step.
+    ///
+    /// A retry of an ended run is refused while other runs hold its place (`limits.concurrency`) or its locks
+    /// (`limits.lock`). A rollback needs neither.
+    #[command(after_help = example("cordon run retry $RUN --step isolate"))]
     Retry {
         id: String,
         /// Only this step's tasks.
@@ -124,11 +189,15 @@ pub enum RunCommand {
         unknown: bool,
     },
     /// Record the outcome of a task whose outcome is unknown.
+    ///
+    /// `run explain` prints this command for each such task, and `run retry` then acts on the outcome.
+    #[command(after_help = example(r#"cordon run settle $RUN isolate/3 --as succeeded --reason "rules are in force on web-4""#))]
     Settle {
         id: String,
         /// The task, as `run show --tasks` names it.
         #[arg(value_name = "STEP/ITEM", value_parser = task_name)]
         task: (String, u32),
+        /// The outcome.
         #[arg(long = "as", value_name = "OUTCOME")]
         outcome: Settled,
         /// How you determined the outcome.

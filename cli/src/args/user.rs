@@ -2,11 +2,17 @@
 
 use clap::Subcommand;
 
+use super::example;
+
 #[derive(Debug, Subcommand)]
 pub enum User {
     /// List the known people with their roles and scopes.
     List,
     /// Grant roles to a person. If roles are off, the first grant turns them on.
+    ///
+    /// Unknown people and roles are refused, with the nearest name. Without --scope, the scope stays. See
+    /// docs/guides/access.md.
+    #[command(after_help = example("cordon user grant bob responder --scope site=berlin"))]
     Grant {
         person: String,
         /// viewer, responder, approver, admin, or a role that a gate names.
@@ -20,6 +26,7 @@ pub enum User {
         new: bool,
     },
     /// Revoke roles. To revoke the person's certificates, use `cordon operator revoke`.
+    #[command(after_help = example("cordon user revoke bob responder"))]
     Revoke {
         person: String,
         /// Which roles [default: all]
@@ -27,6 +34,7 @@ pub enum User {
         roles: Vec<String>,
     },
     /// Limit a person to the hosts that have all of these labels.
+    #[command(after_help = example("cordon user scope bob site=berlin env=prod"))]
     Scope {
         person: String,
         /// The labels. They replace the current scope.
@@ -45,8 +53,12 @@ pub enum User {
 #[derive(Debug, Subcommand)]
 pub enum Role {
     /// Grant a role to an operator. You cannot grant a role to yourself.
+    ///
+    /// Unlike `user grant`, it accepts every name, and does not turn roles on.
+    #[command(after_help = example("cordon role grant ann incident-commander"))]
     Grant { operator: String, role: String },
     /// Revoke a role. Approvals given with this role no longer count for pending requests.
+    #[command(after_help = example("cordon role revoke ann incident-commander"))]
     Revoke { operator: String, role: String },
     /// List the roles and their holders.
     List,

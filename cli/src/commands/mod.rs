@@ -23,6 +23,7 @@ mod inputs;
 mod integration;
 mod keys;
 mod lists;
+mod manual;
 mod mapping;
 mod offline;
 mod plan;
@@ -49,7 +50,6 @@ mod why;
 
 use std::collections::HashMap;
 
-use clap::CommandFactory;
 use client::{Client, Context, view::Labels};
 
 use crate::{
@@ -105,7 +105,8 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Integration(command) => integration::run(out, global, command),
         #[cfg(feature = "demo")]
         Command::Demo(args) => Ok(crate::demo::run(&args)),
-        Command::Completions { shell } => completions(out, shell),
+        Command::Completions { shell } => manual::completions(out, shell),
+        Command::Manual { dir } => manual::pages(&dir),
     }
 }
 
@@ -135,13 +136,6 @@ fn context(global: &Global) -> Result<Context> {
         global.config.as_deref(),
         global.context.as_deref(),
     )?)
-}
-
-fn completions(out: Output, shell: clap_complete::Shell) -> Result<u8> {
-    let mut script = Vec::new();
-    clap_complete::generate(shell, &mut Cli::command(), "cordon", &mut script);
-    out.print(&String::from_utf8_lossy(&script))?;
-    Ok(exit_codes::OK)
 }
 
 fn warn(warnings: &[String]) {

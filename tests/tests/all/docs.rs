@@ -1,51 +1,8 @@
-//! The documentation agrees with the product: `docs/reference/cli.md` has every command with its flags, and links lead somewhere.
+//! The links of the documentation lead somewhere.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
-
-use clap::Command;
-
-/// Flags of every command, which one section describes for all.
-const FLAGS_OF_ALL: &[&str] = &["output", "context", "config", "help", "version"];
-
-#[test]
-fn every_command_has_a_section_with_its_flags() {
-    let page = read(&root().join("docs/reference/cli.md"));
-    let sections: BTreeMap<&str, &str> = page
-        .split("\n### ")
-        .skip(1)
-        .filter_map(|section| section.split_once('\n'))
-        .filter(|(heading, _)| heading.starts_with("cordon "))
-        .map(|(heading, text)| (heading, text.split("\n## ").next().unwrap_or(text)))
-        .collect();
-    let mut commands = BTreeMap::new();
-    collect(&cordon::command(), "cordon", &mut commands);
-
-    let described: Vec<&str> = sections.keys().copied().collect();
-    let existing: Vec<&str> = commands.keys().map(String::as_str).collect();
-    assert_eq!(
-        described, existing,
-        "docs/reference/cli.md and `cordon --help` differ"
-    );
-
-    let every_flag: BTreeSet<&str> = commands.values().flatten().map(String::as_str).collect();
-    for (name, flags) in &commands {
-        let described = flags_in(sections[name.as_str()]);
-        for flag in flags {
-            assert!(
-                described.contains(flag.as_str()),
-                "docs/reference/cli.md: the section `{name}` lacks --{flag}"
-            );
-        }
-        for flag in described {
-            assert!(
-                every_flag.contains(flag) || FLAGS_OF_ALL.contains(&flag),
-                "docs/reference/cli.md: the section `{name}` names --{flag}, which no command has"
-            );
-        }
-    }
-}
 
 #[test]
 fn links_lead_somewhere() {
@@ -78,25 +35,6 @@ fn links_lead_somewhere() {
         "these links lead nowhere:\n{}",
         broken.join("\n")
     );
-}
-
-/// Collects the commands that do something, each with the long names of its own flags.
-fn collect(command: &Command, name: &str, found: &mut BTreeMap<String, Vec<String>>) {
-    if !command.has_subcommands() {
-        let flags = command.get_arguments().filter_map(|argument| argument.get_long());
-        found.insert(name.to_owned(), flags.map(str::to_owned).collect());
-    }
-    for inner in command.get_subcommands().filter(|inner| !inner.is_hide_set()) {
-        collect(inner, &format!("{name} {}", inner.get_name()), found);
-    }
-}
-
-/// The words that begin with `--`, without it.
-fn flags_in(text: &str) -> BTreeSet<&str> {
-    text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-')
-        .filter_map(|word| word.strip_prefix("--"))
-        .filter(|flag| !flag.is_empty() && !flag.starts_with('-'))
-        .collect()
 }
 
 /// The pages at the root, and those beneath `docs/`.

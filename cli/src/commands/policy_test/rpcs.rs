@@ -125,4 +125,5 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("integration remove", Some("RemoveDocument")),
     ("demo", None),
     ("completions", None),
+    ("manual", None),
 ];

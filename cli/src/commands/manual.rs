@@ -1,0 +1,38 @@
+//! `completions` and `manual`: the help of the command line, for shells and for `man`.
+
+use std::path::Path;
+
+use crate::{
+    error::{CliError, Result},
+    exit_codes,
+    output::Output,
+};
+
+pub fn completions(out: Output, shell: clap_complete::Shell) -> Result<u8> {
+    let mut script = Vec::new();
+    clap_complete::generate(shell, &mut crate::command(), "cordon", &mut script);
+    out.print(&String::from_utf8_lossy(&script))?;
+    Ok(exit_codes::OK)
+}
+
+/// Writes `cordon.1`, `cordon-agent-list.1` and so on.
+pub fn pages(dir: &Path) -> Result<u8> {
+    let mut root = crate::command().disable_help_subcommand(true);
+    root.build();
+    std::fs::create_dir_all(dir)
+        .and_then(|()| write_pages(&root, dir))
+        .map_err(|error| CliError::file("write man pages to", dir, &error))?;
+    Ok(exit_codes::OK)
+}
+
+fn write_pages(command: &clap::Command, dir: &Path) -> std::io::Result<()> {
+    // These groups of commands only list their members, and their pages would clash with those of the daemons.
+    if !matches!(
+        command.get_display_name(),
+        Some("cordon-agent" | "cordon-coordinator")
+    ) {
+        clap_mangen::Man::new(command.clone()).generate_to(dir)?;
+    }
+    let mut visible = command.get_subcommands().filter(|inner| !inner.is_hide_set());
+    visible.try_for_each(|inner| write_pages(inner, dir))
+}
