@@ -4,6 +4,8 @@
 mod access;
 #[path = "online/approvals.rs"]
 mod approvals;
+#[path = "online/builds.rs"]
+mod builds;
 #[path = "online/events.rs"]
 mod events;
 #[path = "online/explain.rs"]
@@ -67,6 +69,7 @@ struct Script {
     tasks: Vec<Task>,
     /// Its status, apart from its name and its leader.
     status: StatusReply,
+    members: ClusterStatusReply,
     /// It refuses every certificate in the handshake, as revoked.
     revokes: bool,
     /// Ends the watch of an active run with this, instead of breaking off.
@@ -118,6 +121,11 @@ macro_rules! unasked {
                 }
                 let leader_id = if self.script.leaderless { "" } else { "c1" };
                 Ok(Response::new(StatusReply { node_id: "c1".into(), leader_id: leader_id.into(), ..self.script.status.clone() }))
+            }
+
+            async fn cluster_status(&self, _: Request<ClusterStatusRequest>) -> Result<Response<ClusterStatusReply>, Status> {
+                self.refuse()?;
+                Ok(Response::new(self.script.members.clone()))
             }
 
             async fn list_agents(&self, _: Request<ListAgentsRequest>) -> Result<Response<ListAgentsReply>, Status> {
@@ -314,7 +322,6 @@ macro_rules! unasked {
 }
 
 unasked! {
-    cluster_status(ClusterStatusRequest) -> ClusterStatusReply;
     publish_playbook(PublishPlaybookRequest) -> PublishedPlaybook;
     list_playbooks(ListPlaybooksRequest) -> ListPlaybooksReply;
     get_playbook(GetPlaybookRequest) -> PublishedPlaybook;

@@ -146,8 +146,8 @@ impl PeerClients {
         others
     }
 
-    /// The other members that reply in time, each with its health problems.
-    pub async fn health(&self, within: Duration) -> HashMap<NodeId, Vec<String>> {
+    /// The other members that reply in time, each with its problems and its version.
+    pub async fn health(&self, within: Duration) -> HashMap<NodeId, v1::HealthReply> {
         let asked = self.others().into_iter().map(async |node| {
             let answer = tokio::time::timeout(within, self.health_of(node, within)).await;
             Some((node, answer.ok()?.ok()?))
@@ -156,14 +156,12 @@ impl PeerClients {
         answers.into_iter().flatten().collect()
     }
 
-    async fn health_of(&self, node: NodeId, within: Duration) -> Result<Vec<String>, PeerError> {
+    async fn health_of(&self, node: NodeId, within: Duration) -> Result<v1::HealthReply, PeerError> {
         let mut client = PeerServiceClient::new(self.channel(node, within).await?);
         let request = v1::HealthRequest {
             cluster_id: self.inner.cluster.to_string(),
         };
-        Ok(self
-            .answered(node, compat::or_empty(client.health(request).await))?
-            .problems)
+        self.answered(node, compat::or_empty(client.health(request).await))
     }
 
     /// The furthest that another member has got with a message. Members that do not answer count as dead.

@@ -7,13 +7,14 @@ use proto::v1::{
     SplitAgentRequest,
 };
 
+use super::cluster::{SLOW_BUILD, short_version};
 use super::confirm::{ask, can_ask};
 use super::{Revoked, labels_text, warn, yes};
 use crate::{
     args::{Agent, PlanArgs, Start},
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, moment},
+    output::{Format, Output, clean, moment, print_stderr},
 };
 
 /// Agents per page.
@@ -181,7 +182,16 @@ pub async fn all(client: &mut Client, online_only: bool, isolated_only: bool) ->
 
 async fn list(out: Output, client: &mut Client, online_only: bool, isolated_only: bool) -> Result<()> {
     let agents = all(client, online_only, isolated_only).await?;
-    let columns = ["id", "state", "node", "labels", "tasks", "last attached", "alarm"];
+    let columns = [
+        "id",
+        "state",
+        "node",
+        "version",
+        "labels",
+        "tasks",
+        "last attached",
+        "alarm",
+    ];
     out.list(&agents, columns, |agent| {
         let state = match (agent.revoked, agent.online) {
             (true, _) => "revoked",
@@ -201,12 +211,17 @@ async fn list(out: Output, client: &mut Client, online_only: bool, isolated_only
             agent.id.clone(),
             format!("{state}{doubt}"),
             agent.node_id.clone(),
+            short_version(&agent.version),
             labels_text(&agent.labels),
             agent.tasks_open.to_string(),
             moment(agent.last_attached_ms),
             agent.alarm.clone(),
         ]
-    })
+    })?;
+    if out.format == Format::Table && agents.iter().any(|agent| program::is_unoptimised(&agent.version)) {
+        print_stderr(format_args!("note: * marks an unoptimised build; {SLOW_BUILD}"));
+    }
+    Ok(())
 }
 
 /// `ISOLATED 3h12m`, with the time that is left; None: the agent sees no isolation in force.

@@ -11,8 +11,12 @@ use crate::{
     args::Cluster,
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean},
+    output::{Output, clean, plural},
 };
+
+/// The effect of an unoptimised build, and the remedy.
+pub const SLOW_BUILD: &str =
+    "such a build is several times slower: install a package, or build with `--release`";
 
 client::view! {
     struct Added(request: &AddMemberRequest) { node_id: String, raft_id: u64, added: bool = true }
@@ -115,7 +119,7 @@ async fn status(out: Output, client: &mut Client) -> Result<()> {
         ("committed", cluster.committed_index.to_string()),
     ]);
     let columns = [
-        "name", "raft id", "role", "peer", "matched", "applied", "asked", "clock",
+        "name", "raft id", "role", "peer", "matched", "applied", "asked", "clock", "version",
     ];
     let table = out.rows(&cluster.members, columns, |member| {
         [
@@ -129,10 +133,13 @@ async fn status(out: Output, client: &mut Client) -> Result<()> {
             member
                 .clock_ahead_ms
                 .map_or_else(String::new, catalogue::format_clock_offset),
+            short_version(&member.version),
         ]
     });
     let mut text = format!("{head}\n{table}");
-    text.extend(problems(&cluster.members).iter().map(|line| clean(line) + "\n"));
+    let mut notes = problems(&cluster.members);
+    notes.extend(unoptimised(&cluster.unoptimised).map(|who| format!("unoptimised (*): {who}")));
+    text.extend(notes.iter().map(|line| clean(line) + "\n"));
     out.one(&text, &cluster)
 }
 
@@ -144,6 +151,21 @@ pub fn problems(members: &[view::Member]) -> Vec<String> {
         (!all.is_empty()).then(|| format!("{}: {}", member.node_id, all.join(", ")))
     };
     members.iter().filter_map(of_member).collect()
+}
+
+/// Names who runs an unoptimised build, and the remedy. None: nobody does.
+pub fn unoptimised(found: &view::Unoptimised) -> Option<String> {
+    let mut who = found.coordinators.clone();
+    who.extend((found.agents > 0).then(|| plural(found.agents, "agent")));
+    (!who.is_empty()).then(|| format!("{}; {SLOW_BUILD}", who.join(", ")))
+}
+
+/// A version for a table, in which `*` stands for the suffix of an unoptimised build.
+pub fn short_version(version: &str) -> String {
+    match version.rsplit_once(['.', '+']) {
+        Some((start, _)) if program::is_unoptimised(version) => format!("{start}*"),
+        _ => version.to_owned(),
+    }
 }
 
 /// Formats a log index. 0 means that the replying node does not know it.

@@ -12,9 +12,12 @@ use crate::{
 pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
     let status = client.status().await?;
     // If this call fails, the status is still printed, with the failure as a problem.
-    let mut problems = match cluster::get(client).await {
-        Ok(cluster) => cluster::problems(&cluster.members),
-        Err(error) => vec![format!("the members cannot be asked: {error}")],
+    let (mut problems, unoptimised) = match cluster::get(client).await {
+        Ok(cluster) => (cluster::problems(&cluster.members), cluster.unoptimised),
+        Err(error) => (
+            vec![format!("cannot list the members: {error}")],
+            view::Unoptimised::default(),
+        ),
     };
     if status.stale {
         problems.push(format!(
@@ -28,7 +31,7 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
             catalogue::format_clock_offset(status.time_ahead_ms as i64)
         ));
     }
-    let status = view::Status::new(&status, problems);
+    let status = view::Status::new(&status, problems, unoptimised);
     let leader = match status.leader_id.as_str() {
         "" => "none known".to_owned(),
         leader => format!("{leader} (term {})", status.term),
@@ -61,6 +64,10 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
         ),
         ("leader", leader),
         ("problems", status.problems.join("; ")),
+        (
+            "unoptimised",
+            cluster::unoptimised(&status.unoptimised).unwrap_or_default(),
+        ),
         ("applied index", status.applied_index.to_string()),
         (
             "agents",

@@ -170,7 +170,10 @@ impl PeerService for Peers {
     async fn health(&self, request: Request<v1::HealthRequest>) -> Result<Response<v1::HealthReply>, Status> {
         self.check(&request, &request.get_ref().cluster_id)?;
         let problems = self.control.problems();
-        Ok(Response::new(v1::HealthReply { problems }))
+        Ok(Response::new(v1::HealthReply {
+            problems,
+            version: env!("CORDON_VERSION").into(),
+        }))
     }
 
     async fn get_delivery(

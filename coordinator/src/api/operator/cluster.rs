@@ -52,14 +52,19 @@ impl Operators {
         }
         let this = self.control.node().0;
         let mut health = self.peers.health(self.control.raft().peer_patience()).await;
-        health.insert(NodeId(this), self.control.problems());
+        let own = v1::HealthReply {
+            problems: self.control.problems(),
+            version: env!("CORDON_VERSION").into(),
+        };
+        health.insert(NodeId(this), own);
         let raft = self.control.raft().status();
         let leads = raft.leader == Some(this);
         let members = self.control.local(|state| {
             let member = |node: &NodeInfo| {
                 let id = node.node.0;
                 let peer = raft.peers.iter().find(|peer| peer.id == id);
-                let problems = health.get(&node.node);
+                let health = health.get(&node.node);
+                let problems = health.map(|health| &health.problems);
                 // The leader tracks which peers are active. A peer with a hung disk is silent in Raft, but still
                 // reports the problem in a health check.
                 let is_reached = match (leads, peer) {
@@ -90,6 +95,7 @@ impl Operators {
                         String::new()
                     },
                     self_: is_self,
+                    version: health.map(|health| health.version.clone()).unwrap_or_default(),
                     clock_ahead_ms: match is_self {
                         true => raft.clock_ahead_ms,
                         false => peer.and_then(|peer| peer.clock_ahead_ms),
@@ -106,6 +112,7 @@ impl Operators {
             cluster_id: self.about.cluster.to_string(),
             members,
             committed_index: raft.committed,
+            agents_unoptimised: self.control.local(agents_unoptimised),
         })
     }
 
@@ -171,6 +178,13 @@ impl Operators {
             .await?;
         Ok(v1::TransferLeaderReply {})
     }
+}
+
+fn agents_unoptimised(state: &engine::State) -> u32 {
+    let agents = state.agents().filter(|agent| agent.revoked.is_none());
+    agents
+        .filter(|agent| program::is_unoptimised(&agent.version))
+        .count() as u32
 }
 
 fn node_name(state: &engine::State, id: u64) -> String {

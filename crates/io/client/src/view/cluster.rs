@@ -5,23 +5,35 @@ use proto::v1;
 use super::Json;
 
 crate::view! {
-    pub struct Status(status: &v1::StatusReply, problems: Vec<String>) {
+    pub struct Status(status: &v1::StatusReply, problems: Vec<String>, unoptimised: Unoptimised) {
         cluster_id: String, trust_domain: String, node_id: String, leader_id: String, term: u64, applied_index: u64,
         agents_total: u32, agents_online: u32, runs_active: u32, version: String, operator_id: String,
         /// The problems of all members, for people.
         problems: Vec<String> = problems,
         time_ahead_ms: u64, roles_off: bool, stop: Option<Stop>, tasks_stopping: u32,
+        unoptimised: Unoptimised = unoptimised,
     }
 
     pub struct Cluster(reply: &v1::ClusterStatusReply) {
         cluster_id: String, committed_index: u64, members: Vec<Member>,
+        unoptimised: Unoptimised = Unoptimised::new(reply),
+    }
+
+    /// The members, and the number of agents, that run an unoptimised build.
+    #[derive(Default)]
+    pub struct Unoptimised(reply: &v1::ClusterStatusReply) {
+        coordinators: Vec<String> = reply.members.iter()
+            .filter(|member| program::is_unoptimised(&member.version))
+            .map(|member| member.node_id.clone())
+            .collect(),
+        agents: u32 = reply.agents_unoptimised,
     }
 
     pub struct Member(member: &v1::Member) {
         node_id: String, raft_id: u64, peer_endpoint: String, role: String,
         matched_index: u64, applied_index: u64, state_hash: String,
         #[serde(rename = "self")] is_self: bool = member.self_,
-        problems: Vec<String>, clock_ahead_ms: Option<i64>,
+        problems: Vec<String>, clock_ahead_ms: Option<i64>, version: String,
     }
 
     pub struct Stop(stop: &v1::EmergencyStop) { by: String, reason: String, at_ms: u64 }
