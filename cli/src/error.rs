@@ -140,7 +140,7 @@ impl From<ContextError> for CliError {
             ContextError::NoCurrent { known, .. } => {
                 invalid.with_hint(format!("choose one with --context: {}", known.join(", ")))
             }
-            ContextError::Unknown { known, .. } => invalid.with_hint(format!("it has: {}", known.join(", "))),
+            ContextError::Unknown { known, .. } => invalid.with_hint(format!("available contexts: {}", known.join(", "))),
             ContextError::Identity(_) => invalid
                 .with_hint("`cordon auth request` begins a new identity, and `cordon auth install` completes it"),
             ContextError::Expired(_) => CliError::new(exit_codes::DENIED, invalid.what)

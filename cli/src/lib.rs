@@ -5,6 +5,8 @@
 //! | `args` | the command line |
 //! | `commands` | one file per noun of it |
 //! | `demo` | a whole deployment on one computer, and a response through it |
+//! | `compat` | what only older coordinators and older programs need |
+//! | `flags` | a refusal of the cluster, reworded with the flag that caused it |
 //! | `output` | tables and JSON; untrusted text escaped |
 //! | `error`, `exit_codes` | what happened, why, how to fix it, and the code for scripts |
 //!
@@ -13,10 +15,12 @@
 
 mod args;
 mod commands;
+mod compat;
 #[cfg(feature = "demo")]
 pub mod demo;
 mod error;
 mod exit_codes;
+mod flags;
 mod output;
 
 use std::process::ExitCode;
@@ -44,7 +48,10 @@ pub fn main() -> ExitCode {
     };
     match commands::run(cli) {
         Ok(code) => ExitCode::from(code),
-        Err(error) => {
+        Err(mut error) => {
+            if let Ok(given) = command().try_get_matches() {
+                flags::name_in(&mut error, &command(), &given);
+            }
             output::print_stderr(&error);
             ExitCode::from(error.exit_code)
         }

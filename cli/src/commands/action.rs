@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::yes;
 use crate::{
     args::Action,
+    compat,
     error::{CliError, Result},
     exit_codes,
     output::Output,
@@ -18,7 +19,7 @@ client::view! {
         impact: &'static str = action.impact.as_str(),
         inverse: Option<&'static str>, idempotent: bool, urgent: bool,
         #[serde(skip)] place: &'static str = action.runs_on.as_str(),
-        runs_on: &'static str = released_place(action).as_str(),
+        runs_on: &'static str = compat::released_place(action).as_str(),
         runs_on_either: bool = action.runs_on == RunsOn::Either,
         opt_in: bool,
         /// Released programs read this field.
@@ -99,14 +100,5 @@ fn runs_on(action: &catalogue::Action) -> String {
         (RunsOn::Agent, true) => {
             format!("{place} ({platforms}), only where `actions` of the host's own policy names it")
         }
-    }
-}
-
-/// Released programs know two places, and expect each action in its released one.
-fn released_place(action: &catalogue::Action) -> RunsOn {
-    match (action.runs_on, action.name) {
-        (RunsOn::Either, "backup.restore" | "identity.revoke_sessions") => RunsOn::Coordinator,
-        (RunsOn::Either, _) => RunsOn::Agent,
-        (place, _) => place,
     }
 }

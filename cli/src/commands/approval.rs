@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::{
     args::{AnswerArgs, Approval},
+    compat,
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, moment},
@@ -70,10 +71,9 @@ async fn whole(client: &mut Client, id: u64) -> Result<view::Approval> {
         let more = get(client, id, last.saturating_add(1)).await?;
         if more.binding != approval.binding {
             let message = format!("approval {id} changed while it was being read");
-            return Err(CliError::new(exit_codes::REFUSED, message).with_hint("look again"));
+            return Err(CliError::new(exit_codes::REFUSED, message).with_hint("run the command again"));
         }
-        // An older coordinator returns the first page again.
-        if more.tasks.first().is_none_or(|task| task.item <= last) {
+        if more.tasks.is_empty() || compat::repeats_tasks(&more, last) {
             break;
         }
         approval.tasks.extend(more.tasks);
@@ -155,7 +155,12 @@ fn filled_in(asked: &view::Approval, set: &[String]) -> Result<Value> {
         let (name, value) = text
             .split_once('=')
             .filter(|(name, _)| !name.is_empty())
-            .ok_or_else(|| CliError::new(exit_codes::USAGE, format!("`{text}` is not NAME=VALUE")))?;
+            .ok_or_else(|| {
+                CliError::new(
+                    exit_codes::USAGE,
+                    format!("`--set` must be NAME=VALUE, not `{text}`"),
+                )
+            })?;
         let kind = asked.form.iter().find(|field| field.name == name);
         let kind = kind.map_or("", |field| field.r#type.as_str());
         let item_kind = kind.trim_start_matches("list<").trim_end_matches('>');
@@ -178,7 +183,7 @@ fn filled_in(asked: &view::Approval, set: &[String]) -> Result<Value> {
             _ => typed(name, kind, value)?,
         };
         if fields.insert(name.to_owned(), value).is_some() {
-            let what = format!("`{name}` is given twice");
+            let what = format!("`--set {name}` is given twice");
             return Err(CliError::new(exit_codes::USAGE, what));
         }
     }
@@ -396,11 +401,10 @@ fn who_must_answer(approval: &view::Approval, say: &mut impl FnMut(String)) {
         1 => format!("One person with the role {}", roles.join(" or ")),
         many => format!("{many} different people with the role {}", roles.join(" or ")),
     };
-    // A coordinator that does not report `barred` bars only the requester.
-    let but = match (approval.not_requester, approval.barred.as_str()) {
+    let but = match (approval.not_requester, compat::barred(approval)) {
         (false, _) => String::new(),
         (true, _) if is_change(approval) => format!(", but not {}, who asked for it", approval.requester),
-        (true, "") => format!(", but not {}, who started the run", approval.requester),
+
         (true, barred) if barred == approval.requester => format!(", but not {barred}, who started the run"),
         (true, barred) => format!(", but not {barred}, who asked for the rollback"),
     };

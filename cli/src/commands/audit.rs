@@ -5,6 +5,7 @@ use proto::v1::{ListAuditReply, ListAuditRequest};
 
 use crate::{
     args::Audit,
+    compat,
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, moment, print_stderr},
@@ -28,8 +29,10 @@ pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8>
         until,
     } = command;
     if since.zip(until).is_some_and(|(since, until)| since >= until) {
-        return Err(CliError::new(exit_codes::USAGE, "--since is not before --until")
-            .with_hint("a date means 00:00 UTC: for one whole day, give the next day as --until"));
+        return Err(
+            CliError::new(exit_codes::USAGE, "`--since` must be before `--until`")
+                .with_hint("a date means 00:00 UTC: for one whole day, give the next day as --until"),
+        );
     }
     let is_filtered = person.is_some() || host.is_some() || action.is_some() || since.or(until).is_some();
     let filter = ListAuditRequest {
@@ -47,8 +50,7 @@ pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8>
         true => newest_of(client, limit, &filter).await?,
         false => records_after(client, after.unwrap_or(0), limit, &filter).await?,
     };
-    // A coordinator that does not say where the audit begins ignores these filters.
-    if is_filtered && found.first_sequence == 0 && !found.records.is_empty() {
+    if is_filtered && compat::ignores_audit_filters(&found) {
         let what = format!("{} can filter the audit only by --run", client.endpoint());
         return Err(CliError::new(exit_codes::REFUSED, what).with_hint("upgrade that coordinator"));
     }
@@ -122,12 +124,7 @@ async fn newest_of(client: &mut Client, limit: u32, filter: &ListAuditRequest) -
         };
         let page = client.call(Api::list_audit, &request).await?;
         (found.first_sequence, found.first_at_ms) = (page.first_sequence, page.first_at_ms);
-        // An older coordinator cannot page backwards and returns the oldest records each time.
-        if page
-            .records
-            .last()
-            .is_none_or(|last| last.sequence >= before_sequence)
-        {
+        if page.records.is_empty() || compat::repeats_audit_page(&page, before_sequence) {
             break;
         }
         found.records.splice(0..0, page.records);

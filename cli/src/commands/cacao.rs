@@ -160,19 +160,22 @@ fn read_document(path: &Path) -> Result<Vec<u8>> {
 pub fn export(out: Output, args: &Export) -> Result<u8> {
     let yaml = read(&args.playbook)?;
     let now = jiff::Timestamp::now();
-    let moment = |given: Option<&String>, otherwise| match given {
+    let moment = |flag, given: Option<&String>, otherwise| match given {
         None => Ok(otherwise),
         Some(text) => parse_timestamp(text).ok_or_else(|| {
-            CliError::new(exit_codes::USAGE, format!("`{text}` is not a timestamp"))
-                .with_hint("write it as in 2024-05-01T12:00:00.000Z")
+            CliError::new(
+                exit_codes::USAGE,
+                format!("`{flag}` must be a timestamp, not `{text}`"),
+            )
+            .with_hint("write it as in 2024-05-01T12:00:00.000Z")
         }),
     };
-    let modified = moment(args.modified.as_ref(), now)?;
-    let created = moment(args.created.as_ref(), modified)?;
+    let modified = moment("--modified", args.modified.as_ref(), now)?;
+    let created = moment("--created", args.created.as_ref(), modified)?;
     if modified < created {
         return Err(CliError::new(
             exit_codes::USAGE,
-            "the playbook was modified before it was created",
+            "`--modified` must not be before `--created`",
         ));
     }
     let origin = Origin {

@@ -25,6 +25,11 @@ pub fn ask(question: &str) -> Result<String> {
         .write_all(question.join("\n").as_bytes())
         .and_then(|()| terminal.flush())
         .and_then(|()| io::stdin().lock().read_line(&mut answer))
-        .map_err(|error| CliError::new(exit_codes::INTERNAL, format!("cannot ask: {error}")))?;
+        .map_err(|error| {
+            CliError::new(
+                exit_codes::INTERNAL,
+                format!("cannot read the confirmation: {error}"),
+            )
+        })?;
     Ok(answer.trim().to_owned())
 }

@@ -103,7 +103,7 @@ async fn send(out: Output, client: &mut Client, args: SendEvents) -> Result<u8> 
     }
     sent.ignored = reader
         .join()
-        .map_err(|_| CliError::new(exit_codes::INTERNAL, "the input was not read to its end"))?;
+        .map_err(|_| CliError::new(exit_codes::INTERNAL, "the reader of the input crashed"))?;
     sent.runs.finish(client, args.no_wait).await;
     sent.report(out)
 }

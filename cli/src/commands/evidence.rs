@@ -230,7 +230,7 @@ impl Sink {
             .truncate(true)
             .mode(0o600)
             .open(&part)
-            .map_err(|error| CliError::file("make", &part, &error))?;
+            .map_err(|error| CliError::file("create", &part, &error))?;
         Ok(Sink {
             file: Some((file, part, to.to_owned())),
             hash: Sha256::new(),
@@ -264,7 +264,7 @@ impl Sink {
         };
         file.sync_all()
             .map_err(|error| CliError::file("write", part, &error))?;
-        fs::rename(part, to).map_err(|error| CliError::file("make", to, &error))?;
+        fs::rename(part, to).map_err(|error| CliError::file("create", to, &error))?;
         Ok(true)
     }
 

@@ -53,7 +53,7 @@ pub async fn run(out: Output, client: &mut Client, command: Hook) -> Result<u8> 
                 ..Default::default()
             };
             if headers.is_some() && request.headers.is_empty() {
-                return Err(CliError::invalid("the file of headers is empty"));
+                return Err(CliError::invalid("the file of `--headers` is empty"));
             }
             return event::test::explain(out, client, &file, request).await;
         }
@@ -105,7 +105,7 @@ async fn rotate(
     if credential.is_new && fetch(client).await?.iter().any(has_certificate) {
         return Err(CliError::new(
             exit_codes::USAGE,
-            format!("the sender of {name} shows a certificate"),
+            format!("hook {name} authenticates its sender by a client certificate"),
         )
         .with_hint("give the new one with --client-cert or --client-ca"));
     }

@@ -79,8 +79,10 @@ fn check_flags(args: &Hunt) -> Result<()> {
             .iter()
             .find(|path| !path.starts_with('/') || path.split('/').any(|part| part == ".."))
         {
-            return Err(CliError::invalid(format!("{flag} {path} is not a full path"))
-                .with_hint("give the path on the hosts from `/`, without `..`"));
+            return Err(
+                CliError::invalid(format!("`{flag}` must be an absolute path, not `{path}`"))
+                    .with_hint("give the path on the hosts from `/`, without `..`"),
+            );
         }
     }
     if let Some(size) = &args.max_file_size {

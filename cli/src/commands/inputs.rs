@@ -224,7 +224,12 @@ fn by_name(arguments: &[String]) -> Result<Vec<(&str, Vec<&str>)>> {
         let (name, value) = text
             .split_once('=')
             .filter(|(name, _)| !name.is_empty())
-            .ok_or_else(|| CliError::new(exit_codes::USAGE, format!("`{text}` is not NAME=VALUE")))?;
+            .ok_or_else(|| {
+                CliError::new(
+                    exit_codes::USAGE,
+                    format!("`--input` must be NAME=VALUE, not `{text}`"),
+                )
+            })?;
         match given.iter_mut().find(|(known, _)| *known == name) {
             Some((_, values)) => values.push(value),
             None => given.push((name, vec![value])),

@@ -217,7 +217,7 @@ pub fn read(name: &str) -> Result<String> {
                 exit_codes::NOT_FOUND,
                 format!("there is no `{known}` in the library"),
             )
-            .with_hint(format!("it has: {}", library_names()))
+            .with_hint(format!("available playbooks: {}", library_names()))
         });
     }
     CliError::read("read the playbook", Path::new(name))

@@ -34,7 +34,7 @@ async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
         hosts_isolated: args.hosts_isolated,
     };
     if change == Policy::default() {
-        return Err(CliError::new(exit_codes::USAGE, "no setting is given")
+        return Err(CliError::new(exit_codes::USAGE, "no setting to change was given")
             .with_hint("`cordon policy set --help` lists them"));
     }
     let request = SetPolicyRequest {

@@ -34,7 +34,7 @@ async fn publish(out: Output, client: &mut Client, file: &Path) -> Result<u8> {
     let invalid = |problem: &str| CliError::invalid(format!("{}: {problem}", file.display()));
     let root = yaml::read_as(&text, "a log source").map_err(|problem| invalid(&problem.in_line()))?;
     let Some(Data::Text(name)) = root.get(KIND).map(|node| &node.data) else {
-        return Err(invalid("it names no source")
+        return Err(invalid("the key `source` is missing")
             .with_hint("begin it with `source: NAME`; see docs/guides/events.md"));
     };
     let exit_code = documents::publish(out, client, KIND, name, &text).await?;

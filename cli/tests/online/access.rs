@@ -236,7 +236,7 @@ async fn the_audit_is_filtered_by_times_as_people_write_them() {
     check(
         &cluster.cordon("audit list --since 1h --until 2h").await,
         2,
-        "not before",
+        "must be before",
     );
 
     let record = AuditRecord {

@@ -59,7 +59,7 @@ pub(crate) async fn explain(
     request.body = body.into();
     let events: Vec<TestedEvent> = view::list(&client.call(Api::test_events, &request).await?.events);
     if events.is_empty() {
-        return Err(CliError::invalid("the input holds no event"));
+        return Err(CliError::invalid("the input has no events"));
     }
     let runs = |outcome| {
         events
