@@ -56,6 +56,7 @@ pub enum Incident {
     #[command(after_help = example(r#"cordon incident close INC-7 --verdict false-positive --reason "our own scanner""#))]
     Close {
         id: String,
+        /// What the incident turned out to be.
         #[arg(long, ignore_case = true, value_parser = [
             PossibleValue::new("true-positive").alias("true_positive").help("It was an attack"),
             PossibleValue::new("false-positive").alias("false_positive").help("The detection was wrong"),

@@ -263,3 +263,25 @@ impl Client {
 pub fn request_id() -> String {
     uuid::Uuid::now_v7().to_string()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A server runs calls on any of its threads.
+    #[tokio::test]
+    async fn call_can_be_spawned_and_names_the_endpoint_that_is_invalid() {
+        let folder = tempfile::tempdir().unwrap();
+        let dir = folder.path().join("fleet");
+        let members = vec!["c1=127.0.0.1".parse().unwrap()];
+        certs::init::create(&dir, "cordon.test", members, "ada").unwrap();
+        let config = dir.join("operators/ada/config.toml");
+        let mut context = crate::context::load(Some(&config), None).unwrap();
+        context.endpoints = vec!["no port".to_owned()];
+        let mut client = Client::new(&context).unwrap();
+        let call = tokio::spawn(async move { client.call(Api::status, &StatusRequest {}).await });
+        let error = call.await.unwrap().unwrap_err();
+        assert_eq!(error.kind, ErrorKind::Invalid);
+        assert!(error.message.contains("no port"), "{error}");
+    }
+}
