@@ -5,12 +5,14 @@
 //! own, and in `expected/` what the commands of that version printed.
 
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 use std::time::Duration;
 
-use serde_json::Value;
-use testbed::{COORDINATOR_ARGUMENT, Launch, Machine, level};
+use serde_json::{Value, json};
+use testbed::{COORDINATOR_ARGUMENT, Launch, Machine, World, level};
 
-const RELEASES: &[(&str, &[u8])] = &[("11cf871", include_bytes!("../data/released-11cf871.tar.zst"))];
+/// All archives use the same ports, and without namespaces all worlds share them.
+static PORTS: Mutex<()> = Mutex::new(());
 
 /// How long one command may take on a busy machine.
 const COMMAND_MAX: Duration = Duration::from_secs(60);
@@ -22,47 +24,72 @@ struct Release {
 }
 
 #[test]
-fn a_cluster_starts_from_released_data_and_shows_all_of_it() {
-    for (commit, archive) in RELEASES {
-        crate::support::in_world(async move |mut world| {
-            let folder = world.folder().join(commit);
-            unpack(archive, &folder)?;
-            let machine = world.machine("all").await?;
-            let release = Release { machine, folder };
-            release.start().await?;
+fn released_11cf871_opens_whole() {
+    let _ports = PORTS.lock();
+    crate::support::in_world(async |mut world| {
+        let release = Release::open(&mut world, include_bytes!("../data/released-11cf871.tar.zst")).await?;
 
-            let mut differences = Vec::new();
-            for (name, arguments) in release.questions()? {
-                let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-                let expected: Value = serde_json::from_slice(&std::fs::read(release.expected(&name))?)?;
-                let shown = release.ask(&arguments).await?;
-                compare(&name, &expected, &shown, &mut differences);
-            }
-            assert!(
-                differences.is_empty(),
-                "{commit}: what is shown differs:\n{}",
-                differences.join("\n")
-            );
-            release.fetch_evidence().await?;
+        // Its operators keep their rights until somebody grants the first role.
+        assert_eq!(release.ask(&["status"]).await?["roles_off"], true);
+        release
+            .ask(&["user", "grant", "auditor", "viewer", "--new"])
+            .await?;
+        assert_eq!(release.ask(&["auth", "whoami"]).await?["roles_off"], false);
+        release.ask(&["enroll-token", "list"]).await?;
+        Ok(())
+    });
+}
 
-            // It is a cluster that works, not only one that can be read.
-            release
-                .ask(&["constant", "set", "opened_by", "\"a newer version\""])
+#[test]
+fn released_c711c8d_opens_whole() {
+    let _ports = PORTS.lock();
+    crate::support::in_world(async |mut world| {
+        let release = Release::open(&mut world, include_bytes!("../data/released-c711c8d.tar.zst")).await?;
+
+        // The host has sent the two lines of its log.
+        let source = release.ask(&["source", "show", "logins"]).await?;
+        let position = json!({"host": "h1", "lines": 2, "events": 2, "losses": 0, "updated_at_ms": 1_798_285_102_998_u64});
+        assert_shows("source", &json!({"hosts": [position]}), &source);
+
+        // This version makes the decisions that the log records.
+        for run in release.ask(&["run", "list"]).await?.as_array().expect("a list") {
+            let replay = release
+                .ask(&["run", "replay", run["id"].as_str().expect("an id")])
                 .await?;
-
-            // Its operators keep their rights until somebody grants the first role.
-            assert_eq!(release.ask(&["status"]).await?["roles_off"], true);
-            release
-                .ask(&["user", "grant", "auditor", "viewer", "--new"])
-                .await?;
-            assert_eq!(release.ask(&["auth", "whoami"]).await?["roles_off"], false);
-            release.ask(&["enroll-token", "list"]).await?;
-            Ok(())
-        });
-    }
+            assert_eq!(replay["same"], true, "{replay}");
+        }
+        Ok(())
+    });
 }
 
 impl Release {
+    /// Starts a cluster from an archive, and checks all that the archive records.
+    async fn open(world: &mut World, archive: &[u8]) -> anyhow::Result<Release> {
+        let folder = world.folder().join("released");
+        unpack(archive, &folder)?;
+        let machine = world.machine("all").await?;
+        let release = Release { machine, folder };
+        release.start().await?;
+
+        for (name, arguments) in release.questions()? {
+            let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+            let expected = serde_json::from_slice(&std::fs::read(release.expected(&name))?)?;
+            let mut shown = release.ask(&arguments).await?;
+            // Of a search, only the events are recorded.
+            if name == "events" {
+                shown = shown["events"].take();
+            }
+            assert_shows(&name, &expected, &shown);
+        }
+        release.fetch_evidence().await?;
+
+        // It is a cluster that works, not only one that can be read.
+        release
+            .ask(&["constant", "set", "opened_by", "\"a newer version\""])
+            .await?;
+        Ok(release)
+    }
+
     /// Issues new certificates, because the old ones have expired, and starts all coordinators.
     async fn start(&self) -> anyhow::Result<()> {
         let init_folder = self.folder.join("cluster");
@@ -109,23 +136,34 @@ impl Release {
             let name = file?.file_name().to_string_lossy().into_owned();
             let command = match name.as_str() {
                 "agents" => "agent list",
+                "allowlist" => "allowlist list",
                 "approval" => "approval list --all",
                 "audit" => "audit list",
                 "constant" => "constant list",
                 "enroll-token" => "enroll-token list",
+                "events" => "event search authentication --within 3650d",
                 "evidence" => "evidence list",
+                "hook" => "hook list",
+                "incident" => "incident list",
+                "mapping" => "mapping show badge",
                 "playbook" => "playbook list",
+                "policy" => "policy show",
+                "revocations" => "auth revocations",
                 "role" => "role list",
+                "ruleset" => "ruleset list",
                 "runs" => "run list",
+                "source" => "source list",
                 "text" => "playbook show sweep",
                 "trigger" => "trigger list",
+                "user" => "user list",
+                other if other.starts_with("incident-") => "incident show",
                 other if other.starts_with("run-") => "run show --tasks",
                 other if other.starts_with("bytes-") => continue,
                 other => anyhow::bail!("no command is known for the recorded answer `{other}`"),
             };
             let mut arguments: Vec<String> = command.split(' ').map(str::to_owned).collect();
-            if let Some(run) = name.strip_prefix("run-") {
-                arguments.push(run.to_owned());
+            if let Some(id) = name.strip_prefix("run-").or(name.strip_prefix("incident-")) {
+                arguments.push(id.to_owned());
             }
             questions.push((name, arguments));
         }
@@ -196,6 +234,17 @@ const CHANGES_WHILE_OPEN: &[&str] = &[
 /// What differs of a schedule: it has missed its times since.
 const CHANGES_IN_A_SCHEDULE: &[&str] = &["matched", "missed", "next_at_ms", "problem", "problem_at_ms"];
 
+#[track_caller]
+fn assert_shows(name: &str, expected: &Value, shown: &Value) {
+    let mut differences = Vec::new();
+    compare(name, expected, shown, &mut differences);
+    assert!(
+        differences.is_empty(),
+        "what is shown differs:\n{}",
+        differences.join("\n")
+    );
+}
+
 /// Notes each recorded field that is missing or has another value. New fields are no difference.
 fn compare(path: &str, expected: &Value, shown: &Value, differences: &mut Vec<String>) {
     match (expected, shown) {
@@ -213,6 +262,10 @@ fn compare(path: &str, expected: &Value, shown: &Value, differences: &mut Vec<St
                     || (is_open && CHANGES_WHILE_OPEN.contains(&name) && !is_task_list)
                     || (is_schedule && CHANGES_IN_A_SCHEDULE.contains(&name))
                 {
+                    continue;
+                }
+                // A hook's URL has the port of the coordinator that answers.
+                if name == "url" && path.starts_with("hook") {
                     continue;
                 }
                 let path = format!("{path}.{name}");

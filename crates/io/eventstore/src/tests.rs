@@ -63,6 +63,22 @@ fn segment(folder: &Path, last: u64) -> PathBuf {
     folder.join(format!("{last:020}.events"))
 }
 
+/// The file is what that version wrote of the events in `tests/tests/data/released-c711c8d.tar.zst`.
+#[test]
+fn released_segment_is_searched() {
+    let folder = tempfile::tempdir().unwrap();
+    let released = include_bytes!("../tests/released-c711c8d.events");
+    fs::write(segment(folder.path(), 2), released).unwrap();
+    let store = Store::open(folder.path()).unwrap();
+    let found = store.search(&query(2)).unwrap();
+    let user = |(_, json): &(u64, String)| {
+        serde_json::from_str::<serde_json::Value>(json).unwrap()["user"]["name"].clone()
+    };
+    let users: Vec<_> = found.events.iter().map(user).collect();
+    assert_eq!(users, ["u2", "u1", "u0", "root", "root"]);
+    assert_eq!(found.missing_until_ms, None);
+}
+
 #[test]
 fn the_newest_events_come_first_within_the_limits() {
     let (_folder, store) = filled(1..=25);
