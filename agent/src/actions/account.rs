@@ -20,10 +20,7 @@ const LEDGER: &str = "accounts";
 const DISABLED_DAY: u64 = 1;
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
-#[derive(Deserialize)]
-struct Parameters {
-    user: String,
-}
+type Parameters = catalogue::account::Account;
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct Account {
@@ -48,7 +45,7 @@ struct Record {
 }
 
 pub(super) async fn disable(mut context: Context) -> Result<Value, ActionError> {
-    let Parameters { user } = parameters::parse(context.parameters.take())?;
+    let Parameters { user, .. } = parameters::parse(context.parameters.take())?;
     refuse_protected(&context, &user)?;
     if user == "root" {
         let message = "root is never disabled, because its cron jobs and the rescue login would stop too. \
@@ -76,7 +73,7 @@ pub(super) async fn disable(mut context: Context) -> Result<Value, ActionError> 
 }
 
 pub(super) async fn enable(mut context: Context) -> Result<Value, ActionError> {
-    let Parameters { user } = parameters::parse(context.parameters.take())?;
+    let Parameters { user, .. } = parameters::parse(context.parameters.take())?;
     let ledger = Ledger::open(&context.environment.state_dir, LEDGER).await?;
     let account = Account::read(&user)?;
     let mut records = read_records(&ledger, &user, account)?;

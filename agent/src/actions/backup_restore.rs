@@ -14,7 +14,7 @@ use host::ActionError;
 use host::confined::Fence;
 use host::threads::blocking;
 use jiff::Timestamp;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 
 use self::install::{Installer, Staging, copy_access};
@@ -26,12 +26,7 @@ use crate::context::{Context, Environment};
 /// Restores take turns, because their staging folders have one name.
 static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
-#[derive(Deserialize)]
-struct Parameters {
-    point: Timestamp,
-    paths: Option<Vec<PathBuf>>,
-    repository: Option<String>,
-}
+type Parameters = catalogue::backup::Restore<Timestamp>;
 
 #[derive(Serialize)]
 struct Output<'a> {
@@ -128,7 +123,7 @@ fn choose_repository<'a>(
     chosen.ok_or_else(|| {
         let names: Vec<_> = all.keys().map(String::as_str).collect();
         let message = match names.is_empty() {
-            true => "this host knows no backups: add a `[backup.NAME]` to its agent.toml".to_owned(),
+            true => "this host has no backup repository: add a `[backup.NAME]` to its agent.toml".to_owned(),
             false => format!("`repository` must be one of this host's: {}", names.join(", ")),
         };
         ActionError::new("no_repository", message)

@@ -11,53 +11,28 @@ use std::ops::ControlFlow;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
+use catalogue::Missing;
 use host::confined::{Fence, RegularFile};
 use host::threads::blocking;
 use host::walk::{Step, walk};
 use host::{ActionError, ExactPath, MissingTargets, Refusal, process};
 use rustix::fs::Stat;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::filter::{Filter, FilterParameters};
-use super::missing::Missing;
+use super::filter::Filter;
+use super::missing;
 use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
-use super::parameters::{self, FilePath, Size};
+use super::parameters::{self, FilePath};
 use super::whole_list::{LongList, WholeList};
 use crate::context::Context;
 use crate::evidence::content::Content;
 
-/// The default for `max_files`.
-const FILES_DEFAULT: usize = 1000;
-
 /// The upper limit on `max_files`, because the paths are held in memory.
 const FILES_MAX: usize = 10_000;
 
-#[derive(Debug, Deserialize)]
-pub(super) struct Parameters {
-    #[serde(default)]
-    paths: Vec<FilePath>,
-    #[serde(default)]
-    roots: Vec<FilePath>,
-    /// Processes whose programs are collected.
-    #[serde(default)]
-    processes: Vec<ProcessIdentity>,
-    #[serde(flatten)]
-    filter: FilterParameters,
-    /// The limit on the total size of all files.
-    max_bytes: Size,
-    max_files: Option<usize>,
-    #[serde(default)]
-    missing: Missing,
-}
-
-/// A process, as `process.list` gave it.
-#[derive(Clone, Copy, Debug, Deserialize)]
-struct ProcessIdentity {
-    pid: i32,
-    start_ticks: u64,
-}
+type Parameters = catalogue::file::Collect<FilePath>;
 
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Output {
@@ -92,7 +67,7 @@ pub(super) struct Gathered {
 /// Where a file comes from.
 #[derive(Clone, Debug)]
 enum Source {
-    Process(ProcessIdentity),
+    Process(catalogue::file::Process),
     Path { path: PathBuf, is_named: bool },
 }
 
@@ -137,9 +112,9 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         unseen.add(format!(
             "{left_out} file(s) were found, but none was collected: `skipped` says why"
         ));
-        return Missing::Fail.end(&unseen, output);
+        return missing::end(Missing::Fail, &unseen, output);
     }
-    missing.end(&unseen, output)
+    missing::end(missing, &unseen, output)
 }
 
 /// Chooses and uploads the files. A list longer than `shown_bytes_max` becomes evidence under `list_name`.
@@ -217,21 +192,6 @@ pub(super) async fn gather(
     })
 }
 
-impl Parameters {
-    /// All files beneath `roots` that match a glob.
-    pub fn matching(roots: Vec<FilePath>, globs: Vec<String>, bytes_max: u64) -> Parameters {
-        Parameters {
-            paths: Vec::new(),
-            roots,
-            processes: Vec::new(),
-            filter: FilterParameters::matching(globs),
-            max_bytes: Size(bytes_max),
-            max_files: None,
-            missing: Missing::default(),
-        }
-    }
-}
-
 impl Source {
     /// Whether the playbook names this source explicitly, as opposed to a walk finding it.
     fn is_named(&self) -> bool {
@@ -306,9 +266,9 @@ pub(super) async fn collect(
 }
 
 fn choose(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) -> Result<Choice, ActionError> {
-    let filter = Filter::new(&parameters.filter)?;
+    let filter = Filter::matching(&parameters.globs)?;
     // Executables are collected first and count towards the limit.
-    let files_max = parameters.max_files.unwrap_or(FILES_DEFAULT).min(FILES_MAX);
+    let files_max = parameters.max_files.min(FILES_MAX);
     let files_max = files_max.saturating_sub(parameters.processes.len());
     let mut skipped = Listing::of_problems();
     let mut seen = BTreeSet::new();

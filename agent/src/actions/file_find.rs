@@ -9,38 +9,18 @@ use host::threads::blocking;
 use host::walk::{Entry, Step, walk};
 use host::{ActionError, ExactPath, MissingTargets};
 use rustix::fs::Stat;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::filter::{Filter, FilterParameters};
-use super::missing::Missing;
+use super::filter::Filter;
+use super::missing;
 use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
 use super::parameters;
 use super::whole_list::{LongList, WholeList};
 use crate::context::Context;
 
-/// The default for `max_matches`.
-const MATCHES_DEFAULT: usize = 1000;
-
-/// The upper limit on `max_matches`.
-const MATCHES_MAX: usize = 10_000;
-
-#[derive(Debug, Deserialize)]
-struct Parameters {
-    roots: Vec<parameters::FilePath>,
-    #[serde(flatten)]
-    filter: FilterParameters,
-    /// Match only files with one of these hashes. A file is hashed only if it passes the other filters.
-    #[serde(default)]
-    sha256: Vec<String>,
-    /// Hash every match.
-    #[serde(default)]
-    hash: bool,
-    max_matches: Option<usize>,
-    #[serde(default)]
-    missing: Missing,
-}
+type Parameters = catalogue::file::Find<parameters::FilePath>;
 
 #[derive(Debug, Serialize)]
 struct Output {
@@ -96,19 +76,18 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         visited: found.visited,
         errors: found.errors.into_items(),
     };
-    missing.end(&found.unseen, output)
+    missing::end(missing, &found.unseen, output)
 }
 
 fn find(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) -> Result<Found, ActionError> {
-    let filter = Filter::new(&parameters.filter)?;
+    let filter = Filter::new(parameters)?;
     let wanted: BTreeSet<String> = parameters
         .sha256
         .iter()
         .map(|hash| hash.to_ascii_lowercase())
         .collect();
     let must_hash = parameters.hash || !wanted.is_empty();
-    let matches_max = parameters.max_matches.unwrap_or(MATCHES_DEFAULT).min(MATCHES_MAX);
-    let mut matches = LongList::new(matches_max, LISTS_BYTES_MAX - ERRORS_BYTES_MAX);
+    let mut matches = LongList::new(parameters.max_matches, LISTS_BYTES_MAX - ERRORS_BYTES_MAX);
     let mut errors = Listing::of_problems();
 
     let walked = walk(fence, &parameters.roots, &filter.exclude, cancel, |step| {

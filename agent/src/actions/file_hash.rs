@@ -7,22 +7,17 @@ use host::confined::Fence;
 use host::hashing::{HASH_BYTES_MAX, Hashed, hash};
 use host::threads::blocking;
 use host::{ActionError, ExactPath, MissingTargets, Refusal};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::missing::Missing;
+use super::missing;
 use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
 use super::parameters::{self, FilePath};
 use super::whole_list::{LongList, WholeList};
 use crate::context::Context;
 
-#[derive(Debug, Deserialize)]
-struct Parameters {
-    paths: Vec<FilePath>,
-    #[serde(default)]
-    missing: Missing,
-}
+type Parameters = catalogue::file::Hash<FilePath>;
 
 #[derive(Debug, Serialize)]
 struct Output {
@@ -61,7 +56,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         errors: errors.into_items(),
         truncated: files.truncated,
     };
-    missing.end(&unseen, output)
+    missing::end(missing, &unseen, output)
 }
 
 fn hash_all(

@@ -1,36 +1,12 @@
 //! Selects files by glob, size and age.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
+use catalogue::Span;
+use catalogue::file::Find;
 use host::ActionError;
 use host::patterns::Patterns;
 use rustix::fs::Stat;
-use serde::Deserialize;
 
-use super::parameters::{Size, Span};
-
-/// The file selection parameters that several actions share.
-#[derive(Debug, Default, Deserialize)]
-pub(crate) struct FilterParameters {
-    #[serde(default)]
-    globs: Vec<String>,
-    #[serde(default)]
-    exclude: Vec<String>,
-    size_min: Option<Size>,
-    size_max: Option<Size>,
-    newer_than: Option<Span>,
-    older_than: Option<Span>,
-}
-
-impl FilterParameters {
-    /// Selects files by these globs alone.
-    pub fn matching(globs: Vec<String>) -> Self {
-        FilterParameters {
-            globs,
-            ..Self::default()
-        }
-    }
-}
+use super::parameters::FilePath;
 
 /// A compiled file filter.
 #[derive(Debug)]
@@ -51,16 +27,31 @@ impl Filter {
     ///
     /// # Errors
     /// `invalid_parameters`.
-    pub fn new(parameters: &FilterParameters) -> Result<Self, ActionError> {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let back = |span: Span| now.as_secs().saturating_sub(span.0.as_secs()) as i64;
+    pub fn new(parameters: &Find<FilePath>) -> Result<Self, ActionError> {
+        let now_s = program::now_ms() / 1000;
+        let back = |span: Span| now_s.saturating_sub(span.0.as_secs()) as i64;
         Ok(Filter {
             globs: Patterns::new("globs", &parameters.globs)?,
             exclude: Patterns::new("exclude", &parameters.exclude)?,
-            size_min: parameters.size_min.map_or(0, |size| size.0),
-            size_max: parameters.size_max.map_or(u64::MAX, |size| size.0),
+            size_min: parameters.size_min.0,
+            size_max: parameters.size_max.0,
             modified_after_s: parameters.newer_than.map(back),
             modified_before_s: parameters.older_than.map(back),
+        })
+    }
+
+    /// Selects files by these globs alone.
+    ///
+    /// # Errors
+    /// `invalid_parameters`.
+    pub fn matching(globs: &[String]) -> Result<Self, ActionError> {
+        Ok(Filter {
+            globs: Patterns::new("globs", globs)?,
+            exclude: Patterns::new("exclude", &[])?,
+            size_min: 0,
+            size_max: u64::MAX,
+            modified_after_s: None,
+            modified_before_s: None,
         })
     }
 

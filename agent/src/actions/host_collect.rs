@@ -3,40 +3,25 @@
 mod logs;
 mod signing;
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::sync::Arc;
-use std::time::Duration;
 
 use host::ActionError;
 use rustix::fs::{MemfdFlags, memfd_create};
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde::Serialize;
+use serde_json::{Value, json};
 
 use self::logs::{Log, Logs};
 use self::signing::{HashList, SignedHashes};
 use super::mount_roots::{drop_searched_mounts, local_roots};
-use super::parameters::{self, FilePath, Size, Span};
+use super::parameters::{self, FilePath};
 use super::{file_collect, output};
 use crate::context::{Context, Receipt};
-
-/// The default for `within`.
-const WITHIN_DEFAULT: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 /// The part of the answer for the list of files. The lists of logs and problems need the rest.
 const FILES_SHOWN_BYTES_MAX: usize = 32 * 1024;
 
-#[derive(Deserialize)]
-struct Parameters {
-    files: Option<Vec<String>>,
-    roots: Option<Vec<FilePath>>,
-    #[serde(default)]
-    logs: BTreeSet<String>,
-    within: Option<Span>,
-    max_bytes: Size,
-    #[serde(default)]
-    chain_of_custody: bool,
-}
+type Parameters = catalogue::host::Collect<FilePath>;
 
 #[derive(Serialize)]
 struct Output {
@@ -58,10 +43,9 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
     // Each log gets an equal share of what is left, and the files count as one more. So none crowds out the others.
     let mut logs = Logs::default();
     let shares = parameters.logs.len() as u64 + u64::from(parameters.files.is_some());
-    let within = parameters.within.map_or(WITHIN_DEFAULT, |span| span.0);
     for (done, name) in (0..).zip(&parameters.logs) {
         let share = bytes_max.saturating_sub(logs.total_bytes) / (shares - done);
-        logs.collect(&context, name, within, share).await?;
+        logs.collect(&context, name, parameters.within.0, share).await?;
     }
 
     let mut is_partial = !logs.skipped.is_empty();
@@ -71,11 +55,12 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
         let roots = parameters
             .roots
             .unwrap_or_else(|| local_roots(&context.environment.roots));
-        let wanted = file_collect::Parameters::matching(
-            roots.clone(),
+        let wanted = catalogue::file::Collect {
+            roots: roots.clone(),
             globs,
-            bytes_max.saturating_sub(logs.total_bytes),
-        );
+            max_bytes: catalogue::Size(bytes_max.saturating_sub(logs.total_bytes)),
+            ..parameters::parse(json!({"max_bytes": 0}))?
+        };
         let gathered = file_collect::gather(
             &context,
             wanted,

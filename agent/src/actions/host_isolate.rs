@@ -3,39 +3,17 @@
 //! The action fails if it applies no rules, unless the playbook requests a dry run.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use host::ActionError;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::parameters::{self, Span};
+use super::parameters;
 use crate::context::{Context, Environment, IsolationMode};
 use crate::isolation::{IsolationRequest, isolate};
 use crate::peer::Peer;
 
-/// The default for `confirm_within`.
-const CONFIRM_WITHIN: Duration = Duration::from_secs(30);
-
-#[derive(Debug, Deserialize)]
-struct Parameters {
-    #[expect(dead_code, reason = "there is one mode so far; parsing it refuses the others")]
-    #[serde(default)]
-    mode: Mode,
-    #[serde(default)]
-    allow: Vec<Allowed>,
-    ttl: Span,
-    confirm_within: Option<Span>,
-    #[serde(default)]
-    dry_run: bool,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum Mode {
-    #[default]
-    Network,
-}
+type Parameters = catalogue::host::Isolate<Allowed>;
 
 /// An entry of `allow`. The catalogue's schema rejects all other values.
 #[derive(Debug, PartialEq, Eq, Deserialize)]
@@ -63,6 +41,9 @@ impl TryFrom<String> for Allowed {
 /// Runs the action.
 pub async fn run(context: Context) -> Result<Value, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters)?;
+    let ttl = parameters
+        .ttl
+        .ok_or_else(|| ActionError::new("invalid_parameters", "`ttl` is required on hosts"))?;
     let peers = parameters.allow.iter().filter_map(|allowed| match allowed {
         Allowed::Peer(peer) => Some(peer.clone()),
         _ => None,
@@ -72,8 +53,8 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         dns: parameters.allow.contains(&Allowed::Dns),
         programs: parameters.allow.contains(&Allowed::Programs),
         peers: peers.collect(),
-        ttl: parameters.ttl.0,
-        confirm_within: parameters.confirm_within.map_or(CONFIRM_WITHIN, |span| span.0),
+        ttl: ttl.0,
+        confirm_within: parameters.confirm_within.0,
     };
     let environment = isolation_environment(&context.environment, parameters.dry_run)?;
     let isolated = isolate(order, &environment, &context.cancel).await?;

@@ -3,7 +3,6 @@
 //! When run as an undo, it withdraws only its own run's isolation.
 
 use host::ActionError;
-use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::host_isolate::isolation_environment;
@@ -11,12 +10,7 @@ use super::parameters;
 use crate::context::Context;
 use crate::isolation::release;
 
-/// The reason is for the record, and not read here.
-#[derive(Debug, Deserialize)]
-struct Parameters {
-    #[serde(default)]
-    dry_run: bool,
-}
+type Parameters = catalogue::host::Release;
 
 /// Runs the action.
 pub async fn run(context: Context) -> Result<Value, ActionError> {

@@ -4,7 +4,6 @@
 //! environment; it gets a standard `PATH`. At the deadline its whole process group is killed. If it exits on its own,
 //! its background processes keep running.
 
-use std::path::PathBuf;
 use std::process::Stdio;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -13,7 +12,7 @@ use host::threads::blocking;
 use host::tool::PROGRAM_PATH;
 use host::{ActionError, ExactPath};
 use rustix::process::{Pid, Signal, kill_process_group};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::{Child, Command};
@@ -27,24 +26,11 @@ const STDOUT_BYTES_MAX: usize = 32 * 1024;
 /// The limit on captured standard error, measured after JSON escaping.
 const STDERR_BYTES_MAX: usize = 16 * 1024;
 /// The limit on standard error quoted in a failure message.
-const TOLD_CHARS_MAX: usize = 500;
+const QUOTED_CHARS_MAX: usize = 500;
 /// How long to wait for output after the program exits. A background process may hold the pipes open.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
-#[derive(Clone, Debug, Deserialize)]
-struct Parameters {
-    program: PathBuf,
-    #[serde(default)]
-    arguments: Vec<String>,
-    #[serde(default)]
-    stdin: String,
-    #[serde(default = "success")]
-    accept: Vec<i32>,
-}
-
-fn success() -> Vec<i32> {
-    vec![0]
-}
+type Parameters = catalogue::host::Run;
 
 #[derive(Debug, Serialize)]
 struct Output {
@@ -109,7 +95,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     let (stderr, stderr_cut) = stderr.whole().await;
     let told = || match stderr.trim() {
         "" => String::new(),
-        said => format!(": {}", said.chars().take(TOLD_CHARS_MAX).collect::<String>()),
+        said => format!(": {}", values::first_chars(said, QUOTED_CHARS_MAX)),
     };
     match status.code() {
         Some(exit_code) if parameters.accept.contains(&exit_code) => output::to_json(Output {

@@ -1,25 +1,15 @@
 //! `net.block` and `net.unblock`. See [`crate::isolation::blocks`].
 
+use catalogue::net::{Block, Unblock};
 use host::ActionError;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 
 use super::output;
-use super::parameters::{self, Span};
+use super::parameters;
 use crate::context::{Context, IsolationMode};
 use crate::isolation::blocks;
 use crate::peer::Peer;
-
-#[derive(Deserialize)]
-struct Block {
-    address: Peer,
-    ttl: Span,
-}
-
-#[derive(Deserialize)]
-struct Unblock {
-    address: Peer,
-}
 
 #[derive(Serialize)]
 struct Output<T> {
@@ -30,7 +20,7 @@ struct Output<T> {
 
 pub(super) async fn block(context: Context) -> Result<Value, ActionError> {
     require_enforcing(&context)?;
-    let Block { address, ttl } = parameters::parse(context.parameters)?;
+    let Block::<Peer> { address, ttl, .. } = parameters::parse(context.parameters)?;
     let result = blocks::block(
         &context.environment,
         &context.key.run_id,
@@ -43,7 +33,7 @@ pub(super) async fn block(context: Context) -> Result<Value, ActionError> {
 
 pub(super) async fn unblock(context: Context) -> Result<Value, ActionError> {
     require_enforcing(&context)?;
-    let Unblock { address } = parameters::parse(context.parameters)?;
+    let Unblock::<Peer> { address, .. } = parameters::parse(context.parameters)?;
     let undone_run = context.is_undo.then_some(context.key.run_id.as_str());
     let result = blocks::unblock(&context.environment, undone_run, address.net.trunc()).await?;
     output::to_json(Output { address, result })

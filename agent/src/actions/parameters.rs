@@ -3,25 +3,20 @@
 use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use base64::Engine as _;
 use host::ActionError;
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer};
 
-/// Reads parameters into an action's own struct.
+/// Reads parameters into their struct from the catalogue.
 ///
 /// # Errors
 /// `invalid_parameters`, with the field that is wrong. The runner has checked the catalogue's schema
 /// before; this gives the values their types.
 pub fn parse<T: DeserializeOwned>(parameters: serde_json::Value) -> Result<T, ActionError> {
-    serde_json::from_value(parameters).map_err(|error| {
-        ActionError::new(
-            "invalid_parameters",
-            format!("the parameters of this action are wrong: {error}"),
-        )
-    })
+    serde_json::from_value(parameters)
+        .map_err(|error| ActionError::new("invalid_parameters", format!("invalid parameters: {error}")))
 }
 
 /// A path, given as text or as the `{path, path_base64}` of an output.
@@ -32,7 +27,7 @@ pub(crate) struct FilePath(pub PathBuf);
 #[derive(Clone, Debug, Deserialize)]
 #[serde(
     untagged,
-    expecting = "`exe` is a text, or a map of `path` and a valid `path_base64`"
+    expecting = "expected text, or a map of `path` and a valid `path_base64`"
 )]
 pub enum Program {
     /// A glob or a displayed path, depending on the action.
@@ -53,14 +48,6 @@ impl AsRef<Path> for FilePath {
         &self.0
     }
 }
-
-/// A size in bytes: `1048576` or `"1MiB"`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Size(pub u64);
-
-/// A span of time: `"30s"`, `"5m"`, `"24h"`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Span(pub Duration);
 
 impl<'de> Deserialize<'de> for FilePath {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -86,20 +73,5 @@ impl<'de> Deserialize<'de> for FilePath {
             Given::Found { path, .. } => path,
         };
         Ok(FilePath(path))
-    }
-}
-
-impl<'de> Deserialize<'de> for Size {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let value = serde_json::Value::deserialize(deserializer)?;
-        catalogue::parse_size(&value).map(Size).map_err(D::Error::custom)
-    }
-}
-
-impl<'de> Deserialize<'de> for Span {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let text = String::deserialize(deserializer)?;
-        let ms = catalogue::parse_duration(&text).map_err(D::Error::custom)?;
-        Ok(Span(Duration::from_millis(ms)))
     }
 }

@@ -12,7 +12,7 @@ use host::threads::URGENT;
 use host::{ActionError, ExactPath, process};
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -39,30 +39,7 @@ const REASONS_MAX: usize = 5;
 /// The signal was sent, and the process did not end in time.
 const STILL_RUNNING: &str = "still_running";
 
-#[derive(Debug, Deserialize)]
-struct Parameters {
-    processes: Vec<Target>,
-    signal: Name,
-    /// Also kill all descendants.
-    #[serde(default)]
-    with_children: bool,
-}
-
-#[derive(Clone, Copy, Debug, Deserialize)]
-#[serde(rename_all = "UPPERCASE")]
-enum Name {
-    Kill,
-    Term,
-}
-
-/// A process as observed earlier. Every given field must still match.
-#[derive(Clone, Debug, Deserialize)]
-struct Target {
-    pid: i32,
-    start_ticks: u64,
-    exe: Option<Program>,
-    exe_sha256: Option<String>,
-}
+type Parameters = catalogue::process::Kill<Program>;
 
 #[derive(Debug, Default, Serialize)]
 struct Output {
@@ -110,14 +87,14 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters)?;
     if parameters.processes.len() > PROCESSES_MAX {
         let message = format!(
-            "{} processes in one order, but at most {PROCESSES_MAX} are allowed: split it",
+            "`processes` has {} entries; the limit is {PROCESSES_MAX}: split the list",
             parameters.processes.len()
         );
         return Err(ActionError::new("invalid_parameters", message));
     }
     let signal = match parameters.signal {
-        Name::Kill => Signal::KILL,
-        Name::Term => Signal::TERM,
+        catalogue::process::Signal::Kill => Signal::KILL,
+        catalogue::process::Signal::Term => Signal::TERM,
     };
     let protected = protected();
     let mut result = Output::default();
@@ -270,7 +247,11 @@ fn with_descendants(top: TargetProcess) -> (Vec<TargetProcess>, Option<String>) 
 }
 
 /// Opens a pidfd for the process and compares the process with the target.
-fn examine(target: &Target, protected: &[i32], cancel: &CancellationToken) -> Verdict {
+fn examine(
+    target: &catalogue::process::Target<Program>,
+    protected: &[i32],
+    cancel: &CancellationToken,
+) -> Verdict {
     if target.pid <= 1 || protected.contains(&target.pid) {
         let reason = "init, this agent and its parents are never killed".to_owned();
         return Verdict::Refused("protected", reason);
@@ -286,7 +267,7 @@ fn examine(target: &Target, protected: &[i32], cancel: &CancellationToken) -> Ve
         }
         Err(error) => {
             let reason = format!(
-                "the kernel gives no pidfd ({error}), so the wrong process could be killed. This action \
+                "cannot open a pidfd ({error}), so the wrong process could be killed. This action \
                  needs Linux 5.3, and a service or container that allows pidfd_open"
             );
             return Verdict::Refused("unsupported", reason);

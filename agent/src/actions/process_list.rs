@@ -8,11 +8,11 @@ use std::collections::HashMap;
 use host::process::{self, Process, ProcessFilter};
 use host::threads::{FILES, blocking};
 use host::{ActionError, ExactPath, MissingTargets};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::missing::Missing;
+use super::missing;
 use super::output::LISTS_BYTES_MAX;
 use super::parameters::{self, Program};
 use super::whole_list::{LongList, WholeList};
@@ -22,17 +22,7 @@ use crate::context::Context;
 /// Processes in one answer, at most.
 const PROCESSES_MAX: usize = 10_000;
 
-#[derive(Debug, Deserialize)]
-struct Parameters {
-    /// A glob over the process's name, or over the last part of its program's path.
-    name: Option<String>,
-    /// A glob over the path of its program, or the program itself.
-    exe: Option<Program>,
-    #[serde(default)]
-    with_hash: bool,
-    #[serde(default)]
-    missing: Missing,
-}
+type Parameters = catalogue::process::List<Program>;
 
 #[derive(Debug, Serialize)]
 struct Output {
@@ -82,7 +72,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         unseen,
         truncated: processes.truncated,
     };
-    missing.end(&not_looked_at, output)
+    missing::end(missing, &not_looked_at, output)
 }
 
 /// The processes that fit, and how many have a program that cannot be seen.

@@ -11,17 +11,16 @@ mod sockets;
 
 use std::path::{Path, PathBuf};
 
+use catalogue::indicators::Place;
 use host::ActionError;
 use host::confined::Fence;
 use host::threads::blocking;
 use indicators::{Kind, SET_BYTES_MAX, Set};
-use serde::Deserialize;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use self::results::Results;
-use super::missing::Missing;
-use super::parameters::{self, FilePath, Size};
+use super::parameters::{self, FilePath};
 use crate::context::Context;
 
 const DEFAULT_ROOTS: &[&str] = &[
@@ -38,40 +37,16 @@ const DEFAULT_ROOTS: &[&str] = &[
     "/usr/sbin",
 ];
 const DEFAULT_LOGS: &str = "/var/log";
-const FILE_BYTES_DEFAULT: u64 = 1 << 30;
 const MATCHES_MAX: usize = 10_000;
 
-#[derive(Deserialize)]
-struct Parameters {
-    #[serde(default)]
-    search: Vec<Place>,
-    #[serde(default)]
-    roots: Vec<FilePath>,
-    #[serde(default)]
-    logs: Vec<FilePath>,
-    max_file_bytes: Option<Size>,
-    max_matches: Option<usize>,
-    #[serde(default)]
-    missing: Missing,
-}
+type Parameters = catalogue::indicators::Scan<FilePath>;
 
-#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum Place {
-    Files,
-    Processes,
-    Sockets,
-    Logs,
-}
-
-impl Place {
-    fn can_hold(self, kind: Kind) -> bool {
-        match self {
-            Place::Files => !kind.occurs_in_text(),
-            Place::Processes => true,
-            Place::Sockets => kind.is_address(),
-            Place::Logs => kind.occurs_in_text(),
-        }
+fn can_hold(place: Place, kind: Kind) -> bool {
+    match place {
+        Place::Files => !kind.occurs_in_text(),
+        Place::Processes => true,
+        Place::Sockets => kind.is_address(),
+        Place::Logs => kind.occurs_in_text(),
     }
 }
 
@@ -119,9 +94,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         let search = Search {
             set: Set::decode(bytes).map_err(invalid)?,
             fence: Fence::new(&environment.roots),
-            file_bytes_max: parameters
-                .max_file_bytes
-                .map_or(FILE_BYTES_DEFAULT, |size| size.0),
+            file_bytes_max: parameters.max_file_bytes.0,
             cancel,
         };
         search.run(&parameters, &environment.roots)
@@ -149,14 +122,11 @@ pub(crate) async fn fetch_set(context: &Context) -> Result<Vec<u8>, ActionError>
 
 impl Search {
     fn run(&self, parameters: &Parameters, policy_roots: &[PathBuf]) -> Result<Results, ActionError> {
-        let mut results = Results::new(
-            parameters.max_matches.unwrap_or(MATCHES_MAX),
-            self.set.kinds().collect(),
-        );
+        let mut results = Results::new(parameters.max_matches, self.set.kinds().collect());
         // The most volatile places come first.
         for place in [Place::Sockets, Place::Processes, Place::Files, Place::Logs] {
             let is_chosen = parameters.search.is_empty() || parameters.search.contains(&place);
-            if !is_chosen || results.is_stopped || !self.set.kinds().any(|kind| place.can_hold(kind)) {
+            if !is_chosen || results.is_stopped || !self.set.kinds().any(|kind| can_hold(place, kind)) {
                 continue;
             }
             let was_searched = match place {
@@ -176,7 +146,7 @@ impl Search {
             self.check_cancelled()?;
             results
                 .kinds_not_searched
-                .retain(|kind| !(was_searched && place.can_hold(*kind)));
+                .retain(|kind| !(was_searched && can_hold(place, *kind)));
         }
         Ok(results)
     }

@@ -17,35 +17,23 @@ use host::process::Process;
 use host::threads::blocking;
 use host::walk::{Step, walk};
 use host::{ActionError, ExactPath, MissingTargets};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 use yara::scan::{ChildKiller, Item, Limits, Match, Request, StringMatch};
 
 use self::pace::Pace;
-use self::processes::{ProcessSelector, Processes};
+use self::processes::Processes;
 use self::queue::{Queue, ScanSettings, Subject, Verdict};
-use super::filter::{Filter, FilterParameters};
-use super::missing::Missing;
+use super::filter::Filter;
+use super::missing;
 use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
-use super::parameters::{self, Size};
+use super::parameters;
 use super::whole_list::{LongList, WholeList};
 use crate::context::Context;
 
-/// The default for `max_file_bytes`.
-const FILE_BYTES_DEFAULT: u64 = 64 << 20;
-
-/// The default for `max_matches`.
-const MATCHES_DEFAULT: usize = 1000;
-
-/// The default for `memory_max`.
-const MEMORY_BYTES_DEFAULT: u64 = 512 << 20;
-
 /// Below this a child cannot even start.
 const MEMORY_BYTES_MIN: u64 = 32 << 20;
-
-/// The default for `cpu_seconds_max`.
-const CPU_SECONDS_DEFAULT: u64 = 600;
 
 /// One file may take this long.
 const FILE_TIMEOUT_S: u64 = 60;
@@ -53,34 +41,16 @@ const FILE_TIMEOUT_S: u64 = 60;
 /// Files and processes that are scanned at once, at most.
 const THREADS_MAX: usize = 4;
 
-#[derive(Debug, Default, Deserialize)]
-struct Parameters {
-    rules: String,
-    #[serde(default)]
-    roots: Vec<parameters::FilePath>,
-    #[serde(default)]
-    processes: Vec<ProcessSelector>,
-    #[serde(flatten)]
-    filter: FilterParameters,
-    max_file_bytes: Option<Size>,
-    max_matches: Option<usize>,
-    memory_max: Option<Size>,
-    cpu_seconds_max: Option<u64>,
-    #[serde(default)]
-    missing: Missing,
-    /// The share of one processor. None: the scan runs at full speed.
-    #[serde(skip)]
-    cpu_percent: Option<u32>,
-    #[serde(skip)]
-    form: Form,
-}
+type Parameters = catalogue::scan::Yara<parameters::FilePath>;
 
 /// The action whose schema the output follows.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug)]
 enum Form {
-    #[default]
     ScanYara,
-    HostScan,
+    /// It uses only this share of one processor.
+    HostScan {
+        cpu_percent: u32,
+    },
 }
 
 #[derive(Debug, Serialize)]
@@ -155,20 +125,21 @@ struct ProcessProblem {
 pub async fn run(mut context: Context) -> Result<Value, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.take())?;
     let missing = parameters.missing;
-    let (output, unseen) = search(&context, parameters).await?;
-    missing.end(&unseen, output)
+    let (output, unseen) = search(&context, parameters, Form::ScanYara).await?;
+    missing::end(missing, &unseen, output)
 }
 
 async fn search(
     context: &Context,
     mut parameters: Parameters,
+    form: Form,
 ) -> Result<(Output, MissingTargets), ActionError> {
     parameters.rules = rules::text(context, std::mem::take(&mut parameters.rules)).await?;
     let fence = Fence::new(&context.environment.roots);
     let killer = ChildKiller::default();
     let work = blocking({
         let (killer, cancel) = (killer.clone(), context.cancel.clone());
-        move || scan(parameters, &fence, &killer, &cancel)
+        move || scan(parameters, form, &fence, &killer, &cancel)
     });
     let mut work = std::pin::pin!(work);
     let done = tokio::select! {
@@ -185,23 +156,22 @@ async fn search(
 
 fn scan(
     parameters: Parameters,
+    form: Form,
     fence: &Fence,
     killer: &ChildKiller,
     cancel: &CancellationToken,
 ) -> Result<(Results, MissingTargets), ActionError> {
-    let filter = Filter::new(&parameters.filter)?;
-    let file_bytes_max = parameters
-        .max_file_bytes
-        .map_or(FILE_BYTES_DEFAULT, |size| size.0);
+    let filter = Filter::matching(&parameters.globs)?;
+    let file_bytes_max = parameters.max_file_bytes.0;
     let threads = std::thread::available_parallelism().map_or(1, |threads| threads.get().min(THREADS_MAX));
-    let mut pace = parameters.cpu_percent.map(Pace::new);
+    let mut pace = match form {
+        Form::ScanYara => None,
+        Form::HostScan { cpu_percent } => Some(Pace::new(cpu_percent)),
+    };
     let request = Request {
         limits: Limits {
-            memory_bytes_max: parameters
-                .memory_max
-                .map_or(MEMORY_BYTES_DEFAULT, |size| size.0)
-                .max(MEMORY_BYTES_MIN),
-            cpu_s_max: parameters.cpu_seconds_max.unwrap_or(CPU_SECONDS_DEFAULT).max(1),
+            memory_bytes_max: parameters.memory_max.0.max(MEMORY_BYTES_MIN),
+            cpu_s_max: parameters.cpu_seconds_max.max(1),
         },
         threads: if pace.is_some() { 1 } else { threads },
         file_bytes_max,
@@ -216,11 +186,7 @@ fn scan(
     };
     let owners = Owners::read();
     let mut queue = Queue::start(order)?;
-    let mut results = Results::new(
-        parameters.max_matches.unwrap_or(MATCHES_DEFAULT),
-        !parameters.processes.is_empty(),
-        parameters.form,
-    );
+    let mut results = Results::new(parameters.max_matches, !parameters.processes.is_empty(), form);
     // The error that aborted the walk, if any.
     let mut failure = None;
     let mut hand_over = |queue: &mut Queue<'_>, subject, results: &mut Results| {
@@ -385,7 +351,7 @@ impl Results {
         let is_incomplete = self.truncated || self.skipped.truncated() || self.processes_skipped.truncated();
         let name = match self.form {
             Form::ScanYara => "scan.yara/matches.jsonl",
-            Form::HostScan => "host.scan/matches.jsonl",
+            Form::HostScan { .. } => "host.scan/matches.jsonl",
         };
         let mut files = self.files.finish(context, name, is_incomplete).await?;
         let name = "scan.yara/processes.jsonl";
@@ -431,7 +397,7 @@ impl FileMatch {
                     namespace: matched.namespace,
                     strings: matched.strings,
                 },
-                Form::HostScan => Detail::HostScan { by: "yara" },
+                Form::HostScan { .. } => Detail::HostScan { by: "yara" },
             },
         }
     }

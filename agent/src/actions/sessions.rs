@@ -15,7 +15,7 @@ use host::threads::URGENT;
 use host::{ActionError, tool};
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
@@ -29,10 +29,7 @@ const ROUND_PAUSE: Duration = Duration::from_millis(10);
 /// The exit code of `getent` for an unknown name.
 const NO_SUCH_USER: i32 = 2;
 
-#[derive(Deserialize)]
-struct Parameters {
-    user: String,
-}
+type Parameters = catalogue::identity::RevokeSessions;
 
 #[derive(Serialize)]
 struct Output {
@@ -43,7 +40,7 @@ struct Output {
 }
 
 pub(super) async fn revoke(mut context: Context) -> Result<Value, ActionError> {
-    let Parameters { user } = parameters::parse(context.parameters.take())?;
+    let Parameters { user, .. } = parameters::parse(context.parameters.take())?;
     can_kill().map_err(|why| ActionError::new("unsupported", why))?;
     let user = look_up(&user, &context.cancel).await?;
     account::refuse_protected(&context, &user.name)?;

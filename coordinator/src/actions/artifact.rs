@@ -5,7 +5,6 @@ use engine::command::QuarantineChange;
 use engine::id::Digest;
 use engine::{Actor, Command, Envelope, Reply};
 use futures::TryStreamExt as _;
-use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
@@ -18,10 +17,7 @@ pub(crate) const ARTIFACT_BYTES_MAX: u64 = 100 << 20;
 const ARTIFACTS_LOADED_MAX: usize = 4;
 static LOADED: Semaphore = Semaphore::const_new(ARTIFACTS_LOADED_MAX);
 
-#[derive(Deserialize)]
-struct Parameters {
-    artifact: Digest,
-}
+type Parameters = catalogue::artifact::Quarantine<Digest>;
 
 /// Evidence in memory.
 pub(super) struct Loaded {

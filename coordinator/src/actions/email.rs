@@ -7,7 +7,7 @@ use connect::{CallError, codes};
 use engine::id::Digest;
 use engine::limits::OUTPUT_BYTES_MAX;
 use mail::{Examined, MailError};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::artifact::{self, Loaded};
@@ -20,12 +20,7 @@ const LARGE_MAIL_BYTES: usize = 2 << 20;
 /// The catalogue's limit on each list of `email.parse`.
 const ENTRIES_MAX: usize = 1_000;
 
-#[derive(Deserialize)]
-struct Parameters {
-    message: Digest,
-    original: Option<bool>,
-    connection: Option<String>,
-}
+type Parameters = catalogue::email::Examine<Digest>;
 
 #[derive(Serialize)]
 struct Authenticated {
@@ -61,8 +56,10 @@ pub(super) async fn authenticate(context: &Context, task: &Task<'_>) -> Result<V
     let parameters: Parameters = task.parse()?;
     artifact::require_access(context, task, parameters.message)?;
     let connections = context.connections();
-    let dns = connections
-        .module::<Dns>(&connections.choose(parameters.connection.as_deref(), "email.authenticate")?)?;
+    let dns = connections.module::<Dns>(&connections.choose(
+        task.parameters[catalogue::CONNECTION].as_str(),
+        "email.authenticate",
+    )?)?;
     let (delivery, loaded) = read(context, &parameters, mail::delivery).await?;
     // The sender decides how slow its DNS is. Only a large mail keeps others waiting meanwhile.
     let loaded = (loaded.content.len() > LARGE_MAIL_BYTES).then_some(loaded);

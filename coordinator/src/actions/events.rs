@@ -1,40 +1,27 @@
 //! `events.search`.
 
 use connect::{CallError, codes};
-use serde::Deserialize;
 use serde_json::Value;
 
 use super::{Context, Task};
 use crate::events::Search;
 
-const LIMIT_DEFAULT: usize = 1_000;
 /// Nothing was found, but not everything could be checked.
 const INCOMPLETE: &str = "incomplete";
 
-#[derive(Deserialize)]
-struct Parameters {
-    class: String,
-    #[serde(rename = "where")]
-    condition: Option<String>,
-    within: String,
-    limit: Option<usize>,
-    #[serde(default)]
-    sources: Vec<String>,
-}
+type Parameters = catalogue::events::Search;
 
 pub(super) async fn search(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
     let parameters: Parameters = task.parse()?;
-    let within_ms = values::parse_duration(&parameters.within)
-        .map_err(|error| CallError::failed(codes::PARAMETERS, format!("`within`: {error}")))?;
     let search = context.control.local(|state| {
         let run = state.run(&task.assignment.key.task.run)?;
         Some(Search {
             class: parameters.class,
-            condition: parameters.condition,
+            condition: parameters.r#where,
             inputs: run.inputs.clone(),
             config: run.config.clone(),
-            within_ms,
-            limit: parameters.limit.unwrap_or(LIMIT_DEFAULT),
+            within_ms: parameters.within.ms(),
+            limit: parameters.limit,
             connections: parameters.sources,
             scope: state.scope_below(run.id).clone(),
         })

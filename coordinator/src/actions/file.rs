@@ -7,7 +7,7 @@ use connect::clamd::Clamd;
 use connect::intel::Verdict;
 use connect::{CallError, codes};
 use engine::id::Digest;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 use yara::scan::{ChildKiller, Limits, scan_bytes};
 
@@ -20,14 +20,7 @@ const SCAN_CPU_SECONDS_MAX: u64 = 60;
 /// Many people report the same file within minutes.
 const HASH_CACHE: Duration = Duration::from_secs(600);
 
-#[derive(Deserialize)]
-struct Parameters {
-    artifact: Digest,
-    yara: Option<String>,
-    clamd: Option<String>,
-    #[serde(default)]
-    hash_lookup: Vec<String>,
-}
+type Parameters = catalogue::file::Scan<Digest>;
 
 #[derive(Serialize)]
 struct Output {

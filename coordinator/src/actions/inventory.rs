@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use catalogue::inventory::Find;
 use connect::{CallError, codes};
 use engine::State;
 use engine::id::RunId;
@@ -16,14 +17,8 @@ use super::{Context, Task, output};
 /// The label that names the user of a host.
 const OWNER_LABEL: &str = "owner";
 
-#[derive(Deserialize)]
-struct Search {
-    ip: Option<String>,
-    mac: Option<String>,
-    hostname: Option<String>,
-    user: Option<String>,
-    connection: Option<String>,
-}
+/// The parameters in their canonical spelling.
+struct Search(Find);
 
 #[derive(Default, Serialize, Deserialize)]
 struct Found {
@@ -59,8 +54,8 @@ struct Facts {
 }
 
 pub(super) async fn find(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
-    let search = task.parse::<Search>()?.canonical()?;
-    let connection = search.connection.clone();
+    let search = Search::new(task.parse()?)?;
+    let connection = search.0.connection.clone();
     let agents = context
         .control
         .local(|state| agents_for(state, task.assignment.key.task.run));
@@ -107,14 +102,14 @@ fn agents_for(state: &State, run: RunId) -> Vec<(Host, Arc<str>)> {
 
 impl Search {
     /// A value that no host could have is an error, and not "none found".
-    fn canonical(self) -> Result<Search, CallError> {
+    fn new(find: Find) -> Result<Search, CallError> {
         let parse = |kind, text: Option<String>| {
             let parsed = text.map(|text| values::parse(kind, &text).map(|parsed| parsed.text));
             parsed
                 .transpose()
                 .map_err(|error| CallError::failed(codes::PARAMETERS, error.to_string()))
         };
-        let mac = self.mac.as_deref().map(mac_digits);
+        let mac = find.mac.as_deref().map(mac_digits);
         if mac
             .as_ref()
             .is_some_and(|mac| mac.len() != 12 || !mac.bytes().all(|byte| byte.is_ascii_hexdigit()))
@@ -124,12 +119,12 @@ impl Search {
                 "`mac` is not a valid hardware address: expected a value such as 00:00:5e:00:53:01",
             ));
         }
-        Ok(Search {
-            ip: parse(Kind::Ip, self.ip)?,
-            hostname: parse(Kind::Host, self.hostname)?,
+        Ok(Search(Find {
+            ip: parse(Kind::Ip, find.ip)?,
+            hostname: parse(Kind::Host, find.hostname)?,
             mac,
-            ..self
-        })
+            ..find
+        }))
     }
 
     fn among(&self, agents: Vec<(Host, Arc<str>)>) -> Found {
@@ -151,10 +146,11 @@ impl Search {
                 .collect();
             // For each given field: whether it matches, or None if that is not known of this host.
             let matches = [
-                self.ip
+                self.0
+                    .ip
                     .as_ref()
                     .map(|ip| facts.addresses.as_ref().map(|_| host.addresses.contains(ip))),
-                self.mac.as_ref().map(|mac| {
+                self.0.mac.as_ref().map(|mac| {
                     Some(
                         facts
                             .mac_addresses
@@ -163,10 +159,12 @@ impl Search {
                             .any(|own| mac_digits(own) == *mac),
                     )
                 }),
-                self.hostname
+                self.0
+                    .hostname
                     .as_ref()
                     .map(|name| Some(host.id.as_ref() == Some(name) || is_same_name(&host.name, name, '.'))),
-                self.user
+                self.0
+                    .user
                     .as_ref()
                     .map(|user| Some(is_same_name(host.owner.as_ref()?, user, '@'))),
             ];

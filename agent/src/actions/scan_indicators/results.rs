@@ -3,13 +3,14 @@
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 
+use catalogue::Missing;
 use host::process::Process;
 use host::{ActionError, ExactPath, MissingTargets, Refusal};
 use indicators::{Indicator, Kind};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::actions::missing::Missing;
+use crate::actions::missing;
 use crate::actions::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
 use crate::actions::whole_list::LongList;
 use crate::context::Context;
@@ -185,6 +186,6 @@ impl Results {
         if let Some(whole) = matches.whole {
             output["whole_list"] = json!(whole);
         }
-        missing.end(&unseen, output)
+        missing::end(missing, &unseen, output)
     }
 }

@@ -9,11 +9,11 @@ use std::fs::File;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
+use catalogue::scan::ProcessSelector;
 use host::confined::{Fence, code_of_io};
 use host::process::{self, Process, ProcessFilter};
 use host::threads::FILES;
 use host::{ActionError, ExactPath, Refusal};
-use serde::Deserialize;
 use tokio_util::sync::CancellationToken;
 use yara::scan::Item;
 
@@ -22,17 +22,6 @@ use super::queue::Subject;
 
 /// One process may take this long.
 const PROCESS_TIMEOUT_S: u64 = 600;
-
-/// Selects one process as `process.kill` does, or several as `process.list` does. Every given field must match.
-#[derive(Clone, Debug, Deserialize)]
-pub(crate) struct ProcessSelector {
-    /// If `None`, `name` and `exe` are globs that select every matching process.
-    pid: Option<i32>,
-    start_ticks: Option<u64>,
-    name: Option<String>,
-    exe: Option<String>,
-    exe_sha256: Option<String>,
-}
 
 /// Opens each process that is wanted, or says why it is not scanned.
 pub struct Processes<'a> {
@@ -112,7 +101,7 @@ impl Processes<'_> {
         if !self.fence.holds(Path::new(OsStr::from_bytes(&program))) {
             return Err("outside_policy");
         }
-        wanted.check(&process, &program, cancel)?;
+        check(wanted, &process, &program, cancel)?;
         let open = |name: &str| File::open(format!("/proc/{pid}/{name}")).map_err(|error| code_of_io(&error));
         let files = vec![open("mem")?, open("pagemap")?];
         let memory = regions(pid)?;
@@ -136,28 +125,31 @@ impl Processes<'_> {
     }
 }
 
-impl ProcessSelector {
-    /// Whether the process is the one that was seen.
-    fn check(&self, process: &Process, program: &[u8], cancel: &CancellationToken) -> Result<(), Refusal> {
-        if self
-            .start_ticks
-            .is_some_and(|wanted| wanted != process.start_ticks)
-        {
-            return Err("gone");
-        }
-        let is_other =
-            |wanted: &Option<String>, found: &str| wanted.as_ref().is_some_and(|wanted| wanted != found);
-        if is_other(&self.name, &process.name) || is_other(&self.exe, &ExactPath::new(program).path) {
+/// Whether the process is the one that was seen.
+fn check(
+    wanted: &ProcessSelector,
+    process: &Process,
+    program: &[u8],
+    cancel: &CancellationToken,
+) -> Result<(), Refusal> {
+    if wanted
+        .start_ticks
+        .is_some_and(|wanted| wanted != process.start_ticks)
+    {
+        return Err("gone");
+    }
+    let is_other =
+        |wanted: &Option<String>, found: &str| wanted.as_ref().is_some_and(|wanted| wanted != found);
+    if is_other(&wanted.name, &process.name) || is_other(&wanted.exe, &ExactPath::new(program).path) {
+        return Err("other_program");
+    }
+    if let Some(wanted) = &wanted.exe_sha256 {
+        let hashed = process::hash_executable(process.pid, &FILES, cancel)?;
+        if !hashed.sha256.eq_ignore_ascii_case(wanted) {
             return Err("other_program");
         }
-        if let Some(wanted) = &self.exe_sha256 {
-            let hashed = process::hash_executable(process.pid, &FILES, cancel)?;
-            if !hashed.sha256.eq_ignore_ascii_case(wanted) {
-                return Err("other_program");
-            }
-        }
-        Ok(())
     }
+    Ok(())
 }
 
 /// Lists readable memory regions. Device and kernel mappings are excluded, because reads could have side effects.

@@ -1,26 +1,14 @@
 //! `host.scan`: a paced YARA scan, by default of every local file system.
 
 use host::ActionError;
-use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::actions::mount_roots::{drop_searched_mounts, local_roots};
 use crate::actions::output::{self, FileProblem};
-use crate::actions::parameters::{self, FilePath, Size};
+use crate::actions::parameters::{self, FilePath};
 use crate::context::Context;
 
-/// The default for `max_cpu`.
-const CPU_PERCENT_DEFAULT: u32 = 50;
-
-#[derive(Deserialize)]
-struct Parameters {
-    yara: Option<String>,
-    sigma: Option<String>,
-    paths: Option<Vec<FilePath>>,
-    max_cpu: Option<String>,
-    max_file_bytes: Option<Size>,
-    max_matches: Option<usize>,
-}
+type Parameters = catalogue::host::Scan<FilePath>;
 
 /// # Errors
 /// `unsupported` with only Sigma rules, `incomplete` if no file was scanned, and those of `scan.yara`.
@@ -36,18 +24,17 @@ pub async fn run(mut context: Context) -> Result<Value, ActionError> {
         .unwrap_or_else(|| local_roots(&context.environment.roots));
     let cpu_percent = parameters
         .max_cpu
-        .and_then(|text| text.strip_suffix('%')?.parse().ok());
+        .trim_end_matches('%')
+        .parse()
+        .map_err(|error| ActionError::new("invalid_parameters", format!("`max_cpu`: {error}")))?;
     let scan = super::Parameters {
-        rules,
         roots: roots.clone(),
         max_file_bytes: parameters.max_file_bytes,
         max_matches: parameters.max_matches,
-        cpu_seconds_max: Some(context.timeout.as_secs()),
-        cpu_percent: Some(cpu_percent.unwrap_or(CPU_PERCENT_DEFAULT)),
-        form: super::Form::HostScan,
-        ..super::Parameters::default()
+        cpu_seconds_max: context.timeout.as_secs(),
+        ..parameters::parse(json!({"rules": rules}))?
     };
-    let (mut result, _) = super::search(&context, scan).await?;
+    let (mut result, _) = super::search(&context, scan, super::Form::HostScan { cpu_percent }).await?;
     drop_searched_mounts(&mut result.skipped, &roots);
     if let Some(sigma) = parameters.sigma {
         result.skipped.insert(

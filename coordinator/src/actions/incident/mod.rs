@@ -3,6 +3,7 @@
 pub(crate) mod records;
 pub(crate) mod tickets;
 
+use catalogue::incident;
 use connect::{CallError, codes};
 use engine::command::incidents::{IncidentChange, IncidentCommand, IncidentId, OpenIncident};
 use engine::id::Digest;
@@ -14,17 +15,6 @@ use serde_json::{Value, json};
 
 use super::{Context, Task, output};
 use tickets::TicketStatus;
-
-/// The parameters of `incident.open` that are not in an [`IncidentChange`].
-#[derive(Deserialize)]
-struct Opening {
-    title: String,
-    category: String,
-    #[serde(default)]
-    description: String,
-    finding: Option<Value>,
-    dedupe_key: Option<String>,
-}
 
 #[derive(Serialize)]
 struct Opened {
@@ -42,13 +32,6 @@ struct Updated {
     ticket: TicketStatus,
 }
 
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Reporting {
-    formats: Vec<Format>,
-    sections: Vec<Section>,
-}
-
 #[derive(Serialize)]
 struct Written {
     format: Format,
@@ -57,7 +40,8 @@ struct Written {
 }
 
 pub(super) async fn open(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
-    let opening: Opening = task.parse()?;
+    let opening: incident::Open = task.parse()?;
+    let mut details: IncidentChange = task.parse()?;
     let key = task.assignment.key.task;
     let event = context
         .control
@@ -67,15 +51,12 @@ pub(super) async fn open(context: &Context, task: &Task<'_>) -> Result<Value, Ca
         .filter(|finding| event.as_deref() != Some(finding));
     let open = OpenIncident {
         task: key,
-        title: opening.title,
+        title: details.title.take().unwrap_or_default(),
         category: opening.category,
         key: opening.dedupe_key.unwrap_or_else(|| key.run.to_string()),
         description: opening.description,
         finding: finding.map(|finding| canonical_json(&finding).into()),
-        details: IncidentChange {
-            title: None,
-            ..task.parse()?
-        },
+        details,
     };
     submit(context, IncidentCommand::Open(open.clone())).await?;
     let opened = |state: &State| {
@@ -116,9 +97,10 @@ pub(super) async fn update(context: &Context, task: &Task<'_>) -> Result<Value, 
 
 pub(super) async fn report(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
     let (id, run) = (incident_of(task)?, task.assignment.key.task.run);
-    let Reporting {
+    let incident::Report::<Format, Section> {
         mut formats,
         sections,
+        ..
     } = task.parse()?;
     if formats.is_empty() {
         formats.push(Format::Markdown);

@@ -7,7 +7,6 @@ use std::time::Duration;
 use connect::CallError;
 pub(crate) use connect::intel::Finding;
 use connect::intel::Question;
-use serde::Deserialize;
 use serde_json::Value;
 
 use super::{Context, Task, output};
@@ -16,26 +15,13 @@ use crate::config::LiveConfig;
 /// How long the providers have to answer a look-up that is part of another action.
 const PROVIDER_TIMEOUT: Duration = Duration::from_secs(20);
 
-#[derive(Deserialize)]
-struct Parameters {
-    #[serde(rename = "type")]
-    kind: String,
-    value: String,
-    providers: Vec<String>,
-    #[serde(default, deserialize_with = "values::config::milliseconds")]
-    cache: u64,
-}
+type Parameters = catalogue::intel::Lookup;
 
 pub(super) async fn run(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
     let asked: Parameters = task.parse()?;
     // A silent provider must not use up the attempt, or the answers of the others would be lost.
     let timeout = Duration::from_millis(task.assignment.attempt_timeout_ms / 5 * 4);
-    let question = Question::new(
-        &asked.kind,
-        &asked.value,
-        Duration::from_millis(asked.cache),
-        timeout,
-    )?;
+    let question = Question::new(&asked.r#type, &asked.value, asked.cache.0, timeout)?;
     output(&ask(context, &question, &asked.providers).await?)
 }
 

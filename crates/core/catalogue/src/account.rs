@@ -5,6 +5,7 @@ use std::sync::OnceLock;
 use serde_json::{Value, json};
 
 use crate::identity::user;
+use crate::parameters::parameters;
 use crate::placement::connection;
 use crate::schema::{TEXT_LENGTH_MAX, about, boolean, list, object, text};
 use crate::{Action, Impact, RunsOn};
@@ -22,7 +23,7 @@ pub(crate) const fn disable() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 60_000,
-        parameters,
+        parameters: Account::schema,
         output: disable_output,
         schemas: OnceLock::new(),
     }
@@ -41,21 +42,20 @@ pub(crate) const fn enable() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 60_000,
-        parameters,
+        parameters: Account::schema,
         output: enable_output,
         schemas: OnceLock::new(),
     }
 }
 
-fn parameters() -> Value {
-    object(
-        json!({
-            "connection": connection(),
-            "user": user(),
-            "reason": about(text(TEXT_LENGTH_MAX), "Why, for the audit record."),
-        }),
-        &["user"],
-    )
+parameters! {
+    /// The parameters of `account.disable` and `account.enable`.
+    pub struct Account {
+        connection: Option<String> = None => connection(),
+        user: String => user(),
+        /// Why, for the audit record.
+        reason: Option<String> = None => text(TEXT_LENGTH_MAX),
+    }
 }
 
 fn disable_output() -> Value {

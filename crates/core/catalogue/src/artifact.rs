@@ -2,9 +2,10 @@
 
 use std::sync::OnceLock;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::schema::{about, artifact, boolean, object};
+use crate::parameters::parameters;
+use crate::schema::{artifact, boolean, object};
 use crate::{Action, Impact, RunsOn};
 
 pub(crate) const fn quarantine() -> Action {
@@ -20,7 +21,7 @@ pub(crate) const fn quarantine() -> Action {
         opt_in: false,
         platforms: &[],
         default_timeout_ms: 30_000,
-        parameters,
+        parameters: Quarantine::schema,
         output: || {
             object(
                 json!({"artifact": artifact(), "was_quarantined": boolean()}),
@@ -44,7 +45,7 @@ pub(crate) const fn release() -> Action {
         opt_in: false,
         platforms: &[],
         default_timeout_ms: 30_000,
-        parameters,
+        parameters: Quarantine::schema,
         output: || {
             object(
                 json!({"artifact": artifact(), "was_quarantined": boolean()}),
@@ -55,9 +56,10 @@ pub(crate) const fn release() -> Action {
     }
 }
 
-fn parameters() -> Value {
-    object(
-        json!({"artifact": about(artifact(), "The evidence, by its SHA-256.")}),
-        &["artifact"],
-    )
+parameters! {
+    /// The parameters of `artifact.quarantine` and `artifact.release`.
+    pub struct Quarantine<Digest> {
+        /// The evidence, by its SHA-256.
+        artifact: Digest => artifact(),
+    }
 }

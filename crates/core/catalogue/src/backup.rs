@@ -1,9 +1,11 @@
 //! `backup.*`: restores hosts from backups.
 
+use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
+use crate::parameters::parameters;
 use crate::placement::connection;
 use crate::schema::{about, count, host, list, name, object, path, text, timestamp};
 use crate::{Action, Impact, RunsOn};
@@ -22,26 +24,25 @@ pub(crate) const fn restore() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 21_600_000,
-        parameters,
+        parameters: Restore::schema,
         output,
         schemas: OnceLock::new(),
     }
 }
 
-fn parameters() -> Value {
-    object(
-        json!({
-            "connection": connection(),
-            "host": about(host(), "Over a connection: the host to restore."),
-            "repository": about(name(), "On hosts: a `[backup.NAME]` of `agent.toml`. Default: the only one."),
-            "point": about(timestamp(), "The last backup at or before this time is restored."),
-            "paths": about(
-                list(path(), 1_000),
-                "Only these folders and files. Default: the whole host.",
-            ),
-        }),
-        &["point"],
-    )
+parameters! {
+    /// The parameters of `backup.restore`.
+    pub struct Restore<Time> {
+        connection: Option<String> = None => connection(),
+        /// Over a connection: the host to restore.
+        host: Option<String> = None => host(),
+        /// On hosts: a `[backup.NAME]` of `agent.toml`. Default: the only one.
+        repository: Option<String> = None => name(),
+        /// The last backup at or before this time is restored.
+        point: Time => timestamp(),
+        /// Only these folders and files. Default: the whole host.
+        paths: Option<Vec<PathBuf>> = None => list(path(), 1_000),
+    }
 }
 
 fn output() -> Value {

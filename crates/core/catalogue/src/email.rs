@@ -4,6 +4,7 @@ use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
+use crate::parameters::parameters;
 use crate::schema::{
     TEXT_LENGTH_MAX, about, artifact, boolean, count, list, name, object, observable, one_of, sha256, text,
 };
@@ -27,7 +28,7 @@ pub(crate) const fn parse() -> Action {
         opt_in: false,
         platforms: &[],
         default_timeout_ms: 60_000,
-        parameters,
+        parameters: Examine::schema,
         output: parse_output,
         schemas: OnceLock::new(),
     }
@@ -52,21 +53,19 @@ pub(crate) const fn authenticate() -> Action {
     }
 }
 
-fn parameters() -> Value {
-    object(
-        json!({
-            "message": about(artifact(), "The raw message (RFC 5322, or Outlook's `.msg`), in evidence."),
-            "original": about(
-                boolean(),
-                "Whether the message is a person's report, so that the mail that it forwards is examined. Default: only if it came from a report mailbox.",
-            ),
-        }),
-        &["message"],
-    )
+parameters! {
+    /// The parameters of `email.parse` and `email.authenticate`.
+    pub struct Examine<Digest> {
+        /// The raw message (RFC 5322, or Outlook's `.msg`), in evidence.
+        message: Digest => artifact(),
+        /// Whether the message is a person's report, so that the mail that it forwards is examined. Default: only if it
+        /// came from a report mailbox.
+        original: Option<bool> = None => boolean(),
+    }
 }
 
 fn authenticate_parameters() -> Value {
-    let mut schema = parameters();
+    let mut schema = Examine::schema();
     schema["properties"]["connection"] =
         about(name(), "A connection of the kind `dns`. Default: the only one.");
     schema

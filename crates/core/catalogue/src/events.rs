@@ -4,6 +4,7 @@ use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
+use crate::parameters::{Span, parameters};
 use crate::schema::{
     about, between, boolean, condition, count, duration, list, listing, name, object, ocsf, text, whole_list,
 };
@@ -22,23 +23,26 @@ pub(crate) const fn search() -> Action {
         opt_in: false,
         platforms: &[],
         default_timeout_ms: 60_000,
-        parameters,
+        parameters: Search::schema,
         output,
         schemas: OnceLock::new(),
     }
 }
 
-fn parameters() -> Value {
-    object(
-        json!({
-            "class": about(text(100), "The OCSF class of the events, such as `authentication`."),
-            "where": about(condition(), "A condition over `event`, which may also read `inputs` and `config`."),
-            "within": about(duration(), "How far back."),
-            "limit": about(between(1, 10_000), "The highest number of results. Default: 1000."),
-            "sources": about(list(name(), 32), "Connections to search. Default: the cluster's own events."),
-        }),
-        &["class", "within"],
-    )
+parameters! {
+    /// The parameters of `events.search`.
+    pub struct Search {
+        /// The OCSF class of the events, such as `authentication`.
+        class: String => text(100),
+        /// A condition over `event`, which may also read `inputs` and `config`.
+        r#where: Option<String> = None => condition(),
+        /// How far back.
+        within: Span => duration(),
+        /// The highest number of results. Default: 1000.
+        limit: usize = 1000 => between(1, 10_000),
+        /// Connections to search. Default: the cluster's own events.
+        sources: Vec<String> = Vec::new() => list(name(), 32),
+    }
 }
 
 fn output() -> Value {

@@ -6,10 +6,11 @@ use std::sync::OnceLock;
 use serde_json::{Value, json};
 
 use crate::intel::PROVIDERS_MAX;
+use crate::parameters::{Missing, Size, Span, parameters};
 use crate::schema::{
-    TEXT_LENGTH_MAX, about, artifact, between, boolean, count, duration, found_path, given_file, glob, list,
-    listing, missing, name, object, path_base64, path_errors, pid, ruleset, sha256, size, some, text,
-    whole_list,
+    TEXT_LENGTH_MAX, about, any_of, artifact, between, boolean, count, duration, found_path, given_file,
+    glob, list, listing, missing, name, object, path_base64, path_errors, pid, ruleset, sha256, size, some,
+    text, whole_list,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -26,7 +27,7 @@ pub(crate) const fn find() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 900_000,
-        parameters: find_parameters,
+        parameters: Find::schema,
         output: find_output,
         schemas: OnceLock::new(),
     }
@@ -45,12 +46,7 @@ pub(crate) const fn hash() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 900_000,
-        parameters: || {
-            object(
-                json!({"paths": about(some(given_file()), "The files."), "missing": missing()}),
-                &["paths"],
-            )
-        },
+        parameters: Hash::schema,
         output: hash_output,
         schemas: OnceLock::new(),
     }
@@ -69,7 +65,12 @@ pub(crate) const fn collect() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 3_600_000,
-        parameters: collect_parameters,
+        parameters: || {
+            any_of(
+                Collect::schema(),
+                &[&["paths"], &["processes"], &["roots", "globs"]],
+            )
+        },
         output: collect_output,
         schemas: OnceLock::new(),
     }
@@ -88,29 +89,81 @@ pub(crate) const fn scan() -> Action {
         opt_in: false,
         platforms: &[],
         default_timeout_ms: 300_000,
-        parameters: scan_parameters,
+        parameters: || any_of(Scan::schema(), &[&["yara"], &["clamd"], &["hash_lookup"]]),
         output: scan_output,
         schemas: OnceLock::new(),
     }
 }
 
-fn find_parameters() -> Value {
-    object(
-        json!({
-            "roots": about(some(given_file()), "Folders to search."),
-            "globs": about(some(glob()), "A file's path beneath its root, or its name, must match one of these. Default: every file."),
-            "exclude": about(some(glob()), "Files and folders that match one of these are skipped."),
-            "size_min": about(size(), "Smaller files are skipped."),
-            "size_max": about(size(), "Larger files are skipped."),
-            "newer_than": about(duration(), "Only files that changed within this time."),
-            "older_than": about(duration(), "Only files that did not change within this time."),
-            "sha256": about(some(sha256()), "Only files with one of these hashes. Reads every file that fits otherwise."),
-            "hash": about(boolean(), "Also output the SHA-256 of each match. Reads every match."),
-            "max_matches": about(between(1, 10_000), "Stop after this many matches; `truncated` is then true. Default: 1000."),
-            "missing": missing(),
-        }),
-        &["roots"],
-    )
+parameters! {
+    /// The parameters of `file.find`.
+    pub struct Find<File> {
+        /// Folders to search.
+        roots: Vec<File> => some(given_file()),
+        /// A file's path beneath its root, or its name, must match one of these. Default: every file.
+        globs: Vec<String> = Vec::new() => some(glob()),
+        /// Files and folders that match one of these are skipped.
+        exclude: Vec<String> = Vec::new() => some(glob()),
+        /// Smaller files are skipped.
+        size_min: Size = Size(0) => size(),
+        /// Larger files are skipped.
+        size_max: Size = Size(u64::MAX) => size(),
+        /// Only files that changed within this time.
+        newer_than: Option<Span> = None => duration(),
+        /// Only files that did not change within this time.
+        older_than: Option<Span> = None => duration(),
+        /// Only files with one of these hashes. Reads every file that fits otherwise.
+        sha256: Vec<String> = Vec::new() => some(sha256()),
+        /// Also output the SHA-256 of each match. Reads every match.
+        hash: bool = false => boolean(),
+        /// Stop after this many matches; `truncated` is then true. Default: 1000.
+        max_matches: usize = 1000 => between(1, 10_000),
+        missing: Missing = Missing::Fail => missing(),
+    }
+
+    /// The parameters of `file.hash`.
+    pub struct Hash<File> {
+        /// The files.
+        paths: Vec<File> => some(given_file()),
+        missing: Missing = Missing::Fail => missing(),
+    }
+
+    /// The parameters of `file.collect`.
+    pub struct Collect<File> {
+        /// Files to collect: paths, or maps of `path` and `path_base64` as in outputs, for names that are not UTF-8.
+        paths: Vec<File> = Vec::new() => some(given_file()),
+        /// Processes from `process.list`, whose programs are collected, even if the file was deleted.
+        processes: Vec<Process> = Vec::new() => some(Process::schema()),
+        /// Folders to collect from, with `globs`.
+        roots: Vec<File> = Vec::new() => some(given_file()),
+        /// Which files beneath `roots`.
+        globs: Vec<String> = Vec::new() => some(glob()),
+        /// The limit for all files together. `skipped` names the others. Programs of `processes` go first, then files,
+        /// the smallest first, and holes do not count.
+        max_bytes: Size => size(),
+        /// Stop after this many files. Default: 1000.
+        max_files: usize = 1000 => between(1, 10_000),
+        missing: Missing = Missing::Fail => missing(),
+    }
+
+    /// A process, as `process.list` gave it.
+    #[derive(Copy)]
+    pub struct Process {
+        pid: i32 => pid(),
+        start_ticks: u64 => count(),
+    }
+
+    /// The parameters of `file.scan`.
+    pub struct Scan<Digest> {
+        /// The evidence, by its SHA-256.
+        artifact: Digest => artifact(),
+        /// The rules.
+        yara: Option<String> = None => ruleset(),
+        /// A connection to ClamAV's scanner.
+        clamd: Option<String> = None => name(),
+        /// Connections to providers, which are asked about its hash.
+        hash_lookup: Vec<String> = Vec::new() => list(name(), PROVIDERS_MAX),
+    }
 }
 
 fn find_output() -> Value {
@@ -156,30 +209,6 @@ fn hash_output() -> Value {
     )
 }
 
-fn collect_parameters() -> Value {
-    let mut schema = object(
-        json!({
-            "paths": about(
-                some(given_file()),
-                "Files to collect: paths, or maps of `path` and `path_base64` as in outputs, for names that are not UTF-8.",
-            ),
-            "processes": about(
-                some(object(json!({"pid": pid(), "start_ticks": count()}), &["pid", "start_ticks"])),
-                "Processes from `process.list`, whose programs are collected, even if the file was deleted.",
-            ),
-            "roots": about(some(given_file()), "Folders to collect from, with `globs`."),
-            "globs": about(some(glob()), "Which files beneath `roots`."),
-            "max_bytes": about(size(), "The limit for all files together. `skipped` names the others. Programs of `processes` go first, then files, the smallest first, and holes do not count."),
-            "max_files": about(between(1, 10_000), "Stop after this many files. Default: 1000."),
-            "missing": missing(),
-        }),
-        &["max_bytes"],
-    );
-    schema["anyOf"] =
-        json!([{"required": ["paths"]}, {"required": ["processes"]}, {"required": ["roots", "globs"]}]);
-    schema
-}
-
 fn collect_output() -> Value {
     let file = object(
         json!({
@@ -206,20 +235,6 @@ fn collect_output() -> Value {
         }),
         &["files", "skipped", "total_bytes", "truncated"],
     )
-}
-
-fn scan_parameters() -> Value {
-    let mut schema = object(
-        json!({
-            "artifact": about(artifact(), "The evidence, by its SHA-256."),
-            "yara": about(ruleset(), "The rules."),
-            "clamd": about(name(), "A connection to ClamAV's scanner."),
-            "hash_lookup": about(list(name(), PROVIDERS_MAX), "Connections to providers, which are asked about its hash."),
-        }),
-        &["artifact"],
-    );
-    schema["anyOf"] = json!([{"required": ["yara"]}, {"required": ["clamd"]}, {"required": ["hash_lookup"]}]);
-    schema
 }
 
 fn scan_output() -> Value {

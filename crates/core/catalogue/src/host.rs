@@ -1,13 +1,18 @@
 //! `host.*`: reads what a host is, isolates and releases it, searches all of it.
 
+use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::sync::OnceLock;
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use crate::parameters::{Size, Span, choice, parameters};
 use crate::placement::connection;
 use crate::schema::{
-    about, between, boolean, code, count, duration, found_path, glob, list, listing, name, object, one_of,
-    path, path_base64, path_errors, percent, ruleset, sha256, size, some, text, whole_list,
+    about, any_of, between, boolean, code, count, duration, filled_text, found_path, glob, list, listing,
+    name, object, one_of, path, path_base64, path_errors, percent, ruleset, sha256, size, some, text,
+    whole_list,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -44,7 +49,7 @@ pub(crate) const fn isolate() -> Action {
         platforms: &["linux"],
         // Waiting for the confirmation alone may take 30 s.
         default_timeout_ms: 90_000,
-        parameters: isolate_parameters,
+        parameters: Isolate::schema,
         output: isolate_output,
         schemas: OnceLock::new(),
     }
@@ -63,17 +68,7 @@ pub(crate) const fn release() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 60_000,
-        parameters: || {
-            object(
-                json!({
-                    "connection": connection(),
-                    "device": device(),
-                    "reason": about(text(1024), "Why, for the audit record and the host's own log."),
-                    "dry_run": about(boolean(), "Release nothing; `released` is false. Default: false."),
-                }),
-                &[],
-            )
-        },
+        parameters: Release::schema,
         output: || {
             object(
                 json!({
@@ -107,7 +102,7 @@ pub(crate) const fn scan() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 1_800_000,
-        parameters: scan_parameters,
+        parameters: || any_of(Scan::schema(), &[&["yara"], &["sigma"]]),
         output: scan_output,
         schemas: OnceLock::new(),
     }
@@ -126,7 +121,7 @@ pub(crate) const fn collect() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 3_600_000,
-        parameters: collect_parameters,
+        parameters: || any_of(Collect::schema(), &[&["files"], &["logs"]]),
         output: collect_output,
         schemas: OnceLock::new(),
     }
@@ -146,9 +141,96 @@ pub(crate) const fn run() -> Action {
         opt_in: true,
         platforms: &["linux"],
         default_timeout_ms: 300_000,
-        parameters: run_parameters,
+        parameters: Run::schema,
         output: run_output,
         schemas: OnceLock::new(),
+    }
+}
+
+choice! {
+    /// What `host.isolate` cuts off.
+    pub enum Mode { Network = "network" }
+}
+
+parameters! {
+    /// The parameters of `host.isolate`.
+    pub struct Isolate<Allowed> {
+        connection: Option<String> = None => connection(),
+        device: Option<String> = None => device(),
+        /// Over a connection: why, for the other system's log.
+        reason: Option<String> = None => text(1024),
+        /// What to isolate. `network`: all packets in, out and forwarded.
+        mode: Mode = Mode::Network => mode(),
+        /// What stays reachable. `coordinator`: always, also if it is not named. `dns`: the host's resolvers. Addresses
+        /// and networks, with all ports or one: `10.0.0.5`, `10.0.0.0/24:22`, `[fd00::5]:443`, `10.0.0.5:123/udp`; the
+        /// host's `agent.toml` limits these. `programs`: packets that tc and XDP programs carry past the host's
+        /// firewall (pods under Cilium); without it the task fails on such a host.
+        allow: Vec<Allowed> = Vec::new() => list(allowed(), 35),
+        /// On hosts, where it is required: how long the isolation lasts. Then the kernel ends it, even if the agent
+        /// does not run.
+        ttl: Option<Span> = None => duration(),
+        /// A new connection to a coordinator must succeed within this time, otherwise the isolation is taken back.
+        /// Default: `30s`.
+        confirm_within: Span = Span(Duration::from_secs(30)) => duration(),
+        /// Only build and check the firewall rules. Nothing is isolated, and `isolated` is false. Default: false.
+        dry_run: bool = false => boolean(),
+    }
+
+    /// The parameters of `host.release`.
+    pub struct Release {
+        connection: Option<String> = None => connection(),
+        device: Option<String> = None => device(),
+        /// Why, for the audit record and the host's own log.
+        reason: Option<String> = None => text(1024),
+        /// Release nothing; `released` is false. Default: false.
+        dry_run: bool = false => boolean(),
+    }
+
+    /// The parameters of `host.scan`.
+    pub struct Scan<File> {
+        /// Rules for files.
+        yara: Option<String> = None => ruleset(),
+        /// Rules for the host's logs. The agent for Linux cannot evaluate them, and says so in `skipped`.
+        sigma: Option<String> = None => ruleset(),
+        /// Folders to scan. Default: every local file system.
+        paths: Option<Vec<File>> = None => some(path()),
+        /// How far back in the logs. Default: `7d`.
+        within: Span = Span(Duration::from_hours(7 * 24)) => duration(),
+        /// How much of one processor it may use. Default: `50%`.
+        max_cpu: String = "50%".to_owned() => percent(),
+        /// Larger files are skipped. Default: `64MiB`.
+        max_file_bytes: Size = Size(64 << 20) => size(),
+        /// Stop after this many matches. Default: 1000.
+        max_matches: usize = 1000 => between(1, 10_000),
+    }
+
+    /// The parameters of `host.collect`.
+    pub struct Collect<File> {
+        /// Which files beneath `roots`.
+        files: Option<Vec<String>> = None => some(glob()),
+        /// Folders to collect from. Default: every local file system.
+        roots: Option<Vec<File>> = None => some(path()),
+        /// Logs by their common names, e.g. `security`, `system`, `audit`, `sysmon`, `journal`. `skipped` names those
+        /// that the host does not have.
+        logs: BTreeSet<String> = BTreeSet::new() => list(name(), 64),
+        /// How far back in the logs. Default: `7d`.
+        within: Span = Span(Duration::from_hours(7 * 24)) => duration(),
+        /// The limit for all files together. `skipped` names the others.
+        max_bytes: Size => size(),
+        /// The agent also signs the hashes. A custody record is always made.
+        chain_of_custody: bool = false => boolean(),
+    }
+
+    /// The parameters of `host.run`.
+    pub struct Run {
+        /// The program.
+        program: PathBuf => path(),
+        /// Its arguments, passed unchanged.
+        arguments: Vec<String> = Vec::new() => list(text(64 * 1024), 256),
+        /// Its standard input. Default: empty.
+        stdin: String = String::new() => text(64 * 1024),
+        /// Exit codes that mean success. Default: 0.
+        accept: Vec<i32> = vec![0] => list(between(0, 255), 64),
     }
 }
 
@@ -194,36 +276,15 @@ fn info_output() -> Value {
     )
 }
 
-fn isolate_parameters() -> Value {
-    let mut mode = one_of(&["network"]);
+fn mode() -> Value {
+    let mut mode = Mode::schema();
     mode["default"] = "network".into();
-    object(
-        json!({
-            "connection": connection(),
-            "device": device(),
-            "reason": about(text(1024), "Over a connection: why, for the other system's log."),
-            "mode": about(mode, "What to isolate. `network`: all packets in, out and forwarded."),
-            "allow": about(
-                list(allowed(), 35),
-                "What stays reachable. `coordinator`: always, also if it is not named. `dns`: the host's resolvers. Addresses and networks, with all ports or one: `10.0.0.5`, `10.0.0.0/24:22`, `[fd00::5]:443`, `10.0.0.5:123/udp`; the host's `agent.toml` limits these. `programs`: packets that tc and XDP programs carry past the host's firewall (pods under Cilium); without it the task fails on such a host.",
-            ),
-            "ttl": about(duration(), "On hosts, where it is required: how long the isolation lasts. Then the kernel ends it, even if the agent does not run."),
-            "confirm_within": about(
-                duration(),
-                "A new connection to a coordinator must succeed within this time, otherwise the isolation is taken back. Default: `30s`.",
-            ),
-            "dry_run": about(
-                boolean(),
-                "Only build and check the firewall rules. Nothing is isolated, and `isolated` is false. Default: false.",
-            ),
-        }),
-        &[],
-    )
+    mode
 }
 
 fn device() -> Value {
     about(
-        json!({"type": "string", "minLength": 1, "maxLength": 253}),
+        filled_text(253),
         "Over a connection: the host's name or id in the other system.",
     )
 }
@@ -268,23 +329,6 @@ fn isolate_output() -> Value {
     )
 }
 
-fn scan_parameters() -> Value {
-    let mut schema = object(
-        json!({
-            "yara": about(ruleset(), "Rules for files."),
-            "sigma": about(ruleset(), "Rules for the host's logs. The agent for Linux cannot evaluate them, and says so in `skipped`."),
-            "paths": about(some(path()), "Folders to scan. Default: every local file system."),
-            "within": about(duration(), "How far back in the logs. Default: `7d`."),
-            "max_cpu": about(percent(), "How much of one processor it may use. Default: `50%`."),
-            "max_file_bytes": about(size(), "Larger files are skipped. Default: `64MiB`."),
-            "max_matches": about(between(1, 10_000), "Stop after this many matches. Default: 1000."),
-        }),
-        &[],
-    );
-    schema["anyOf"] = json!([{"required": ["yara"]}, {"required": ["sigma"]}]);
-    schema
-}
-
 fn scan_output() -> Value {
     let found = object(
         json!({
@@ -310,28 +354,6 @@ fn scan_output() -> Value {
         }),
         &["matches", "scanned", "skipped", "truncated"],
     )
-}
-
-fn collect_parameters() -> Value {
-    let mut schema = object(
-        json!({
-            "files": about(some(glob()), "Which files beneath `roots`."),
-            "roots": about(some(path()), "Folders to collect from. Default: every local file system."),
-            "logs": about(
-                list(name(), 64),
-                "Logs by their common names, e.g. `security`, `system`, `audit`, `sysmon`, `journal`. `skipped` names those that the host does not have.",
-            ),
-            "within": about(duration(), "How far back in the logs. Default: `7d`."),
-            "max_bytes": about(size(), "The limit for all files together. `skipped` names the others."),
-            "chain_of_custody": about(
-                boolean(),
-                "The agent also signs the hashes. A custody record is always made.",
-            ),
-        }),
-        &["max_bytes"],
-    );
-    schema["anyOf"] = json!([{"required": ["files"]}, {"required": ["logs"]}]);
-    schema
 }
 
 fn collect_output() -> Value {
@@ -368,18 +390,6 @@ fn collect_output() -> Value {
             "truncated": boolean(),
         }),
         &["files", "logs", "skipped", "total_bytes", "truncated"],
-    )
-}
-
-fn run_parameters() -> Value {
-    object(
-        json!({
-            "program": about(path(), "The program."),
-            "arguments": about(list(text(64 * 1024), 256), "Its arguments, passed unchanged."),
-            "stdin": about(text(64 * 1024), "Its standard input. Default: empty."),
-            "accept": about(list(between(0, 255), 64), "Exit codes that mean success. Default: 0."),
-        }),
-        &["program"],
     )
 }
 

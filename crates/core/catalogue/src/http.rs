@@ -2,11 +2,12 @@
 
 use std::sync::OnceLock;
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
+use crate::parameters::parameters;
 use crate::schema::{
-    REQUEST_PATH_PATTERN, TEXT_LENGTH_MAX, about, any_json, between, boolean, connection, list, map, object,
-    one_of, sha256, text,
+    REQUEST_PATH_PATTERN, TEXT_LENGTH_MAX, about, any_json, between, boolean, list, map, object, one_of,
+    sha256, text, with_connection,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -27,46 +28,39 @@ pub(crate) const fn call() -> Action {
         opt_in: false,
         platforms: &[],
         default_timeout_ms: 30_000,
-        parameters,
+        parameters: || with_connection(Call::schema()),
         output,
         schemas: OnceLock::new(),
     }
 }
 
+parameters! {
+    /// The parameters of `http.call`.
+    pub struct Call {
+        /// The method.
+        method: String => one_of(&["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"]),
+        /// The path beneath the connection's address, without a query, `.` and `..`.
+        path: String => json!({"type": "string", "pattern": REQUEST_PATH_PATTERN, "maxLength": 4 * TEXT_LENGTH_MAX}),
+        /// The query. Values are encoded for you, and null values are left out.
+        query: Map<String, Value> = Map::new() => map(query_value()),
+        /// The body, as JSON.
+        json: Option<Value> = None => any_json(),
+        /// The body, as text, instead of `json`.
+        text: Option<String> = None => text(BODY_LENGTH_MAX),
+        /// The body's media type. With `application/x-www-form-urlencoded`, `json` is sent as a form.
+        content_type: Option<String> = None => json!({"type": "string", "pattern": "^[!-~]+/[ -~]+$", "maxLength": 255}),
+        /// Statuses that mean success. Default: 200 to 299.
+        accept: Vec<u16> = Vec::new() => list(between(100, 599), 64),
+    }
+}
+
+fn query_value() -> Value {
+    json!({"type": ["string", "number", "boolean", "null"], "title": "text, number or bool", "maxLength": 4 * TEXT_LENGTH_MAX})
+}
+
 /// A request with this method changes nothing, by the rules of HTTP.
 pub(crate) fn only_reads(method: &Value) -> bool {
     matches!(method.as_str(), Some("GET" | "HEAD"))
-}
-
-fn parameters() -> Value {
-    object(
-        json!({
-            "connection": connection(),
-            "method": about(one_of(&["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"]), "The method."),
-            "path": about(
-                json!({"type": "string", "pattern": REQUEST_PATH_PATTERN, "maxLength": 4 * TEXT_LENGTH_MAX}),
-                "The path beneath the connection's address, without a query, `.` and `..`.",
-            ),
-            "query": about(
-                map(json!({
-                    "type": ["string", "number", "boolean", "null"], "title": "text, number or bool",
-                    "maxLength": 4 * TEXT_LENGTH_MAX,
-                })),
-                "The query. Values are encoded for you, and null values are left out.",
-            ),
-            "json": about(any_json(), "The body, as JSON."),
-            "text": about(text(BODY_LENGTH_MAX), "The body, as text, instead of `json`."),
-            "content_type": about(
-                json!({"type": "string", "pattern": "^[!-~]+/[ -~]+$", "maxLength": 255}),
-                "The body's media type. With `application/x-www-form-urlencoded`, `json` is sent as a form.",
-            ),
-            "accept": about(
-                list(between(100, 599), 64),
-                "Statuses that mean success. Default: 200 to 299.",
-            ),
-        }),
-        &["connection", "method", "path"],
-    )
 }
 
 fn output() -> Value {

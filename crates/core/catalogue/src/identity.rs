@@ -4,8 +4,9 @@ use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
+use crate::parameters::parameters;
 use crate::placement::connection;
-use crate::schema::{TEXT_LENGTH_MAX, about, count, object, text};
+use crate::schema::{TEXT_LENGTH_MAX, about, count, filled_text, object, text};
 use crate::{Action, Impact, RunsOn};
 
 pub(crate) const fn revoke_sessions() -> Action {
@@ -21,26 +22,24 @@ pub(crate) const fn revoke_sessions() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 30_000,
-        parameters,
+        parameters: RevokeSessions::schema,
         output,
         schemas: OnceLock::new(),
     }
 }
 
-pub(crate) fn user() -> Value {
-    about(
-        json!({"type": "string", "minLength": 1, "maxLength": TEXT_LENGTH_MAX}),
-        "The user's name on the host, or in the directory.",
-    )
+parameters! {
+    /// The parameters of `identity.revoke_sessions`.
+    pub struct RevokeSessions {
+        connection: Option<String> = None => connection(),
+        user: String => user(),
+    }
 }
 
-fn parameters() -> Value {
-    object(
-        json!({
-            "connection": connection(),
-            "user": user(),
-        }),
-        &["user"],
+pub(crate) fn user() -> Value {
+    about(
+        filled_text(TEXT_LENGTH_MAX),
+        "The user's name on the host, or in the directory.",
     )
 }
 

@@ -4,8 +4,10 @@ use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
+use crate::parameters::parameters;
 use crate::schema::{
-    TEXT_LENGTH_MAX, about, artifact, boolean, count, list, name, object, observable, ocsf, one_of, text,
+    TEXT_LENGTH_MAX, about, artifact, boolean, count, filled_text, list, name, object, observable, ocsf,
+    one_of, text,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -33,7 +35,12 @@ pub(crate) const fn open() -> Action {
         opt_in: false,
         platforms: &[],
         default_timeout_ms: 30_000,
-        parameters: open_parameters,
+        parameters: || {
+            object(
+                with_common(Open::schema()["properties"].take()),
+                &["title", "category"],
+            )
+        },
         output: open_output,
         schemas: OnceLock::new(),
     }
@@ -71,9 +78,33 @@ pub(crate) const fn report() -> Action {
         opt_in: false,
         platforms: &[],
         default_timeout_ms: 120_000,
-        parameters: report_parameters,
+        parameters: Report::schema,
         output: report_output,
         schemas: OnceLock::new(),
+    }
+}
+
+parameters! {
+    /// The parameters of `incident.open` that `incident.update` does not have.
+    pub struct Open {
+        /// What kind it is, e.g. `ransomware`, `phishing`, `credential_access`.
+        category: String => json!({"type": "string", "title": "category", "pattern": "^[a-z][a-z0-9_]{0,62}$"}),
+        /// A longer description.
+        description: String = String::new() => text(16 * TEXT_LENGTH_MAX),
+        /// The OCSF event that caused it; null if there is none.
+        finding: Option<Value> = None => finding(),
+        /// If an incident with the same category and key is open, this run joins it. Default: the run's id.
+        dedupe_key: Option<String> = None => filled_text(TEXT_LENGTH_MAX),
+    }
+
+    /// The parameters of `incident.report`.
+    pub struct Report<Format, Section> {
+        /// The incident, as `incident.open` gave it.
+        incident: String => id(),
+        /// Default: `markdown`.
+        formats: Vec<Format> = Vec::new() => list(one_of(FORMATS), FORMATS.len() as u64),
+        /// The sections, in this order. Default: all.
+        sections: Vec<Section> = Vec::new() => list(one_of(SECTIONS), SECTIONS.len() as u64),
     }
 }
 
@@ -82,6 +113,8 @@ fn id() -> Value {
 }
 
 /// The parameters of both `incident.open` and `incident.update`, and then their own. The severities are OCSF's.
+///
+/// They are the fields of the engine's `IncidentChange`, which the log stores, so they have no struct here.
 fn with_common(own: Value) -> Value {
     let mut all = json!({
         // A subject of the greatest length, with some words before it, must fit.
@@ -103,27 +136,11 @@ fn with_common(own: Value) -> Value {
     all
 }
 
-fn filled_text(length_max: u64) -> Value {
-    json!({"type": "string", "minLength": 1, "maxLength": length_max})
-}
-
-fn open_parameters() -> Value {
+fn finding() -> Value {
     let mut finding = ocsf();
     // A run that a person started has no event.
     finding["type"] = json!(["object", "null"]);
-    let own = json!({
-        "category": about(
-            json!({"type": "string", "title": "category", "pattern": "^[a-z][a-z0-9_]{0,62}$"}),
-            "What kind it is, e.g. `ransomware`, `phishing`, `credential_access`.",
-        ),
-        "description": about(text(16 * TEXT_LENGTH_MAX), "A longer description."),
-        "finding": about(finding, "The OCSF event that caused it; null if there is none."),
-        "dedupe_key": about(
-            filled_text(TEXT_LENGTH_MAX),
-            "If an incident with the same category and key is open, this run joins it. Default: the run's id.",
-        ),
-    });
-    object(with_common(own), &["title", "category"])
+    finding
 }
 
 fn update_parameters() -> Value {
@@ -158,20 +175,6 @@ fn open_output() -> Value {
 
 fn update_output() -> Value {
     output_with("status", one_of(&["open", "closed"]))
-}
-
-fn report_parameters() -> Value {
-    object(
-        json!({
-            "incident": about(id(), "The incident, as `incident.open` gave it."),
-            "formats": about(list(one_of(FORMATS), FORMATS.len() as u64), "Default: `markdown`."),
-            "sections": about(
-                list(one_of(SECTIONS), SECTIONS.len() as u64),
-                "The sections, in this order. Default: all.",
-            ),
-        }),
-        &["incident"],
-    )
 }
 
 fn report_output() -> Value {

@@ -4,6 +4,7 @@ use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
+use crate::parameters::{Missing, Size, choice, parameters};
 use crate::schema::{
     about, between, boolean, count, found_path, given_file, list, listing, missing, object, one_of,
     path_base64, path_errors, pid, size, text, whole_list,
@@ -28,34 +29,36 @@ pub(crate) const fn scan() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 3_600_000,
-        parameters,
+        parameters: Scan::schema,
         output,
         schemas: OnceLock::new(),
     }
 }
 
-fn parameters() -> Value {
-    object(
-        json!({
-            "indicators": about(
-                json!({"type": "string", "pattern": "^sha256:[0-9a-f]{64}$"}),
-                "`sha256:HEX` of the set in evidence. Pass an input here: `cordon` makes the set from `--input NAME=@FILE`.",
-            ),
-            "search": about(
-                list(one_of(&["files", "processes", "sockets", "logs"]), 4),
-                "What is searched. Default, and if empty: all four.",
-            ),
-            "roots": about(
-                list(given_file(), FOLDERS_MAX),
-                "Folders whose files are compared by hash and name. Default, and if empty: the usual folders of users, services and programs, and the roots of the host's policy.",
-            ),
-            "logs": about(list(given_file(), FOLDERS_MAX), "Logs, or folders of logs. Default, and if empty: `/var/log`."),
-            "max_file_bytes": about(size(), "Larger files are skipped, and logs are read up to this size. Default: `1GiB`."),
-            "max_matches": about(between(1, 10_000), "Stop after this many listed matches. Repeats of an indicator take at most half, and further ones are only counted. Default: 10000."),
-            "missing": missing(),
-        }),
-        &["indicators"],
-    )
+choice! {
+    /// Where indicators are searched for.
+    pub enum Place { Files = "files", Processes = "processes", Sockets = "sockets", Logs = "logs" }
+}
+
+parameters! {
+    /// The parameters of `scan.indicators`.
+    pub struct Scan<File> {
+        /// `sha256:HEX` of the set in evidence. Pass an input here: `cordon` makes the set from `--input NAME=@FILE`.
+        indicators: String => json!({"type": "string", "pattern": "^sha256:[0-9a-f]{64}$"}),
+        /// What is searched. Default, and if empty: all four.
+        search: Vec<Place> = Vec::new() => list(Place::schema(), 4),
+        /// Folders whose files are compared by hash and name. Default, and if empty: the usual folders of users,
+        /// services and programs, and the roots of the host's policy.
+        roots: Vec<File> = Vec::new() => list(given_file(), FOLDERS_MAX),
+        /// Logs, or folders of logs. Default, and if empty: `/var/log`.
+        logs: Vec<File> = Vec::new() => list(given_file(), FOLDERS_MAX),
+        /// Larger files are skipped, and logs are read up to this size. Default: `1GiB`.
+        max_file_bytes: Size = Size(1 << 30) => size(),
+        /// Stop after this many listed matches. Repeats of an indicator take at most half, and further ones are only
+        /// counted. Default: 10000.
+        max_matches: usize = 10_000 => between(1, 10_000),
+        missing: Missing = Missing::Fail => missing(),
+    }
 }
 
 fn output() -> Value {

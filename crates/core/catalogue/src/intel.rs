@@ -1,12 +1,14 @@
 //! `intel.*`: asks providers of threat intelligence. A question also tells them what you investigate.
 
 use std::sync::OnceLock;
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use crate::parameters::{Span, parameters};
 use crate::schema::{
-    TEXT_LENGTH_MAX, about, between, boolean, code, count, duration, list, name, object, one_of, sha256,
-    text, verdict,
+    TEXT_LENGTH_MAX, about, between, boolean, code, count, duration, filled_text, list, name, object, one_of,
+    sha256, text, verdict,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -28,28 +30,24 @@ pub(crate) const fn lookup() -> Action {
         opt_in: false,
         platforms: &[],
         default_timeout_ms: 30_000,
-        parameters,
+        parameters: Lookup::schema,
         output,
         schemas: OnceLock::new(),
     }
 }
 
-fn parameters() -> Value {
-    object(
-        json!({
-            "type": about(one_of(TYPES), "What `value` is."),
-            "value": about(
-                json!({"type": "string", "minLength": 1, "maxLength": 4 * TEXT_LENGTH_MAX}),
-                "What is asked about.",
-            ),
-            "providers": about(
-                json!({"type": "array", "items": name(), "minItems": 1, "maxItems": PROVIDERS_MAX}),
-                "The connections to ask.",
-            ),
-            "cache": about(duration(), "How old a stored answer may be, to be used instead of a new question. Default: `0s`."),
-        }),
-        &["type", "value", "providers"],
-    )
+parameters! {
+    /// The parameters of `intel.lookup`.
+    pub struct Lookup {
+        /// What `value` is.
+        r#type: String => one_of(TYPES),
+        /// What is asked about.
+        value: String => filled_text(4 * TEXT_LENGTH_MAX),
+        /// The connections to ask.
+        providers: Vec<String> => json!({"type": "array", "items": name(), "minItems": 1, "maxItems": PROVIDERS_MAX}),
+        /// How old a stored answer may be, to be used instead of a new question. Default: `0s`.
+        cache: Span = Span(Duration::ZERO) => duration(),
+    }
 }
 
 /// One answer is enough. Without any, the error is `unreachable`, or `rate_limited` if all providers say so.

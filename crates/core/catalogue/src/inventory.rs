@@ -5,7 +5,8 @@ use std::sync::OnceLock;
 use serde_json::{Value, json};
 use values::Kind;
 
-use crate::schema::{about, boolean, connection, host, list, listing, map, object, text, typed_text};
+use crate::parameters::parameters;
+use crate::schema::{about, any_of, boolean, connection, host, list, listing, map, object, text, typed_text};
 use crate::{Action, Impact, RunsOn};
 
 pub(crate) const fn find() -> Action {
@@ -21,30 +22,25 @@ pub(crate) const fn find() -> Action {
         opt_in: false,
         platforms: &[],
         default_timeout_ms: 30_000,
-        parameters,
+        parameters: || any_of(Find::schema(), &[&["ip"], &["mac"], &["hostname"], &["user"]]),
         output,
         schemas: OnceLock::new(),
     }
 }
 
-fn parameters() -> Value {
-    let mut schema = object(
-        json!({
-            "ip": about(typed_text(Kind::Ip, 64), "An address of the host."),
-            "mac": about(text(64), "A hardware address of the host."),
-            "hostname": about(typed_text(Kind::Host, 253), "The host's name, with or without its domain."),
-            "user": about(text(320), "A user who is signed in, or the host's owner."),
-            "connection": connection(),
-        }),
-        &[],
-    );
-    schema["anyOf"] = json!([
-        {"required": ["ip"]},
-        {"required": ["mac"]},
-        {"required": ["hostname"]},
-        {"required": ["user"]},
-    ]);
-    schema
+parameters! {
+    /// The parameters of `inventory.find`.
+    pub struct Find {
+        /// An address of the host.
+        ip: Option<String> = None => typed_text(Kind::Ip, 64),
+        /// A hardware address of the host.
+        mac: Option<String> = None => text(64),
+        /// The host's name, with or without its domain.
+        hostname: Option<String> = None => typed_text(Kind::Host, 253),
+        /// A user who is signed in, or the host's owner.
+        user: Option<String> = None => text(320),
+        connection: Option<String> = None => connection(),
+    }
 }
 
 fn output() -> Value {

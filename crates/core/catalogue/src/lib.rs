@@ -8,6 +8,7 @@
 //! - `artifact`, `email`, `events`, `http`, `incident`, `intel`, `inventory`, `mail`: actions
 //!   of the coordinators, on what they store or over a connection to another system.
 //! - `account`, `backup`, `identity`, `net`: actions on hosts or over a connection. `placement` says how the two differ.
+//! - `parameters`: declares an action's parameters once, as a schema and as the struct that its executor reads.
 //! - [`schema`]: the building blocks of the schemas, and what `action describe` shows of them.
 //! - `check`: compiled validators, and their errors as text for people.
 //! - `typed`: the canonical spelling of hashes, addresses and other typed parameters.
@@ -23,26 +24,27 @@
 //!   task, or is named in its output if the playbook allows it.
 //! - The crate is pure: it has no clock, no files and no network, and carries nothing out.
 
-mod account;
-mod artifact;
-mod backup;
+pub mod account;
+pub mod artifact;
+pub mod backup;
 mod check;
-mod email;
-mod events;
+pub mod email;
+pub mod events;
 pub mod fault;
-mod file;
-mod host;
-mod http;
-mod identity;
-mod incident;
-mod indicators;
-mod intel;
-mod inventory;
-mod mail;
-mod net;
+pub mod file;
+pub mod host;
+pub mod http;
+pub mod identity;
+pub mod incident;
+pub mod indicators;
+pub mod intel;
+pub mod inventory;
+pub mod mail;
+pub mod net;
+mod parameters;
 mod placement;
-mod process;
-mod scan;
+pub mod process;
+pub mod scan;
 pub mod schema;
 mod typed;
 pub mod units;
@@ -52,6 +54,7 @@ use std::sync::OnceLock;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+pub use parameters::{Missing, Size, Span};
 pub use placement::{CONNECTION, Placement};
 pub use schema::{Parameter, REQUEST_PATH_PATTERN};
 pub use typed::{canonical, kind_of};

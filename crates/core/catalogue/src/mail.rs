@@ -2,12 +2,13 @@
 
 use std::sync::OnceLock;
 
-use serde_json::{Value, json};
+use serde_json::{Number, Value, json};
 use values::Kind;
 
+use crate::parameters::{Span, parameters};
 use crate::schema::{
-    LISTING_LENGTH_MAX, TEXT_LENGTH_MAX, about, between, boolean, code, connection, count, duration, listing,
-    object, one_of, text, typed_text, whole_list,
+    LISTING_LENGTH_MAX, TEXT_LENGTH_MAX, about, any_of, between, boolean, code, count, duration, listing,
+    object, one_of, text, typed_text, whole_list, with_connection,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -24,11 +25,17 @@ pub(crate) const fn search() -> Action {
         opt_in: false,
         platforms: &[],
         default_timeout_ms: 300_000,
-        parameters: search_parameters,
+        // Without any of these, every message of every mailbox would match.
+        parameters: || {
+            any_of(
+                with_connection(Search::schema()),
+                &[&["sender"], &["subject"], &["message_id"]],
+            )
+        },
         output: || {
             object(
                 json!({
-                    "messages": listing(message()),
+                    "messages": listing(Message::schema()),
                     "truncated": boolean(),
                     "whole_list": whole_list(),
                     "unsearched": about(listing(unsearched()), "Mailboxes that could not be searched. `truncated` is then true."),
@@ -72,69 +79,55 @@ pub(crate) const fn restore() -> Action {
         opt_in: false,
         platforms: &[],
         default_timeout_ms: 300_000,
-        parameters: || {
-            object(
-                json!({"connection": connection(), "messages": messages()}),
-                &["connection", "messages"],
-            )
-        },
+        parameters: || with_connection(Move::schema()),
         output: || moved("restored"),
         schemas: OnceLock::new(),
     }
 }
 
-fn search_parameters() -> Value {
-    let mut schema = object(
-        json!({
-            "connection": connection(),
-            "sender": about(typed_text(Kind::Email, 320), "The address of `From`."),
-            "subject": about(text(TEXT_LENGTH_MAX), "The whole subject, in upper or lower case."),
-            "message_id": about(text(TEXT_LENGTH_MAX), "The header `Message-ID`."),
-            "recipient": about(typed_text(Kind::Email, 320), "Only this mailbox."),
-            "within": about(duration(), "How far back."),
-            "limit": about(between(1, LISTING_LENGTH_MAX as i64), "The highest number of results. Default: 1000."),
-        }),
-        &["connection", "within"],
-    );
-    // Without any of them, every message of every mailbox would match.
-    schema["anyOf"] =
-        json!([{"required": ["sender"]}, {"required": ["subject"]}, {"required": ["message_id"]}]);
-    schema
+parameters! {
+    /// The parameters of `mail.search`.
+    pub struct Search {
+        /// The address of `From`.
+        sender: Option<String> = None => typed_text(Kind::Email, 320),
+        /// The whole subject, in upper or lower case.
+        subject: Option<String> = None => text(TEXT_LENGTH_MAX),
+        /// The header `Message-ID`.
+        message_id: Option<String> = None => text(TEXT_LENGTH_MAX),
+        /// Only this mailbox.
+        recipient: Option<String> = None => typed_text(Kind::Email, 320),
+        /// How far back.
+        within: Span => duration(),
+        /// The highest number of results. Default: 1000.
+        limit: usize = 1000 => between(1, LISTING_LENGTH_MAX as i64),
+    }
+
+    /// The parameters of `mail.purge` and `mail.restore`.
+    pub struct Move {
+        /// The messages, from `mail.search`.
+        messages: Vec<Message> => listing(Message::schema()),
+    }
+
+    /// One copy of a message, in one mailbox.
+    pub struct Message {
+        id: String => text(TEXT_LENGTH_MAX),
+        mailbox: String => text(320),
+        subject: Option<String> = None => text(TEXT_LENGTH_MAX),
+        sender: Option<String> = None => text(320),
+        folder: Option<String> = None => text(TEXT_LENGTH_MAX),
+        received_at_ms: Option<Number> = None => count(),
+        read: Option<bool> = None => boolean(),
+    }
 }
 
 /// There is no permanent deletion on purpose, because nothing could undo it.
 fn purge_parameters() -> Value {
-    object(
-        json!({
-            "connection": connection(),
-            "messages": messages(),
-            "mode": about(
-                one_of(&["soft_delete"]),
-                "`soft_delete` (default): moves them to the mailbox's recoverable items.",
-            ),
-        }),
-        &["connection", "messages"],
-    )
-}
-
-fn messages() -> Value {
-    about(listing(message()), "The messages, from `mail.search`.")
-}
-
-/// One copy of a message, in one mailbox.
-fn message() -> Value {
-    object(
-        json!({
-            "id": text(TEXT_LENGTH_MAX),
-            "mailbox": text(320),
-            "subject": text(TEXT_LENGTH_MAX),
-            "sender": text(320),
-            "folder": text(TEXT_LENGTH_MAX),
-            "received_at_ms": count(),
-            "read": boolean(),
-        }),
-        &["id", "mailbox"],
-    )
+    let mut schema = with_connection(Move::schema());
+    schema["properties"]["mode"] = about(
+        one_of(&["soft_delete"]),
+        "`soft_delete` (default): moves them to the mailbox's recoverable items.",
+    );
+    schema
 }
 
 fn unsearched() -> Value {

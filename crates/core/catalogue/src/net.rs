@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use serde_json::{Value, json};
 use values::Kind;
 
+use crate::parameters::{Span, parameters};
 use crate::placement::connection;
 use crate::schema::{TEXT_LENGTH_MAX, about, boolean, count, duration, list, object, text};
 use crate::{Action, Impact, RunsOn};
@@ -26,7 +27,7 @@ pub(crate) const fn block() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 60_000,
-        parameters: block_parameters,
+        parameters: Block::schema,
         output: block_output,
         schemas: OnceLock::new(),
     }
@@ -45,10 +46,37 @@ pub(crate) const fn unblock() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 60_000,
-        parameters: unblock_parameters,
+        parameters: Unblock::schema,
         output: unblock_output,
         schemas: OnceLock::new(),
     }
+}
+
+parameters! {
+    /// The parameters of `net.block`.
+    pub struct Block<Address> {
+        connection: Option<String> = None => connection(),
+        address: Address => address(),
+        /// Why, for the audit record.
+        reason: Option<String> = None => text(TEXT_LENGTH_MAX),
+        /// How long the block lasts.
+        ttl: Span => duration(),
+    }
+
+    /// The parameters of `net.unblock`.
+    pub struct Unblock<Address> {
+        connection: Option<String> = None => connection(),
+        address: Address => address(),
+        /// Why, for the audit record.
+        reason: Option<String> = None => text(TEXT_LENGTH_MAX),
+    }
+}
+
+fn address() -> Value {
+    about(
+        json!({"type": "string", "pattern": ADDRESS_PATTERN}),
+        "An IP address or a network: `203.0.113.9`, `2001:db8::/48`.",
+    )
 }
 
 /// The canonical spelling: a single address has no prefix length, and a network has no host bits.
@@ -79,27 +107,6 @@ pub(crate) fn parse_address(text: &str) -> Result<String, String> {
         }
     };
     Ok(format!("{first}/{length}"))
-}
-
-fn unblock_parameters() -> Value {
-    object(
-        json!({
-            "connection": connection(),
-            "address": about(
-                json!({"type": "string", "pattern": ADDRESS_PATTERN}),
-                "An IP address or a network: `203.0.113.9`, `2001:db8::/48`.",
-            ),
-            "reason": about(text(TEXT_LENGTH_MAX), "Why, for the audit record."),
-        }),
-        &["address"],
-    )
-}
-
-fn block_parameters() -> Value {
-    let mut schema = unblock_parameters();
-    schema["properties"]["ttl"] = about(duration(), "How long the block lasts.");
-    schema["required"] = json!(["address", "ttl"]);
-    schema
 }
 
 fn block_output() -> Value {

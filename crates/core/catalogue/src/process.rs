@@ -4,9 +4,10 @@ use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
+use crate::parameters::{Missing, choice, parameters};
 use crate::schema::{
-    about, boolean, code, count, found_path, given_file, glob, list, listing, missing, object, one_of,
-    path_base64, pid, sha256, some, text, whole_list,
+    about, boolean, code, count, found_path, given_file, glob, list, listing, missing, object, path_base64,
+    pid, sha256, some, text, whole_list,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -23,7 +24,7 @@ pub(crate) const fn list_processes() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 60_000,
-        parameters: list_parameters,
+        parameters: List::schema,
         output: list_output,
         schemas: OnceLock::new(),
     }
@@ -42,9 +43,45 @@ pub(crate) const fn kill() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 60_000,
-        parameters: kill_parameters,
+        parameters: Kill::schema,
         output: kill_output,
         schemas: OnceLock::new(),
+    }
+}
+
+choice! {
+    /// How `process.kill` ends a process.
+    pub enum Signal { Kill = "KILL", Term = "TERM" }
+}
+
+parameters! {
+    /// The parameters of `process.list`.
+    pub struct List<Program> {
+        /// Only processes whose name matches.
+        name: Option<String> = None => glob(),
+        /// Only processes whose executable's path matches. A map of `path` and `path_base64` names exactly one file.
+        exe: Option<Program> = None => or_found_file(glob()),
+        /// Also output the SHA-256 of each executable.
+        with_hash: bool = false => boolean(),
+        missing: Missing = Missing::Fail => missing(),
+    }
+
+    /// The parameters of `process.kill`.
+    pub struct Kill<Program> {
+        /// The processes: `pid` and `start_ticks` from `process.list`. `exe` or `exe_sha256` are checked too, if given.
+        processes: Vec<Target<Program>> => some(Target::schema()),
+        /// Which signal.
+        signal: Signal => Signal::schema(),
+        /// Also end what these started, and what that started in turn: `killed` lists them too.
+        with_children: bool = false => boolean(),
+    }
+
+    /// A process as observed earlier. Every given field must still match.
+    pub struct Target<Program> {
+        pid: i32 => pid(),
+        start_ticks: u64 => count(),
+        exe: Option<Program> = None => or_found_file(found_path()),
+        exe_sha256: Option<String> = None => sha256(),
     }
 }
 
@@ -55,18 +92,6 @@ fn or_found_file(mut schema: Value) -> Value {
         schema[keyword] = file[keyword].clone();
     }
     schema
-}
-
-fn list_parameters() -> Value {
-    object(
-        json!({
-            "name": about(glob(), "Only processes whose name matches."),
-            "exe": about(or_found_file(glob()), "Only processes whose executable's path matches. A map of `path` and `path_base64` names exactly one file."),
-            "with_hash": about(boolean(), "Also output the SHA-256 of each executable."),
-            "missing": missing(),
-        }),
-        &[],
-    )
 }
 
 fn list_output() -> Value {
@@ -102,29 +127,6 @@ fn list_output() -> Value {
             "truncated": boolean(),
         }),
         &["processes", "truncated"],
-    )
-}
-
-fn kill_parameters() -> Value {
-    let process = object(
-        json!({
-            "pid": pid(),
-            "start_ticks": count(),
-            "exe": or_found_file(found_path()),
-            "exe_sha256": sha256(),
-        }),
-        &["pid", "start_ticks"],
-    );
-    object(
-        json!({
-            "processes": about(
-                some(process),
-                "The processes: `pid` and `start_ticks` from `process.list`. `exe` or `exe_sha256` are checked too, if given.",
-            ),
-            "signal": about(one_of(&["KILL", "TERM"]), "Which signal."),
-            "with_children": about(boolean(), "Also end what these started, and what that started in turn: `killed` lists them too."),
-        }),
-        &["processes", "signal"],
     )
 }
 

@@ -4,9 +4,11 @@ use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
+use crate::parameters::{Missing, Size, parameters};
 use crate::schema::{
-    RULES_LENGTH_MAX, about, between, boolean, code, count, found_path, given_file, glob, list, listing,
-    missing, object, path_base64, path_errors, pid, sha256, size, some, text, whole_list,
+    RULES_LENGTH_MAX, about, any_of, between, boolean, code, count, filled_text, found_path, given_file,
+    glob, list, listing, missing, object, path_base64, path_errors, pid, sha256, size, some, text,
+    whole_list,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -23,47 +25,44 @@ pub(crate) const fn yara() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 1_800_000,
-        parameters: yara_parameters,
+        parameters: || any_of(Yara::schema(), &[&["roots"], &["processes"]]),
         output: yara_output,
         schemas: OnceLock::new(),
     }
 }
 
-fn yara_parameters() -> Value {
-    let mut process = object(
-        json!({
-            "pid": pid(),
-            "start_ticks": count(),
-            "exe": found_path(),
-            "exe_sha256": sha256(),
-            "name": glob(),
-        }),
-        &[],
-    );
-    process["anyOf"] = json!([{"required": ["pid"]}, {"required": ["name"]}, {"required": ["exe"]}]);
-    let mut schema = object(
-        json!({
-            "rules": about(
-                json!({"type": "string", "minLength": 1, "maxLength": RULES_LENGTH_MAX}),
-                "The text of the rules, `ruleset://NAME` for published rules, or `sha256:HEX` for rules in evidence. `cordon` stores a long text as evidence by itself.",
-            ),
-            "roots": about(some(given_file()), "Folders to scan."),
-            "processes": about(
-                some(process),
-                "Processes whose memory is scanned: `{pid, start_ticks}` from `process.list`, or all that fit the \
-                 patterns `{name, exe}`, as in `process.list`.",
-            ),
-            "globs": about(some(glob()), "Only files that match one of these. Default: every file."),
-            "max_file_bytes": about(size(), "Larger files are skipped. Default: `64MiB`."),
-            "max_matches": about(between(1, 10_000), "Stop after this many matches. Default: 1000."),
-            "memory_max": about(size(), "Memory that the scanner may use, at least `32MiB`. Default: `512MiB`."),
-            "cpu_seconds_max": about(between(1, 86_400), "Processor time that the scanner may use, in seconds. Default: 600."),
-            "missing": missing(),
-        }),
-        &["rules"],
-    );
-    schema["anyOf"] = json!([{"required": ["roots"]}, {"required": ["processes"]}]);
-    schema
+parameters! {
+    /// The parameters of `scan.yara`.
+    pub struct Yara<File> {
+        /// The text of the rules, `ruleset://NAME` for published rules, or `sha256:HEX` for rules in evidence. `cordon`
+        /// stores a long text as evidence by itself.
+        rules: String => filled_text(RULES_LENGTH_MAX),
+        /// Folders to scan.
+        roots: Vec<File> = Vec::new() => some(given_file()),
+        /// Processes whose memory is scanned: `{pid, start_ticks}` from `process.list`, or all that fit the patterns
+        /// `{name, exe}`, as in `process.list`.
+        processes: Vec<ProcessSelector> = Vec::new() => some(any_of(ProcessSelector::schema(), &[&["pid"], &["name"], &["exe"]])),
+        /// Only files that match one of these. Default: every file.
+        globs: Vec<String> = Vec::new() => some(glob()),
+        /// Larger files are skipped. Default: `64MiB`.
+        max_file_bytes: Size = Size(64 << 20) => size(),
+        /// Stop after this many matches. Default: 1000.
+        max_matches: usize = 1000 => between(1, 10_000),
+        /// Memory that the scanner may use, at least `32MiB`. Default: `512MiB`.
+        memory_max: Size = Size(512 << 20) => size(),
+        /// Processor time that the scanner may use, in seconds. Default: 600.
+        cpu_seconds_max: u64 = 600 => between(1, 86_400),
+        missing: Missing = Missing::Fail => missing(),
+    }
+
+    /// Selects one process by `pid`, or all that fit the globs `name` and `exe`. Every given field must match.
+    pub struct ProcessSelector {
+        pid: Option<i32> = None => pid(),
+        start_ticks: Option<u64> = None => count(),
+        exe: Option<String> = None => found_path(),
+        exe_sha256: Option<String> = None => sha256(),
+        name: Option<String> = None => glob(),
+    }
 }
 
 fn yara_output() -> Value {

@@ -60,6 +60,23 @@ pub(crate) fn object(properties: Value, required: &[&str]) -> Value {
     })
 }
 
+/// An object that must have all the fields of at least one of these ways.
+pub(crate) fn any_of(mut object: Value, ways: &[&[&str]]) -> Value {
+    object["anyOf"] = ways.iter().map(|way| json!({"required": way})).collect();
+    object
+}
+
+/// Parameters with a required [`connection`] before them. The connection that reads them does not need its own name.
+pub(crate) fn with_connection(mut object: Value) -> Value {
+    if let Value::Object(properties) = &mut object["properties"] {
+        properties.shift_insert(0, crate::CONNECTION.into(), connection());
+    }
+    if let Value::Array(required) = &mut object["required"] {
+        required.insert(0, crate::CONNECTION.into());
+    }
+    object
+}
+
 /// A list of at most `length_max` items.
 pub(crate) fn list(items: Value, length_max: u64) -> Value {
     json!({"type": "array", "items": items, "maxItems": length_max})
@@ -78,6 +95,11 @@ pub(crate) fn listing(items: Value) -> Value {
 /// Free text.
 pub(crate) fn text(length_max: u64) -> Value {
     json!({"type": "string", "maxLength": length_max})
+}
+
+/// Free text that is not empty.
+pub(crate) fn filled_text(length_max: u64) -> Value {
+    json!({"type": "string", "minLength": 1, "maxLength": length_max})
 }
 
 /// A short code for programs, e.g. `permission_denied`.
@@ -106,7 +128,7 @@ pub(crate) fn given_file() -> Value {
 /// Whether a task fails if something that it names cannot be read.
 pub(crate) fn missing() -> Value {
     about(
-        one_of(&["fail", "allow"]),
+        crate::Missing::schema(),
         "What happens if something that you name does not exist, may not be read, or is outside of the host's policy. `fail` (default): the task fails with `incomplete`. `allow`: the output lists it, and the playbook decides.",
     )
 }

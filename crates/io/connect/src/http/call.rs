@@ -2,7 +2,6 @@
 
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Method, RequestBuilder, Response};
-use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 
@@ -18,16 +17,7 @@ const KEPT_BYTES_MAX: usize = 48 << 10;
 /// Reading a response stops at this size.
 const BODY_BYTES_MAX: usize = 16 << 20;
 
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Parameters {
-    method: String,
-    path: String,
-    query: Map<String, Value>,
-    text: Option<String>,
-    content_type: Option<String>,
-    accept: Vec<u16>,
-}
+type Parameters = catalogue::http::Call;
 
 /// Sends the request. Without an answer, only `GET` and `HEAD` are known to have changed nothing.
 pub(super) async fn send(endpoint: &Endpoint, call: &Call<'_>) -> Result<Value, CallError> {
@@ -43,7 +33,7 @@ pub(super) async fn send(endpoint: &Endpoint, call: &Call<'_>) -> Result<Value, 
         .request(method, beneath(&session.base, &parameters.path)?)
         .header(IDEMPOTENCY_KEY, call.idempotency_key)
         .query(&pairs(&parameters.query));
-    // `null` is a body too, so `json` is not an `Option` of the struct.
+    // `null` is a body too, which `parameters.json` cannot tell from none.
     let request = with_body(request, &parameters, call.parameters.get("json"))?;
     let response = session.send(request, is_harmless).await?;
     let is_accepted = match parameters.accept.as_slice() {

@@ -146,8 +146,8 @@ impl Connector for Imap {
     async fn call(&self, call: &Call<'_>) -> Result<Value, CallError> {
         match call.action {
             "mail.search" => self.search(call.parse()?).await,
-            "mail.purge" => self.move_all(call.parse()?, Direction::Purge).await,
-            "mail.restore" => self.move_all(call.parse()?, Direction::Restore).await,
+            "mail.purge" => self.move_all(call, Direction::Purge).await,
+            "mail.restore" => self.move_all(call, Direction::Restore).await,
             other => Err(CallError::failed(
                 codes::UNSUPPORTED,
                 format!("IMAP does not provide {other}"),

@@ -3,14 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use catalogue::mail::{Message, Move};
 use futures::StreamExt as _;
-use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::identity::Identity;
 use super::session::{Folder, Session, UIDS_PER_COMMAND};
 use super::{IMAP_SESSIONS_MAX, Imap, require_listed};
-use crate::{CallError, codes};
+use crate::{Call, CallError, codes};
 
 /// The keyword on a purged message is this prefix and the id of the run.
 const KEYWORD_PREFIX: &str = "cordon-";
@@ -19,20 +19,6 @@ const KEYWORD_PREFIX: &str = "cordon-";
 pub(super) enum Direction {
     Purge,
     Restore,
-}
-
-#[derive(Deserialize)]
-pub(super) struct MoveRequest {
-    messages: Vec<Message>,
-    /// A purge marks messages with this run. A restore leaves those that other runs have marked too.
-    run: Option<String>,
-}
-
-#[derive(Deserialize)]
-struct Message {
-    id: String,
-    mailbox: String,
-    folder: Option<String>,
 }
 
 /// A message and the folder in which the search found it. Copies that the owner made share their identity.
@@ -55,14 +41,14 @@ enum Outcome {
 }
 
 impl Imap {
-    pub(super) async fn move_all(
-        &self,
-        order: MoveRequest,
-        direction: Direction,
-    ) -> Result<Value, CallError> {
-        let keyword = order.run.map(|run| format!("{KEYWORD_PREFIX}{run}"));
+    pub(super) async fn move_all(&self, call: &Call<'_>, direction: Direction) -> Result<Value, CallError> {
+        let Move { messages } = call.parse()?;
+        // A purge marks messages with this run. A restore leaves those that other runs have marked too.
+        let keyword = call.parameters["run"]
+            .as_str()
+            .map(|run| format!("{KEYWORD_PREFIX}{run}"));
         let keyword = keyword.as_deref();
-        let mailboxes = self.by_mailbox(order.messages).await?;
+        let mailboxes = self.by_mailbox(messages).await?;
         let mut moves = futures::stream::iter(mailboxes)
             .map(|(mailbox, wanted)| async move {
                 (
@@ -115,7 +101,10 @@ impl Imap {
     ) -> Result<BTreeMap<String, Vec<MessageLocation>>, CallError> {
         let listed = self.mailboxes().await?;
         let mut mailboxes: BTreeMap<String, Vec<MessageLocation>> = BTreeMap::new();
-        for Message { id, mailbox, folder } in messages {
+        for Message {
+            id, mailbox, folder, ..
+        } in messages
+        {
             let mailbox = mailbox.to_lowercase();
             require_listed(&listed, &mailbox)?;
             let invalid = || {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use futures::StreamExt as _;
 use jiff::Timestamp;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::identity::Identity;
@@ -19,16 +19,7 @@ const DAY_MS: i64 = 86_400_000;
 /// What a query compares. `Content-Type` has the charset of headers that name none.
 const COMPARED: &str = "HEADER.FIELDS (FROM SUBJECT MESSAGE-ID CONTENT-TYPE)";
 
-#[derive(Deserialize)]
-pub(super) struct Query {
-    sender: Option<String>,
-    subject: Option<String>,
-    message_id: Option<String>,
-    recipient: Option<String>,
-    #[serde(rename = "within", deserialize_with = "values::config::milliseconds")]
-    within_ms: u64,
-    limit: Option<usize>,
-}
+struct Query(catalogue::mail::Search);
 
 #[derive(Serialize)]
 struct Found {
@@ -42,22 +33,28 @@ struct Found {
 }
 
 impl Imap {
-    pub(super) async fn search(&self, query: Query) -> Result<Value, CallError> {
+    pub(super) async fn search(&self, search: catalogue::mail::Search) -> Result<Value, CallError> {
+        let query = Query(search);
         let mut mailboxes = self.mailboxes().await?;
-        if let Some(recipient) = query.recipient.as_ref().map(|recipient| recipient.to_lowercase()) {
+        if let Some(recipient) = query
+            .0
+            .recipient
+            .as_ref()
+            .map(|recipient| recipient.to_lowercase())
+        {
             require_listed(&mailboxes, &recipient)?;
             mailboxes = [recipient].into();
         }
         let since_ms = Timestamp::now()
             .as_millisecond()
-            .saturating_sub_unsigned(query.within_ms)
+            .saturating_sub_unsigned(query.0.within.ms())
             .max(DAY_MS);
         let query = &query;
         let mut searches = futures::stream::iter(mailboxes)
             .map(|mailbox| async move { (self.search_mailbox(&mailbox, query, since_ms).await, mailbox) })
             .buffered(IMAP_SESSIONS_MAX);
         let (mut messages, mut failures) = (Vec::new(), Vec::new());
-        while messages.len() <= query.limit() && failures.len() < UNSEARCHED_MAX {
+        while messages.len() <= query.0.limit && failures.len() < UNSEARCHED_MAX {
             match searches.next().await {
                 Some((Ok(found), _)) => messages.extend(found),
                 Some((Err(error), mailbox)) => failures.push((mailbox, error)),
@@ -71,8 +68,8 @@ impl Imap {
                 format!("nothing was found, but {mailbox} was not searched: {error}"),
             ));
         }
-        let truncated = messages.len() > query.limit() || !failures.is_empty();
-        messages.truncate(query.limit());
+        let truncated = messages.len() > query.0.limit || !failures.is_empty();
+        messages.truncate(query.0.limit);
         let unsearched: Vec<_> = failures
             .iter()
             .map(|(mailbox, error)| json!({"mailbox": mailbox, "code": error.code}))
@@ -92,7 +89,7 @@ impl Imap {
         for folder in self.visible_folders(&mut session).await? {
             session.examine(&folder.name).await?;
             for uids in session.search(&criteria).await?.chunks(UIDS_PER_COMMAND) {
-                if found.len() > query.limit() {
+                if found.len() > query.0.limit {
                     break;
                 }
                 for (message, headers) in query.select(&mut session, uids, since_ms).await? {
@@ -130,10 +127,6 @@ fn criteria(since_ms: i64) -> Result<String, CallError> {
 }
 
 impl Query {
-    fn limit(&self) -> usize {
-        self.limit.unwrap_or(1_000)
-    }
-
     /// The messages among these that match. Only their headers are fetched whole.
     async fn select(
         &self,
@@ -159,7 +152,8 @@ impl Query {
     }
 
     fn message_id(&self) -> Option<&str> {
-        self.message_id
+        self.0
+            .message_id
             .as_deref()
             .map(|id| id.trim_matches(['<', '>', ' ']))
     }
@@ -170,10 +164,12 @@ impl Query {
                 .split_whitespace()
                 .eq(other.to_lowercase().split_whitespace())
         };
-        self.sender
+        self.0
+            .sender
             .as_ref()
             .is_none_or(|sender| headers.from_all.iter().any(|from| same(from, sender)))
             && self
+                .0
                 .subject
                 .as_ref()
                 .is_none_or(|subject| same(subject, headers.subject.as_deref().unwrap_or_default()))
