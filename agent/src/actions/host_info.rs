@@ -58,7 +58,7 @@ pub async fn run(_context: Context) -> Result<Value, ActionError> {
 
 fn host_info() -> Result<Output, ActionError> {
     let failed = |what: &str| {
-        let what = format!("the system does not give its {what}");
+        let what = format!("cannot read the system's {what}");
         move |error: sysinfo::Error| ActionError::new("io", format!("{what}: {error}"))
     };
     let memory = RefreshKind::nothing().with_memory(MemoryRefreshKind::nothing().with_ram());

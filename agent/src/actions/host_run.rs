@@ -173,13 +173,13 @@ impl CapturedOutput {
         let is_whole = tokio::time::timeout(DRAIN_TIMEOUT, &mut self.reads).await.is_ok();
         self.reads.abort();
         let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-        let (text, cut) = bounded(&ExactPath::new(&kept.0).path, self.bytes_max);
+        let (text, cut) = fit_escaped(&ExactPath::new(&kept.0).path, self.bytes_max);
         (text, cut || kept.1 || !is_whole)
     }
 }
 
 /// Truncates `text` to `bytes_max` bytes of JSON. Also returns whether anything was removed.
-fn bounded(text: &str, bytes_max: usize) -> (String, bool) {
+fn fit_escaped(text: &str, bytes_max: usize) -> (String, bool) {
     let mut bytes = 0;
     let kept: String = text
         .chars()

@@ -86,7 +86,7 @@ impl<T: Serialize> LongList<T> {
         match kept {
             Ok(()) => self.entries += 1,
             Err(error) => {
-                tracing::warn!(%error, "a list is cut");
+                tracing::warn!(%error, "a long list is truncated");
                 self.is_cut = true;
             }
         }

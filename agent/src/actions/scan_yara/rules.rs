@@ -73,7 +73,7 @@ async fn cache(folder: PathBuf, path: PathBuf, content: Vec<u8>) {
         std::fs::write(path, content)
     });
     if let Ok(Err(error)) = kept.await {
-        tracing::info!(%error, "a set of rules is not kept");
+        tracing::info!(%error, "cannot cache a set of rules");
     }
 }
 

@@ -76,7 +76,7 @@ fn describe(error: &ValidationError<'_>) -> String {
     let what = match error.kind() {
         ValidationErrorKind::AdditionalProperties { unexpected } => {
             let names: Vec<String> = unexpected.iter().map(|name| format!("`{name}`")).collect();
-            format!("there is no {} here", names.join(", "))
+            format!("unknown field{} {}", if names.len() > 1 { "s" } else { "" }, names.join(", "))
         }
         ValidationErrorKind::Required { property } => {
             format!("`{}` is missing", property.as_str().unwrap_or_default())
@@ -88,7 +88,18 @@ fn describe(error: &ValidationError<'_>) -> String {
                 .collect();
             format!("fix one of these: {}", ways.join("; or "))
         }
-        ValidationErrorKind::Enum { options } => format!("must be one of {options}"),
+        ValidationErrorKind::Enum { options } => {
+            let options = options.as_array().into_iter().flatten().filter_map(Value::as_str);
+            match Vec::from_iter(options)[..] {
+                [only] => format!("must be `{only}`"),
+                ref options => format!("must be one of `{}`", options.join("`, `")),
+            }
+        }
+        ValidationErrorKind::Minimum { limit } => format!("must be at least {limit}"),
+        ValidationErrorKind::Maximum { limit } => format!("must be at most {limit}"),
+        ValidationErrorKind::MinLength { limit: 1 } | ValidationErrorKind::MinItems { limit: 1 } => "must not be empty".to_owned(),
+        ValidationErrorKind::MaxLength { limit } => format!("must have at most {limit} characters"),
+        ValidationErrorKind::MaxItems { limit } | ValidationErrorKind::MaxProperties { limit } => format!("must have at most {limit} entries"),
         ValidationErrorKind::Pattern { pattern } => match pattern.as_str() {
             ALLOWED_PATTERN => {
                 "must be `coordinator`, `dns`, `programs`, or an address with or without a port, such as `10.0.9.7:22`"
@@ -120,7 +131,7 @@ fn describe(error: &ValidationError<'_>) -> String {
                 Value::Array(_) => "a list",
                 Value::Object(_) => "a map",
             };
-            format!("is {kind}, must be {}", wanted(wanted_types))
+            format!("expected {}, found {kind}", wanted(wanted_types))
         }
         _ => error.masked_with("it").to_string(),
     };

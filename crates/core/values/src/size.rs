@@ -38,14 +38,14 @@ pub(crate) fn bytes(text: &str) -> Result<u64, Cause> {
     let Some((_, unit_bytes)) = UNITS.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit)) else {
         return Err(match unit.to_ascii_uppercase().as_str() {
             unit @ ("K" | "M" | "G" | "T") => {
-                format!("`{unit}` may count in 1000s or in 1024s; write `{unit}B` or `{unit}iB`").into()
+                format!("`{unit}` may mean powers of 1000 or of 1024; write `{unit}B` or `{unit}iB`").into()
             }
             unit if unit.starts_with(',') => AMBIGUOUS_COMMA.into(),
             _ => FORM.into(),
         });
     };
     if *unit_bytes == 1 && text.contains('.') {
-        return Err("a number of bytes has no point; write only digits, or add a unit such as `MiB`".into());
+        return Err("a number of bytes must be whole; write only digits, or add a unit such as `MiB`".into());
     }
     match number.times(*unit_bytes) {
         (bytes @ ..=BYTES_MAX, _) => Ok(bytes),

@@ -174,7 +174,7 @@ fn refusals_name_the_cause() {
         (Duration, "36501d", "too long"),
         (Size, "1,5 GB", "comma"),
         (Size, "10M", "`MB` or `MiB`"),
-        (Size, "1.000", "no point"),
+        (Size, "1.000", "must be whole"),
         (Size, &format!("{}.5TiB", "9".repeat(50)), "too large"),
         (Timestamp, "2026-12-22 10:00", "no time zone"),
         (Timestamp, "2026-12-22", "no time zone"),
