@@ -101,10 +101,10 @@ async fn approve(
     asked: &v1::Approval,
 ) -> Result<(), WorldError> {
     if asked.answers.is_empty() {
-        story.detail(&format!("{:<22} waits: {}", asked.step, asked.note));
+        story.verbose(&format!("{:<22} waits: {}", asked.step, asked.note));
     }
     let Err(refusal) = person.approve(asked, "these are the demo's own hosts").await else {
-        story.detail(&format!("{:<22} approved by {name}", asked.step));
+        story.detail(&format!("{name} approves the step `{}`", asked.step));
         return Ok(());
     };
     // A request that has changed since it was read is answered at the next look.

@@ -2,7 +2,7 @@
 //! once.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use proto::v1;
 
@@ -36,7 +36,7 @@ pub(crate) async fn kill_leader(
     let started = Instant::now();
     leader.kill().await?;
     // The old leader is dead, so any later timestamp comes from a new leader. All nodes share this computer's clock.
-    let dead_at_ms = now_ms();
+    let dead_at_ms = program::now_ms();
     let name = leader.name().to_owned();
     let what = format!("the next committed task after the death of {name}");
     level(&what, FAILOVER_MAX, async || {
@@ -204,10 +204,4 @@ fn concerns_task(record: &v1::AuditRecord, task: &v1::Task) -> bool {
                 .iter()
                 .any(|(first, last)| (*first..=*last).contains(&task.item))
     })
-}
-
-/// Milliseconds since 1970.
-pub fn now_ms() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }

@@ -53,6 +53,23 @@ pub(crate) fn only_where_found(
     Ok(())
 }
 
+/// The hosts report that the action changed their firewalls if isolation is `real`, and that it did not otherwise.
+pub(crate) fn applied(tasks: &[v1::Task], action: &str, real: bool) -> Result<(), String> {
+    let wrong = agents_where(tasks, |task| {
+        task.action == action && task.status == "succeeded" && was_applied(task) != real
+    });
+    match wrong.is_empty() {
+        true => Ok(()),
+        false => Err(format!("{action} reports the opposite on {wrong:?}")),
+    }
+}
+
+/// False for an isolation or a release that was only a dry run.
+pub(crate) fn was_applied(task: &v1::Task) -> bool {
+    let output: serde_json::Value = serde_json::from_str(&task.output_json).unwrap_or_default();
+    output["isolated"] != false && output["released"] != false
+}
+
 /// Checks that exactly the planted processes were killed. If hosts have separate processes (`apart`), each is killed on
 /// its own host. Otherwise the first agent kills them all.
 pub(crate) fn right_processes(tasks: &[v1::Task], hosts: &[PlantedHost], apart: bool) -> Result<(), String> {

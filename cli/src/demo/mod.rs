@@ -10,6 +10,7 @@
 //! | `chaos` | the death of the leader in the middle, and the proof that nothing was lost or done twice |
 //! | `check` | what must hold in the end |
 //! | `document` | the JSON document |
+//! | `summary` | the final table |
 //! | `story` | what people read |
 //! | `stories` | the three example playbooks against real servers |
 
@@ -23,12 +24,13 @@ mod probe;
 mod scenario;
 mod stories;
 mod story;
+mod summary;
 
 use std::process::ExitCode;
 
 use crate::{exit_codes, output};
 use story::Story;
-use testbed::{IsolationSupport, namespace};
+use testbed::{IsolationSupport, World, namespace};
 
 /// Fewest agents: two infected hosts and one that only has the file.
 const AGENTS_MIN: u16 = 3;
@@ -52,9 +54,15 @@ pub struct Args {
     /// Print one JSON document; the story goes to standard error.
     #[arg(long)]
     pub json: bool,
-    /// Keep the folder with logs, journals and evidence.
+    /// Keep the folder with logs, journals and evidence. A demo that fails always keeps it.
     #[arg(long)]
     pub keep: bool,
+    /// Run on the loopback without namespaces, as on a computer without nftables. No host is isolated.
+    #[arg(long, conflicts_with = "story")]
+    pub no_isolation: bool,
+    /// Also print each step of the run and each assertion.
+    #[arg(long)]
+    pub verbose: bool,
 }
 
 /// The result of a demo.
@@ -82,7 +90,7 @@ pub(crate) fn hidden() -> Option<ExitCode> {
 ///
 /// The process must have a single thread still: without root it makes a user namespace for itself.
 pub fn run(args: &Args) -> u8 {
-    let story = Story::new(args.json);
+    let story = Story::new(args.json, args.verbose);
     // This comes first, because everybody looks like root in a user namespace.
     if let Some(name) = args.story
         && let Err(error) = testbed::servers::require(name.recipes())
@@ -90,7 +98,13 @@ pub fn run(args: &Args) -> u8 {
         story.problem(&error.to_string());
         return exit_codes::FAILED;
     }
-    let reality = namespace::survey(true);
+    let reality = match args.no_isolation {
+        true => IsolationSupport::Loopback {
+            why: "`--no-isolation` was given".to_owned(),
+            nft: None,
+        },
+        false => namespace::survey(true),
+    };
     if reality.is_real()
         && let Err(error) = namespace::enter_network()
     {
@@ -111,6 +125,30 @@ pub fn run(args: &Args) -> u8 {
     runtime.block_on(until_interrupted(args, &story, reality))
 }
 
+/// Plays the chosen story in a new world, whose folder is kept if it fails.
+async fn play(args: &Args, story: &Story, reality: IsolationSupport) -> anyhow::Result<Outcome> {
+    if let (Some(_), IsolationSupport::Loopback { why, .. }) = (args.story, &reality) {
+        anyhow::bail!(
+            "this story needs Linux namespaces and nftables: {why}. Plain `cordon demo` runs without them"
+        );
+    }
+    let mut world = World::new(reality, std::env::current_exe()?).await?;
+    if args.keep {
+        story.line(&format!("kept: {}", world.keep().display()));
+    }
+    let result = match args.story {
+        Some(name) => Box::pin(stories::run(name, story, &mut world)).await,
+        None => Box::pin(scenario::run(args, story, &mut world))
+            .await
+            .map_err(Into::into),
+    };
+    if !result.as_ref().is_ok_and(|outcome| outcome.ok) {
+        world.keep();
+        story.problem(&format!("the logs are kept in {}", world.logs().display()));
+    }
+    result
+}
+
 /// Dropping the scenario ends its machines and removes its folder, so Ctrl-C leaves nothing behind.
 async fn until_interrupted(args: &Args, story: &Story, reality: IsolationSupport) -> u8 {
     use tokio::signal::unix::{SignalKind, signal};
@@ -122,14 +160,8 @@ async fn until_interrupted(args: &Args, story: &Story, reality: IsolationSupport
                 return exit_codes::INTERNAL;
             }
         };
-    let play = async {
-        match args.story {
-            Some(name) => Box::pin(stories::run(name, args, story, reality)).await,
-            None => Ok(Box::pin(scenario::run(args, story, reality)).await?),
-        }
-    };
     tokio::select! {
-        result = play => match result {
+        result = Box::pin(play(args, story, reality)) => match result {
             Ok(outcome) => {
                 let json = output::Output::new(output::Format::Json);
                 if args.json && let Err(error) = json.line(&outcome.json) {

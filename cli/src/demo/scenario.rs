@@ -13,6 +13,7 @@ use super::document::{DemoReport, Evidence, Isolation, Probe, Run, Tasks};
 use super::plant::{self, Part, PlantedHost};
 use super::probe::{self, OTHER_PORT, Targets};
 use super::story::Story;
+use super::summary;
 use super::{Args, Outcome};
 use testbed::{
     self, AgentProcess, Cluster, IsolationSupport, Machine, OperatorClient, Roles, World, WorldError,
@@ -28,12 +29,11 @@ const RUN_MAX: Duration = Duration::from_secs(180);
 /// The polling interval for the run.
 const LOOK: Duration = Duration::from_millis(40);
 
-/// The running deployment. Fields are dropped in this order, so the world and its folder go last.
+/// The running deployment.
 struct Stage {
     agents: Vec<AgentProcess>,
     cluster: Cluster,
     other: Machine,
-    world: World,
 }
 
 /// The observations made during the run.
@@ -44,69 +44,23 @@ struct Watched {
 }
 
 /// Plays the whole story.
-pub async fn run(args: &Args, story: &Story, reality: IsolationSupport) -> Result<Outcome, WorldError> {
-    let executable = std::env::current_exe().map_err(|source| WorldError::File {
-        path: "/proc/self/exe".into(),
-        source,
-    })?;
-    let mut world = World::new(reality, executable).await?;
-    let logs = world.logs();
-    let kept = args.keep.then(|| world.keep());
-    match play(args, story, world).await {
-        Ok(outcome) => {
-            if let Some(folder) = kept {
-                story.detail(&format!("kept: {}", folder.display()));
-            }
-            Ok(outcome)
-        }
-        Err(error) => {
-            // The logs are deleted unless they are kept, so the error must carry the details.
-            if kept.is_some() {
-                story.detail(&format!("logs: {}", logs.display()));
-            }
-            Err(error)
-        }
-    }
-}
-
-async fn play(args: &Args, story: &Story, world: World) -> Result<Outcome, WorldError> {
+pub async fn run(args: &Args, story: &Story, world: &mut World) -> Result<Outcome, WorldError> {
     describe(story, world.isolation_support());
     let real = world.isolation_support().is_real();
     let mut stage = set_up(args, story, world).await?;
-    let result = act(args, story, &mut stage, real).await;
-    if result.is_err() {
-        for name in ["c1", "c2", "c3"]
-            .into_iter()
-            .chain(stage.agents.iter().map(AgentProcess::id))
-        {
-            let log = if name.starts_with('c') {
-                name.to_owned()
-            } else {
-                "agent".to_owned()
-            };
-            story.detail(&testbed::tail(&stage.world.logs().join(format!("{log}.log"))));
-            if !name.starts_with('c') {
-                break;
-            }
-        }
-    }
-    let (document, checks) = result?;
+    let (document, checks) = act(args, story, &mut stage, real).await?;
     // An orderly end, so that a problem with it is seen rather than hidden in a drop.
-    let Stage {
-        agents,
-        cluster,
-        other,
-        world,
-    } = stage;
-    for agent in agents {
+    for agent in stage.agents {
         agent.shut_down().await?;
     }
-    cluster.shut_down().await?;
-    drop(other);
-    drop(world);
+    stage.cluster.shut_down().await?;
     let failed = checks.iter().filter(|check| check.problem.is_some()).count();
     story.verdict(&match failed {
-        0 => format!("All {} assertions held. Nothing is left running.", checks.len()),
+        0 if real => format!("All {} assertions held. Nothing is left running.", checks.len()),
+        0 => format!(
+            "All {} assertions held, but no host was isolated. Nothing is left running.",
+            checks.len()
+        ),
         _ => format!("{failed} of {} assertions did not hold.", checks.len()),
     });
     Ok(Outcome {
@@ -116,35 +70,27 @@ async fn play(args: &Args, story: &Story, world: World) -> Result<Outcome, World
 }
 
 fn describe(story: &Story, reality: &IsolationSupport) {
-    match reality {
-        IsolationSupport::Namespaces { .. } => story.detail(
-            "Every machine of this demo has its own network, processes and mounts in Linux namespaces; \
-             isolation is real,\nand nothing of this computer's own network is touched.",
-        ),
-        IsolationSupport::Loopback { why, nft } => {
-            story.detail(&format!("No namespaces here: {why}."));
-            story.detail(if nft.is_some() {
-                "Agents run on the loopback; isolation's rules are only checked with `nft -c`, never applied."
-            } else {
-                "Agents run on the loopback; isolation is neither applied nor checked."
-            });
+    story.line(&match reality {
+        IsolationSupport::Namespaces { .. } => {
+            "Each host has its own network namespace. This computer's network is not touched.".to_owned()
         }
-    }
+        IsolationSupport::Loopback { why, .. } => format!("Isolation is not applied: {why}."),
+    });
 }
 
-async fn set_up(args: &Args, story: &Story, mut world: World) -> Result<Stage, WorldError> {
+async fn set_up(args: &Args, story: &Story, world: &mut World) -> Result<Stage, WorldError> {
     story.step("Fresh certificates, and three coordinators that elect a leader");
     let other = world.machine("other").await?;
     other.listen(OTHER_PORT).await?;
-    let cluster = Cluster::prepare_with(&mut world, COORDINATORS, Roles::On).await?;
+    let cluster = Cluster::prepare_with(world, COORDINATORS, Roles::On).await?;
     cluster.launch().await?;
-    story.detail(&format!("leader: {}", cluster.leader(None).await?.name()));
+    story.verbose(&format!("leader: {}", cluster.leader(None).await?.name()));
 
     story.step(&format!("{} agents join with one-time tokens", args.agents));
     let operator = cluster.operator()?;
     let mut agents = Vec::new();
     for number in 1..=args.agents {
-        agents.push(AgentProcess::prepare(&mut world, &cluster, &format!("host-{number}"), "").await?);
+        agents.push(AgentProcess::prepare(world, &cluster, &format!("host-{number}"), "").await?);
     }
     for agent in &agents {
         agent.enroll(&cluster, &operator).await?;
@@ -155,7 +101,6 @@ async fn set_up(args: &Args, story: &Story, mut world: World) -> Result<Stage, W
         agents,
         cluster,
         other,
-        world,
     })
 }
 
@@ -166,32 +111,15 @@ async fn act(
     real: bool,
 ) -> Result<(DemoReport, Vec<Check>), WorldError> {
     let operator = stage.cluster.operator()?;
-    story.step("Two approvers make their own keys, and get their role");
+    story.step("Two approvers get their role; the demo answers for them");
     let approvers = Approvers::appoint(&stage.cluster, &operator).await?;
-    story.detail(&format!(
-        "{}: the demo answers for them",
-        approvers::NAMES.join(" and ")
-    ));
-    story.step("Harmless look-alikes are planted");
+    story.step("Harmless look-alikes of ransomware are planted");
     let planted = stage
         .agents
         .iter()
         .enumerate()
         .map(|(n, agent)| plant::plant(agent, plant::part(n)));
     let hosts = try_join_all(planted).await?;
-    story.table(
-        &["HOST", "NOTES", "PROGRAM", "RUNNING"],
-        hosts.iter().map(|host| {
-            let program = host.dropper.as_ref().map(|file| file.path.display().to_string());
-            let running = if host.pid.is_some() { "yes" } else { "" };
-            vec![
-                host.id.clone(),
-                host.notes.len().to_string(),
-                program.unwrap_or_default(),
-                running.to_owned(),
-            ]
-        }),
-    );
     let targets = Targets::new(&stage.cluster, &stage.other);
     let mut probes = probe::all(&stage.agents, &targets, "before").await?;
 
@@ -201,7 +129,7 @@ async fn act(
         reason: format!("this build has no playbook {PLAYBOOK}"),
     })?;
     let started = operator.start_run(playbook, &inputs(&hosts, real)).await?;
-    story.detail(&format!("run {}", started.run_id));
+    story.verbose(&format!("run {}", started.run_id));
     let watched = tokio::select! {
         watched = Box::pin(watch(args, story, stage, &operator, &started.run_id, &targets)) => watched?,
         Err(error) = Box::pin(approvers.approve_requests(story, &started.run_id)) => return Err(error),
@@ -215,14 +143,14 @@ async fn act(
         "The run has {}; the hosts are probed again",
         watched.run.status
     ));
-    story.detail(&testbed::run_summary_line(&watched.run));
+    story.verbose(&testbed::run_summary_line(&watched.run));
     probes.extend(probe::all(&stage.agents, &targets, "after").await?);
 
     let tasks = operator.tasks(&watched.run).await?;
     let evidence = read_evidence(&operator, &watched.run.id).await?;
     let proof = Proof::collect(&operator, &stage.agents, &watched.run.id, &tasks).await?;
     let approvals = approvers::approved(&operator, &watched.run.id).await?;
-    show(story, &hosts, &tasks, &probes, &evidence);
+    summary::show(story, &hosts, &tasks, &probes, &evidence);
 
     let mut checks = vec![
         Check::new(
@@ -234,8 +162,12 @@ async fn act(
         ),
         Check::new("no task failed or is unknown", check::clean_ends(&tasks, real)),
         Check::new(
-            "isolated exactly where found",
-            check::only_where_found(&tasks, &hosts, "host.isolate"),
+            match real {
+                true => "isolated exactly where found",
+                false => "isolation was requested exactly where found, and not applied",
+            },
+            check::only_where_found(&tasks, &hosts, "host.isolate")
+                .and_then(|()| check::applied(&tasks, "host.isolate", real)),
         ),
         Check::new(
             "killed exactly where found",
@@ -259,8 +191,12 @@ async fn act(
         ),
         Check::new("the hash led to the third host", check::sweep(&tasks, &hosts)),
         Check::new(
-            "released in the end",
-            check::only_where_found(&tasks, &hosts, "host.release"),
+            match real {
+                true => "released in the end",
+                false => "a release was requested in the end, and not applied",
+            },
+            check::only_where_found(&tasks, &hosts, "host.release")
+                .and_then(|()| check::applied(&tasks, "host.release", real)),
         ),
         Check::new(
             "before: everything is reachable",
@@ -292,8 +228,10 @@ async fn act(
             .ok_or("the run ended before".to_owned());
         checks.push(Check::new("the leader was killed with tasks in flight", result));
     }
-    story.step("What must hold");
-    for check in &checks {
+    for check in checks
+        .iter()
+        .filter(|check| args.verbose || check.problem.is_some())
+    {
         story.assertion(check.name, check.problem.as_deref());
     }
     let document = DemoReport {
@@ -359,7 +297,7 @@ async fn watch(
         for step in &run.steps {
             let state = (step.name.clone(), step.status.clone());
             if step.status != "waiting" && !told.contains(&state) {
-                story.detail(&format!("{:<22} {}", step.name, step.status));
+                story.verbose(&format!("{:<22} {}", step.name, step.status));
                 told.push(state);
             }
         }
@@ -386,7 +324,7 @@ async fn watch(
             continue;
         }
         if during.is_empty() && isolated(&run) {
-            story.detail("the infected hosts are isolated: probing");
+            story.verbose("`host.isolate` has ended: probing");
             during = probe::all(&stage.agents, targets, "during").await?;
             // Probes that began in the isolation and ended after it would prove nothing.
             if !isolated(&operator.run(run_id).await?) {
@@ -451,54 +389,6 @@ async fn read_evidence(operator: &OperatorClient, run_id: &str) -> Result<Vec<Ev
         });
     }
     Ok(evidence)
-}
-
-fn show(story: &Story, hosts: &[PlantedHost], tasks: &[v1::Task], probes: &[Probe], evidence: &[Evidence]) {
-    let done = |host: &PlantedHost, action: &str| {
-        let done = tasks
-            .iter()
-            .any(|task| task.agent_id == host.id && task.action == action && task.status == "succeeded");
-        if done { "yes" } else { "" }.to_owned()
-    };
-    let reached = |host: &PlantedHost, target: &str| {
-        let marks = probes
-            .iter()
-            .filter(|probe| probe.host == host.id && probe.target == target)
-            .map(|probe| if probe.reachable { "+" } else { "-" });
-        marks.collect::<Vec<_>>().join(" ")
-    };
-    story.detail("");
-    story.detail("Reachable before, during and after the isolation (+ yes, - no):");
-    story.table(
-        &["HOST", "ISOLATED", "KILLED", "RELEASED", "COORDINATORS", "OTHER"],
-        hosts.iter().map(|host| {
-            vec![
-                host.id.clone(),
-                done(host, "host.isolate"),
-                done(host, "process.kill"),
-                done(host, "host.release"),
-                reached(host, "coordinator"),
-                reached(host, "other"),
-            ]
-        }),
-    );
-    story.detail("");
-    story.detail("Evidence:");
-    story.table(
-        &["HOST", "PATH", "BYTES", "SHA-256", "COPIES", "VERIFIED"],
-        evidence.iter().map(|record| {
-            let short = record.sha256.get(..16).unwrap_or(&record.sha256);
-            let verified = if record.verified { "yes" } else { "NO" };
-            vec![
-                record.host.clone(),
-                record.path.clone(),
-                record.size_bytes.to_string(),
-                short.to_owned(),
-                record.copies.to_string(),
-                verified.to_owned(),
-            ]
-        }),
-    );
 }
 
 fn count(tasks: &[v1::Task]) -> Tasks {

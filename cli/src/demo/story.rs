@@ -1,6 +1,5 @@
 //! The narration that the demo prints.
 
-use std::cell::Cell;
 use std::io::Write as _;
 use std::time::Instant;
 
@@ -11,25 +10,24 @@ use crate::output;
 /// Prints the narration on standard output, or on standard error if the JSON document needs standard output.
 pub(crate) struct Story {
     aside: bool,
+    verbose: bool,
     started: Instant,
-    steps: Cell<u32>,
 }
 
 impl Story {
     /// `json`: standard output belongs to the document.
-    pub fn new(json: bool) -> Story {
+    pub fn new(json: bool, verbose: bool) -> Story {
         Story {
             aside: json,
+            verbose,
             started: Instant::now(),
-            steps: Cell::new(0),
         }
     }
 
     /// The next chapter.
     pub fn step(&self, text: &str) {
-        self.steps.set(self.steps.get() + 1);
         let seconds = self.started.elapsed().as_secs_f32();
-        self.line(&format!("[{seconds:5.1}s] {}. {text}", self.steps.get()));
+        self.line(&format!("[{seconds:5.1}s] {text}"));
     }
 
     /// Prints a line within a chapter.
@@ -39,14 +37,24 @@ impl Story {
         }
     }
 
-    /// A table within a chapter. Cells are escaped: some come from hosts.
+    /// Like [`Story::detail`], but only with `--verbose`.
+    pub fn verbose(&self, text: &str) {
+        if self.verbose {
+            self.detail(text);
+        }
+    }
+
+    /// A table. Cells are escaped: some come from hosts.
     pub fn table(&self, header: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
         let mut table = Table::new();
         table.load_style(presets::NOTHING).set_header(header.to_vec());
         for row in rows {
             table.add_row(row.iter().map(|cell| output::clean(cell)));
         }
-        self.detail(&table.to_string());
+        for column in table.column_iter_mut() {
+            column.set_padding((0, 2));
+        }
+        self.line(&table.trim_fmt());
     }
 
     /// An assertion and how it ended.
@@ -69,7 +77,7 @@ impl Story {
     }
 
     /// Ignores write errors, so that the demo finishes and cleans up after its output is closed.
-    fn line(&self, text: &str) {
+    pub fn line(&self, text: &str) {
         if self.aside {
             let _ = writeln!(anstream::stderr(), "{text}");
         } else {

@@ -35,9 +35,7 @@ pub fn survey_with(executable: &Path, single_threaded: bool) -> IsolationSupport
     let nft = nft::find();
     let Some(nft) = nft else {
         return IsolationSupport::Loopback {
-            why: "nft is neither in PATH nor in /usr/sbin or /sbin, so isolation cannot be applied; \
-                  install nftables to see it"
-                .to_owned(),
+            why: "`nft` was not found; install nftables".to_owned(),
             nft: None,
         };
     };

@@ -83,6 +83,20 @@ fn the_demo_holds_when_its_leader_is_killed() {
 }
 
 #[test]
+fn demo_without_isolation_says_not_applied_and_fits_a_screen() {
+    let output = Command::new(crate::support::executable())
+        .args(["demo", "--no-isolation"])
+        .output()
+        .expect("it starts");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{text}");
+    let row = text.lines().find(|line| line.starts_with("host-1")).expect(&text);
+    assert_eq!(row.matches("not applied").count(), 2, "{text}");
+    assert!(text.contains("no host was isolated"), "{text}");
+    assert!(text.lines().count() <= 24, "{text}");
+}
+
+#[test]
 fn too_few_agents_are_refused() {
     let output = Command::new(crate::support::executable())
         .args(["demo", "--agents", "2"])

@@ -12,7 +12,7 @@ use testbed::{AgentProcess, Launch, Machine, World, WorldError, level};
 use super::Checks;
 use super::runs::{Run, WAIT_MAX};
 use super::stage::Stage;
-use crate::demo::{approvers, chaos};
+use crate::demo::approvers;
 
 const PLAYBOOK: &str = include_str!("../../../../library/examples/failed-logins.yaml");
 /// An address with a bad reputation, and one without any.
@@ -261,7 +261,7 @@ async fn expire(stage: &Stage<'_>, site: &Site<'_>, run: &Run<'_>) -> Result<()>
         Ok(probe.reachable.then_some(()).ok_or(probe.reason))
     })
     .await?;
-    let lasted_ms = chaos::now_ms().saturating_sub(run.step("block", "succeeded").await?.started_at_ms);
+    let lasted_ms = program::now_ms().saturating_sub(run.step("block", "succeeded").await?.started_at_ms);
     let on_time = lasted_ms.div_ceil(1_000) >= BLOCK_SECONDS;
     stage.checks.that(
         "the address reaches sshd again, and not too early",

@@ -15,11 +15,11 @@ use std::fmt::Debug;
 
 use anyhow::{Result, bail};
 use serde::Serialize;
+use testbed::World;
 use testbed::servers::Recipe;
-use testbed::{IsolationSupport, World};
 
+use super::Outcome;
 use super::story::Story;
-use super::{Args, Outcome};
 
 /// A story with real servers.
 #[derive(Debug, Clone, Copy, Serialize, clap::ValueEnum)]
@@ -51,32 +51,21 @@ impl Name {
 }
 
 /// Plays a story to its end, or to its first failure.
-pub(super) async fn run(
-    name: Name,
-    args: &Args,
-    story: &Story,
-    reality: IsolationSupport,
-) -> Result<Outcome> {
-    if let IsolationSupport::Loopback { why, .. } = reality {
-        bail!("this story needs Linux namespaces and nftables: {why}. Plain `cordon demo` runs without them");
-    }
-    let mut world = World::new(reality, std::env::current_exe()?).await?;
-    story.detail("All servers are real, and run in Linux namespaces, apart from this computer's network.");
-    story.detail(
-        "Slack and PagerDuty are not: local receivers take their requests. The demo plays all people.",
+pub(super) async fn run(name: Name, story: &Story, world: &mut World) -> Result<Outcome> {
+    story.line(
+        "All servers are real, and run in Linux namespaces, apart from this computer's\n\
+         network. Local receivers stand in for Slack and PagerDuty, and the demo plays\n\
+         all people.",
     );
-    if args.keep {
-        story.detail(&format!("kept: {}", world.keep().display()));
-    }
     let checks = Checks {
         story,
         passed: RefCell::default(),
         timings_ms: RefCell::default(),
     };
     let result = match name {
-        Name::Logins => Box::pin(logins::play(&mut world, &checks)).await,
-        Name::Phishing => Box::pin(phishing::play(&mut world, &checks)).await,
-        Name::Ransomware => Box::pin(ransomware::play(&mut world, &checks)).await,
+        Name::Logins => Box::pin(logins::play(world, &checks)).await,
+        Name::Phishing => Box::pin(phishing::play(world, &checks)).await,
+        Name::Ransomware => Box::pin(ransomware::play(world, &checks)).await,
     };
     let document = DemoReport {
         ok: result.is_ok(),
@@ -90,10 +79,7 @@ pub(super) async fn run(
             "All {} assertions held. Nothing is left running.",
             document.checks.len()
         )),
-        Some(error) if args.keep => {
-            story.problem(&format!("{error}\nThe logs are in {}.", world.logs().display()));
-        }
-        Some(error) => story.problem(&format!("{error}\nTo keep the logs, run it again with --keep.")),
+        Some(error) => story.problem(error),
     }
     Ok(Outcome {
         ok: document.ok,

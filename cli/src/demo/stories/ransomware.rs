@@ -12,7 +12,7 @@ use testbed::{AgentProcess, Launch, Machine, World, level};
 use super::Checks;
 use super::runs::{Run, WAIT_MAX};
 use super::stage::Stage;
-use crate::demo::{approvers, chaos};
+use crate::demo::approvers;
 
 const PLAYBOOK: &str = include_str!("../../../../library/examples/ransomware-response.yaml");
 const RULES: &str = r#"rule ransom_note { strings: $a = "Your files are encrypted" condition: $a }"#;
@@ -320,7 +320,7 @@ impl Sensor {
             .with_env("CA", node.home().join("roots/coordinator.pem").to_string_lossy())
             .with_env("SECRET", &self.secret)
             .with_env("ALERT", &self.alert);
-        let began_at_ms = chaos::now_ms();
+        let began_at_ms = program::now_ms();
         stage.checks.story.detail(&self.machine.stdout_of(launch).await?);
         Ok(began_at_ms)
     }

@@ -7,7 +7,6 @@ use serde::de::DeserializeOwned;
 use testbed::{AgentProcess, Cluster, OperatorClient, Receiver, Roles, World};
 
 use super::Checks;
-use crate::demo::chaos;
 
 /// The operator that founds the cluster, as admin and responder.
 const ADMIN: &str = "demo";
@@ -126,7 +125,7 @@ impl<'a> Stage<'a> {
     pub(crate) async fn kill_leader(&self, moment: impl Future<Output = Result<()>>) -> Result<()> {
         let leader = self.cluster.leader(None).await?;
         moment.await?;
-        let killed_at_ms = chaos::now_ms();
+        let killed_at_ms = program::now_ms();
         leader.kill().await?;
         let next = self.cluster.leader(Some(leader.name())).await?;
         let what = format!(
@@ -135,7 +134,7 @@ impl<'a> Stage<'a> {
             next.name()
         );
         self.checks
-            .timing("failover", &what, killed_at_ms, chaos::now_ms());
+            .timing("failover", &what, killed_at_ms, program::now_ms());
         Ok(())
     }
 
