@@ -109,6 +109,22 @@ impl ConfigFile {
     fn load(&self) -> Result<Config, Failed> {
         Config::load(&self.path).map_err(|error| Failed::new(EXIT_CONFIG, error))
     }
+
+    /// Without a package the default file does not exist yet, and the printed `enroll` command must work as pasted.
+    fn load_or_create(&self) -> Result<Config, Failed> {
+        if self.path == Path::new(DEFAULT_FILE) && !self.path.exists() {
+            let failed = |error: &dyn std::fmt::Display| {
+                let message =
+                    format!("cannot create {DEFAULT_FILE}: {error}. Run this as root, or give --config");
+                Failed::new(EXIT_CONFIG, message)
+            };
+            std::fs::create_dir_all(self.path.with_file_name("")).map_err(|error| failed(&error))?;
+            let example = include_bytes!("../../packaging/agent.toml");
+            certs::files::create_new(&self.path, example, certs::files::PUBLIC_MODE)
+                .map_err(|error| failed(&error))?;
+        }
+        self.load()
+    }
 }
 
 /// An error with its exit code.
@@ -157,7 +173,7 @@ fn command(command: Command) -> Result<(), Failed> {
             ca_sha256,
             endpoint,
             hostname,
-        } => enroll(&config.load()?, token, &ca_sha256, endpoint, hostname),
+        } => enroll(&config.load_or_create()?, token, &ca_sha256, endpoint, hostname),
         Command::Journal { config, json } => {
             let folder = config.load()?.journal_dir();
             dump::write(&folder, json, &mut std::io::stdout().lock())
@@ -221,6 +237,7 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
         agent_id: spiffe.id().to_owned(),
         trust_domain: spiffe.trust_domain().to_owned(),
         endpoints: config.coordinators.clone(),
+        endpoints_file: (!config.names_coordinators).then(|| config.coordinators_file()),
         tls,
         renewal: Some(Renewal::new(identity, Some(config.identity_dir()), seed)),
         policy: config.policy.clone(),
@@ -315,7 +332,7 @@ fn enroll(
 }
 
 fn check(config: &Config) -> Result<(), Failed> {
-    let (identity, _) = identity(config)?;
+    let (identity, roots) = identity(config)?;
     let journal = config.journal_dir();
     if journal.exists() {
         // Only read the journal. Opening it would lock out an agent that starts now.
@@ -335,6 +352,7 @@ fn check(config: &Config) -> Result<(), Failed> {
         "agent": identity.spiffe().to_string(),
         "certificate_valid_for_s": left.as_secs(),
         "coordinators": config.coordinators,
+        "ca_sha256": hex::encode(roots.pin()),
         "isolation": format!("{:?}", config.isolation).to_lowercase(),
         "kernel": sysinfo::System::kernel_version().unwrap_or_default(),
         "nft": abilities.nft,

@@ -30,6 +30,8 @@ pub struct Config {
     pub state_dir: PathBuf,
     /// host:port of the coordinators' agent listeners. May be empty before enrolment.
     pub coordinators: Vec<String>,
+    /// Whether the file names them. Otherwise they come from enrolment, and the agent learns new ones.
+    pub names_coordinators: bool,
     /// The host's local policy.
     pub policy: Policy,
     /// Whether isolation rules are applied or only checked.
@@ -91,7 +93,10 @@ impl Config {
     pub(crate) fn needs_restart(&self, new: &Config) -> Vec<&'static str> {
         let keys = [
             ("state_dir", self.state_dir != new.state_dir),
-            ("coordinators", self.coordinators != new.coordinators),
+            (
+                "coordinators",
+                (self.names_coordinators || new.names_coordinators) && self.coordinators != new.coordinators,
+            ),
             ("isolation.mode", self.isolation != new.isolation),
         ];
         keys.into_iter()
@@ -153,10 +158,11 @@ fn loose_access(path: &Path) -> std::io::Result<Option<String>> {
 /// `file` is the absolute path of `agent.toml`.
 fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
     let state_dir = beside(file, top.required("state_dir"));
-    let coordinators = top
+    let named = top
         .list("coordinators", |endpoint: &String| check_endpoint(endpoint))
-        .filter(|named| !named.is_empty())
-        .unwrap_or_else(|| enrolled_coordinators(&state_dir));
+        .filter(|named| !named.is_empty());
+    let names_coordinators = named.is_some();
+    let coordinators = named.unwrap_or_else(|| enrolled_coordinators(&state_dir));
     let (isolation, isolation_allow) = top.table("isolation", |table| {
         (
             table.optional("mode").unwrap_or_default(),
@@ -185,6 +191,7 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
     Config {
         state_dir,
         coordinators,
+        names_coordinators,
         policy,
         isolation,
     }

@@ -2,6 +2,7 @@
 
 mod identity;
 mod journal;
+mod members;
 mod messages;
 
 use std::collections::BTreeMap;
@@ -55,6 +56,8 @@ pub struct Parts {
     pub trust_domain: String,
     /// host:port of the coordinators' agent listeners.
     pub endpoints: Vec<String>,
+    /// Where to store the endpoints when the cluster grows. None: they are fixed.
+    pub endpoints_file: Option<PathBuf>,
     /// The certificate and the trusted roots for connections.
     pub tls: ClientTls,
     /// The identity; None when `tls` is kept fresh by someone else.
@@ -121,6 +124,7 @@ struct Driver {
     agent_id: String,
     trust_domain: String,
     endpoints: Vec<String>,
+    endpoints_file: Option<PathBuf>,
     last: LastCoordinator,
     addresses: Addresses,
     tls: ClientTls,
@@ -227,6 +231,7 @@ impl Driver {
             agent_id: parts.agent_id,
             trust_domain: parts.trust_domain,
             endpoints,
+            endpoints_file: parts.endpoints_file,
             last: parts.last,
             addresses: parts.addresses,
             tls,

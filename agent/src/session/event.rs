@@ -28,6 +28,8 @@ pub enum Input {
         /// For the log.
         reason: String,
     },
+    /// The list of coordinators has grown to this length.
+    Endpoints(usize),
     /// A message arrived from the coordinator.
     Received {
         /// The connection id. Abandoned connections are ignored.

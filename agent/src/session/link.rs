@@ -127,6 +127,11 @@ impl Link {
         }
     }
 
+    /// Adds the new coordinators of a list that now has `endpoints`. They are tried last.
+    pub(crate) fn grow(&mut self, endpoints: usize) {
+        self.order.extend(self.order.len()..endpoints);
+    }
+
     /// The id of the current connection.
     pub fn connection(&self) -> u64 {
         self.connection

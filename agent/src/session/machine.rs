@@ -162,6 +162,7 @@ impl Machine {
             Input::Written(DurableRecord::Outcome(key)) => self.outcome_written(now, &key),
             Input::Recalled { key, outcome } => self.recalled(now, key, outcome),
             Input::Ended { key, outcome } => self.ended(key, outcome),
+            Input::Endpoints(count) => self.link.grow(count),
             Input::Shutdown => self.shutdown(now),
             Input::Wake => {}
         }

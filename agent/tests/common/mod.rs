@@ -178,6 +178,7 @@ impl Node {
                 max_message_bytes: 1 << 20,
                 max_chunk_bytes: 4 << 20,
                 enroll_endpoints: Vec::new(),
+                agent_endpoints: Vec::new(),
             };
             tell(&say, Body::Welcome(welcome)).await;
             return (hello, say, key_sha256);
@@ -267,6 +268,7 @@ pub fn parts(
         status: agent::status::HostStatus::default(),
         seed: 1,
         reloads: None,
+        endpoints_file: None,
     }
 }
 

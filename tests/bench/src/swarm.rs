@@ -186,6 +186,7 @@ impl Swarm {
                 facts: Facts::Fixed(json!({"hostname": id, "os": "linux"}).to_string().into()),
                 status: agent::status::HostStatus::default(),
                 reloads: None,
+                endpoints_file: None,
                 seed: number as u64,
             };
             self.running.spawn(driver::run(parts, self.stop.clone()));

@@ -65,6 +65,7 @@ impl Driver {
                 self.cluster
                     .enrolment
                     .store_endpoints(welcome.enroll_endpoints.clone());
+                self.learn_members(&welcome.agent_endpoints);
                 let clock = &self.cluster.clock;
                 clock.record_time(&welcome.node_id, welcome.server_time_ms, &self.status);
             }

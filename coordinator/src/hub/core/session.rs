@@ -90,6 +90,8 @@ pub struct Session {
     /// Whether the session is committed. Its machine is identified only then.
     is_recorded: bool,
     is_renewing: bool,
+    /// The members' agent listeners in the last Welcome.
+    members_sent: Vec<String>,
     silent_until_ms: u64,
 }
 
@@ -116,6 +118,7 @@ impl Session {
             unanswered: 0,
             is_recorded: false,
             is_renewing: false,
+            members_sent: Vec::new(),
             silent_until_ms: node.now().monotonic_ms + HELLO_WITHIN_MS,
         }
     }
@@ -305,7 +308,12 @@ impl Session {
         };
         let mark = std::mem::take(&mut self.next_mark);
         self.outputs.push_back(Output::Open(Box::new(opened), mark));
+        self.welcome(node);
+    }
+
+    fn welcome(&mut self, node: &impl Node) {
         let settings = node.settings();
+        self.members_sent = agent_endpoints(node);
         self.send(Body::Welcome(v1::Welcome {
             heartbeat_ms: settings.heartbeat_ms as u32,
             lease_ms: settings.lease_ms as u32,
@@ -313,6 +321,7 @@ impl Session {
             server_time_ms: node.date().0,
             max_message_bytes: CONTROL_MESSAGE_BYTES_MAX as u64,
             max_chunk_bytes: CHUNK_BYTES_MAX as u64,
+            agent_endpoints: self.members_sent.clone(),
             enroll_endpoints: node
                 .local(|state| state.nodes().map(|node| node.enroll_endpoint.clone()).collect()),
         }));
@@ -328,6 +337,9 @@ impl Session {
         match message.body {
             Some(AgentBody::Heartbeat(heartbeat)) => {
                 self.outputs.push_back(Output::Send(wire::heartbeat_reply()));
+                if agent_endpoints(node) != self.members_sent {
+                    self.welcome(node);
+                }
                 if !heartbeat.facts_json.is_empty() {
                     hello::check_facts(&heartbeat.facts_json)?;
                     self.outputs.push_back(Output::Facts(heartbeat.facts_json));
@@ -464,4 +476,8 @@ pub(in crate::hub) fn too_large() -> ApiError {
         "message",
         format!("a message is larger than the {CONTROL_MESSAGE_BYTES_MAX} bytes that Welcome names"),
     )
+}
+
+fn agent_endpoints(node: &impl Node) -> Vec<String> {
+    node.local(|state| state.nodes().map(|node| node.agent_endpoint.clone()).collect())
 }
