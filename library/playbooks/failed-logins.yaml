@@ -1,5 +1,5 @@
 # What hosts themselves know of logins from one address: how many failed, whether one succeeded, and since when. Keeps the logs and, where
-# so asked, isolates hosts that were entered. It reads the logs of sshd and PAM as text, for actions on logs are still to come.
+# so asked, isolates hosts that were entered. It reads the logs of sshd and PAM as text.
 playbook: failed-logins
 version: 4
 info: {attack: [T1110, T1110.003, T1078], category: credential_access, impact: 40, owner: soc, description: Failed and successful logins from one address}
