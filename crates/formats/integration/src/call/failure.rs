@@ -1,6 +1,6 @@
 //! Why a call failed, and the removal of secrets from what it reports.
 
-use expr::eval::{EvalError, Scope, url_encode};
+use expr::eval::{EvalError, Scope};
 use serde_json::Value;
 use url::{Position, Url};
 
@@ -12,7 +12,6 @@ const MESSAGE_CHARS_MAX: usize = 600;
 const OUTPUT_SECRET_BYTES_MIN: usize = 12;
 /// A shorter part of a URL is an ordinary name.
 const URL_SECRET_BYTES_MIN: usize = 20;
-const REDACTED: &str = "[secret]";
 
 /// The end of a call that did not succeed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,21 +74,18 @@ impl From<EvalError> for Failure {
     }
 }
 
-/// The secrets of a call in the spellings in which a server may repeat them, the longest first.
+/// The secrets of a call, which a server may repeat.
 #[derive(Default)]
-pub(super) struct Redactor(Vec<String>);
+pub(super) struct Redactor {
+    in_messages: values::Redactor,
+    in_outputs: values::Redactor,
+}
 
 impl Redactor {
     pub fn add(&mut self, secret: &str) {
-        if !secret.is_empty() {
-            let quoted = Value::from(secret).to_string();
-            self.0.extend([
-                secret.to_owned(),
-                url_encode(secret),
-                quoted[1..quoted.len() - 1].to_owned(),
-            ]);
-            self.0.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
-            self.0.dedup();
+        self.in_messages.add_any_length(secret);
+        if secret.len() >= OUTPUT_SECRET_BYTES_MIN {
+            self.in_outputs.add(secret);
         }
     }
 
@@ -103,31 +99,10 @@ impl Redactor {
 
     /// One bounded line without secrets.
     pub fn message(&self, message: &str) -> String {
-        let message = self
-            .0
-            .iter()
-            .fold(message.to_owned(), |text, secret| text.replace(secret, REDACTED));
-        message
-            .chars()
-            .map(|c| if c.is_control() { ' ' } else { c })
-            .take(MESSAGE_CHARS_MAX)
-            .collect()
+        values::first_chars(&self.in_messages.hide(message), MESSAGE_CHARS_MAX).replace(char::is_control, " ")
     }
 
     pub fn output(&self, value: &mut Value) {
-        match value {
-            Value::String(text) => {
-                for secret in self
-                    .0
-                    .iter()
-                    .filter(|secret| secret.len() >= OUTPUT_SECRET_BYTES_MIN)
-                {
-                    *text = text.replace(secret, REDACTED);
-                }
-            }
-            Value::Array(items) => items.iter_mut().for_each(|item| self.output(item)),
-            Value::Object(fields) => fields.values_mut().for_each(|field| self.output(field)),
-            _ => {}
-        }
+        *value = self.in_outputs.hide_in_json(value.take());
     }
 }

@@ -158,7 +158,7 @@ fn without_weak_pass(output: DkimOutput<'_>) -> DkimOutput<'_> {
 impl Authentication {
     /// Adds a note, cut to the length that the output allows.
     pub fn note(&mut self, text: &str) {
-        self.notes.push(values::first_chars(&text, 500).to_owned());
+        self.notes.push(values::first_chars(text, 500).to_owned());
     }
 
     fn add_dkim(&mut self, delivery: &Delivery, signatures: &[DkimOutput<'_>]) {
