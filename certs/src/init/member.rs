@@ -33,7 +33,8 @@ impl Member {
         host_and_port(&self.host, port)
     }
 
-    pub(super) fn listen_address(&self, port: u16) -> String {
+    /// The address and port to listen on.
+    pub fn listen_address(&self, port: u16) -> String {
         let address = self.listen.unwrap_or(match self.host.parse() {
             Ok(own) if IpAddr::is_loopback(&own) => own,
             Ok(IpAddr::V6(_)) => IpAddr::V6(Ipv6Addr::UNSPECIFIED),

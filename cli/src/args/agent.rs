@@ -102,6 +102,10 @@ pub enum Agent {
         #[arg(long)]
         reason: String,
     },
+    /// Write a shell script that installs the agent on a host, enrols the host and starts the agent.
+    ///
+    /// The script contains a token, so keep it secret. It is safe to run again, and leaves an installed agent as it is.
+    Installer(super::Installer),
     /// Give a cloned machine its own identity.
     ///
     /// See docs/guides/operations.md#a-machine-that-was-copied-with-its-agent.

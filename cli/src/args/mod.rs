@@ -18,6 +18,7 @@ mod ruleset;
 mod run;
 mod source;
 mod time;
+mod up;
 mod user;
 
 use std::path::PathBuf;
@@ -27,7 +28,7 @@ use clap::{Args, Parser, Subcommand};
 pub(crate) use self::{
     agent::*, approval::*, audit::*, certificate::*, cluster::*, connection::*, event::*, evidence::*,
     hook::*, hunt::*, incident::*, integration::*, playbook::*, policy::*, ruleset::*, run::*, source::*,
-    user::*,
+    up::*, user::*,
 };
 use crate::output::Format;
 
@@ -61,6 +62,13 @@ pub(crate) struct Global {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
+    /// Start a cluster of one coordinator on this computer, and set you up as its admin.
+    ///
+    /// The first call makes the cluster. Later calls start its coordinator again, and renew your certificate. The
+    /// coordinator runs in the background until `cordon down`. docs/guides/deployment.md shows how the cluster grows.
+    Up(Up),
+    /// Stop the coordinator of `cordon up`. Its data stays.
+    Down(UpFolder),
     /// Make a new cluster's keys and folders, offline, in an empty folder.
     ///
     /// See docs/guides/deployment.md.

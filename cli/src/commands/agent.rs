@@ -25,6 +25,7 @@ const RUNS_NAMED_MAX: usize = 5;
 
 pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8> {
     match command {
+        Agent::Installer(args) => return super::installer::run(out, client, args).await,
         Agent::List { online, isolated } => list(out, client, online, isolated).await?,
         Agent::Show { id } => {
             let agent = get(client, &id).await?;

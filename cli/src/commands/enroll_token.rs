@@ -1,14 +1,16 @@
 //! `enroll-token create|list|revoke`.
 
 use client::{Api, Client, request_id, view};
-use proto::v1::{CreateEnrollTokenRequest, ListEnrollTokensRequest, RevokeEnrollTokenRequest};
+use proto::v1::{
+    CreateEnrollTokenReply, CreateEnrollTokenRequest, ListEnrollTokensRequest, RevokeEnrollTokenRequest,
+};
 
 use super::{Revoked, key_values, labels_text, yes};
 use crate::{
     args::EnrollToken,
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, moment, print_stderr},
+    output::{Output, clean, moment},
 };
 
 pub async fn run(out: Output, client: &mut Client, command: EnrollToken) -> Result<u8> {
@@ -20,25 +22,13 @@ pub async fn run(out: Output, client: &mut Client, command: EnrollToken) -> Resu
             agent_id,
             replace,
         } => {
-            let ttl_ms = catalogue::parse_duration(&ttl)
-                .map_err(|error| CliError::new(exit_codes::USAGE, format!("--ttl {ttl}: {error}")))?;
-            if ttl_ms == 0 {
-                let what = format!("--ttl {ttl}: the token would expire immediately");
-                return Err(CliError::new(exit_codes::USAGE, what).with_hint("leave it out for 10 minutes"));
-            }
             let names_host = agent_id.is_some();
             let request = CreateEnrollTokenRequest {
-                uses,
-                ttl_ms,
-                labels: key_values(&labels)?,
                 agent_id: agent_id.unwrap_or_default(),
                 replace,
-                request_id: request_id(),
+                ..request(uses, &ttl, &labels)?
             };
-            for (key, value) in &request.labels {
-                super::warn_refanged_label(key, value);
-            }
-            create(out, client, request, names_host).await?;
+            show(out, &create(client, request).await?, names_host)?;
         }
         EnrollToken::List => list(out, client).await?,
         EnrollToken::Revoke { id } => {
@@ -53,16 +43,53 @@ pub async fn run(out: Output, client: &mut Client, command: EnrollToken) -> Resu
     Ok(exit_codes::OK)
 }
 
-async fn create(
-    out: Output,
+/// The request for the flags `--uses`, `--ttl` and `--label`.
+pub fn request(uses: u32, ttl: &str, labels: &[String]) -> Result<CreateEnrollTokenRequest> {
+    let usage =
+        |why: &dyn std::fmt::Display| CliError::new(exit_codes::USAGE, format!("`--ttl {ttl}`: {why}"));
+    let ttl_ms = catalogue::parse_duration(ttl).map_err(|error| usage(&error))?;
+    if ttl_ms == 0 {
+        return Err(usage(&"the token would expire immediately").with_hint("give a duration such as `1h`"));
+    }
+    let labels = key_values(labels)?;
+    for (key, value) in &labels {
+        super::warn_refanged_label(key, value);
+    }
+    Ok(CreateEnrollTokenRequest {
+        uses,
+        ttl_ms,
+        labels,
+        request_id: request_id(),
+        ..Default::default()
+    })
+}
+
+pub async fn create(
     client: &mut Client,
     request: CreateEnrollTokenRequest,
-    names_host: bool,
-) -> Result<()> {
+) -> Result<CreateEnrollTokenReply> {
     let token = client.call(Api::create_enroll_token, &request).await?;
-    for warning in &token.warnings {
-        print_stderr(format_args!("warning: {}", clean(warning)));
+    super::warn(&token.warnings);
+    Ok(token)
+}
+
+/// The command that enrols a host with this token.
+pub fn command(token: &CreateEnrollTokenReply) -> String {
+    let endpoint = token.enroll_endpoints.first().map_or("HOST:7403", String::as_str);
+    let [endpoint, pin, secret] = [endpoint, &token.ca_sha256, &token.token].map(shell_word);
+    format!("cordon-agent enroll --endpoint {endpoint} --ca-sha256 {pin} --token {secret}")
+}
+
+/// The text as one word of a shell's command line, without control characters.
+pub fn shell_word(text: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./:".contains(c);
+    match !text.is_empty() && text.chars().all(is_plain) {
+        true => text.to_owned(),
+        false => format!("'{}'", clean(text).replace('\'', "'\\''")),
     }
+}
+
+fn show(out: Output, token: &CreateEnrollTokenReply, names_host: bool) -> Result<()> {
     let then = match names_host {
         true => "",
         false => {
@@ -70,18 +97,15 @@ async fn create(
              or set it in advance with --agent-id.\n"
         }
     };
-    let endpoint = token.enroll_endpoints.first().map_or("HOST:7403", String::as_str);
     let text = format!(
-        "Token {} until {}. It is shown this once:\n\n  cordon-agent enroll --config agent.toml --endpoint {} --ca-sha256 {} --token {}\n\n\
-         Endpoints: {}\n{then}",
+        "Token {} works until {}, and is shown only once. As root on the host:\n\n  {}\n  \
+         systemctl enable --now cordon-agent\n\nEndpoints: {}\n{then}",
         clean(&token.id),
         moment(token.expires_at_ms),
-        clean(endpoint),
-        clean(&token.ca_sha256),
-        clean(&token.token),
+        command(token),
         clean(&token.enroll_endpoints.join(", ")),
     );
-    out.one(&text, &view::NewToken::new(&token))
+    out.one(&text, &view::NewToken::new(token))
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<()> {

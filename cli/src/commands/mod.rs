@@ -20,6 +20,7 @@ mod hook;
 mod hunt;
 mod incident;
 mod inputs;
+mod installer;
 mod integration;
 mod keys;
 mod lists;
@@ -44,6 +45,7 @@ mod stop;
 mod submission;
 mod timeline;
 mod trigger;
+mod up;
 mod user;
 mod watch;
 mod why;
@@ -72,6 +74,8 @@ pub fn run(cli: Cli) -> Result<u8> {
     let out = Output::new(cli.global.output);
     let global = &cli.global;
     match cli.command {
+        Command::Up(args) => up::up(out, global, &args),
+        Command::Down(args) => up::down(out, &args),
         Command::Init(args) => offline::init(out, &args),
         Command::Operator(command) => certificate::operator(out, global, command),
         Command::Coordinator(command) => certificate::coordinator(out, global, command),

@@ -179,7 +179,10 @@ fn a_host_that_lies_about_its_id_and_one_that_says_too_much() {
         );
         let end = tokio::time::timeout(Duration::from_secs(30), lie).await?;
         let refusal = end.expect_err("an agent was taken for another");
-        assert!(refusal.to_string().contains("does not match the certificate"), "{refusal:?}");
+        assert!(
+            refusal.to_string().contains("does not match the certificate"),
+            "{refusal:?}"
+        );
 
         let report = v1::Report {
             key: Some(v1::AttemptKey {

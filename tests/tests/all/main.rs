@@ -27,5 +27,6 @@ mod response;
 mod simulation;
 mod submissions;
 mod triggers;
+mod up;
 mod walls;
 mod world;

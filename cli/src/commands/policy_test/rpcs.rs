@@ -2,6 +2,8 @@
 
 /// Every command, with the RPC that does its work. None: it works offline.
 pub const RPCS: &[(&str, Option<&str>)] = &[
+    ("up", None),
+    ("down", None),
     ("init", None),
     ("operator issue", None),
     ("operator sign", None),
@@ -28,6 +30,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("agent release", Some("StartRun")),
     ("agent confirm", Some("ConfirmAgent")),
     ("agent revoke", Some("RevokeAgent")),
+    ("agent installer", Some("CreateEnrollToken")),
     ("agent split", Some("SplitAgent")),
     ("enroll-token create", Some("CreateEnrollToken")),
     ("enroll-token list", Some("ListEnrollTokens")),

@@ -168,6 +168,46 @@ impl IdentityLocation {
             certs::files::SECRET_MODE,
         )?)
     }
+
+    /// Adds the endpoints that the context lacks. The rest of the file stays as it is.
+    ///
+    /// # Errors
+    /// When the file cannot be read or written.
+    pub fn add_endpoints(&mut self, endpoints: &[String]) -> Result<()> {
+        #[derive(Deserialize)]
+        struct Spans {
+            context: BTreeMap<String, ContextSpans>,
+        }
+        #[derive(Deserialize)]
+        struct ContextSpans {
+            endpoints: toml::Spanned<Vec<String>>,
+            identity: PathBuf,
+        }
+        let new: Vec<String> = endpoints
+            .iter()
+            .filter(|new| !self.endpoints.contains(new))
+            .cloned()
+            .collect();
+        if new.is_empty() {
+            return Ok(());
+        }
+        self.endpoints.extend(new);
+        let mut text = read(&self.config)?;
+        let spans: Spans = toml::from_str(&text).map_err(|error| invalid(&self.config, error.to_string()))?;
+        let is_own =
+            |context: &&ContextSpans| self.config.with_file_name("").join(&context.identity) == self.identity;
+        if let Some(own) = spans.context.values().find(is_own) {
+            text.replace_range(
+                own.endpoints.span(),
+                &toml::Value::from(self.endpoints.clone()).to_string(),
+            );
+        }
+        Ok(certs::files::replace(
+            &self.config,
+            text.as_bytes(),
+            certs::files::SECRET_MODE,
+        )?)
+    }
 }
 
 fn path_of(config: Option<&Path>) -> Result<PathBuf> {

@@ -1,0 +1,44 @@
+//! The arguments of `up`, `down` and `agent installer`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+#[derive(Debug, Args)]
+pub struct Up {
+    #[command(flatten)]
+    pub folder: UpFolder,
+    /// The name or address at which hosts reach this computer. With a port, the coordinator uses four ports from
+    /// there on [default: the address of the interface with the default route, and 7400]
+    #[arg(long, value_name = "HOST[:PORT]")]
+    pub address: Option<String>,
+    /// Your name in a new cluster [default: admin]
+    #[arg(long, value_name = "NAME")]
+    pub operator: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct UpFolder {
+    /// The cluster's folder [default: ~/.local/share/cordon]
+    pub dir: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+pub struct Installer {
+    /// A label for every host that the script enrols. Can be repeated.
+    #[arg(long = "label", value_name = "KEY=VALUE")]
+    pub labels: Vec<String>,
+    /// The number of hosts that the script can enrol.
+    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
+    pub uses: u32,
+    /// How long the script works.
+    #[arg(long, default_value = "24h", value_name = "DURATION")]
+    pub ttl: String,
+    /// A deb package, an rpm package or the program of the agent, for hosts that do not have it yet. Can be given once
+    /// for each kind [default: the `cordon-agent` beside this program, if there is one]
+    #[arg(long, value_name = "FILE")]
+    pub include: Vec<PathBuf>,
+    /// The file to write. An existing file is replaced.
+    #[arg(long, default_value = "cordon-install.sh", value_name = "FILE")]
+    pub to: PathBuf,
+}

@@ -1,0 +1,141 @@
+//! `agent installer`: one shell script that installs the agent, enrols the host and starts the agent.
+
+use std::{
+    collections::BTreeMap,
+    fs::File,
+    io::Read as _,
+    path::{Path, PathBuf},
+};
+
+use certs::files;
+use client::Client;
+use data_encoding::BASE64_MIME;
+use proto::v1::CreateEnrollTokenReply;
+use serde::Serialize;
+use sha2::{Digest as _, Sha256};
+
+use super::enroll_token::{self, shell_word};
+use crate::{
+    args::Installer,
+    error::{CliError, Result},
+    exit_codes,
+    output::{Output, clean, moment},
+};
+
+const SCRIPT: &str = include_str!("script.sh");
+/// The host's shell holds an included file in memory.
+const INCLUDED_BYTES_MAX: u64 = 512 << 20;
+/// The kinds of file that can be included, by their first bytes.
+const KINDS: [(&str, &[u8]); 3] = [
+    ("deb", b"!<arch>\ndebian-binary"),
+    ("rpm", b"\xed\xab\xee\xdb"),
+    ("program", b"\x7fELF"),
+];
+/// What the package would have installed beside the program.
+const BESIDE_PROGRAM: [(&str, &str); 2] = [
+    (
+        "unit",
+        include_str!("../../../../packaging/systemd/cordon-agent.service"),
+    ),
+    ("config", include_str!("../../../../packaging/agent.toml")),
+];
+
+#[derive(Serialize)]
+struct Written {
+    file: String,
+    token_id: String,
+    uses: u32,
+    expires_at_ms: u64,
+    included: Vec<String>,
+}
+
+pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8> {
+    let paths = match args.include.is_empty() {
+        true => Vec::from_iter(agent_beside_this_program()),
+        false => args.include,
+    };
+    let included = read_included(&paths)?;
+    let request = enroll_token::request(args.uses, &args.ttl, &args.labels)?;
+    let token = enroll_token::create(client, request).await?;
+    files::replace(&args.to, script(&token, &included).as_bytes(), 0o700).map_err(|error| {
+        CliError::invalid(error.to_string())
+            .with_hint("choose another file with `--to`; the token expires unused")
+    })?;
+
+    let written = Written {
+        file: args.to.display().to_string(),
+        token_id: token.id,
+        uses: args.uses,
+        expires_at_ms: token.expires_at_ms,
+        included: paths.iter().map(|path| path.display().to_string()).collect(),
+    };
+    let agent = match written.included.is_empty() {
+        true => "It contains no agent: install that first, or use `--include`.".to_owned(),
+        false => format!("It contains {}.", written.included.join(" and ")),
+    };
+    let text = format!(
+        "Wrote {file}. {agent}\n\
+         Its token {id} enrols {uses} hosts until {until}: keep the file secret.\n\
+         Run it as root on each host, then confirm the hosts' names:\n\n  \
+           ssh root@HOST sh < {word}\n  cordon agent confirm --all\n",
+        file = written.file,
+        word = shell_word(&written.file),
+        id = clean(&written.token_id),
+        uses = written.uses,
+        until = moment(written.expires_at_ms),
+    );
+    out.one(&text, &written)?;
+    Ok(exit_codes::OK)
+}
+
+fn agent_beside_this_program() -> Option<PathBuf> {
+    let agent = std::env::current_exe().ok()?.with_file_name("cordon-agent");
+    (cfg!(target_os = "linux") && agent.is_file()).then_some(agent)
+}
+
+/// The contents of the files, by their kinds.
+fn read_included(paths: &[PathBuf]) -> Result<BTreeMap<&'static str, Vec<u8>>> {
+    let mut included = BTreeMap::new();
+    for path in paths {
+        let refused = |why: &str| CliError::invalid(format!("cannot include {}: {why}", path.display()));
+        let bytes = read(path)?;
+        if bytes.len() as u64 > INCLUDED_BYTES_MAX {
+            return Err(refused("it is larger than 512 MiB"));
+        }
+        let kind = KINDS.iter().find(|(_, start)| bytes.starts_with(start));
+        let (kind, _) =
+            kind.ok_or_else(|| refused("it is not a deb package, an rpm package or a Linux program"))?;
+        if included.insert(*kind, bytes).is_some() {
+            return Err(refused(&format!("another {kind} is included already"))
+                .with_hint("write one installer for each architecture"));
+        }
+    }
+    if included.contains_key("program") {
+        included.extend(BESIDE_PROGRAM.map(|(name, text)| (name, text.into())));
+    }
+    Ok(included)
+}
+
+fn read(path: &Path) -> Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    File::open(path)
+        .and_then(|file| file.take(INCLUDED_BYTES_MAX + 1).read_to_end(&mut bytes))
+        .map_err(|error| CliError::file("read", path, &error))?;
+    Ok(bytes)
+}
+
+/// The last line calls the script's functions, so a file that was cut short changes nothing on a host.
+fn script(token: &CreateEnrollTokenReply, included: &BTreeMap<&str, Vec<u8>>) -> String {
+    let mut script = SCRIPT.to_owned();
+    for (name, bytes) in included {
+        let sha256 = hex::encode(Sha256::digest(bytes));
+        let base64 = BASE64_MIME.encode(bytes).replace('\r', "");
+        script += &format!("\nunpack {name} {sha256} <<'-END-'\n{base64}-END-\n");
+    }
+    let words = [&token.token, &token.ca_sha256]
+        .into_iter()
+        .chain(&token.enroll_endpoints);
+    let words: Vec<String> = words.map(|word| shell_word(word)).collect();
+    // With `ssh HOST sh < FILE`, standard input is the script itself.
+    script + &format!("\nmain {} </dev/null\n", words.join(" "))
+}

@@ -1,0 +1,85 @@
+#!/bin/sh
+# Enrols this host in a Cordon cluster. Made by `cordon agent installer`.
+# Run it as root. It is safe to run again. Its last line has a secret token.
+set -eu
+umask 022
+PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin
+
+say() { echo "cordon-install: $*" >&2; }
+fail() { say "$*"; exit 1; }
+has() { command -v "$1" >/dev/null; }
+has_systemd() { [ -d /run/systemd/system ]; }
+
+[ "$(id -u)" = 0 ] || fail "run this as root"
+files=$(mktemp -d)
+complete=false
+finish() {
+  status=$?
+  rm -rf "$files"
+  [ $status != 0 ] || $complete || fail "this file was cut short: copy it again"
+}
+trap finish EXIT
+
+unpack() {
+  base64 -d >"$files/$1" && echo "$2  $files/$1" | sha256sum -c >/dev/null 2>&1 ||
+    fail "cannot unpack the included $1: copy this file again, and check the free space in $files"
+}
+
+install_agent() {
+  if [ -f "$files/deb" ] && has apt-get; then
+    mv "$files/deb" "$files/cordon-agent.deb"
+    # apt also installs nftables. Without a mirror, dpkg still installs the agent.
+    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq -o Dpkg::Options::=--force-confold "$files/cordon-agent.deb" ||
+      dpkg -i --force-confold "$files/cordon-agent.deb"
+  elif [ -f "$files/rpm" ] && has rpm; then
+    rpm -U "$files/rpm"
+  elif [ -f "$files/program" ]; then
+    install -D -m 755 "$files/program" /usr/local/bin/cordon-agent
+    if ! /usr/local/bin/cordon-agent --version >/dev/null; then
+      rm /usr/local/bin/cordon-agent
+      fail "the included agent does not run on this host: write the installer with --include and a package for it"
+    fi
+    [ -e /etc/cordon/agent.toml ] || install -D -m 644 "$files/config" /etc/cordon/agent.toml
+    if has_systemd; then
+      sed 's|/usr/bin/cordon-agent|/usr/local/bin/cordon-agent|' "$files/unit" >/etc/systemd/system/cordon-agent.service
+      systemctl daemon-reload
+    fi
+  else
+    fail "cordon-agent is not installed, and this script has none for this host: install it, or write the installer with --include"
+  fi
+  has cordon-agent || fail "the included package does not contain cordon-agent"
+}
+
+# Tries each coordinator until one answers. Exit code 7 means that it did not.
+enrol() {
+  for endpoint in "$@"; do
+    status=0
+    CORDON_ENROLL_TOKEN=$token cordon-agent enroll --ca-sha256 "$pin" --endpoint "$endpoint" >/dev/null || status=$?
+    [ $status = 7 ] || return $status
+  done
+  fail "no coordinator answered: this host must reach one of $*"
+}
+
+main() {
+  token=$1 pin=$2
+  shift 2
+  has cordon-agent || install_agent
+  if checked=$(cordon-agent check 2>/dev/null); then
+    case $checked in
+    *"$pin"*) say "this host is already enrolled; its labels stay as they are" ;;
+    *) fail "this host is enrolled in another cluster: to move it, stop the agent and delete its state folder" ;;
+    esac
+  else
+    enrol "$@"
+  fi
+  # This warns of what the agent cannot do here, such as isolating without nftables.
+  name=$(cordon-agent check | sed 's|.*"agent":"[^"]*/\([^"]*\)".*|\1|')
+  [ -n "$name" ] || exit 1
+  if has_systemd; then
+    systemctl enable --quiet --now cordon-agent
+    say "enrolled as $name; the agent runs"
+  else
+    say "enrolled as $name, but NOT running: this host has no systemd. Let its init start \`cordon-agent run\`"
+  fi
+  complete=true
+}

@@ -1,0 +1,178 @@
+//! `cordon up` and `cordon agent installer`, by the commands that they print. `packaging/test` runs the installer.
+
+use std::os::unix::fs::PermissionsExt as _;
+use std::process::{Child, Command, Output, Stdio};
+use std::time::{Duration, Instant};
+
+use crate::support::executable;
+
+/// A home folder, and the processes that were started in it.
+struct Computer {
+    home: tempfile::TempDir,
+    /// The first three bytes of loopback addresses that no other test uses.
+    network: String,
+    daemons: Vec<Child>,
+}
+
+impl Computer {
+    fn new() -> Computer {
+        let [second, third] = rand::random::<[u8; 2]>();
+        Computer {
+            home: tempfile::tempdir().unwrap(),
+            network: format!("127.{}.{third}", second | 0x80),
+            daemons: Vec::new(),
+        }
+    }
+
+    fn command(&self, line: &str) -> Command {
+        let mut command = Command::new(executable());
+        command
+            .args(line.split_whitespace())
+            .env_clear()
+            .env("HOME", self.home.path());
+        command.current_dir(self.home.path()).stdin(Stdio::null());
+        command
+    }
+
+    fn run(&self, line: &str) -> Output {
+        self.command(line).output().unwrap()
+    }
+
+    #[track_caller]
+    fn ok(&self, line: &str) -> String {
+        let output = self.run(line);
+        assert!(output.status.success(), "{line}: {output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    }
+
+    #[track_caller]
+    fn refused(&self, line: &str, code: i32, words: &str) {
+        let output = self.run(line);
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            output.status.code() == Some(code) && error.contains(words),
+            "{line}: {output:?}"
+        );
+    }
+
+    fn start(&mut self, line: &str) {
+        let daemon = self
+            .command(line)
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn();
+        self.daemons.push(daemon.unwrap());
+    }
+}
+
+impl Drop for Computer {
+    fn drop(&mut self) {
+        self.run("down");
+        for daemon in &mut self.daemons {
+            daemon.kill().and_then(|()| daemon.wait()).unwrap();
+        }
+    }
+}
+
+#[track_caller]
+fn until(what: &str, holds: impl Fn() -> bool) {
+    let give_up = Instant::now() + Duration::from_secs(90);
+    while !holds() {
+        assert!(Instant::now() < give_up, "never: {what}");
+        std::thread::sleep(Duration::from_millis(200));
+    }
+}
+
+/// What follows `program` in the printed command that has these words.
+fn printed<'a>(text: &'a str, program: &str, words: &str) -> &'a str {
+    let line = text.lines().find(|line| line.contains(words)).expect(text);
+    line.trim().strip_prefix(program).expect(line)
+}
+
+#[test]
+fn up_survives_a_restart_and_grows_to_three() {
+    let mut computer = Computer::new();
+    let network = computer.network.clone();
+    let text = computer.ok(&format!("up --address {network}.1"));
+    std::fs::write(
+        computer.home.path().join("agent.toml"),
+        "state_dir = 'agent'\n[isolation]\nmode = 'check'",
+    )
+    .unwrap();
+    let enroll = printed(&text, "cordon-agent ", "--token");
+    computer.ok(&format!("__agent {enroll} --config agent.toml --hostname web-1"));
+    computer.start("__agent run --config agent.toml");
+    computer.ok("constant set site berlin");
+
+    assert!(computer.ok("up").contains("already running"));
+    assert!(computer.ok("down").contains("Stopped"));
+    assert!(computer.ok("down").contains("not running"));
+    assert!(!computer.ok("up").contains("--token"), "it has a host");
+    until("the agent is back", || {
+        computer.ok("agent list --online").contains("web-1")
+    });
+
+    for number in [2, 3] {
+        let text = computer.ok(&format!(
+            "coordinator issue .local/share/cordon --add c{number}={network}.{number}"
+        ));
+        computer.start(&format!(
+            "__coordinator --config .local/share/cordon/coordinators/c{number}/coordinator.toml"
+        ));
+        computer.ok(printed(&text, "cordon ", "cluster add"));
+        until("the new member votes", || {
+            !computer.ok("cluster status").contains("learner")
+        });
+    }
+    let known = computer.home.path().join("agent/coordinators");
+    until("the agent knows all", || {
+        std::fs::read_to_string(&known).unwrap().lines().count() == 3
+    });
+    computer.ok("up");
+    computer.ok("down");
+
+    assert!(computer.ok("constant list").contains("berlin"));
+    let playbook = "playbook: look\nversion: 1\ntargets: {all: {hosts: [web-1]}}\nsteps: {info: {targets: all, do: host.info}}";
+    std::fs::write(computer.home.path().join("look.yaml"), playbook).unwrap();
+    computer.ok("run start look.yaml --watch");
+}
+
+#[test]
+fn up_never_takes_over_another_cluster() {
+    let computer = Computer::new();
+    let address = format!("--address {}.1", computer.network);
+    computer.ok("init offline");
+    computer.refused(&format!("up offline {address}"), 6, "empty");
+    computer.ok(&format!("up {address}"));
+    computer.refused(&format!("up second {address}"), 6, "another cluster");
+    computer.refused(
+        &format!("up second {address} --context second"),
+        6,
+        "cannot listen",
+    );
+    assert!(!computer.home.path().join("second").exists());
+    computer.refused(&format!("up {address}:7500"), 6, "was made at");
+}
+
+#[test]
+fn installer_is_a_private_script_with_a_labelled_token() {
+    let computer = Computer::new();
+    computer.ok(&format!("up --address {}.1", computer.network));
+    let file = |name: &str| computer.home.path().join(name);
+    std::fs::write(file("agent.deb"), "<html>not found</html>").unwrap();
+    computer.refused("agent installer --include agent.deb", 7, "not a deb package");
+    std::fs::write(file("agent.deb"), "!<arch>\ndebian-binary and the rest").unwrap();
+    computer.ok("agent installer --include agent.deb --label site=berlin");
+
+    assert!(computer.ok("enroll-token list").contains("site=berlin"));
+    let script = file("cordon-install.sh");
+    assert_eq!(script.metadata().unwrap().permissions().mode() & 0o077, 0);
+    assert!(
+        Command::new("sh")
+            .arg("-n")
+            .arg(&script)
+            .status()
+            .unwrap()
+            .success()
+    );
+}
