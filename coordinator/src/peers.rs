@@ -184,7 +184,7 @@ impl PeerClients {
                 Ok(answer) if answer.under_way => furthest = Delivery::UnderWay,
                 Ok(_) => {}
                 Err(error) => {
-                    tracing::info!(message_id, %error, "cannot ask a member whether it sent a message")
+                    tracing::info!(message_id, %error, "cannot ask a member whether it sent a message");
                 }
             }
         }

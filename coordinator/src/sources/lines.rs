@@ -165,7 +165,7 @@ fn map_line(mapping: &Mapping, line: &str, received: Received, host: &AgentId) -
 }
 
 fn note(text: &str) -> Option<String> {
-    (!text.is_empty()).then(|| values::first_chars(&text, NOTE_CHARS_MAX).to_owned())
+    (!text.is_empty()).then(|| values::first_chars(text, NOTE_CHARS_MAX).to_owned())
 }
 
 fn internal(error: impl ToString) -> ApiError {

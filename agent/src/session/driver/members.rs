@@ -5,7 +5,7 @@ use std::sync::Arc;
 use certs::files;
 
 use super::Driver;
-use crate::config::check_endpoint;
+use crate::addresses::check_endpoint;
 use crate::probe::Probe;
 use crate::session::event::Input;
 

@@ -24,7 +24,7 @@ pub fn of_this_computer() -> Result<String> {
             .iter()
             .filter_map(move |network| match network.addr {
                 IpAddr::V4(address) if !address.is_loopback() && !address.is_link_local() => {
-                    Some((interface.as_str(), address))
+                    Some((interface.to_str()?, address))
                 }
                 _ => None,
             })

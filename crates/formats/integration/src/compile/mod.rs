@@ -79,7 +79,7 @@ impl Compiler {
             (Some(_), _) => self.secrets["properties"][SESSION] = text(),
             (None, Some(logout)) => {
                 self.reader
-                    .invalid(logout.place, "`logout` requires `login`", "add `login`")
+                    .invalid(logout.place, "`logout` requires `login`", "add `login`");
             }
             (None, None) => {}
         }
