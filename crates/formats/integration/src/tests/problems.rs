@@ -44,7 +44,7 @@ fn mistakes_in_a_step_are_named() {
             "is already in use",
         ),
         ("result: '${secrets.key}'", "there is no `secrets`"),
-        ("result: '${steps.s}'", "has no `s`"),
+        ("result: '${steps.s}'", "has no field `s`"),
         (
             "fail: {code: x, message: '${secrets.key}'}",
             "there is no `secrets`",
