@@ -241,7 +241,12 @@ fn what_was_not_searched_for_is_never_not_found() {
             let id = answer["run_id"].as_str().expect("an id");
             assert_eq!(shell.run(code, &format!("hunt --run {id}")).0["unread"], 1);
         }
-        assert!(shell.run(7, "hunt iocs.txt --root d").1.contains("--root d"));
+        assert!(
+            shell
+                .run(7, "hunt iocs.txt --root d")
+                .1
+                .contains("`--root` must be an absolute path")
+        );
 
         let sweep = format!("run start library:ioc-sweep -i hosts=host-1 -i roots={root} --confirm --watch");
         let playbook = format!("run start library:hunt -i search=files -i roots={root} --watch");

@@ -93,8 +93,8 @@ pub fn missing(path: &[String], at: usize, fields: &[String]) -> (String, String
     let (before, field) = (format!("{}{before}", path[0]), &path[at]);
     match fields.is_empty() {
         true => (
-            format!("`{before}` is a scalar and has no field `{field}`"),
-            "read the value itself".to_owned(),
+            format!("`{before}` has no field `{field}`"),
+            "it has no fields: read the value itself".to_owned(),
         ),
         false => (
             format!("`{before}` has no `{field}`"),

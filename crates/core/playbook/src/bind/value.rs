@@ -72,7 +72,8 @@ fn check_bounds(input: &Input, value: &Value) -> Result<(), String> {
     };
     let refuse = |side: &str, bound: f64, size: f64| {
         let plural = if unit.is_empty() || bound == 1.0 { "" } else { "s" };
-        Err(format!("expected at {side} {bound}{unit}{plural}, found {size}"))
+        let verb = if unit.is_empty() { "be" } else { "have" };
+        Err(format!("must {verb} at {side} {bound}{unit}{plural}, not {size}"))
     };
     match (size, input.min, input.max) {
         (Some(size), Some(min), _) if size < min => return refuse("least", min, size),
