@@ -1,4 +1,4 @@
-//! `cargo run --profile production -p cordon-bench -- NAME` prints one JSON line per measurement. docs/design/benchmarks.md records
+//! `cargo run --release -p cordon-bench -- NAME` prints one JSON line per measurement. docs/design/benchmarks.md records
 //! results and their hardware.
 //!
 //! There are deliberately no thresholds, because machines are noisy. Compare each figure with the physical limit that

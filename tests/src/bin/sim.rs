@@ -1,4 +1,4 @@
-//! `cargo run --profile production -p cordon-tests --bin sim -- --seeds 1000`: many worlds; prints every failing seed with its
+//! `cargo run --release -p cordon-tests --bin sim -- --seeds 1000`: many worlds; prints every failing seed with its
 //! invariant, in how many worlds each thing happened and how often, and last one line of JSON. `--seed N --trace` replays
 //! one exactly.
 
