@@ -289,6 +289,11 @@ fn archives_lose_no_file_in_silence() {
     assert_eq!(read(&whole), "192.0.2.1 192.0.2.2");
     assert!((4..whole.len() - 2).all(|end| List::default().read(&whole[..end], &[]).is_err()));
 
+    let mut too_few = whole.clone();
+    let end = too_few.len() - 22;
+    (too_few[end + 8], too_few[end + 10]) = (1, 1);
+    assert!(read(&too_few).contains("more files than it says"));
+
     let mut same_names = whole;
     for at in 0..same_names.len() {
         if same_names[at..].starts_with(b"2.zip") {
@@ -323,6 +328,8 @@ fn xml_is_read_however_it_is_written() {
         "<r><Attribute>192.0.2.1</Attribute><Attribute>192.0.2.2</Attribute></r>",
         "<table><row ip='192.0.2.1'/><row ip='192.0.2.2'/></table>",
         "<r ip='192.0.2.1' ip='192.0.2.2'/>",
+        "<r><i ip=192.0.2.1 /><ip active>192.0.2.2</ip></r>",
+        "<r><i ip='192.0.2.1'/><i 192.0.2.2 /></r>",
         "<r><ip>192.0.2.1</ip></r>\n<r><ip>192.0.2.2</ip></r >\n<!-- end -->",
     ] {
         check(&[(xml, both), (&format!("<?xml version='1.0'?>\n{xml}"), both)]);
@@ -363,11 +370,7 @@ fn xml_must_be_whole_and_well_formed() {
             &xml[..end]
         );
     }
-    for xml in [
-        "<r>\n<i ip=192.0.2.1 /></r>",
-        "<r>\n<i>192.0.2.1</j></r>",
-        "<?xml?><r/>\n</r>",
-    ] {
+    for xml in ["<r>\n<i>192.0.2.1</j></r>", "<?xml?><r/>\n</r>"] {
         assert!(
             read(xml.as_bytes()).contains("XML is not valid in line 2"),
             "{xml}"
@@ -390,6 +393,11 @@ fn html_hides_only_what_browsers_hide() {
             "<html><script src='a'/><noscript><p>192.0.2.1</p></noscript><!-- $B --></html>",
             "192.0.2.1",
         ),
+        (
+            "<p>http://a.example/?a=1&region=eu&amp;b=2&copy</p>",
+            "http://a.example/?a=1&region=eu&b=2&copy",
+        ),
+        ("<html><head><title></title></head><p>192.0.2.1", "192.0.2.1"),
         ("<html><p><![CDATA[192.0.2.1]]></p></html>", "192.0.2.1"),
         (
             "<table><tr><th>Note<th>IP<tr><td rowspan=2>x<td>192.0.2.1<tr><td>192.0.2.2</table>",

@@ -3,8 +3,8 @@
 use std::io::{Cursor, Read};
 
 use flate2::bufread::MultiGzDecoder;
-use zip::ZipArchive;
 use zip::result::ZipError;
+use zip::{CompressionMethod, ZipArchive};
 
 use super::Part;
 use crate::collector::Collector;
@@ -47,18 +47,34 @@ pub(super) fn unzip(
     if archive.offset() > 0 {
         return Err(damaged(&"it is cut off, or joined to another"));
     }
+    let directory = zip
+        .get(archive.central_directory_start() as usize..)
+        .unwrap_or_default();
+    let entries = directory
+        .windows(4)
+        .filter(|bytes| bytes == b"PK\x01\x02")
+        .count();
     if archive.has_duplicate_names() {
         let reason = "only the last file of each name is read; unpack the archive";
         out.mark_unread(&"", "files with the same name", reason);
+    } else if entries > archive.len() {
+        return Err(damaged(&"it has more files than it says"));
     }
     let count = archive.len();
     let read = |index| {
+        let method = archive
+            .by_index_raw(index)
+            .map_err(|error| damaged(&error))?
+            .compression();
+        if ![CompressionMethod::STORE, CompressionMethod::DEFLATE].contains(&method) {
+            return Err(ReadError::Format(
+                "a ZIP archive with an unsupported compression",
+                "unpack it",
+            ));
+        }
         let file = archive.by_index(index).map_err(|error| match error {
             ZipError::UnsupportedArchive(ZipError::PASSWORD_REQUIRED) => {
                 ReadError::Format("a ZIP archive with a password", "unpack it")
-            }
-            ZipError::CompressionMethodNotSupported(_) => {
-                ReadError::Format("a ZIP archive with an unsupported compression", "unpack it")
             }
             error => damaged(&error),
         })?;

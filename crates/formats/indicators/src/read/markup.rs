@@ -14,6 +14,8 @@ const LAYOUT: &[&str] = &[
 ];
 /// Elements with which a page may begin. Other XML uses these names too.
 const CONTAINERS: &[&str] = &["head", "meta", "body", "table", "article", "section"];
+/// Stands for a bare `&` while a page is read. Unicode reserves this character for such use.
+const BARE_AMPERSAND: char = '\u{fdd0}';
 const CUT_OFF: &str = "the file ends inside an element";
 
 /// Names of elements are without their namespace. An empty element gives `Open` and `Close`.
@@ -40,7 +42,7 @@ pub(super) fn is_html(text: &str) -> bool {
         || (LAYOUT.contains(&root.as_str()) && !is_declared(text))
         || (CONTAINERS.contains(&root.as_str()) && (has_layout() || !is_xml(text)));
     // Markdown may begin with HTML.
-    is_page && (text.trim_end().ends_with('>') || text.contains("<body"))
+    is_page && (text.trim_end().ends_with('>') || text.contains("<body") || root == "html")
 }
 
 /// Also XML that is damaged or cut off, so that it is refused. A chat may begin with `<name>` too.
@@ -93,9 +95,10 @@ fn has_only_elements(text: &str) -> bool {
 
 /// Reads a page as browsers do, without its comments, scripts and styles.
 pub(super) fn read_html(text: &str, out: &mut Collector<'_>, visit: Visitor<'_>) -> Result<(), ReadError> {
-    let lossy = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    let lossy = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace(BARE_AMPERSAND, "&");
     let local_name = |name: &[u8]| lossy(name.rsplit(|byte| *byte == b':').next().unwrap_or(name));
-    let mut tokenizer = Tokenizer::new(text);
+    let text = protect_bare_ampersands(text);
+    let mut tokenizer = Tokenizer::new(text.as_str());
     let (mut is_script, mut is_cut_off) = (false, false);
     while let Some(Ok(token)) = tokenizer.next() {
         match token {
@@ -135,6 +138,22 @@ pub(super) fn read_html(text: &str, out: &mut Collector<'_>, visit: Visitor<'_>)
         out.mark_unread(&"", "the end of the page", reason);
     }
     Ok(())
+}
+
+/// Browsers show `?a=1&region=eu` as `?a=1®ion=eu`, but its author meant the URL. So a name counts only with its `;`.
+fn protect_bare_ampersands(text: &str) -> String {
+    let mut pieces = text.split('&');
+    let mut protected = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        let after_name = piece.trim_start_matches(|c: char| c.is_ascii_alphanumeric());
+        protected.push(if piece.starts_with('#') || after_name.starts_with(';') {
+            '&'
+        } else {
+            BARE_AMPERSAND
+        });
+        protected.push_str(piece);
+    }
+    protected
 }
 
 /// Reads well-formed XML. It expands no declared entities, and reports what stands outside of the elements.
@@ -186,10 +205,13 @@ fn attributes(
     out: &mut Collector<'_>,
 ) -> quick_xml::Result<Vec<(String, String)>> {
     let mut attributes = Vec::new();
-    // Both values of a repeated name are kept.
-    for attribute in tag.attributes().with_checks(false) {
+    // Hand-written lists leave out quotes and values. Both values of a repeated name are kept.
+    for attribute in tag.html_attributes().with_checks(false) {
         let attribute = attribute?;
-        let mut pieces = attribute.value.split('&');
+        // A word without a value may itself be an indicator.
+        let name = attribute.key.into_inner();
+        let is_bare = attribute.value.is_empty() && !tag.contains(&format!("{name}="));
+        let mut pieces = if is_bare { name } else { &attribute.value }.split('&');
         let mut value = pieces.next().unwrap_or_default().to_owned();
         for piece in pieces {
             match piece.split_once(';') {
@@ -197,7 +219,7 @@ fn attributes(
                 None => value.extend(["&", piece]),
             }
         }
-        attributes.push((attribute.key.into_inner().to_owned(), value));
+        attributes.push((name.to_owned(), value));
     }
     Ok(attributes)
 }
