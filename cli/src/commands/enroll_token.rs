@@ -68,7 +68,12 @@ pub async fn create(
     client: &mut Client,
     request: CreateEnrollTokenRequest,
 ) -> Result<CreateEnrollTokenReply> {
-    let token = client.call(Api::create_enroll_token, &request).await?;
+    let mut token = client.call(Api::create_enroll_token, &request).await?;
+    // The coordinator that answered comes first, because another one may be down.
+    let host = |endpoint: &str| endpoint.rsplit_once(':').map(|(host, _)| host.to_owned());
+    token
+        .enroll_endpoints
+        .sort_by_key(|endpoint| host(endpoint) != host(client.endpoint()));
     super::warn(&token.warnings);
     Ok(token)
 }

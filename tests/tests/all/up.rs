@@ -131,6 +131,8 @@ fn up_survives_a_restart_and_grows_to_three() {
     computer.ok("up");
     computer.ok("down");
 
+    let token = computer.ok("enroll-token create");
+    assert!(!token.contains(&format!("--endpoint {network}.1:")), "{token}");
     assert!(computer.ok("constant list").contains("berlin"));
     let playbook = "playbook: look\nversion: 1\ntargets: {all: {hosts: [web-1]}}\nsteps: {info: {targets: all, do: host.info}}";
     std::fs::write(computer.home.path().join("look.yaml"), playbook).unwrap();
@@ -143,6 +145,7 @@ fn up_never_takes_over_another_cluster() {
     let address = format!("--address {}.1", computer.network);
     computer.ok("init offline");
     computer.refused(&format!("up offline {address}"), 6, "empty");
+    computer.refused("up --address 192.0.2.1", 2, "not an address of this computer");
     computer.ok(&format!("up {address}"));
     computer.refused(&format!("up second {address}"), 6, "another cluster");
     computer.refused(

@@ -137,5 +137,5 @@ fn script(token: &CreateEnrollTokenReply, included: &BTreeMap<&str, Vec<u8>>) ->
         .chain(&token.enroll_endpoints);
     let words: Vec<String> = words.map(|word| shell_word(word)).collect();
     // With `ssh HOST sh < FILE`, standard input is the script itself.
-    script + &format!("\nmain {} </dev/null\n", words.join(" "))
+    script + &format!("\n{{ main {} </dev/null; }}\n", words.join(" "))
 }

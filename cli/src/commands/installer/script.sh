@@ -1,6 +1,8 @@
 #!/bin/sh
 # Enrols this host in a Cordon cluster. Made by `cordon agent installer`.
 # Run it as root. It is safe to run again. Its last line has a secret token.
+carriage_return=
+[ -z "$carriage_return" ] || { echo "cordon-install: this file has Windows line ends: copy it as binary" >&2; exit 1; } #
 set -eu
 umask 022
 PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin
@@ -27,11 +29,13 @@ unpack() {
 
 install_agent() {
   if [ -f "$files/deb" ] && has apt-get; then
+    [ "$(dpkg-deb -f "$files/deb" Package)" = cordon-agent ] || fail "the included deb is not the package cordon-agent"
     mv "$files/deb" "$files/cordon-agent.deb"
     # apt also installs nftables. Without a mirror, dpkg still installs the agent.
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq -o Dpkg::Options::=--force-confold "$files/cordon-agent.deb" ||
       dpkg -i --force-confold "$files/cordon-agent.deb"
   elif [ -f "$files/rpm" ] && has rpm; then
+    [ "$(rpm -qp --qf '%{NAME}' "$files/rpm")" = cordon-agent ] || fail "the included rpm is not the package cordon-agent"
     rpm -U "$files/rpm"
   elif [ -f "$files/program" ]; then
     install -D -m 755 "$files/program" /usr/local/bin/cordon-agent
@@ -47,14 +51,14 @@ install_agent() {
   else
     fail "cordon-agent is not installed, and this script has none for this host: install it, or write the installer with --include"
   fi
-  has cordon-agent || fail "the included package does not contain cordon-agent"
 }
 
-# Tries each coordinator until one answers. Exit code 7 means that it did not.
+# Tries each coordinator until one answers. Exit code 6 is a refusal, and 7 no answer.
 enrol() {
   for endpoint in "$@"; do
     status=0
     CORDON_ENROLL_TOKEN=$token cordon-agent enroll --ca-sha256 "$pin" --endpoint "$endpoint" >/dev/null || status=$?
+    [ $status != 6 ] || fail "write a new script with \`cordon agent installer\`"
     [ $status = 7 ] || return $status
   done
   fail "no coordinator answered: this host must reach one of $*"
@@ -66,20 +70,23 @@ main() {
   has cordon-agent || install_agent
   if checked=$(cordon-agent check 2>/dev/null); then
     case $checked in
-    *"$pin"*) say "this host is already enrolled; its labels stay as they are" ;;
+    *"$pin"*) result="already enrolled, with its old labels," start=start ;;
     *) fail "this host is enrolled in another cluster: to move it, stop the agent and delete its state folder" ;;
     esac
   else
     enrol "$@"
+    # An agent that still runs has an older identity.
+    result=enrolled start=restart
   fi
   # This warns of what the agent cannot do here, such as isolating without nftables.
   name=$(cordon-agent check | sed 's|.*"agent":"[^"]*/\([^"]*\)".*|\1|')
   [ -n "$name" ] || exit 1
   if has_systemd; then
-    systemctl enable --quiet --now cordon-agent
-    say "enrolled as $name; the agent runs"
+    systemctl enable --quiet cordon-agent
+    systemctl $start cordon-agent
+    say "$result as $name. The agent is started: \`cordon agent list\` shows whether it is online"
   else
-    say "enrolled as $name, but NOT running: this host has no systemd. Let its init start \`cordon-agent run\`"
+    say "$result as $name, but NOT running: this host has no systemd. Let its init start \`cordon-agent run\`"
   fi
   complete=true
 }

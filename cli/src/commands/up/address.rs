@@ -58,8 +58,17 @@ fn choose(mut addresses: Vec<(&str, Ipv4Addr)>, routes: &str) -> Result<Ipv4Addr
     }
 }
 
-/// Fails if the coordinator could not listen.
-pub fn check_ports(member: &Member) -> Result<()> {
+/// Fails if the address is not this computer's, or the coordinator could not listen.
+pub fn check(member: &Member) -> Result<()> {
+    let host = member.host.as_str();
+    if member.listen.is_none()
+        && let Err(error) = TcpListener::bind((host, 0))
+    {
+        let what = format!("{host} is not an address of this computer: {error}");
+        return Err(CliError::new(exit_codes::USAGE, what).with_hint(format!(
+            "if it is forwarded to this computer, say `--address {host},listen=0.0.0.0`"
+        )));
+    }
     for port in [
         member.operator_port,
         member.agent_port,

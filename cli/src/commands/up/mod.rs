@@ -136,8 +136,8 @@ fn create(dir: &Path, args: &Up) -> Result<(Cluster, String)> {
     let address = args.address.clone().map_or_else(address::of_this_computer, Ok)?;
     let operator = args.operator.as_deref().unwrap_or("admin");
     let member = format!("{MEMBER}={address}").parse()?;
-    // The ports are part of the cluster, so a taken one must be found before the cluster is made.
-    address::check_ports(&member)?;
+    // The address is part of the cluster, so a wrong one must be found before the cluster is made.
+    address::check(&member)?;
     let cluster = init::create(dir, init::TRUST_DOMAIN_DEFAULT, vec![member], operator)?;
     files::create_new(&dir.join(OPERATOR_FILE), operator.as_bytes(), files::PUBLIC_MODE).map_err(invalid)?;
     Ok((cluster, operator.to_owned()))
@@ -218,7 +218,7 @@ fn describe(started: &Started, state: &process::State, global: &Global) -> Strin
     let first = match state {
         process::State::Started => "Started the coordinator at",
         process::State::WasRunning => "The coordinator was already running at",
-        process::State::Moved => "The coordinator is a service now, at",
+        process::State::Moved => "The cluster's coordinators are services now. The first was at",
     };
     let mut text = format!(
         "{first} {endpoint}.\n\

@@ -88,7 +88,9 @@ impl Coordinator {
         let pid = id.parse().ok().filter(|id| *id > 0).and_then(Pid::from_raw);
         let pid =
             pid.ok_or_else(|| refused("the coordinator is just starting".to_owned()).with_hint("try again"))?;
-        kill_process(pid, Signal::TERM)
+        // A process that was paused ends only when it continues.
+        kill_process(pid, Signal::CONT)
+            .and_then(|()| kill_process(pid, Signal::TERM))
             .map_err(|error| refused(format!("cannot stop process {id}: {error}")))?;
         let give_up = Instant::now() + STOP_WITHIN;
         while self.lock()?.is_none() {
