@@ -5,7 +5,7 @@
 //! - [`parse_duration`], [`parse_size`]: the same spellings, to numbers.
 //! - [`config`]: durations and sizes in configuration files.
 //! - [`text`]: bytes to text, with byte-order marks and UTF-16.
-//! - [`first_bytes`], [`first_chars`], [`shorten`]: text within a limit.
+//! - [`first_bytes`], [`first_chars`], [`shorten()`]: text within a limit.
 //! - [`Redactor`]: text and JSON without secrets.
 //! - [`json`]: JSON in which no name is given twice.
 //! - [`stix`]: the grammar of STIX patterns.

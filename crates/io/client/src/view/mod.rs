@@ -33,7 +33,7 @@ pub use self::{
 /// Declares structs that implement `Serialize`, each with a function `new` that takes the arguments after its name.
 ///
 /// A field is computed by its expression. Without one, it is the field of the same name in the first argument, passed
-/// through [`Convert`](crate::view::Convert).
+/// through [`Convert`].
 ///
 /// ```
 /// client::view! {
