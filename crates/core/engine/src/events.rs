@@ -4,7 +4,6 @@
 //! Their conditions may be slow, so they are evaluated without holding the state, and the log records only the results.
 //! [`crate::State::apply`] refuses results that predate a new listener; the caller then matches the events again.
 
-pub(crate) mod keys;
 mod ocsf;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +12,10 @@ use std::fmt;
 use std::sync::Arc;
 
 use expr::canonical::canonical_json;
-use expr::eval::{EvalError, FieldsRead, HostAliases, Scope, Shared, collect_device_names, compares_devices};
+use expr::eval::{
+    EvalError, FieldsRead, HostAliases, Scope, Shared, collect_device_names, compares_devices,
+    reads_whole_names,
+};
 use playbook::manifest::{Expression, Kind, Template, Trigger as DeclaredTrigger, TriggerOn};
 use serde_json::{Value, json};
 use values::first_bytes;
@@ -27,7 +29,6 @@ use crate::planner::wait_scope;
 use crate::state::State;
 use crate::time::Timestamp;
 
-use keys::{ambiguity, hostname, reads_names, respell};
 pub use ocsf::{EventProblem, from_value, read, read_any};
 
 /// The kind of event that a listener subscribes to.
@@ -92,9 +93,8 @@ impl Matched {
 pub struct Listeners {
     revision: u64,
     config: Value,
-    /// For each event, the names of its devices for conditions and for keys. No event may change how another one is
-    /// matched.
-    aliases: Vec<[Arc<HostAliases>; 2]>,
+    /// For each event, the names of its devices. No event may change how another one is matched.
+    aliases: Vec<Arc<HostAliases>>,
     by_source: BTreeMap<Source, Listening>,
 }
 
@@ -121,6 +121,10 @@ impl fmt::Display for Listener<'_> {
 struct Listening {
     triggers: Vec<Armed>,
     waits: Vec<Waiting>,
+    /// Whether an expression compares the host name of a device.
+    compares_devices: bool,
+    /// Whether a key is made of host names or mail addresses.
+    keys_read_names: bool,
 }
 
 /// An armed trigger.
@@ -128,34 +132,9 @@ struct Listening {
 struct Armed {
     id: TriggerId,
     declared: Arc<DeclaredTrigger>,
-    /// Whether `by` is made of host names or mail addresses.
-    groups_by_names: bool,
-    /// The same for `dedupe.key`.
-    dedupes_by_names: bool,
-}
-
-impl Armed {
-    fn new(id: TriggerId, declared: Arc<DeclaredTrigger>) -> Armed {
-        let (_, by) = condition_and_group_key(&declared.on);
-        let dedupe = declared.dedupe.as_ref();
-        Armed {
-            groups_by_names: reads_names(by.as_slice()),
-            dedupes_by_names: dedupe.is_some_and(|dedupe| reads_names(&dedupe.key.expressions())),
-            id,
-            declared,
-        }
-    }
-
-    fn keys_read_names(&self) -> bool {
-        self.groups_by_names || self.dedupes_by_names
-    }
 }
 
 impl Listening {
-    fn keys_read_names(&self) -> bool {
-        self.triggers.iter().any(Armed::keys_read_names)
-    }
-
     /// The fields of an event that conditions and keys read. Most of a typical event is never read.
     fn fields_read(&self) -> FieldsRead {
         FieldsRead::of("event", &self.expressions())
@@ -165,12 +144,19 @@ impl Listening {
     fn expressions(&self) -> Vec<&Expression> {
         let conditions = self.waits.iter().filter_map(|waiting| waiting.when.as_ref());
         let mut expressions: Vec<&Expression> = conditions.map(|(when, _)| when).collect();
-        for Armed { declared, .. } in &self.triggers {
-            let (when, by) = condition_and_group_key(&declared.on);
-            expressions.extend(when.into_iter().chain(by));
-            expressions.extend(declared.dedupe.iter().flat_map(|dedupe| dedupe.key.expressions()));
-        }
+        let of_triggers = self
+            .triggers
+            .iter()
+            .map(|armed| condition_and_group_key(&armed.declared.on));
+        expressions.extend(of_triggers.filter_map(|(when, _)| when).chain(self.keys()));
         expressions
+    }
+
+    fn keys(&self) -> impl Iterator<Item = &Expression> {
+        self.triggers.iter().flat_map(|Armed { declared, .. }| {
+            let dedupe = declared.dedupe.iter().flat_map(|dedupe| dedupe.key.expressions());
+            dedupe.chain(condition_and_group_key(&declared.on).1)
+        })
     }
 }
 
@@ -220,8 +206,8 @@ impl Listeners {
             if let Some(source) = source_of(&trigger.declared.on)
                 && let Some(listening) = by_source.get_mut(&source)
             {
-                let armed = Armed::new(trigger.id.clone(), trigger.declared.clone());
-                listening.triggers.push(armed);
+                let (id, declared) = (trigger.id.clone(), trigger.declared.clone());
+                listening.triggers.push(Armed { id, declared });
             }
         }
         for (run, step) in state.waits() {
@@ -238,24 +224,21 @@ impl Listeners {
                 listening.waits.push(Waiting { run, step, when });
             }
         }
-        let comparing: Vec<&Source> = by_source
-            .iter()
-            .filter(|(_, listening)| listening.expressions().into_iter().any(compares_devices))
-            .map(|(source, _)| source)
-            .collect();
+        for listening in by_source.values_mut() {
+            listening.compares_devices = listening.expressions().into_iter().any(compares_devices);
+            let keys_read_names = listening.keys().any(reads_whole_names);
+            listening.keys_read_names = keys_read_names;
+        }
         let mut by_devices = BTreeMap::new();
         let aliases = events.iter().map(|event| {
-            let mut devices = BTreeSet::new();
-            if comparing.contains(&&event.source) {
+            let (listening, mut devices) = (&by_source[&event.source], BTreeSet::new());
+            if listening.compares_devices || listening.keys_read_names {
                 collect_device_names(&event.value, &mut devices);
             }
-            let keyed = hostname(&event.value).filter(|_| by_source[&event.source].keys_read_names());
-            [devices, BTreeSet::from_iter(keyed)].map(|devices| {
-                let aliases = by_devices
-                    .entry(devices)
-                    .or_insert_with_key(|devices| aliases_of(state, devices.clone()));
-                Arc::clone(aliases)
-            })
+            let aliases = by_devices
+                .entry(devices)
+                .or_insert_with_key(|devices| aliases_of(state, devices.clone()));
+            Arc::clone(aliases)
         });
         Listeners {
             aliases: aliases.collect(),
@@ -281,7 +264,7 @@ impl Listeners {
         base.bind("config", &self.config);
         base.bind("group", &Value::Null);
         let mut fields_read = BTreeMap::new();
-        for (event, [aliases, key_aliases]) in events.iter().zip(&self.aliases) {
+        for (event, aliases) in events.iter().zip(&self.aliases) {
             let listening = self.by_source.get(&event.source);
             let fields = fields_read
                 .entry(&event.source)
@@ -290,45 +273,27 @@ impl Listeners {
             let mut scope = base.child();
             scope.add_aliases(aliases);
             scope.bind_shared("event", &value);
-            let mut for_keys = scope.child();
-            if listening.is_some_and(Listening::keys_read_names) {
-                for_keys.bind_shared("event", &fields.convert(&respell(&event.value, key_aliases)));
-            }
-            let scopes = Scopes {
-                as_sent: &scope,
-                for_keys: &for_keys,
-                aliases,
-            };
-            let (taken, mut matched) = asked.ask(event, &value, listening, scopes, &mut before_each)?;
-            if matched.triggers > 0 {
-                matched.remarks.extend(ambiguity(&event.value, key_aliases));
-            }
-            if let Some(name) = hostname(&event.value)
+            let (taken, mut matched) =
+                asked.ask(event, &value, listening, &scope, aliases, &mut before_each)?;
+            if let Some(listening) = listening
+                && let Some(name) = event.value["device"]["hostname"].as_str()
                 && let Some(agent) = aliases.assumed_agent(name)
             {
-                matched.remarks.push(format!(
-                    "conditions take {name} for the agent {agent}, whose domain is not known"
-                ));
+                if listening.keys_read_names && matched.triggers > 0 {
+                    matched.remarks.push(format!(
+                        "{name} has another key than {agent}, because that agent is not known under this full name; \
+                         `limits.lock` on a `host` input prevents two runs at once on one host"
+                    ));
+                }
+                if listening.compares_devices {
+                    matched.remarks.push(format!(
+                        "conditions take {name} for the agent {agent}, whose domain is not known"
+                    ));
+                }
             }
             asked.events.push((taken, matched));
         }
         Ok(asked)
-    }
-}
-
-/// What a trigger's expressions read.
-#[derive(Clone, Copy)]
-struct Scopes<'a> {
-    as_sent: &'a Scope<'a>,
-    /// Its event has the spellings of [`respell`].
-    for_keys: &'a Scope<'a>,
-    /// For the steps that wait, which have scopes of their own.
-    aliases: &'a Arc<HostAliases>,
-}
-
-impl<'a> Scopes<'a> {
-    fn of_key(self, reads_names: bool) -> &'a Scope<'a> {
-        if reads_names { self.for_keys } else { self.as_sent }
     }
 }
 
@@ -338,7 +303,8 @@ impl TriggerMatches {
         event: &Event,
         value: &Shared,
         listening: Option<&'a Listening>,
-        scopes: Scopes<'_>,
+        scope: &Scope<'_>,
+        aliases: &Arc<HostAliases>,
         mut before_each: impl FnMut(Listener<'a>) -> Result<(), E>,
     ) -> Result<(NewEvent, Matched), E> {
         let mut matched = Matched {
@@ -351,7 +317,7 @@ impl TriggerMatches {
         for armed in triggers {
             let id = &armed.id;
             before_each(Listener::Trigger(id))?;
-            match hit(armed, scopes, event.sha256, &mut matched.problems) {
+            match hit(armed, scope, event.sha256, &mut matched.problems) {
                 Ok(None) => {}
                 Ok(Some(hit)) => {
                     matched.triggers += 1;
@@ -370,7 +336,7 @@ impl TriggerMatches {
         for waiting in listening.iter().flat_map(|listening| &listening.waits) {
             let (run, step) = (waiting.run, waiting.step);
             before_each(Listener::Wait(run, step))?;
-            match waiting.takes(value, scopes.aliases) {
+            match waiting.takes(value, aliases) {
                 Ok(false) => {}
                 Ok(true) => {
                     matched.waits += 1;
@@ -499,14 +465,14 @@ enum TriggerError {
 /// Matches an event against a trigger of its source. `own` is the event's SHA-256.
 fn hit(
     armed: &Armed,
-    scopes: Scopes<'_>,
+    scope: &Scope<'_>,
     own: Digest,
     notes: &mut Vec<String>,
 ) -> Result<Option<Hit>, TriggerError> {
-    let Armed { id, declared, .. } = armed;
+    let Armed { id, declared } = armed;
     let (when, by) = condition_and_group_key(&declared.on);
     if let Some(when) = when
-        && !scopes.as_sent.test(when).map_err(TriggerError::When)?
+        && !scope.test(when).map_err(TriggerError::When)?
     {
         return Ok(None);
     }
@@ -521,16 +487,14 @@ fn hit(
             Err(why) => Err(TriggerError::Key(format!("{what}: {why}"))),
         }
     };
-    let by = by
-        .map(|by| key("by", scopes.of_key(armed.groups_by_names).eval(by)))
-        .transpose()?;
+    let by = by.map(|by| key("by", scope.eval_key(by))).transpose()?;
     let dedupe = match &declared.dedupe {
         Some(dedupe) if by.is_none() || by_key_only(&dedupe.key) => {
-            let mut scope = scopes.of_key(armed.dedupes_by_names).child();
+            let mut scope = scope.child();
             if let Some(by) = &by {
                 scope.bind("group", &json!({"key": crate::sources::parsed(by)}));
             }
-            Some(match key("dedupe.key", scope.render(&dedupe.key)) {
+            Some(match key("dedupe.key", scope.render_key(&dedupe.key)) {
                 Ok(key) => digest_of(&key),
                 // Fall back to the event's hash, so a sender cannot suppress a run by omitting the key.
                 Err(why) => {

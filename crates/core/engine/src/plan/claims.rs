@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use expr::canonical::canonical_json;
 use expr::eval::{EvalError, Scope, Shared};
-use playbook::manifest::{Manifest, OnLocked, TriggerOn};
+use playbook::manifest::{Manifest, OnLocked, Trigger};
 use serde_json::Value;
 
+use super::firing_key::key_of_newest;
 use super::{ClusterView, PlanError};
 use crate::hash::FieldHasher;
 use crate::id::Digest;
@@ -22,18 +23,20 @@ pub(super) fn claims_of(
     config: &Value,
     cluster_view: &ClusterView,
 ) -> Result<Claims, PlanError> {
-    let mut scope = Scope::new();
-    scope.bind("inputs", inputs);
-    scope.bind("config", config);
+    let group = &cluster_view.group;
+    let mut base = Scope::new();
+    base.bind("inputs", inputs);
+    base.bind("config", config);
+    base.bind("event", &cluster_view.event);
+    base.bind("group", group);
+    let mut scope = base.child();
     scope.add_aliases(&cluster_view.aliases);
-    scope.bind("event", &cluster_view.event);
-    scope.bind("group", &cluster_view.group);
     let mut for_keys = scope.child();
-    if let Some(id) = agent_of_group(manifest, &cluster_view.group, &scope) {
-        for_keys.bind_shared(
-            "group",
-            &Shared::new(&cluster_view.group).with("key", Shared::text(&id)),
-        );
+    let has_fired =
+        |trigger: &&Trigger| key_of_newest(trigger, group, &base).is_some_and(|key| key == group["key"]);
+    let fired = manifest.triggers.iter().find(has_fired);
+    if let Some(key) = fired.and_then(|trigger| key_of_newest(trigger, group, &scope)) {
+        for_keys.bind_shared("group", &Shared::new(group).with("key", Shared::new(&key)));
     }
     let invalid = |what: &'static str| {
         move |error: EvalError| PlanError::Limits {
@@ -72,17 +75,6 @@ pub(super) fn claims_of(
         key: key.as_ref().map(canonical_json),
         locked,
     })
-}
-
-/// The agent that a group's key names, if the playbook groups its events by their devices.
-fn agent_of_group(manifest: &Manifest, group: &Value, scope: &Scope<'_>) -> Option<String> {
-    let key = group["key"].as_str()?;
-    let mut agents = manifest.triggers.iter().filter_map(|trigger| match &trigger.on {
-        TriggerOn::Threshold { by, .. } => Some(scope.respelling_of_items(by)(key)),
-        _ => None,
-    });
-    let first = agents.next()?;
-    agents.all(|agent| agent == first).then_some(first)?
 }
 
 /// Hashes the requested inputs, if the playbook may drop some of them.

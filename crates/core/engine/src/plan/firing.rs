@@ -10,7 +10,7 @@ use std::sync::Arc;
 use expr::eval::{HostAliases, Scope};
 use serde_json::Value;
 
-use super::firing_key::{dedupe_key, restore_group_key};
+use super::firing_key::{dedupe_key, key_of_newest};
 use super::{ClusterView, Draft, PlanError};
 use crate::command::{FiringOrigin, StartRun};
 use crate::id::{Digest, RunId};
@@ -93,9 +93,12 @@ impl FiringRequest {
         if let Some(declared) = manifest.triggers.get(usize::from(trigger.number)) {
             let mut base = Scope::new();
             base.bind("config", &config);
-            base.add_aliases(&self.aliases);
-            dedupe = dedupe_key(declared, &self.aliases, &event, &group, &base)?;
-            restore_group_key(declared, &mut group, &base);
+            let mut with_names = base.child();
+            with_names.add_aliases(&self.aliases);
+            dedupe = dedupe_key(declared, &event, &group, &with_names)?;
+            if let Some(key) = key_of_newest(declared, &group, &base) {
+                group["key"] = key;
+            }
         }
         let given =
             playbook::inputs_of_event(&manifest, &event, &group, &config, &self.aliases).map_err(short)?;

@@ -94,11 +94,6 @@ impl HostAliases {
         self.devices.insert(name);
     }
 
-    /// The agent whose id replaces a device's name in keys.
-    pub fn certain_agent(&self, name: &str) -> Option<&str> {
-        self.find(name).filter(|host| host.is_certain).map(|host| host.id)
-    }
-
     /// The agent that a name stands for only because that agent's domain is not known.
     pub fn assumed_agent(&self, name: &str) -> Option<&str> {
         self.find(name)

@@ -6,9 +6,11 @@ use std::sync::Arc;
 use cel::common::ast::{EntryExpr, Expr, operators};
 use serde_json::Value;
 
+use super::shape::Shape;
 use super::value::Cel;
 use super::{Shared, cached};
 use crate::Expression;
+use crate::ocsf::is_mail_field;
 
 /// The fields of one name that expressions read. None: they read the value as a whole.
 #[derive(Debug)]
@@ -46,35 +48,31 @@ impl FieldsRead {
     }
 }
 
-/// A field that an expression reads.
-#[derive(Debug)]
-pub struct FieldUse {
-    /// The last name of its path.
-    pub name: String,
-    /// It is only selected and joined with other values, not tested or taken apart.
-    pub is_whole: bool,
-}
-
-/// The fields that an expression reads. An invalid expression reads none.
-pub fn field_uses(expression: &Expression) -> Vec<FieldUse> {
-    const JOINING: [&str; 7] = [
+/// Whether an expression reads host names or mail addresses, and only selects and joins them. An invalid one reads none.
+pub fn reads_whole_names(expression: &Expression) -> bool {
+    const JOINING: [&str; 9] = [
         operators::ADD,
         operators::CONDITIONAL,
         operators::INDEX,
         "coalesce",
+        "distinct",
         "join",
         "lowerAscii",
+        "sort",
         "string",
     ];
     let Ok(parsed) = cached(expression) else {
-        return Vec::new();
+        return false;
     };
-    let (mut uses, mut nodes) = (Vec::new(), vec![(parsed.program.expression(), true)]);
+    let (mut reads_names, mut nodes) = (false, vec![(parsed.program.expression(), true)]);
     while let Some((node, is_whole)) = nodes.pop() {
         match &node.expr {
             Expr::Select(select) => {
-                let name = select.field.clone();
-                uses.push(FieldUse { name, is_whole });
+                let is_name = select.field == "hostname" || is_mail_field(&select.field);
+                if is_name && !is_whole {
+                    return false;
+                }
+                reads_names |= is_name;
                 nodes.push((&select.operand, is_whole));
             }
             Expr::List(list) => nodes.extend(list.elements.iter().map(|item| (item, is_whole))),
@@ -93,9 +91,17 @@ pub fn field_uses(expression: &Expression) -> Vec<FieldUse> {
                 EntryExpr::MapEntry(entry) => Some((&entry.value, is_whole)),
                 EntryExpr::StructField(_) => None,
             })),
-            Expr::Comprehension(each) => nodes.extend([(&each.iter_range, false), (&each.loop_step, false)]),
+            Expr::Comprehension(each) => match Shape::of(each) {
+                Shape::Append { guard, item } => {
+                    // The items may be names themselves, which the loop then takes apart.
+                    let selects = super::program::path_of(item).is_some();
+                    nodes.extend([(&each.iter_range, is_whole && selects), (item, is_whole)]);
+                    nodes.extend(guard.map(|guard| (guard, false)));
+                }
+                _ => nodes.extend([(&each.iter_range, false), (&each.loop_step, false)]),
+            },
             Expr::Ident(_) | Expr::Literal(_) | Expr::Struct(_) | Expr::Unspecified => {}
         }
     }
-    uses
+    reads_names
 }

@@ -54,7 +54,7 @@ pub use aliases::{HostAliases, collect_device_names, compares_devices};
 pub use condition::{Condition, FieldTest, Requirement};
 pub use convert::url_encode;
 pub use facts::{Fact, Facts, STATUSES, follows, implied, left_over, reads};
-pub use fields::{FieldUse, FieldsRead, field_uses};
+pub use fields::{FieldsRead, reads_whole_names};
 pub use form::{Read, Schema, TypeError, fits, follow, form_of, in_words, list_of, missing, name_of, types};
 pub use functions::argument_error;
 pub use here::PREFIX as HERE_PREFIX;
