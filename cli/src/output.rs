@@ -7,6 +7,7 @@ use std::io::{self, IsTerminal, Write};
 
 use comfy_table::{ColumnConstraint, ContentArrangement, Table, Width, presets};
 use serde::Serialize;
+pub use values::escape::visible as clean;
 
 use crate::{
     error::{CliError, Result},
@@ -220,19 +221,6 @@ pub(crate) fn print_stderr(text: impl std::fmt::Display) {
     let _ = writeln!(io::stderr(), "{text}");
 }
 
-/// Shows control, direction and invisible characters as `\u{..}` and everything else as it is.
-pub fn clean(text: &str) -> String {
-    let mut clean = String::with_capacity(text.len());
-    for character in text.chars() {
-        if drives_a_terminal(character) {
-            clean.extend(character.escape_default());
-        } else {
-            clean.push(character);
-        }
-    }
-    clean
-}
-
 /// Formats JSON safely for a terminal. Control characters that serde leaves unescaped are written as `\uXXXX`.
 fn json_text(value: &impl Serialize, pretty: bool) -> Result<String> {
     let text = if pretty {
@@ -242,27 +230,7 @@ fn json_text(value: &impl Serialize, pretty: bool) -> Result<String> {
     };
     let text =
         text.map_err(|error| CliError::new(exit_codes::INTERNAL, format!("cannot write JSON: {error}")))?;
-    let mut safe = String::with_capacity(text.len());
-    for character in text.chars() {
-        // The line breaks between the members of a pretty document are our own; inside strings serde
-        // has escaped them.
-        if character != '\n' && drives_a_terminal(character) {
-            let mut units = [0; 2];
-            for unit in character.encode_utf16(&mut units) {
-                safe.push_str(&format!("\\u{unit:04x}"));
-            }
-        } else {
-            safe.push(character);
-        }
-    }
-    Ok(safe)
-}
-
-fn drives_a_terminal(character: char) -> bool {
-    character.is_control()
-        || matches!(character,
-            '\u{061c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}'
-            | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}')
+    Ok(values::escape::json(&text))
 }
 
 /// A moment as RFC 3339 in UTC; empty for 0, which means never.

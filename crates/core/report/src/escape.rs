@@ -1,5 +1,8 @@
 //! Makes one line of hostile text inert in each format.
 
+pub(crate) use values::escape::markup as html;
+use values::escape::visible;
+
 /// Text that could be markup or become a link goes into a code span, where it can still be searched for and copied.
 pub(crate) fn markdown(line: &str) -> String {
     let line = visible(line);
@@ -18,30 +21,9 @@ pub(crate) fn markdown(line: &str) -> String {
     }
 }
 
-pub(crate) fn html(line: &str) -> String {
-    visible(line)
-        .replace('&', "&amp;")
-        .replace('<', "&lt;")
-        .replace('>', "&gt;")
-        .replace('"', "&quot;")
-}
-
 /// Rewrites compact JSON so that it means the same, and is safe in a terminal and within a web page.
 pub(crate) fn json(text: &str) -> String {
-    let mut safe = String::with_capacity(text.len());
-    for character in text.chars() {
-        if is_hidden(character) || character == '<' {
-            safe.extend(
-                character
-                    .encode_utf16(&mut [0; 2])
-                    .iter()
-                    .map(|unit| format!("\\u{unit:04x}")),
-            );
-        } else {
-            safe.push(character);
-        }
-    }
-    safe
+    values::escape::json(text).replace('<', "\\u003c")
 }
 
 fn is_plain(line: &str) -> bool {
@@ -54,25 +36,6 @@ fn is_plain(line: &str) -> bool {
         other => other.is_alphanumeric() || " ,;:-()'\"+%?".contains(other),
     };
     characters.windows(3).all(is_inert)
-}
-
-fn visible(line: &str) -> String {
-    let mut shown = String::with_capacity(line.len());
-    for character in line.chars() {
-        match is_hidden(character) {
-            true => shown.extend(character.escape_default()),
-            false => shown.push(character),
-        }
-    }
-    shown
-}
-
-/// Control characters, and those that are invisible or change the direction of text.
-fn is_hidden(character: char) -> bool {
-    character.is_control()
-        || matches!(character,
-            '\u{ad}' | '\u{061c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}'
-            | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}')
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@
 //! - [`config`]: durations and sizes in configuration files.
 //! - [`text`]: bytes to text, with byte-order marks and UTF-16.
 //! - [`first_bytes`], [`first_chars`], [`shorten()`]: text within a limit.
+//! - [`escape`]: foreign text for terminals and pages.
 //! - [`Redactor`]: text and JSON without secrets.
 //! - [`json`]: JSON in which no name is given twice.
 //! - [`stix`]: the grammar of STIX patterns.
@@ -20,6 +21,7 @@ pub mod config;
 mod decimal;
 mod defang;
 mod duration;
+pub mod escape;
 mod hash;
 pub mod json;
 mod name;

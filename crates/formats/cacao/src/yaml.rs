@@ -1,6 +1,7 @@
 //! Writes playbook YAML. Text from a document is quoted, so that it is never read as YAML or as an expression.
 
 use serde_json::Value;
+use values::escape::is_hidden;
 
 use super::id::variables;
 
@@ -158,7 +159,7 @@ fn scalar(text: &str) -> String {
             '"' | '\\' => quoted.extend(['\\', c]),
             '\n' => quoted.push_str("\\n"),
             '\t' => quoted.push_str("\\t"),
-            c if unseen(c) => {
+            c if is_hidden(c) => {
                 let code = u32::from(c);
                 quoted.push_str(&match code {
                     0..=0xff => format!("\\x{code:02x}"),
@@ -173,14 +174,6 @@ fn scalar(text: &str) -> String {
     quoted
 }
 
-/// Whether a character is invisible, changes the text direction, or ends a line.
-fn unseen(c: char) -> bool {
-    c.is_control()
-        || matches!(c,
-            '\u{061c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}'
-            | '\u{feff}' | '\u{fff9}'..='\u{ffff}' | '\u{e0000}'..='\u{e007f}')
-}
-
 /// A comment of one line.
 pub(super) fn comment(text: &str) -> String {
     let line: String = text
@@ -188,7 +181,7 @@ pub(super) fn comment(text: &str) -> String {
         .collect::<Vec<_>>()
         .join(" ")
         .chars()
-        .map(|c| if unseen(c) { '\u{fffd}' } else { c })
+        .map(|c| if is_hidden(c) { '\u{fffd}' } else { c })
         .take(300)
         .collect();
     format!("# {line}")

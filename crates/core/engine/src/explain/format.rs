@@ -9,18 +9,7 @@ const TEXT_SHOWN: usize = 200;
 
 /// Truncates untrusted text, and escapes control and invisible characters so that it is safe on one terminal line.
 pub(super) fn escape_for_terminal(text: &str) -> String {
-    let mut clean = String::new();
-    for c in shorten(text, TEXT_SHOWN).chars() {
-        let hidden = matches!(c,
-            '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}'
-            | '\u{2060}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}');
-        if c.is_control() || hidden {
-            clean.extend(c.escape_unicode());
-        } else {
-            clean.push(c);
-        }
-    }
-    clean
+    values::escape::visible(&shorten(text, TEXT_SHOWN))
 }
 
 /// Formats a duration in one unit, rounded down. Readers need no more precision.
@@ -74,7 +63,7 @@ mod tests {
     fn nothing_that_drives_a_terminal_is_in_a_sentence_and_nothing_is_endless() {
         assert_eq!(
             escape_for_terminal("a\x1b[2J\u{202e}\nü"),
-            "a\\u{1b}[2J\\u{202e}\\u{a}ü"
+            "a\\u{1b}[2J\\u{202e}\\nü"
         );
         let long = escape_for_terminal(&"x".repeat(10_000));
         assert_eq!(long.chars().count(), TEXT_SHOWN + 3);

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt::{self, Write as _};
 
+use values::escape::{is_hidden, markup as escaped};
+
 use super::layout::{self, Layout};
 use super::{COLOURS, GraphStep, visible_steps};
 use crate::loops::Loops;
@@ -165,7 +167,7 @@ fn sizes(steps: &[GraphStep<'_>]) -> Vec<(f64, f64)> {
 
 fn width_of(line: &str) -> f64 {
     let columns = |c: char| match () {
-        () if is_hidden(c) => c.escape_unicode().count(),
+        () if is_hidden(c) => c.escape_default().count(),
         // As wide as the widest letters of other scripts are.
         () if !c.is_ascii() => 2,
         () => 1,
@@ -302,31 +304,6 @@ fn line(out: &mut String, x: f64, y: f64, text: &str, ink: &str, bold: bool) -> 
         r#"<text x="{x:.1}" y="{y:.1}" text-anchor="middle" fill="{ink}"{weight}>{}</text>"#,
         escaped(text)
     )
-}
-
-/// Escapes markup and invisible characters.
-fn escaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' => out.push_str("&amp;"),
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '"' => out.push_str("&quot;"),
-            '\'' => out.push_str("&#39;"),
-            c if is_hidden(c) => out.extend(c.escape_unicode()),
-            c => out.push(c),
-        }
-    }
-    out
-}
-
-/// Control characters, those that change the direction of the text or cannot be seen, and what XML does not take.
-fn is_hidden(c: char) -> bool {
-    c.is_control()
-        || matches!(c,
-            '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}'
-            | '\u{feff}' | '\u{fff9}'..='\u{ffff}' | '\u{e0000}'..='\u{e0fff}')
 }
 
 #[cfg(test)]

@@ -1,0 +1,47 @@
+//! Shows foreign text so that it cannot drive a terminal, hide a part of itself, or become markup.
+
+/// Control characters, those that are invisible or change the direction of text, and those that XML does not take.
+pub fn is_hidden(character: char) -> bool {
+    character.is_control()
+        || matches!(character,
+            '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}'
+            | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{fffe}' | '\u{ffff}' | '\u{e0000}'..='\u{e0fff}')
+}
+
+/// Shows hidden characters as `\n` or `\u{202e}`, and everything else as it is.
+pub fn visible(text: &str) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for character in text.chars() {
+        match is_hidden(character) {
+            true => shown.extend(character.escape_default()),
+            false => shown.push(character),
+        }
+    }
+    shown
+}
+
+/// One line for HTML or XML: as the text of an element, or as an attribute in double quotes.
+pub fn markup(line: &str) -> String {
+    visible(line)
+        .replace('&', "&amp;")
+        .replace('<', "&lt;")
+        .replace('>', "&gt;")
+        .replace('"', "&quot;")
+}
+
+/// Rewrites JSON so that it means the same and has no hidden characters, except for the line breaks between its values.
+pub fn json(text: &str) -> String {
+    let mut safe = String::with_capacity(text.len());
+    for character in text.chars() {
+        match character != '\n' && is_hidden(character) {
+            true => safe.extend(
+                character
+                    .encode_utf16(&mut [0; 2])
+                    .iter()
+                    .map(|unit| format!("\\u{unit:04x}")),
+            ),
+            false => safe.push(character),
+        }
+    }
+    safe
+}
