@@ -1,6 +1,6 @@
 //! Reads our tables from the firewall and compares them with the rules that were applied.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use host::firewall::document::{INET, NETDEV};
 use host::firewall::links::Link;
@@ -113,20 +113,9 @@ impl Observed {
 
 /// Sorts object keys recursively. serde_json's own key order depends on the features that other crates enable.
 fn sorted(value: &Value) -> Value {
-    match value {
-        Value::Object(fields) => {
-            let fields: BTreeMap<&String, Value> =
-                fields.iter().map(|(key, value)| (key, sorted(value))).collect();
-            Value::Object(
-                fields
-                    .into_iter()
-                    .map(|(key, value)| (key.clone(), value))
-                    .collect(),
-            )
-        }
-        Value::Array(items) => Value::Array(items.iter().map(sorted).collect()),
-        plain => plain.clone(),
-    }
+    let mut value = value.clone();
+    value.sort_all_objects();
+    value
 }
 
 #[cfg(test)]

@@ -12,20 +12,9 @@ pub fn canonical_json(value: &Value) -> String {
 
 /// A copy of the value with sorted keys, for builds whose maps keep insertion order.
 pub fn sorted(value: &Value) -> Value {
-    match value {
-        Value::Object(entries) => {
-            let mut entries: Vec<_> = entries.iter().collect();
-            entries.sort_by_key(|(name, _)| *name);
-            Value::Object(
-                entries
-                    .into_iter()
-                    .map(|(name, value)| (name.clone(), sorted(value)))
-                    .collect(),
-            )
-        }
-        Value::Array(items) => Value::Array(items.iter().map(sorted).collect()),
-        plain => plain.clone(),
-    }
+    let mut value = value.clone();
+    value.sort_all_objects();
+    value
 }
 
 fn write(value: &Value, to: &mut String) {
