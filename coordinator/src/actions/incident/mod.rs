@@ -5,12 +5,12 @@ pub(crate) mod tickets;
 
 use catalogue::incident;
 use connect::{CallError, codes};
-use engine::command::incidents::{IncidentChange, IncidentCommand, IncidentId, OpenIncident};
+use engine::command::incidents::{IncidentChange, IncidentCommand, OpenIncident};
 use engine::id::Digest;
 use engine::{Command, Refusal, State};
 use expr::canonical::canonical_json;
 use report::{Format, Report, Section};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::{Context, Task, output};
@@ -41,7 +41,7 @@ struct Written {
 
 pub(super) async fn open(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
     let opening: incident::Open = task.parse()?;
-    let mut details: IncidentChange = task.parse()?;
+    let mut details = details_of(task)?;
     let key = task.assignment.key.task;
     let event = context
         .control
@@ -77,10 +77,22 @@ pub(super) async fn open(context: &Context, task: &Task<'_>) -> Result<Value, Ca
 }
 
 pub(super) async fn update(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
-    let id = incident_of(task)?;
+    let incident::Update {
+        incident,
+        note,
+        done,
+        verdict,
+    } = task.parse()?;
+    let id = incident.parse().map_err(refused)?;
+    let change = IncidentChange {
+        note,
+        done,
+        verdict,
+        ..details_of(task)?
+    };
     submit(
         context,
-        IncidentCommand::Update(id, task.assignment.key.task, task.parse()?),
+        IncidentCommand::Update(id, task.assignment.key.task, change),
     )
     .await?;
     let status = query(context, |state| {
@@ -96,12 +108,12 @@ pub(super) async fn update(context: &Context, task: &Task<'_>) -> Result<Value, 
 }
 
 pub(super) async fn report(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
-    let (id, run) = (incident_of(task)?, task.assignment.key.task.run);
     let incident::Report::<Format, Section> {
+        incident,
         mut formats,
         sections,
-        ..
     } = task.parse()?;
+    let (id, run) = (incident.parse().map_err(refused)?, task.assignment.key.task.run);
     if formats.is_empty() {
         formats.push(Format::Markdown);
     }
@@ -138,12 +150,19 @@ pub(crate) async fn maintain(context: &Context) {
     tokio::join!(records::keep_archived(context), tickets::keep_updated(context));
 }
 
-fn incident_of(task: &Task<'_>) -> Result<IncidentId, CallError> {
-    #[derive(Deserialize)]
-    struct Named {
-        incident: String,
-    }
-    task.parse::<Named>()?.incident.parse().map_err(refused)
+fn details_of(task: &Task<'_>) -> Result<IncidentChange, CallError> {
+    let details: incident::Details<_, _, _> = task.parse()?;
+    Ok(IncidentChange {
+        title: details.title,
+        severity: details.severity,
+        priority: details.priority,
+        owner: details.owner,
+        observables: details.observables,
+        evidence: details.evidence,
+        tasks: details.tasks,
+        connection: details.connection,
+        ..IncidentChange::default()
+    })
 }
 
 async fn submit(context: &Context, command: IncidentCommand) -> Result<(), CallError> {

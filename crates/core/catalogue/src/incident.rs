@@ -35,12 +35,7 @@ pub(crate) const fn open() -> Action {
         opt_in: false,
         platforms: &[],
         default_timeout_ms: 30_000,
-        parameters: || {
-            object(
-                with_common(Open::schema()["properties"].take()),
-                &["title", "category"],
-            )
-        },
+        parameters: || with_details(Open::schema(), &["title", "category"]),
         output: open_output,
         schemas: OnceLock::new(),
     }
@@ -59,7 +54,7 @@ pub(crate) const fn update() -> Action {
         opt_in: false,
         platforms: &[],
         default_timeout_ms: 30_000,
-        parameters: update_parameters,
+        parameters: || with_details(Update::schema(), &["incident"]),
         output: update_output,
         schemas: OnceLock::new(),
     }
@@ -85,7 +80,40 @@ pub(crate) const fn report() -> Action {
 }
 
 parameters! {
-    /// The parameters of `incident.open` that `incident.update` does not have.
+    /// The parameters of both `incident.open` and `incident.update`. The severities are OCSF's.
+    pub struct Details<Severity, Observable, Artifact> {
+        // A subject of the greatest length, with some words before it, must fit.
+        /// One line for people.
+        title: Option<String> = None => filled_text(4 * TEXT_LENGTH_MAX),
+        /// How severe it is. Without it, a new incident is `medium`.
+        severity: Option<Severity> = None => one_of(&["informational", "low", "medium", "high", "critical", "fatal"]),
+        /// How soon somebody must react.
+        priority: Option<String> = None => one_of(&["P1", "P2", "P3", "P4"]),
+        /// The person or team in charge.
+        owner: Option<String> = None => filled_text(320),
+        /// What was seen.
+        observables: Vec<Observable> = Vec::new() => list(observable(), OBSERVABLES_MAX),
+        /// Evidence to attach, besides that of its runs.
+        evidence: Vec<Artifact> = Vec::new() => list(artifact(), ITEMS_MAX),
+        /// Work for people.
+        tasks: Vec<String> = Vec::new() => list(filled_text(TEXT_LENGTH_MAX), ITEMS_MAX),
+        /// The connection to a ticket system that mirrors the incident.
+        connection: Option<String> = None => name(),
+    }
+
+    /// The further parameters of `incident.update`.
+    pub struct Update<Verdict> {
+        /// The incident, as `incident.open` gave it.
+        incident: String => id(),
+        /// An entry for the timeline. With a verdict, its reason.
+        note: Option<String> = None => filled_text(16 * TEXT_LENGTH_MAX),
+        /// The tasks that are finished, by their text.
+        done: Vec<String> = Vec::new() => list(filled_text(TEXT_LENGTH_MAX), ITEMS_MAX),
+        /// Closes the incident with this verdict.
+        verdict: Option<Verdict> = None => one_of(&["true_positive", "false_positive", "benign", "duplicate", "inconclusive"]),
+    }
+
+    /// The further parameters of `incident.open`.
     pub struct Open {
         /// What kind it is, e.g. `ransomware`, `phishing`, `credential_access`.
         category: String => json!({"type": "string", "title": "category", "pattern": "^[a-z][a-z0-9_]{0,62}$"}),
@@ -112,28 +140,13 @@ fn id() -> Value {
     json!({"type": "string", "pattern": "^[A-Za-z0-9][A-Za-z0-9_.:-]{0,126}$"})
 }
 
-/// The parameters of both `incident.open` and `incident.update`, and then their own. The severities are OCSF's.
-///
-/// They are the fields of the engine's `IncidentChange`, which the log stores, so they have no struct here.
-fn with_common(own: Value) -> Value {
-    let mut all = json!({
-        // A subject of the greatest length, with some words before it, must fit.
-        "title": about(filled_text(4 * TEXT_LENGTH_MAX), "One line for people."),
-        "severity": about(
-            one_of(&["informational", "low", "medium", "high", "critical", "fatal"]),
-            "How severe it is. Without it, a new incident is `medium`.",
-        ),
-        "priority": about(one_of(&["P1", "P2", "P3", "P4"]), "How soon somebody must react."),
-        "owner": about(filled_text(320), "The person or team in charge."),
-        "observables": about(list(observable(), OBSERVABLES_MAX), "What was seen."),
-        "evidence": about(list(artifact(), ITEMS_MAX), "Evidence to attach, besides that of its runs."),
-        "tasks": about(list(filled_text(TEXT_LENGTH_MAX), ITEMS_MAX), "Work for people."),
-        "connection": about(name(), "The connection to a ticket system that mirrors the incident."),
-    });
-    if let (Value::Object(all), Value::Object(own)) = (&mut all, own) {
+/// The schema of [`Details`], followed by an action's own parameters.
+fn with_details(mut own: Value, required: &[&str]) -> Value {
+    let mut all = Details::schema()["properties"].take();
+    if let (Value::Object(all), Value::Object(own)) = (&mut all, own["properties"].take()) {
         all.extend(own);
     }
-    all
+    object(all, required)
 }
 
 fn finding() -> Value {
@@ -141,19 +154,6 @@ fn finding() -> Value {
     // A run that a person started has no event.
     finding["type"] = json!(["object", "null"]);
     finding
-}
-
-fn update_parameters() -> Value {
-    let own = json!({
-        "incident": about(id(), "The incident, as `incident.open` gave it."),
-        "note": about(filled_text(16 * TEXT_LENGTH_MAX), "An entry for the timeline. With a verdict, its reason."),
-        "done": about(list(filled_text(TEXT_LENGTH_MAX), ITEMS_MAX), "The tasks that are finished, by their text."),
-        "verdict": about(
-            one_of(&["true_positive", "false_positive", "benign", "duplicate", "inconclusive"]),
-            "Closes the incident with this verdict.",
-        ),
-    });
-    object(with_common(own), &["incident"])
 }
 
 fn output_with(field: &str, schema: Value) -> Value {

@@ -48,7 +48,7 @@ pub struct OpenIncident {
     pub details: IncidentChange,
 }
 
-/// A change of an incident. Lists are added to. The fields are the parameters of `incident.update`.
+/// A change of an incident. Lists are added to.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct IncidentChange {
