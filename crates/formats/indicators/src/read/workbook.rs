@@ -1,4 +1,7 @@
 //! The sheets of an Excel workbook (.xlsx), as tables with tabs.
+//!
+//! `.ods` is read as an OpenDocument text. `calamine` would expand its repeated cells first, and a file of a few hundred
+//! bytes then takes gigabytes.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
