@@ -22,6 +22,7 @@
 //! [`tls::DenialHook`]); session resumption; other key types; an RPC or a default that
 //! creates an operator.
 
+mod compat;
 pub mod csr;
 pub mod document;
 pub mod expired_renewal;

@@ -9,10 +9,7 @@ use rustls::{
     version::TLS13,
 };
 
-use super::{
-    ALPN_H2, CertificateCell, provider,
-    verify::{ClientVerifier, SCHEMES},
-};
+use super::{ALPN_H2, CertificateCell, provider, verify::ClientVerifier};
 use crate::{identity::Identity, leaf::Leaf, roots::Roots, spiffe::Role};
 
 /// Called in each handshake after the client's chain was verified. True refuses the client with the alert
@@ -29,7 +26,7 @@ pub struct ServerTls {
 /// The certificates that a listener shows.
 #[derive(Debug)]
 struct ServerCertificates {
-    /// With the SPIFFE name only. Cordon 0.1.0 refuses a certificate with more names.
+    /// With the SPIFFE name only.
     plain: Arc<CertificateCell>,
     /// With DNS names and addresses too, for other clients.
     with_hosts: Arc<CertificateCell>,
@@ -37,12 +34,9 @@ struct ServerCertificates {
 
 impl ResolvesServerCert for ServerCertificates {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        // Cordon's own clients send no server name and offer one signature scheme. Both certificates prove the same
-        // identity, so a client gains nothing by posing as the other kind.
-        let is_cordon = hello.server_name().is_none() && hello.signature_schemes() == SCHEMES;
-        self.with_hosts
-            .get()
-            .filter(|_| !is_cordon)
+        let with_hosts = self.with_hosts.get();
+        with_hosts
+            .filter(|_| !crate::compat::may_refuse_host_names(&hello))
             .or_else(|| self.plain.get())
     }
 }

@@ -28,7 +28,7 @@ use crate::{
 const INTERMEDIATES_MAX: usize = 2;
 
 /// All our keys are ECDSA P-256.
-pub(super) const SCHEMES: [SignatureScheme; 1] = [SignatureScheme::ECDSA_NISTP256_SHA256];
+const SCHEMES: [SignatureScheme; 1] = [SignatureScheme::ECDSA_NISTP256_SHA256];
 
 /// Which of our rules a verified chain breaks.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
