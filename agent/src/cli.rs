@@ -12,7 +12,8 @@ use std::time::SystemTime;
 
 use certs::tls::ClientTls;
 use certs::{Identity, Role, Roots};
-use clap::{Args, CommandFactory, Parser, Subcommand};
+use clap::{Args, Parser, Subcommand};
+use program::command_line::{self, Failed, Packaging};
 use program::daemon;
 use tokio_util::sync::CancellationToken;
 
@@ -90,12 +91,8 @@ enum Command {
     Check(ConfigFile),
     /// Check only the configuration, and name all its problems
     CheckConfig(ConfigFile),
-    /// Write the man pages into a folder
-    #[command(hide = true)]
-    Manual { dir: PathBuf },
-    /// Print the completions for a shell
-    #[command(hide = true)]
-    Completions { shell: clap_complete::Shell },
+    #[command(flatten)]
+    Packaging(Packaging),
 }
 
 #[derive(Args)]
@@ -127,40 +124,12 @@ impl ConfigFile {
     }
 }
 
-/// An error with its exit code.
-struct Failed {
-    code: u8,
-    message: String,
-}
-
-impl Failed {
-    fn new(code: u8, error: impl ToString) -> Failed {
-        Failed {
-            code,
-            message: error.to_string(),
-        }
-    }
-}
-
 /// The whole program. `args` begins with the program's name.
 pub fn main(args: impl Iterator<Item = OsString>) -> ExitCode {
-    let arguments = match Arguments::try_parse_from(args) {
-        Ok(arguments) => arguments,
-        Err(error) => {
-            // Help and version are errors to clap, with the code 0.
-            let _ = error.print();
-            return ExitCode::from(if error.use_stderr() { EXIT_USAGE } else { 0 });
-        }
-    };
-    log_to_stderr();
-    match command(arguments.command) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(failed) => {
-            // Standard error may be closed.
-            let _ = writeln!(std::io::stderr(), "cordon-agent: {}", failed.message);
-            ExitCode::from(failed.code)
-        }
-    }
+    command_line::run(args, |arguments: Arguments| {
+        log_to_stderr();
+        command(arguments.command)
+    })
 }
 
 fn command(command: Command) -> Result<(), Failed> {
@@ -184,20 +153,9 @@ fn command(command: Command) -> Result<(), Failed> {
             config.load()?;
             print_line(&serde_json::json!({"ok": true}))
         }
-        Command::Manual { dir } => std::fs::create_dir_all(&dir)
-            .and_then(|()| clap_mangen::generate_to(Arguments::command(), &dir))
-            .map_err(|error| {
-                Failed::new(
-                    EXIT_UNEXPECTED,
-                    format!("cannot write to {}: {error}", dir.display()),
-                )
-            }),
-        Command::Completions { shell } => {
-            // Not straight to the output: the generator panics on a closed pipe.
-            let mut script = Vec::new();
-            clap_complete::generate(shell, &mut Arguments::command(), "cordon-agent", &mut script);
-            print_line(&String::from_utf8_lossy(&script).trim_end())
-        }
+        Command::Packaging(command) => command
+            .run::<Arguments>()
+            .map_err(|error| Failed::new(EXIT_UNEXPECTED, error)),
     }
 }
 

@@ -1,13 +1,11 @@
 //! Loads and validates `agent.toml`.
 
-mod table;
-
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use catalogue::RunsOn;
+use program::config::{Problem, Table};
 
-use self::table::Table;
 use crate::addresses::check_endpoint;
 use crate::backup::Repository;
 use crate::context::IsolationMode;
@@ -78,7 +76,11 @@ impl Config {
         let file = std::path::absolute(path).map_err(read)?;
         let config = values::text::decode(&bytes)
             .map_err(|error| vec![error.to_string()])
-            .and_then(|text| table::read(&text, |table| read_config(table, &file)));
+            .and_then(|text| {
+                let located = |Problem { line, text }| format!("line {line}: {text}");
+                program::config::read(&text, |table| read_config(table, &file))
+                    .map_err(|problems| problems.into_iter().map(located).collect())
+            });
         match config {
             Ok(config) if problems.is_empty() => return Ok(config),
             other => problems.extend(other.err().into_iter().flatten()),

@@ -14,7 +14,8 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use clap::{CommandFactory as _, Parser, Subcommand};
+use clap::{Parser, Subcommand};
+use program::command_line::{self, Failed, Packaging};
 use tracing_subscriber::EnvFilter;
 
 use crate::app::{self, App, StartError};
@@ -63,66 +64,43 @@ enum Verb {
     Run,
     /// Checks the configuration, the secrets and certificates that it names, and the identity. Starts nothing.
     Check,
-    /// Writes the man pages into a folder.
-    #[command(hide = true)]
-    Manual { dir: PathBuf },
-    /// Prints the completions for a shell.
-    #[command(hide = true)]
-    Completions { shell: clap_complete::Shell },
+    #[command(flatten)]
+    Packaging(Packaging),
 }
 
 /// Runs the program; the first argument is its name.
 pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
-    let arguments = match Arguments::try_parse_from(arguments) {
-        Ok(arguments) => arguments,
-        Err(error) => {
-            // Help and version output are not errors, and go to stdout.
-            let code = if error.use_stderr() { EXIT_USAGE } else { 0 };
-            if error.print().is_err() {
-                return ExitCode::from(EXIT_INTERNAL);
-            }
-            return ExitCode::from(code);
+    command_line::run(arguments, |arguments: Arguments| {
+        match arguments.command.unwrap_or(Verb::Run) {
+            Verb::Run => run(&arguments.config, &arguments.log),
+            Verb::Check => check(&arguments.config),
+            Verb::Packaging(command) => command
+                .run::<Arguments>()
+                .map_err(|error| Failed::new(EXIT_USAGE, error)),
         }
-    };
-    let outcome = match arguments.command.unwrap_or(Verb::Run) {
-        Verb::Run => run(&arguments.config, &arguments.log),
-        Verb::Check => check(&arguments.config),
-        Verb::Manual { dir } => write_manual(&dir),
-        Verb::Completions { shell } => print_completions(shell),
-    };
-    let Err(Failure(code, message)) = outcome else {
-        return ExitCode::SUCCESS;
-    };
-    // If stderr is closed, there is nowhere to report the error.
-    let _ = writeln!(std::io::stderr(), "cordon-coordinator: {message}");
-    ExitCode::from(code)
+    })
 }
 
-/// An exit code and its message.
-struct Failure(u8, String);
-
-impl From<StartError> for Failure {
-    fn from(error: StartError) -> Failure {
-        Failure(error.exit_code(), error.to_string())
+impl From<StartError> for Failed {
+    fn from(error: StartError) -> Failed {
+        Failed::new(error.exit_code(), error)
     }
 }
 
-impl From<ConfigError> for Failure {
-    fn from(error: ConfigError) -> Failure {
-        let code = if error.is_about_credentials() {
-            EXIT_IDENTITY
-        } else {
-            EXIT_USAGE
-        };
-        Failure(code, error.to_string())
+impl From<ConfigError> for Failed {
+    fn from(error: ConfigError) -> Failed {
+        match error.is_about_credentials() {
+            true => Failed::new(EXIT_IDENTITY, error),
+            false => Failed::new(EXIT_USAGE, error),
+        }
     }
 }
 
-fn run(file: &Path, log: &str) -> Result<(), Failure> {
-    start_logging(log).map_err(|error| Failure(EXIT_USAGE, error))?;
+fn run(file: &Path, log: &str) -> Result<(), Failed> {
+    start_logging(log).map_err(|error| Failed::new(EXIT_USAGE, error))?;
     let config = Config::load(file)?;
     program::daemon::log_start(env!("CORDON_VERSION"));
-    let runtime = app::runtime().map_err(|error| Failure(EXIT_INTERNAL, error.to_string()))?;
+    let runtime = app::runtime().map_err(|error| Failed::new(EXIT_INTERNAL, error))?;
     let outcome = runtime.block_on(async {
         let app = App::start(config).await?;
         // Keep serving even if stdout is closed.
@@ -134,7 +112,7 @@ fn run(file: &Path, log: &str) -> Result<(), Failure> {
     Ok(outcome?)
 }
 
-fn check(file: &Path) -> Result<(), Failure> {
+fn check(file: &Path) -> Result<(), Failed> {
     let config = Config::load(file)?;
     Credentials::load(&config).map_err(StartError::from)?;
     let Config {
@@ -145,38 +123,7 @@ fn check(file: &Path) -> Result<(), Failure> {
         file.display(),
         node.0
     );
-    print(line.as_bytes())
-}
-
-fn write_manual(dir: &Path) -> Result<(), Failure> {
-    std::fs::create_dir_all(dir)
-        .and_then(|()| clap_mangen::generate_to(Arguments::command(), dir))
-        .map_err(|error| {
-            Failure(
-                EXIT_USAGE,
-                format!("cannot write man pages to {}: {error}", dir.display()),
-            )
-        })
-}
-
-fn print_completions(shell: clap_complete::Shell) -> Result<(), Failure> {
-    let mut script = Vec::new();
-    clap_complete::generate(
-        shell,
-        &mut Arguments::command(),
-        "cordon-coordinator",
-        &mut script,
-    );
-    print(&script)
-}
-
-fn print(bytes: &[u8]) -> Result<(), Failure> {
-    match std::io::stdout().write_all(bytes) {
-        Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
-            Err(Failure(EXIT_INTERNAL, error.to_string()))
-        }
-        _ => Ok(()),
-    }
+    command_line::print(line.as_bytes()).map_err(|error| Failed::new(EXIT_INTERNAL, error))
 }
 
 fn start_logging(filter: &str) -> Result<(), String> {

@@ -1,6 +1,7 @@
 //! What only agents, members and configurations of older versions need.
 
 use engine::state::machines::BOOT;
+use program::config::Table;
 
 /// The `life` of an agent's machine. An older agent sends none, so its boot id stands in.
 pub(crate) fn machine_life(life: String, boot_id: &str) -> String {
@@ -25,8 +26,17 @@ pub(crate) fn or_empty<T: Default>(
     }
 }
 
-/// The help for a key of `coordinator.toml` that has moved.
-pub(crate) fn moved_key(path: &str) -> Option<&'static str> {
-    (path == "evidence.free_percent_min")
-        .then_some("this key has moved: use evidence_free_percent_min in the section [disk]")
+/// Says where a key of the section `[evidence]` has moved.
+pub(crate) fn refuse_moved_evidence_key(table: &mut Table<'_>) {
+    if table.has("free_percent_min") {
+        let moved = "this key has moved; use evidence_free_percent_min in the section [disk]";
+        table.optional_with("free_percent_min", |_: toml::Value| {
+            Err::<(), _>(moved.to_owned())
+        });
+    }
+}
+
+/// The mark that a session gives to its agent. An older agent describes no machine, and keeps no mark.
+pub(crate) fn next_mark(mark: String, describes_machine: bool) -> String {
+    if describes_machine { mark } else { String::new() }
 }

@@ -128,6 +128,14 @@ pub enum ApiError {
     Internal(String),
 }
 
+/// A field of the request has this problem.
+pub(crate) fn invalid(field: &'static str, problem: impl ToString) -> ApiError {
+    ApiError::Invalid {
+        field,
+        problem: problem.to_string(),
+    }
+}
+
 impl From<MembershipError> for ApiError {
     fn from(error: MembershipError) -> ApiError {
         match error {

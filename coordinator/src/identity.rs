@@ -54,7 +54,7 @@ pub struct Credentials {
 
 /// The reason why a node's credentials are unusable.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum CredentialsError {
+pub enum CredentialsError {
     /// A file is missing, invalid or has loose permissions.
     #[error("{}: {problem}\n  help: {help}", path.display())]
     File {

@@ -10,7 +10,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::auth;
 use crate::control::Control;
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 use crate::evidence::Evidence;
 use crate::evidence::upload::{UploadHeader, UploadTrailer};
 use crate::hub::{Hub, wire};
@@ -181,11 +181,4 @@ fn parse_trailer(trailer: v1::EvidenceTrailer) -> Result<UploadTrailer, ApiError
 fn attempt(key: Option<&v1::AttemptKey>) -> Result<crate::attempt::NamedAttempt, ApiError> {
     let key = key.ok_or_else(|| invalid("key", "no attempt is named"))?;
     wire::attempt(key).map_err(|problem| invalid("key", problem))
-}
-
-fn invalid(field: &'static str, problem: impl ToString) -> ApiError {
-    ApiError::Invalid {
-        field,
-        problem: problem.to_string(),
-    }
 }

@@ -13,7 +13,7 @@ use tonic::{Request, Response, Status, Streaming};
 use crate::actions::outbox::Outbox;
 use crate::api::auth::{self, Caller};
 use crate::control::{Control, SubmitError};
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 use crate::evidence::Evidence;
 use crate::evidence::EvidenceError;
 use crate::evidence::partial::partial_name;
@@ -131,10 +131,8 @@ impl PeerService for Peers {
         request: Request<v1::ForwardRequest>,
     ) -> Result<Response<v1::ForwardReply>, Status> {
         self.check(&request, &request.get_ref().cluster_id)?;
-        let envelope = Envelope::decode(&request.get_ref().envelope).map_err(|error| ApiError::Invalid {
-            field: "envelope",
-            problem: error.to_string(),
-        })?;
+        let envelope =
+            Envelope::decode(&request.get_ref().envelope).map_err(|error| invalid("envelope", error))?;
         // Never forward twice. A non-leader returns an error, and the sender finds the leader.
         let result = match self.control.raft().propose(envelope).await {
             Ok((index, reply)) => Forwarded::Applied(v1::Forwarded {
@@ -157,10 +155,7 @@ impl PeerService for Peers {
             Some(Reshape::Add(id)) => MembershipChange::Add(id),
             Some(Reshape::Remove(id)) => MembershipChange::Remove(id),
             Some(Reshape::Lead(id)) => MembershipChange::Lead(id),
-            None => Err(ApiError::Invalid {
-                field: "reshape",
-                problem: "unknown membership change: upgrade this node".into(),
-            })?,
+            None => Err(invalid("reshape", "unknown membership change: upgrade this node"))?,
         };
         let changed = self.control.reshape_here(reshape).await;
         let error = changed.err().map(|error| reshape_error(&error));
@@ -237,10 +232,10 @@ impl PeerService for Peers {
     ) -> Result<Response<v1::StatBlobReply>, Status> {
         let from = self.member(&request)?;
         let mut chunks = request.into_inner();
-        let first = chunks.message().await?.ok_or(ApiError::Invalid {
-            field: "sha256",
-            problem: "the copy is empty".into(),
-        })?;
+        let first = chunks
+            .message()
+            .await?
+            .ok_or(invalid("sha256", "the copy is empty"))?;
         self.check_cluster(&first.cluster_id)?;
         let taken = self.take_copy(&from, first, chunks).await;
         Ok(Response::new(taken.map_err(ApiError::from)?))
@@ -256,10 +251,7 @@ fn blob_chunk(data: Bytes) -> v1::BlobChunk {
 
 fn digest(text: &str) -> Result<Digest, ApiError> {
     text.parse()
-        .map_err(|error: engine::id::InvalidId| ApiError::Invalid {
-            field: "sha256",
-            problem: error.to_string(),
-        })
+        .map_err(|error: engine::id::InvalidId| invalid("sha256", error))
 }
 
 fn broken(status: Status) -> EvidenceError {

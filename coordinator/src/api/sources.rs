@@ -12,7 +12,7 @@ use tonic::{Request, Response, Status};
 
 use super::agents::enrolled;
 use crate::control::Control;
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 use crate::sources::definition::{Log, Start};
 use crate::sources::{Lines, Published, Sources};
 
@@ -105,12 +105,12 @@ fn from_wire(batch: v1::LineBatch) -> Result<Lines, ApiError> {
         || cursor.len() > CURSOR_BYTES_MAX
         || utc_offset_seconds.unsigned_abs() > 86_400
     {
-        return Err(ApiError::Invalid {
-            field: "batch",
-            problem: format!(
+        return Err(invalid(
+            "batch",
+            format!(
                 "it must have at most {SOURCE_BATCH_LINES_MAX} lines, a cursor of {CURSOR_BYTES_MAX} bytes, and a time offset of one day"
             ),
-        });
+        ));
     }
     Ok(Lines {
         sequence,

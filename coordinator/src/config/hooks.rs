@@ -3,15 +3,14 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use serde::Deserialize;
-use toml::Spanned;
+use program::config::{Problem, Table};
+use rustls::pki_types::ServerName;
 
 use super::Config;
-use super::check::Check;
 use crate::hooks::tls::CertificateFiles;
 
 /// The key of the problem that the certificate's files are unusable.
-pub(super) const CERTIFICATE_KEYS: &str = "hooks.cert_file, key_file";
+const CERTIFICATE_KEYS: &str = "cert_file, key_file";
 
 /// The listener for hooks.
 #[derive(Clone, Debug)]
@@ -24,44 +23,36 @@ pub struct HookListener {
     pub(crate) certificate: Option<CertificateFiles>,
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct RawHooks {
-    listen: Spanned<String>,
-    #[serde(default)]
-    names: Vec<Spanned<String>>,
-    cert_file: Option<Spanned<PathBuf>>,
-    key_file: Option<Spanned<PathBuf>>,
+pub(super) fn read(table: &mut Table<'_>, home: &Path) -> Option<HookListener> {
+    let listen = table.required_with("listen", super::read::address);
+    let names = table.list("names", |name: &String| {
+        match ServerName::try_from(name.as_str()) {
+            Ok(_) => Ok(()),
+            Err(_) => Err(format!(
+                "{name:?} is neither a DNS name nor an address; leave out the scheme and the port"
+            )),
+        }
+    });
+    if table.has("cert_file") != table.has("key_file") {
+        table.refuse("cert_file and key_file must be set together; give neither to use the cluster's CA");
+    }
+    let mut path = |key| table.optional(key).map(|file: PathBuf| home.join(file));
+    let certificate = path("cert_file").zip(path("key_file")).and_then(|(chain, key)| {
+        let help = "name a certificate chain and its unencrypted key, both in PEM";
+        CertificateFiles::load(chain, key)
+            .map_err(|problem| table.refuse_key(CERTIFICATE_KEYS, &format!("{problem}; {help}")))
+            .ok()
+    });
+    Some(HookListener {
+        listen: listen?,
+        names: names.unwrap_or_default(),
+        certificate,
+    })
 }
 
-impl Check<'_> {
-    pub(super) fn hooks(&mut self, home: &Path, raw: RawHooks) -> Option<HookListener> {
-        for name in &raw.names {
-            if rustls::pki_types::ServerName::try_from(name.get_ref().as_str()).is_err() {
-                let what = format!("{:?} is neither a DNS name nor an address", name.get_ref());
-                self.add(name, "hooks.names", what, "leave out the scheme and the port");
-            }
-        }
-        if let (Some(alone), None) | (None, Some(alone)) = (&raw.cert_file, &raw.key_file) {
-            self.add(
-                alone,
-                "hooks.cert_file",
-                "cert_file and key_file must be set together",
-                "give both, or neither to use the cluster's CA",
-            );
-        }
-        let certificate = raw.cert_file.zip(raw.key_file).and_then(|(chain, key)| {
-            let help = "name a certificate chain and its unencrypted key, both in PEM";
-            CertificateFiles::load(home.join(chain.get_ref()), home.join(key.get_ref()))
-                .map_err(|problem| self.add(&chain, CERTIFICATE_KEYS, problem, help))
-                .ok()
-        });
-        Some(HookListener {
-            listen: self.address("hooks.listen", &raw.listen)?,
-            names: raw.names.into_iter().map(Spanned::into_inner).collect(),
-            certificate,
-        })
-    }
+/// Whether the problem is that the certificate's files are unusable.
+pub(super) fn is_about_certificate(problem: &Problem) -> bool {
+    problem.text.starts_with(&format!("hooks.{CERTIFICATE_KEYS}"))
 }
 
 impl Config {

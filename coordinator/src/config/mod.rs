@@ -3,29 +3,24 @@
 //! Loading also reads the secrets and certificates that the file names, so a start, `check` and a reload find the same
 //! problems.
 
-use std::collections::BTreeMap;
-use std::fmt;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use connect::Connections;
 use engine::command::NodeInfo;
 use engine::id::NodeId;
-use serde::Deserialize;
-use toml::Spanned;
+use program::config::Problem;
 
-use self::check::Check;
-pub use self::events::EventLimits;
-pub(crate) use self::events::STORE_BYTES_MIN;
 pub use self::hooks::HookListener;
 pub(crate) use self::reload::LiveConfig;
 use crate::storage::DiskLimits;
 
-mod check;
-mod events;
 mod hooks;
+mod read;
 mod reload;
-mod shape;
+
+/// The smallest event store that holds several segments.
+pub(crate) const STORE_BYTES_MIN: u64 = 64 << 20;
 
 /// A checked configuration. Every path in it is absolute or relative to the working directory.
 #[derive(Clone, Debug)]
@@ -84,11 +79,9 @@ pub struct Listen {
 }
 
 /// Raft timing. The election timeout is randomised between `tick_ms * election_ticks` and twice that.
-#[derive(Clone, Copy, Debug, PartialEq, Deserialize)]
-#[serde(deny_unknown_fields, default)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Raft {
     /// Length of a tick.
-    #[serde(deserialize_with = "values::config::milliseconds")]
     pub tick_ms: u64,
     /// Ticks without a leader before an election.
     pub election_ticks: usize,
@@ -97,20 +90,15 @@ pub struct Raft {
 }
 
 /// Timing of agent sessions and certificate renewal.
-#[derive(Clone, Copy, Debug, PartialEq, Deserialize)]
-#[serde(deny_unknown_fields, default)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Agents {
     /// The interval between an agent's heartbeats.
-    #[serde(deserialize_with = "values::config::milliseconds")]
     pub heartbeat_ms: u64,
     /// After this much silence from the other side, an agent reconnects elsewhere and a node closes the session.
-    #[serde(deserialize_with = "values::config::milliseconds")]
     pub lease_ms: u64,
     /// A node without word from a leader for this long sends its agents elsewhere.
-    #[serde(deserialize_with = "values::config::milliseconds")]
     pub leaderless_ms: u64,
     /// How many days after expiry an agent can still renew its certificate automatically.
-    #[serde(deserialize_with = "values::config::days")]
     pub renewal_grace_days: u64,
 }
 
@@ -121,63 +109,30 @@ pub struct Evidence {
     pub size_bytes_max: u64,
 }
 
+/// The bounds of this node's event store.
+#[derive(Clone, Copy, Debug)]
+pub struct EventLimits {
+    /// Older events are removed.
+    pub retention_days: u64,
+    /// Beyond this size, the oldest events are removed early.
+    pub size_bytes_max: u64,
+}
+
 /// The recipients of notifications about approval requests.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
+#[derive(Clone, Debug, Default)]
 pub struct Approvals {
     /// Recipients, as `KIND:ADDRESS`.
     pub notify: Vec<String>,
 }
 
 /// How a leader begins its term.
-#[derive(Clone, Copy, Debug, PartialEq, Deserialize)]
-#[serde(deny_unknown_fields, default)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Leader {
     /// How long a new leader waits for agents to report running attempts before it dispatches. This can be short:
     /// sessions outlive the leader, so the wait only avoids needless retries.
-    #[serde(deserialize_with = "values::config::milliseconds")]
     pub grace_ms: u64,
     /// After a node has been silent this long, the leader closes its sessions.
-    #[serde(deserialize_with = "values::config::milliseconds")]
     pub node_lost_ms: u64,
-}
-
-impl Default for Raft {
-    fn default() -> Self {
-        Raft {
-            tick_ms: 50,
-            election_ticks: 10,
-            heartbeat_ticks: 2,
-        }
-    }
-}
-
-impl Default for Agents {
-    fn default() -> Self {
-        Agents {
-            heartbeat_ms: 5_000,
-            lease_ms: 10_000,
-            leaderless_ms: 5_000,
-            renewal_grace_days: 90,
-        }
-    }
-}
-
-impl Default for Evidence {
-    fn default() -> Self {
-        Evidence {
-            size_bytes_max: 16 << 30,
-        }
-    }
-}
-
-impl Default for Leader {
-    fn default() -> Self {
-        Leader {
-            grace_ms: 200,
-            node_lost_ms: 5_000,
-        }
-    }
 }
 
 /// The reasons why a configuration is unusable.
@@ -191,16 +146,11 @@ pub enum ConfigError {
         /// The underlying error.
         source: std::io::Error,
     },
-    /// The file is not TOML.
-    #[error("{}: {message}\n  help: correct the line shown, then run `cordon-coordinator check`", file.display())]
-    Syntax {
-        /// The configuration file.
-        file: PathBuf,
-        /// The parser's message, with line, column and excerpt.
-        message: String,
-    },
-    /// The values do not make sense.
-    #[error("{}", Problems(file, problems))]
+    /// The file is not TOML, or its values do not make sense.
+    #[error(
+        "{}help: docs/reference/configuration.md lists the keys, and docs/guides/connections.md those of connections",
+        String::from_iter(problems.iter().map(|Problem { line, text }| format!("{}:{line}: {text}\n", file.display())))
+    )]
     Invalid {
         /// The configuration file.
         file: PathBuf,
@@ -209,24 +159,10 @@ pub enum ConfigError {
     },
 }
 
-/// One thing that is wrong with a configuration.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Problem {
-    /// The line number, starting at 1.
-    pub line: usize,
-    /// The offending key. Empty if a key is missing.
-    pub key: String,
-    /// What is wrong with it.
-    pub what: String,
-    /// The suggested fix.
-    pub help: String,
-}
-
 impl ConfigError {
     /// Whether nothing is wrong but the certificate for hooks.
     pub(crate) fn is_about_credentials(&self) -> bool {
-        let is_certificate = |problem: &Problem| problem.key == hooks::CERTIFICATE_KEYS;
-        matches!(self, ConfigError::Invalid { problems, .. } if problems.iter().all(is_certificate))
+        matches!(self, ConfigError::Invalid { problems, .. } if problems.iter().all(hooks::is_about_certificate))
     }
 }
 
@@ -237,148 +173,30 @@ impl Config {
             file: file.to_owned(),
             source,
         })?;
-        let text = values::text::decode(&bytes).map_err(|error| ConfigError::Syntax {
+        let text = values::text::decode(&bytes).map_err(|error| ConfigError::Invalid {
             file: file.to_owned(),
-            message: error.to_string(),
+            problems: vec![Problem {
+                line: 1,
+                text: error.to_string(),
+            }],
         })?;
         Config::parse(file, &text)
     }
 
     /// Checks the text of a file, and reads the files that it names.
     pub fn parse(file: &Path, text: &str) -> Result<Config, ConfigError> {
-        let document = toml::de::DeTable::parse(text).map_err(|error| ConfigError::Syntax {
-            file: file.to_owned(),
-            message: values::text::syntax_error(text, error),
-        })?;
-        let mut check = Check {
-            text,
-            problems: Vec::new(),
-        };
-        let folder = match file.parent() {
-            Some(folder) if !folder.as_os_str().is_empty() => folder.to_owned(),
-            _ => PathBuf::from("."),
-        };
-        let config = check.shape(document).and_then(|raw| check.config(folder, raw));
-        match config {
-            Some(config) if check.problems.is_empty() => Ok(config),
-            _ => {
-                check.problems.sort();
-                Err(ConfigError::Invalid {
-                    file: file.to_owned(),
-                    problems: check.problems,
-                })
-            }
-        }
+        let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
+        program::config::read(text, |top| read::config(top, folder.unwrap_or(Path::new(".")))).map_err(
+            |problems| ConfigError::Invalid {
+                file: file.to_owned(),
+                problems,
+            },
+        )
     }
 
     /// This node, as the address book has it at the first start.
     pub(crate) fn this_member(&self) -> Option<&NodeInfo> {
         self.members.iter().find(|member| member.node == self.node)
-    }
-}
-
-/// The file as it is written.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawConfig {
-    home: Option<PathBuf>,
-    #[serde(default = "default_data")]
-    data: PathBuf,
-    node: RawNode,
-    cluster: RawCluster,
-    hooks: Option<hooks::RawHooks>,
-    listen: RawListen,
-    #[serde(default)]
-    raft: Option<Spanned<Raft>>,
-    #[serde(default)]
-    agents: Option<Spanned<Agents>>,
-    #[serde(default)]
-    evidence: Option<Spanned<RawEvidence>>,
-    #[serde(default)]
-    events: EventLimits,
-    #[serde(default)]
-    disk: Option<Spanned<DiskLimits>>,
-    #[serde(default)]
-    leader: Option<Spanned<Leader>>,
-    #[serde(default)]
-    approvals: Option<Spanned<Approvals>>,
-    #[serde(default)]
-    connections: BTreeMap<String, Spanned<toml::Table>>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawEvidence {
-    #[serde(default, deserialize_with = "values::config::bytes")]
-    size_bytes_max: Option<u64>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawNode {
-    name: Spanned<String>,
-    raft_id: Spanned<u64>,
-    #[serde(default)]
-    join: bool,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawCluster {
-    id: Spanned<String>,
-    trust_domain: Spanned<String>,
-    admin: Option<Spanned<String>>,
-    #[serde(default)]
-    member: Vec<RawMember>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawMember {
-    raft_id: Spanned<u64>,
-    name: Spanned<String>,
-    peer: Spanned<String>,
-    agent: Spanned<String>,
-    operator: Spanned<String>,
-    enroll: Spanned<String>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawListen {
-    operator: Spanned<String>,
-    agent: Spanned<String>,
-    peer: Spanned<String>,
-    enroll: Spanned<String>,
-}
-
-fn default_data() -> PathBuf {
-    PathBuf::from("data")
-}
-
-/// Prints a file's problems, one after another.
-struct Problems<'a>(&'a Path, &'a [Problem]);
-
-impl fmt::Display for Problems<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (n, problem) in self.1.iter().enumerate() {
-            if n > 0 {
-                writeln!(f)?;
-            }
-            let Problem {
-                line,
-                key,
-                what,
-                help,
-            } = problem;
-            let colon = if key.is_empty() { "" } else { ": " };
-            write!(
-                f,
-                "{}:{line}: {key}{colon}{what}\n  help: {help}",
-                self.0.display()
-            )?;
-        }
-        Ok(())
     }
 }
 
@@ -497,7 +315,7 @@ enroll = "0.0.0.0:7403"
         ] {
             let text = problems(&[("[node]", &format!("[connections.tool]\n{keys}\n[node]"))]);
             assert!(
-                text.contains(".toml:4: connections: tool: ") && text.contains(expected),
+                text.contains(".toml:4: connections.tool.") && text.contains(expected),
                 "{text}"
             );
         }
@@ -526,6 +344,23 @@ enroll = "0.0.0.0:7403"
     }
 
     #[test]
+    fn a_missing_key_hides_no_other_problem() {
+        insta::assert_snapshot!(problems(&[
+            ("name = \"c1\"\nraft_id", "raft_id"),
+            ("enroll = \"0.0.0.0:7403\"", "[raft]\ntick_ms = 0"),
+            ("cordon.internal", "Cordon Internal"),
+        ]));
+    }
+
+    #[test]
+    fn all_problems_of_one_connection_are_reported_at_once() {
+        let connections = "[connections.web]\nurl = 'ftp://a.test'\nuser = 'ann'\ntokn = 1\nallow_plain = 'yes'\n\
+             token_file = '/nonexistent/token'\ncert_file = '/nonexistent/cert'\n\
+             [connections.people]\nkind = 'ldap'\nurl = 'people.test'\nnote_attribute = 'a b'\n[node]";
+        insta::assert_snapshot!(problems(&[("[node]", connections)]));
+    }
+
+    #[test]
     fn the_packaged_example_parses_and_shows_the_defaults() {
         let example = include_str!("../../../packaging/coordinator.toml");
         let parse = |text: &str| Config::parse(Path::new("/etc/cordon/coordinator.toml"), text);
@@ -550,7 +385,7 @@ enroll = "0.0.0.0:7403"
         assert!(
             problems
                 .iter()
-                .all(|problem| problem.what.contains("/nonexistent/")),
+                .all(|problem| problem.text.contains("/nonexistent/")),
             "{problems:?}"
         );
     }

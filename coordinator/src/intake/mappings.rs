@@ -8,7 +8,7 @@ use mapping::Mapping;
 use parking_lot::Mutex;
 
 use super::Intake;
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 
 /// Compiled mappings by name, each with its published version. None: it is built in.
 pub(super) type Cache = Mutex<HashMap<String, (Option<u64>, Arc<Mapping>)>>;
@@ -45,10 +45,9 @@ impl Intake {
 
     pub(crate) async fn compile(&self, text: Arc<str>) -> Result<Arc<Mapping>, ApiError> {
         let compiled = self.compute(move || Mapping::compile(&text)).await?;
-        compiled.map(Arc::new).map_err(|problems| ApiError::Invalid {
-            field: "mapping",
-            problem: problems.to_string(),
-        })
+        compiled
+            .map(Arc::new)
+            .map_err(|problems| invalid("mapping", problems))
     }
 }
 

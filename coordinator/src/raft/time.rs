@@ -151,7 +151,7 @@ impl ClusterTime {
         if !leads {
             return;
         }
-        // An older leader sends no report, which invalidates the previous leader's data.
+        // A leader that sends no report invalidates the previous leader's data.
         let cluster = report.and_then(|report| report.cluster.as_ref());
         self.is_known = cluster.is_some();
         self.clocks = cluster.map(|cluster| cluster.clocks.clone()).unwrap_or_default();
@@ -180,7 +180,7 @@ impl ClusterTime {
         }
     }
 
-    /// Cluster time. Until a leader reports it, it is at least the local wall clock, as on leaders of older versions.
+    /// Cluster time. Until a leader reports it, it is at least the local wall clock.
     pub fn now(&self) -> Timestamp {
         let now = Timestamp(self.now.as_millis() as u64);
         match self.is_known {

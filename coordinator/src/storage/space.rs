@@ -2,13 +2,10 @@
 
 use std::path::Path;
 
-use serde::Deserialize;
-
 use super::error::{StorageError, io_error};
 
 /// The minimum free space for new work. Results, cancellations, releases and revocations are always accepted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(deny_unknown_fields, default)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DiskLimits {
     /// The minimum for new evidence, in percent. 0 disables the check.
     pub evidence_free_percent_min: u64,

@@ -313,7 +313,7 @@ fn what_the_hub_decides_needs_no_io() {
 
 #[test]
 fn only_storage_and_evidence_write_files() {
-    // The configuration is read, never written; identities are written by `certs`. `cli.rs` writes man pages.
+    // The configuration is read, never written; identities are written by `certs`.
     let writes = [
         "File::create",
         "fs::write",
@@ -323,7 +323,7 @@ fn only_storage_and_evidence_write_files() {
         "OpenOptions",
         "set_len(",
     ];
-    inside_coordinator_only(&["storage", "evidence", "cli.rs"], &writes);
+    inside_coordinator_only(&["storage", "evidence"], &writes);
 }
 
 #[test]

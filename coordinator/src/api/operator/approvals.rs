@@ -23,7 +23,7 @@ use super::plans::run_blocking;
 use super::{Operators, fill, not_found, page, parse};
 use crate::api::convert::{self, Detail};
 use crate::control::Control;
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 
 /// The maximum number of pending approvals that a watcher reads in one scan of the state.
 const CHANGES_MAX: usize = 1_000;
@@ -81,10 +81,10 @@ impl Operators {
             "deny" => AnswerContent::Deny,
             "answer" => AnswerContent::Fill(self.filled_in(&operator, approval, &asked.output_json).await?),
             other => {
-                return Err(ApiError::Invalid {
-                    field: "verdict",
-                    problem: format!("{other:?} is not approve, deny or answer"),
-                });
+                return Err(invalid(
+                    "verdict",
+                    format!("{other:?} is not approve, deny or answer"),
+                ));
             }
         };
         let command = Command::Answer(Box::new(GiveAnswer {

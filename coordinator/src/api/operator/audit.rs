@@ -10,7 +10,7 @@ use super::plans::run_blocking;
 use super::users::name;
 use super::{Operators, fill, page, parse};
 use crate::control::Control;
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 
 /// The number of records searched per hold of the state lock. The log is applied in between.
 const SEARCHED_AT_ONCE: usize = 256;
@@ -138,10 +138,10 @@ fn check_spelling(state: &State, name: &str) -> Result<(), ApiError> {
     let mut alike = known.clone();
     alike.retain(|known| known.rsplit('.').next() == name.rsplit('.').next());
     let hint = expr::nearest::hint(name, if alike.is_empty() { known } else { alike });
-    Err(ApiError::Invalid {
-        field: "action",
-        problem: format!("no action or verb is called {name:.80}; {hint}"),
-    })
+    Err(invalid(
+        "action",
+        format!("no action or verb is called {name:.80}; {hint}"),
+    ))
 }
 
 /// With roles off, people act without being known by name.

@@ -7,7 +7,7 @@ use engine::id::NodeId;
 use proto::v1;
 
 use super::{Operators, parse};
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 use crate::membership_change::{MembershipChange, MembershipError};
 
 impl Operators {
@@ -200,8 +200,5 @@ fn endpoint(field: &'static str, text: String) -> Result<String, ApiError> {
     if is_one {
         return Ok(text);
     }
-    Err(ApiError::Invalid {
-        field,
-        problem: format!("{text:?} is not host:port"),
-    })
+    Err(invalid(field, format!("{text:?} is not host:port")))
 }

@@ -8,7 +8,7 @@ use engine::Refusal;
 use proto::v1;
 
 use super::Operators;
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 use crate::events::Search;
 
 /// Client timeouts are longer.
@@ -50,10 +50,7 @@ impl Operators {
                     codes::PARAMETERS | codes::NO_CONNECTION | codes::UNSUPPORTED
                 ) =>
             {
-                return Err(ApiError::Invalid {
-                    field: "search",
-                    problem: error.message,
-                });
+                return Err(invalid("search", error.message));
             }
             Ok(Err(error)) => {
                 return Err(Refusal::State(format!("the search failed ({}): {error}", error.code)).into());

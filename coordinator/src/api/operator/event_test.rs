@@ -10,10 +10,10 @@ use http::{HeaderMap, HeaderName};
 use mapping::Received;
 use proto::v1;
 
-use super::hooks::{format, invalid};
+use super::hooks::format;
 use super::plans::CpuPermit;
 use super::{Operators, not_found};
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 use crate::hooks::Hook;
 use crate::hooks::credentials::Proof;
 use crate::intake::body::{Entry, Format, Line};

@@ -6,7 +6,7 @@ use engine::limits::EVENTS_MAX;
 use proto::v1;
 
 use super::{Operators, request};
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 use crate::intake::{Batch, Sender};
 
 impl Operators {
@@ -16,13 +16,13 @@ impl Operators {
         asked: v1::SendEventsRequest,
     ) -> Result<v1::SendEventsReply, ApiError> {
         if asked.events.len() > EVENTS_MAX {
-            return Err(ApiError::Invalid {
-                field: "events",
-                problem: format!(
+            return Err(invalid(
+                "events",
+                format!(
                     "{} events; the limit is {EVENTS_MAX} per request",
                     asked.events.len()
                 ),
-            });
+            ));
         }
         // Generate an id if the sender gave none, so that a retry after a lost reply is applied only once.
         let id = request(&asked.request_id)?.unwrap_or_else(|| RequestId(uuid::Uuid::now_v7()));

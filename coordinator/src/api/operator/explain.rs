@@ -6,7 +6,7 @@ use proto::v1;
 
 use super::hosts::LookupPurpose;
 use super::{Operators, not_found, parse};
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 
 impl Operators {
     pub(super) async fn explain_run(
@@ -16,10 +16,7 @@ impl Operators {
     ) -> Result<v1::ExplainRunReply, ApiError> {
         let id: RunId = parse("run_id", &asked.run_id)?;
         if asked.step.is_empty() && !asked.task.is_empty() {
-            return Err(ApiError::Invalid {
-                field: "step",
-                problem: "a task needs its step: name the step too".to_owned(),
-            });
+            return Err(invalid("step", "a task needs its step: name the step too"));
         }
         // An item's value may look like a host name. If no host matches, look it up literally.
         let host = match asked.task.as_str() {
@@ -40,10 +37,7 @@ impl Operators {
                                 Some(host) if why.is_unknown() => find_task(run, step, host.as_str()),
                                 _ => Err(why),
                             })
-                            .map_err(|why| ApiError::Invalid {
-                                field: "task",
-                                problem: why.to_string(),
-                            })?,
+                            .map_err(|why| invalid("task", why))?,
                     }
                 }
             };

@@ -7,7 +7,7 @@ use engine::time::Timestamp;
 use proto::v1;
 
 use super::{Operators, not_found};
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 use crate::hooks::{credentials, signature};
 
 const EVENTS_PER_SECOND_DEFAULT: u32 = 1_000;
@@ -233,11 +233,4 @@ fn check_windows(settings: &HookSettings) -> Result<(), ApiError> {
 /// Protobuf cannot tell an empty field from a missing one.
 fn or_default<T: Default + PartialEq>(given: T, default: T) -> T {
     if given == T::default() { default } else { given }
-}
-
-pub(super) fn invalid(field: &'static str, problem: impl Into<String>) -> ApiError {
-    ApiError::Invalid {
-        field,
-        problem: problem.into(),
-    }
 }

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{Operators, fill, page, parse_json};
 use crate::actions::incident::records::write_report;
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 
 impl Operators {
     pub(super) async fn list_incidents(
@@ -72,10 +72,9 @@ impl Operators {
         operator: String,
         asked: v1::GetIncidentReportRequest,
     ) -> Result<v1::GetIncidentReportReply, ApiError> {
-        let format =
-            serde_json::from_value(json!(asked.format)).map_err(|error| invalid("format", &error))?;
+        let format = serde_json::from_value(json!(asked.format)).map_err(|error| invalid("format", error))?;
         let sections =
-            serde_json::from_value(json!(asked.sections)).map_err(|error| invalid("sections", &error))?;
+            serde_json::from_value(json!(asked.sections)).map_err(|error| invalid("sections", error))?;
         let _turn = self.reporting.acquire().await;
         let report = self.read_incident(&operator, &asked.id, Report::new).await?;
         let text = write_report(&self.actions, report, Some(&operator), vec![format], sections)
@@ -137,8 +136,8 @@ fn parse_change(id: IncidentId, text: &str) -> Result<IncidentChange, ApiError> 
     }
     let action = catalogue::find("incident.update").expect("the catalogue declares it");
     match action.check_parameters(&change).as_slice() {
-        [] => serde_json::from_value(change).map_err(|error| invalid("change", &error)),
-        problems => Err(invalid("change", &problems.join("; "))),
+        [] => serde_json::from_value(change).map_err(|error| invalid("change", error)),
+        problems => Err(invalid("change", problems.join("; "))),
     }
 }
 
@@ -190,12 +189,5 @@ fn summary(incident: &Incident) -> v1::IncidentSummary {
             .iter()
             .filter(|task| task.done_by.is_none())
             .count() as u32,
-    }
-}
-
-fn invalid(field: &'static str, problem: &dyn std::fmt::Display) -> ApiError {
-    ApiError::Invalid {
-        field,
-        problem: problem.to_string(),
     }
 }

@@ -48,7 +48,7 @@ use tokio::sync::Semaphore;
 use super::auth::Authorizer;
 use crate::actions;
 use crate::control::Control;
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 use crate::evidence::Evidence;
 use crate::hooks::Hooks;
 use crate::intake::Intake;
@@ -198,18 +198,12 @@ fn parse<T: std::str::FromStr<Err = engine::id::InvalidId>>(
     text: &str,
 ) -> Result<T, ApiError> {
     text.parse()
-        .map_err(|error: engine::id::InvalidId| ApiError::Invalid {
-            field,
-            problem: error.to_string(),
-        })
+        .map_err(|error: engine::id::InvalidId| invalid(field, error))
 }
 
 /// Parses the JSON of a request's field. A name that is given twice is refused.
 fn parse_json(field: &'static str, text: &str) -> Result<serde_json::Value, ApiError> {
-    values::json::parse(text).map_err(|error| ApiError::Invalid {
-        field,
-        problem: error.to_string(),
-    })
+    values::json::parse(text).map_err(|error| invalid(field, error))
 }
 
 fn not_found(what: &'static str, name: impl ToString) -> ApiError {

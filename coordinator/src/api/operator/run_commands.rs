@@ -6,7 +6,7 @@ use engine::id::{RunId, TaskKey};
 use proto::v1;
 
 use super::{Operators, not_found, parse};
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 
 impl Operators {
     pub(super) async fn cancel_run(
@@ -94,10 +94,10 @@ impl Operators {
             "succeeded" => true,
             "failed" => false,
             other => {
-                return Err(ApiError::Invalid {
-                    field: "outcome",
-                    problem: format!("{other:?} is neither succeeded nor failed"),
-                });
+                return Err(invalid(
+                    "outcome",
+                    format!("{other:?} is neither succeeded nor failed"),
+                ));
             }
         };
         let step = self.step_number(run, &asked.step).await?;

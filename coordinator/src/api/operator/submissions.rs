@@ -15,18 +15,11 @@ use tonic::{Status, Streaming};
 
 use super::plans::CpuPermit;
 use super::{Operators, parse_json, request};
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 use crate::evidence::submitted::{PendingSubmission, ReceivedFile};
 
 /// The media type of a file about which nothing is known.
 const UNKNOWN_MEDIA: &str = "application/octet-stream";
-
-fn invalid(field: &'static str, problem: impl Into<String>) -> ApiError {
-    ApiError::Invalid {
-        field,
-        problem: problem.into(),
-    }
-}
 
 impl Operators {
     pub(super) async fn take_submission(
@@ -189,7 +182,7 @@ async fn event_of(
     fields.insert("raw".to_owned(), raw);
     let text = Value::Object(fields).to_string();
     let source = Source::Submission(header.submission.clone());
-    let event = read_any(&text, source).map_err(|problem| invalid("json", problem.to_string()))?;
+    let event = read_any(&text, source).map_err(|problem| invalid("json", problem))?;
     // The file's hash identifies the event.
     let sha256: Digest = handed.sha256;
     Ok((Event { sha256, ..event }, notes))
@@ -213,7 +206,7 @@ async fn read_mail(
     let read = permit.run(move || match mail::recognize(&file).or(declared) {
         None => Ok((UNKNOWN_MEDIA, None)),
         Some(kind) => {
-            let headers = mail::headers(&file).map_err(|error| invalid("file", error.to_string()))?;
+            let headers = mail::headers(&file).map_err(|error| invalid("file", error))?;
             Ok((kind, Some(headers)))
         }
     });

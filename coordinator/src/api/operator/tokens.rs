@@ -11,7 +11,7 @@ use super::hosts::trimmed;
 use super::{Operators, parse};
 use crate::api::convert;
 use crate::api::enroll::token_hash;
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 
 /// The default lifetime of a token.
 const TTL_MS_DEFAULT: u64 = 10 * 60 * 1_000;
@@ -55,11 +55,10 @@ impl Operators {
                 agent,
             },
             (true, _) => {
-                return Err(ApiError::Invalid {
-                    field: "replace",
-                    problem: "a replacement token needs the agent's id, exactly one use, and no labels (the agent keeps its labels)"
-                        .to_owned(),
-                });
+                return Err(invalid(
+                    "replace",
+                    "a replacement token needs the agent's id, exactly one use, and no labels (the agent keeps its labels)",
+                ));
             }
         };
         // Use no client request id. A retry cannot return the first secret, so it creates a new token and the lost one

@@ -10,7 +10,7 @@ use proto::v1;
 
 use super::Operators;
 use super::hosts::trimmed;
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 
 impl Operators {
     pub(super) async fn who_am_i(&self, leaf: &Leaf) -> Result<v1::WhoAmIReply, ApiError> {
@@ -187,10 +187,7 @@ fn scope(labels: HashMap<String, String>) -> Result<Scope, ApiError> {
     if let Some((name, value)) = labels.iter().find(is_selector) {
         let problem =
             format!("{name:.80}={value:.80} is not a label: a scope takes exact labels, such as site=berlin");
-        return Err(ApiError::Invalid {
-            field: "scope",
-            problem,
-        });
+        return Err(invalid("scope", problem));
     }
     trimmed(labels, &BTreeMap::new()).map(Scope)
 }

@@ -3,7 +3,7 @@
 use engine::id::AgentId;
 use proto::v1;
 
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 use crate::hub::wire;
 
 /// The size limit for host facts, as JSON.
@@ -66,8 +66,4 @@ pub(super) fn check_facts(json: &str) -> Result<(), ApiError> {
         )),
         _ => Ok(()),
     }
-}
-
-pub(super) fn invalid(field: &'static str, problem: String) -> ApiError {
-    ApiError::Invalid { field, problem }
 }

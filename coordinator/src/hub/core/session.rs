@@ -16,12 +16,12 @@ use proto::v1::agent_message::Body as AgentBody;
 use proto::v1::coordinator_message::Body;
 
 use super::Node;
-use super::hello::{self, invalid};
+use super::hello;
 use super::outbox::{Instruction, Outbox};
 use super::report::{self, CheckedReport};
 use super::updates::{Answer, Close, Updates};
 use crate::control::QueryError;
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 use crate::hub::wire;
 use crate::protocol::{CHUNK_BYTES_MAX, CONTROL_MESSAGE_BYTES_MAX};
 
@@ -225,16 +225,11 @@ impl Session {
     /// Handles the first message, which must be Hello.
     fn begin(&mut self, node: &impl Node, message: v1::AgentMessage) -> Result<(), ApiError> {
         let Some(AgentBody::Hello(hello)) = message.body else {
-            return Err(invalid(
-                "hello",
-                "the first message of a session must be Hello".into(),
-            ));
+            return Err(invalid("hello", "the first message of a session must be Hello"));
         };
         hello::check(&hello, &self.caller.agent, &self.caller.trust_domain)?;
-        // Older agents send no machine information and keep no mark.
-        if hello.machine.is_none() {
-            self.next_mark.clear();
-        }
+        self.next_mark =
+            crate::compat::next_mark(std::mem::take(&mut self.next_mark), hello.machine.is_some());
         let machine = hello.machine.clone().unwrap_or_default();
         let machine = wire::machine(machine, &hello.boot_id, self.caller.addr, &self.next_mark);
         if self.is_enrolled(node, &machine) {
@@ -360,7 +355,7 @@ impl Session {
                 });
             }
             Some(AgentBody::Hello(_)) => {
-                return Err(invalid("hello", "Hello was already sent in this session".into()));
+                return Err(invalid("hello", "Hello was already sent in this session"));
             }
             // Ignore a renewal while one is in progress, and unknown messages from newer agents.
             Some(AgentBody::Renew(_)) | None => {}

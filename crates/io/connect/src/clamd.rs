@@ -51,8 +51,8 @@ impl Config {
 }
 
 impl ModuleConfig for Config {
-    fn check(&self, transport: &Transport) -> Result<(), ConfigError> {
-        self.socket(transport).map(drop)
+    fn check(&self, transport: &Transport) -> Vec<Result<(), ConfigError>> {
+        vec![self.socket(transport).map(drop)]
     }
 
     fn build(&self, setup: &Setup<'_>) -> Result<Arc<dyn Connector>, ConfigError> {

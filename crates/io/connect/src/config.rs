@@ -27,10 +27,8 @@ const MODULES: &[(&str, Parser)] = &[
 
 /// The keys of a module, without `kind` and those of [`Transport`]. Derive it with `deny_unknown_fields`.
 pub trait ModuleConfig: Debug + Send + Sync + 'static {
-    /// Checks the values without IO.
-    fn check(&self, _transport: &Transport) -> Result<(), ConfigError> {
-        Ok(())
-    }
+    /// Checks the values without IO. It returns the result of each check, so that one problem hides no other.
+    fn check(&self, transport: &Transport) -> Vec<Result<(), ConfigError>>;
 
     /// Builds the connector. It may read files, but uses neither the network nor a runtime.
     fn build(&self, setup: &Setup<'_>) -> Result<Arc<dyn Connector>, ConfigError>;
@@ -81,6 +79,11 @@ impl ConfigError {
             problem: problem.into(),
         }
     }
+
+    /// A check for [`ModuleConfig::check`]: the key has this problem unless `holds`.
+    pub(crate) fn unless(holds: bool, key: &str, problem: impl Into<String>) -> Result<(), ConfigError> {
+        holds.then_some(()).ok_or_else(|| ConfigError::new(key, problem))
+    }
 }
 
 /// A checked connection whose files have not been read.
@@ -96,8 +99,39 @@ pub(crate) enum Keys {
 }
 
 impl ConnectionConfig {
-    /// Checks a table. An integration need not exist yet, because it can be published later.
-    pub fn parse(mut table: Table) -> Result<ConnectionConfig, ConfigError> {
+    /// Checks a table, and notes all its problems. None: the keys cannot be read even with placeholders.
+    pub fn read(mut table: Table, problems: &mut Vec<ConfigError>) -> Option<ConnectionConfig> {
+        let mut note = |error: ConfigError| {
+            let is_new = problems.iter().all(|earlier| earlier.key != error.key);
+            problems.extend(is_new.then_some(error));
+            is_new
+        };
+        // Serde stops at its first error. So that key gets a placeholder, and goes if even that does not fit.
+        let config = loop {
+            let error = match ConnectionConfig::parse(table.clone()) {
+                Ok(config) => break config,
+                Err(error) => error,
+            };
+            let key = error.key.clone();
+            match note(error) {
+                _ if matches!(key.as_str(), "" | "kind") => return None,
+                true => drop(table.insert(key, "".into())),
+                false => drop(table.remove(&key)?),
+            }
+        };
+        let mut checks = match &config.keys {
+            Keys::Module(module) => module.check(&config.transport),
+            Keys::Integration(endpoint, _) => endpoint.check(&config.transport),
+        };
+        checks.push(config.transport.check());
+        for error in checks.into_iter().filter_map(Result::err) {
+            note(error);
+        }
+        Some(config)
+    }
+
+    /// An integration need not exist yet, because it can be published later.
+    fn parse(mut table: Table) -> Result<ConnectionConfig, ConfigError> {
         let kind = match table.remove("kind") {
             None => http::KIND.to_owned(),
             Some(toml::Value::String(kind)) if !kind.is_empty() => kind.to_ascii_lowercase(),
@@ -109,14 +143,9 @@ impl ConnectionConfig {
             }
         };
         let transport: Transport = deserialize(split_off(&mut table, Transport::KEYS))?;
-        transport.check()?;
         let keys = match MODULES.iter().find(|(name, _)| *name == kind) {
-            Some((_, parse)) => {
-                let module = parse(table)?;
-                module.check(&transport)?;
-                Keys::Module(module)
-            }
-            None => integration_keys(table, &transport).map_err(|error| ConfigError {
+            Some((_, parse)) => Keys::Module(parse(table)?),
+            None => integration_keys(table).map_err(|error| ConfigError {
                 problem: format!("{error} (the kind {kind:?} is taken as the name of an integration)"),
                 ..error
             })?,
@@ -129,15 +158,39 @@ impl ConnectionConfig {
     }
 }
 
+/// The files that a table names and that are missing, each under its key.
+pub(crate) fn missing_files(home: &Path, table: &Table) -> Vec<ConfigError> {
+    let mut problems = Vec::new();
+    for (key, value) in table {
+        let inner = value.as_table().into_iter().flatten();
+        let named = inner
+            .chain([(key, value)])
+            .filter(|(name, _)| name.ends_with("_file") || key == "secret_files");
+        // The list of mailboxes is read at each search, and may come later.
+        for path in named
+            .filter_map(|(_, file)| file.as_str())
+            .filter(|_| key != "mailboxes_file")
+        {
+            let path = home.join(path);
+            if let Err(error) = std::fs::metadata(&path) {
+                problems.push(ConfigError::new(
+                    key,
+                    format!("cannot read {}: {error}", path.display()),
+                ));
+            }
+        }
+    }
+    problems
+}
+
 /// Whether a kind is written in Rust, so that no integration can have its name.
 pub fn is_module(kind: &str) -> bool {
     MODULES.iter().any(|(name, _)| *name == kind)
 }
 
-fn integration_keys(mut table: Table, transport: &Transport) -> Result<Keys, ConfigError> {
+fn integration_keys(mut table: Table) -> Result<Keys, ConfigError> {
     let integration = deserialize(split_off(&mut table, http::IntegrationConfig::KEYS))?;
     let endpoint: http::Config = deserialize(table)?;
-    endpoint.check(transport)?;
     Ok(Keys::Integration(Arc::new(endpoint), integration))
 }
 
@@ -158,6 +211,6 @@ pub(crate) fn deserialize<T: DeserializeOwned>(table: Table) -> Result<T, Config
 fn key_error(error: &toml::de::Error) -> ConfigError {
     let text = error.to_string();
     let key_after = |marker| text.split_once(marker)?.1.split(['`', '.']).next();
-    let key = key_after("\nin `").or_else(|| key_after("unknown field `"));
+    let key = key_after("\nin `").or_else(|| key_after(" field `"));
     ConfigError::new(key.unwrap_or_default(), text.trim_end().replace('\n', " "))
 }

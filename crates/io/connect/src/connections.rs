@@ -11,7 +11,7 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use toml::Table;
 
-use crate::config::{ConnectionConfig, Keys};
+use crate::config::{ConnectionConfig, Keys, missing_files};
 use crate::http::{self, Account, Download, Endpoint};
 use crate::{Call, CallError, ConfigError, Connector, Setup, codes};
 
@@ -43,13 +43,34 @@ enum Backend {
 
 impl Connection {
     /// Checks a table, builds its client and reads each of its secrets once. It uses no network.
-    pub fn open(name: &str, home: &Path, table: Table) -> Result<Connection, ConfigError> {
-        let fingerprint = fingerprint(home, &table);
+    ///
+    /// # Errors
+    /// All problems of the table, at most one for each key.
+    pub fn open(name: &str, home: &Path, table: Table) -> Result<Connection, Vec<ConfigError>> {
+        let mut problems = Vec::new();
+        let config = ConnectionConfig::read(table.clone(), &mut problems);
+        if let Some(config) = config.filter(|_| problems.is_empty()) {
+            match Connection::build(name, home, config, fingerprint(home, &table)) {
+                Ok(connection) => return Ok(connection),
+                Err(error) => problems.push(error),
+            }
+        }
+        let mut missing = missing_files(home, &table);
+        missing.retain(|file| problems.iter().all(|earlier| earlier.key != file.key));
+        Err([problems, missing].concat())
+    }
+
+    fn build(
+        name: &str,
+        home: &Path,
+        config: ConnectionConfig,
+        fingerprint: [u8; 32],
+    ) -> Result<Connection, ConfigError> {
         let ConnectionConfig {
             kind,
             transport,
             keys,
-        } = ConnectionConfig::parse(table)?;
+        } = config;
         let setup = Setup {
             name,
             home,
@@ -95,12 +116,14 @@ impl fmt::Debug for Connections {
 }
 
 impl Connections {
-    /// Opens connections from TOML with a table `[NAME]` for each.
+    /// Opens connections from TOML with a table `[NAME]` for each. The error is the first problem.
     pub fn from_toml(home: &Path, text: &str) -> Result<Connections, ConfigError> {
         let tables: BTreeMap<String, Table> =
             toml::from_str(text).map_err(|error| ConfigError::new("", error.to_string()))?;
-        let open =
-            |(name, table): (String, Table)| Connection::open(&name, home, table).map(|open| (name, open));
+        let open = |(name, table): (String, Table)| match Connection::open(&name, home, table) {
+            Ok(open) => Ok((name, open)),
+            Err(mut problems) => Err(problems.swap_remove(0)),
+        };
         tables.into_iter().map(open).collect()
     }
 

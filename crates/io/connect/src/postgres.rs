@@ -77,8 +77,8 @@ trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
 impl ModuleConfig for Config {
-    fn check(&self, transport: &Transport) -> Result<(), ConfigError> {
-        self.target(transport).map(drop)
+    fn check(&self, transport: &Transport) -> Vec<Result<(), ConfigError>> {
+        vec![self.target(transport).map(drop)]
     }
 
     fn build(&self, setup: &Setup<'_>) -> Result<Arc<dyn Connector>, ConfigError> {

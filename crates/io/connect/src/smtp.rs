@@ -69,15 +69,16 @@ impl Config {
 }
 
 impl ModuleConfig for Config {
-    fn check(&self, transport: &Transport) -> Result<(), ConfigError> {
-        if self.user.is_some() != self.password_file.is_some() {
-            return Err(ConfigError::new(
+    fn check(&self, transport: &Transport) -> Vec<Result<(), ConfigError>> {
+        vec![
+            ConfigError::unless(
+                self.user.is_some() == self.password_file.is_some(),
                 "user",
                 "give both `user` and `password_file`, or neither",
-            ));
-        }
-        MailServer::parse(&self.url, &SMTP, self.starttls, transport)?;
-        self.sender().map(drop)
+            ),
+            MailServer::parse(&self.url, &SMTP, self.starttls, transport).map(drop),
+            self.sender().map(drop),
+        ]
     }
 
     fn build(&self, setup: &Setup<'_>) -> Result<Arc<dyn Connector>, ConfigError> {

@@ -1,5 +1,8 @@
-//! What Cordon's programs share as processes: the wall clock, and the life of a [`daemon`].
+//! What Cordon's programs share as processes: the wall clock, the [`command_line`] and the [`config`] file of a
+//! [`daemon`], and its life.
 
+pub mod command_line;
+pub mod config;
 pub mod daemon;
 
 use std::time::{SystemTime, UNIX_EPOCH};

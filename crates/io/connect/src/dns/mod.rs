@@ -91,10 +91,13 @@ impl Config {
 }
 
 impl ModuleConfig for Config {
-    fn check(&self, _: &Transport) -> Result<(), ConfigError> {
-        zones("block_lists", &self.block_lists)?;
-        zones("domain_block_lists", &self.domain_block_lists)?;
-        self.server().and(self.relays()).map(drop)
+    fn check(&self, _: &Transport) -> Vec<Result<(), ConfigError>> {
+        vec![
+            zones("block_lists", &self.block_lists).map(drop),
+            zones("domain_block_lists", &self.domain_block_lists).map(drop),
+            self.server().map(drop),
+            self.relays().map(drop),
+        ]
     }
 
     fn build(&self, _: &Setup<'_>) -> Result<Arc<dyn Connector>, ConfigError> {

@@ -46,24 +46,23 @@ impl IntegrationConfig {
 }
 
 impl ModuleConfig for Config {
-    fn check(&self, transport: &Transport) -> Result<(), ConfigError> {
-        let rules = self.url_rules(transport)?;
-        match (&self.url, &self.url_file) {
-            (Some(url), None) => {
-                if rules.parse("url", url)?.query().is_some() {
-                    return Err(ConfigError::new(
-                        "url",
-                        "the url must have no query; a URL with a secret goes into url_file",
-                    ));
-                }
-            }
-            (None, Some(_)) => {}
-            _ => return Err(ConfigError::new("url", "give either url or url_file")),
-        }
-        if let Some(oauth) = &self.oauth {
-            rules.parse("oauth", &oauth.token_url)?;
-        }
-        self.check_credentials()
+    fn check(&self, transport: &Transport) -> Vec<Result<(), ConfigError>> {
+        let parse = |key, url| self.url_rules(transport)?.parse(key, url);
+        let mut checks = vec![match (&self.url, &self.url_file) {
+            (Some(url), None) => parse("url", url).and_then(|url| {
+                let problem = "the url must have no query; a URL with a secret goes into url_file";
+                ConfigError::unless(url.query().is_none(), "url", problem)
+            }),
+            (None, Some(_)) => self.url_rules(transport).map(drop),
+            _ => Err(ConfigError::new("url", "give either url or url_file")),
+        }];
+        checks.extend(
+            self.oauth
+                .iter()
+                .map(|oauth| parse("oauth", &oauth.token_url).map(drop)),
+        );
+        checks.extend(self.check_credentials());
+        checks
     }
 
     fn build(&self, setup: &Setup<'_>) -> Result<Arc<dyn Connector>, ConfigError> {
@@ -84,14 +83,14 @@ impl Config {
         })
     }
 
-    fn check_credentials(&self) -> Result<(), ConfigError> {
+    fn check_credentials(&self) -> Vec<Result<(), ConfigError>> {
         let user = ("user", self.user.is_some());
         let password = ("password_file", self.password_file.is_some());
         let header = ("header", self.header.is_some());
         let header_file = ("header_file", self.header_file.is_some());
         let proxy_user = ("proxy_user", self.proxy_user.is_some());
         let proxy_password = ("proxy_password_file", self.proxy_password_file.is_some());
-        for ((key, is_given), (needed, has_needed)) in [
+        let pairs = [
             (user, password),
             (password, user),
             (header, header_file),
@@ -100,27 +99,24 @@ impl Config {
             (proxy_user, proxy_password),
             (proxy_password, proxy_user),
             (proxy_user, ("proxy", self.proxy.is_some())),
-        ] {
-            if is_given && !has_needed {
-                return Err(ConfigError::new(
-                    key,
-                    format!("{key} and {needed} must be set together"),
-                ));
-            }
-        }
+        ];
+        let mut checks = Vec::from(pairs.map(|((key, is_given), (needed, has_needed))| {
+            ConfigError::unless(
+                has_needed || !is_given,
+                key,
+                format!("{key} and {needed} must be set together"),
+            )
+        }));
         let methods = [
             ("token_file", self.token_file.is_some()),
             password,
             header_file,
             ("oauth", self.oauth.is_some()),
         ];
-        match methods.iter().filter(|(_, is_given)| *is_given).nth(1) {
-            Some((key, _)) => Err(ConfigError::new(
-                key,
-                "set only one of token_file, password_file, header_file and oauth",
-            )),
-            None => Ok(()),
-        }
+        let further = methods.iter().filter(|(_, is_given)| *is_given).skip(1);
+        let problem = "set only one of token_file, password_file, header_file and oauth";
+        checks.extend(further.map(|(key, _)| Err(ConfigError::new(key, problem))));
+        checks
     }
 }
 

@@ -93,25 +93,26 @@ impl Config {
 }
 
 impl ModuleConfig for Config {
-    fn check(&self, transport: &Transport) -> Result<(), ConfigError> {
-        MailServer::parse(&self.url, &IMAP, self.starttls, transport)?;
-        if self.reports()?.is_none() && self.mailboxes.is_empty() && self.mailboxes_file.is_none() {
-            return Err(ConfigError::new(
+    fn check(&self, transport: &Transport) -> Vec<Result<(), ConfigError>> {
+        let has_mailboxes = !matches!(self.reports(), Ok(None))
+            || !self.mailboxes.is_empty()
+            || self.mailboxes_file.is_some();
+        let is_folder =
+            |name: &String| !name.is_empty() && name.is_ascii() && !name.eq_ignore_ascii_case("INBOX");
+        vec![
+            MailServer::parse(&self.url, &IMAP, self.starttls, transport).map(drop),
+            self.reports().map(drop),
+            ConfigError::unless(
+                has_mailboxes,
                 "mailboxes",
                 "IMAP cannot list users: give `mailboxes` or `mailboxes_file`, or `submission` for a report mailbox",
-            ));
-        }
-        if self
-            .purge_folder
-            .as_ref()
-            .is_some_and(|name| name.is_empty() || !name.is_ascii() || name.eq_ignore_ascii_case("INBOX"))
-        {
-            return Err(ConfigError::new(
+            ),
+            ConfigError::unless(
+                self.purge_folder.iter().all(is_folder),
                 "purge_folder",
                 "name a folder other than INBOX, in ASCII",
-            ));
-        }
-        Ok(())
+            ),
+        ]
     }
 
     fn build(&self, setup: &Setup<'_>) -> Result<Arc<dyn Connector>, ConfigError> {

@@ -29,31 +29,27 @@ pub(crate) struct Config<const IS_ACTIVE_DIRECTORY: bool> {
 }
 
 impl<const IS_ACTIVE_DIRECTORY: bool> ModuleConfig for Config<IS_ACTIVE_DIRECTORY> {
-    fn check(&self, transport: &Transport) -> Result<(), ConfigError> {
-        parse_url(&self.url, self.starttls, transport)?;
-        match (&self.user, &self.password_file, &transport.cert_file) {
-            (Some(_), Some(_), _) | (None, None, Some(_)) => {}
-            _ => {
-                return Err(ConfigError::new(
-                    "user",
-                    "give user and password_file, or only cert_file and key_file",
-                ));
-            }
-        }
-        let is_name =
-            |name: &String| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
-        for (key, names) in [
-            ("user_attributes", self.user_attributes.as_slice()),
-            ("note_attribute", self.note_attribute.as_slice()),
-        ] {
-            if let Some(name) = names.iter().find(|name| !is_name(name)) {
-                return Err(ConfigError::new(
-                    key,
-                    format!("{name:?} is not the name of an attribute"),
-                ));
-            }
-        }
-        Ok(())
+    fn check(&self, transport: &Transport) -> Vec<Result<(), ConfigError>> {
+        let has_login = matches!(
+            (&self.user, &self.password_file, &transport.cert_file),
+            (Some(_), Some(_), _) | (None, None, Some(_))
+        );
+        let attributes = |key, names: &[String]| {
+            names.iter().try_for_each(|name| {
+                let is_name = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
+                ConfigError::unless(is_name, key, format!("{name:?} is not the name of an attribute"))
+            })
+        };
+        vec![
+            parse_url(&self.url, self.starttls, transport).map(drop),
+            ConfigError::unless(
+                has_login,
+                "user",
+                "give user and password_file, or only cert_file and key_file",
+            ),
+            attributes("user_attributes", &self.user_attributes),
+            attributes("note_attribute", self.note_attribute.as_slice()),
+        ]
     }
 
     fn build(&self, setup: &Setup<'_>) -> Result<Arc<dyn Connector>, ConfigError> {

@@ -91,9 +91,9 @@ pub(crate) fn parse(mut table: toml::Table) -> Result<Arc<dyn ModuleConfig>, Con
 }
 
 impl ModuleConfig for Config {
-    fn check(&self, transport: &Transport) -> Result<(), ConfigError> {
+    fn check(&self, transport: &Transport) -> Vec<Result<(), ConfigError>> {
         match self.keys.file {
-            Some(_) => Ok(()),
+            Some(_) => Vec::new(),
             None => self.http.check(transport),
         }
     }
