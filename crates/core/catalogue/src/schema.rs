@@ -250,6 +250,11 @@ pub(crate) fn condition() -> Value {
     json!({"type": "string", "title": "condition", "minLength": 1, "maxLength": 4 * TEXT_LENGTH_MAX})
 }
 
+/// Whether a parameter with this schema is the condition of a search.
+pub fn is_condition(schema: &Value) -> bool {
+    schema["title"] == "condition"
+}
+
 /// An event in OCSF (<https://schema.ocsf.io>). It may have further fields, because there are many classes and
 /// extensions. The fields that every event has, and those that playbooks read most, have types.
 pub(crate) fn ocsf() -> Value {

@@ -4,6 +4,7 @@
 //! - [`yaml`]: text to a tree with positions, within limits.
 //! - [`document`]: reads that tree's fields and expressions, and collects every problem.
 //! - [`Expression`], [`Template`]: the compiled form of `${...}`, as manifests store it.
+//! - [`Syntax`]: keeps a value a value where `${...}` puts it into JSON or a condition.
 //! - [`eval`]: parses, type-checks and evaluates expressions, within limits.
 //! - [`Problem`], [`Problems`]: errors and warnings, each with its code, place and fix.
 //! - [`nearest`]: spelling hints.
@@ -19,6 +20,7 @@
 
 pub mod canonical;
 pub mod document;
+mod embedded;
 pub mod eval;
 pub mod nearest;
 pub mod ocsf;
@@ -26,5 +28,6 @@ mod problem;
 mod template;
 pub mod yaml;
 
+pub use embedded::Syntax;
 pub use problem::{Place, Problem, Problems, clean};
 pub use template::{Expression, Template, TextPart};

@@ -248,7 +248,7 @@ pub(super) fn of(
                     false => RunsOn::Agent,
                 }
             });
-            step.parameters = known_parameters(with, scope);
+            step.parameters = known_parameters(action, with, scope);
             if let Some(known) = catalogue::find(action) {
                 respell_known(known, &mut step.parameters);
             }
@@ -271,7 +271,7 @@ pub(super) fn of(
             if let Some(severity) = severity {
                 with.insert("severity".to_owned(), severity.clone());
             }
-            step.parameters = known_parameters(&with, scope);
+            step.parameters = known_parameters("", &with, scope);
         }
         Kind::Ask {
             roles, expires_ms, ..
@@ -302,7 +302,7 @@ pub(super) fn of(
                 .map(|found| worst(&found));
             step.impact = worst;
             step.tasks = tasks.count(&declared.over);
-            step.parameters = known_parameters(with, scope);
+            step.parameters = known_parameters("", with, scope);
             step.gate = declared.gate.as_ref().map(|gate| {
                 let impact = worst.unwrap_or(Impact::Configure);
                 of_gate(declared, gate, impact, &tasks, scope, cluster_view, requester)
@@ -395,12 +395,20 @@ fn respell_known(action: &catalogue::Action, parameters: &mut Value) {
     }
 }
 
-/// The parameters as far as they are known.
-fn known_parameters(with: &std::collections::BTreeMap<String, Template>, scope: &Scope<'_>) -> Value {
+/// The parameters as far as they are known. `action` is empty for a step without one.
+fn known_parameters(
+    action: &str,
+    with: &std::collections::BTreeMap<String, Template>,
+    scope: &Scope<'_>,
+) -> Value {
+    let schema = catalogue::find(action).map_or(&Value::Null, catalogue::Action::parameters_schema);
     let preview = |scope: &Scope<'_>| -> Value {
-        let all = with
-            .iter()
-            .map(|(name, template)| (name.clone(), scope.preview(template)));
+        let all = with.iter().map(|(name, template)| {
+            match catalogue::schema::is_condition(&schema["properties"][name]) {
+                true => (name.clone(), scope.preview_condition(template)),
+                false => (name.clone(), scope.preview(template)),
+            }
+        });
         Value::Object(all.collect::<Map<_, _>>())
     };
     let known = preview(scope);

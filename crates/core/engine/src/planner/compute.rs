@@ -54,7 +54,7 @@ impl RunPlanner<'_> {
             if holds {
                 return Ok((
                     number,
-                    canonical_json(&rendered(&scope, &rule.set, &|_| false)?).into(),
+                    canonical_json(&rendered(&rule.set, |_, template| scope.render(template))?).into(),
                 ));
             }
         }

@@ -582,8 +582,8 @@ pub(super) fn parameters(
         code: code.into(),
         message,
     };
-    let mut value =
-        rendered(scope, with, &|name| work.is_path(name)).map_err(|why| error("expression", why))?;
+    let mut value = rendered(with, |name, template| work.render(scope, name, template))
+        .map_err(|why| error("expression", why))?;
     if let TaskWork::Action(action) = work {
         catalogue::canonical(action.parameters_schema(), &mut value);
         state.pin_rulesets(&mut value);
@@ -600,17 +600,12 @@ pub(super) fn parameters(
 }
 
 pub(super) fn rendered(
-    scope: &Scope<'_>,
     all: &std::collections::BTreeMap<String, Template>,
-    is_path: &dyn Fn(&str) -> bool,
+    render: impl Fn(&str, &Template) -> Result<Value, expr::eval::EvalError>,
 ) -> Result<Value, String> {
     let mut values = Map::new();
     for (name, template) in all {
-        let value = match is_path(name) {
-            true => scope.render_path(template),
-            false => scope.render(template),
-        };
-        let value = value.map_err(|why| format!("{name}: {why}"))?;
+        let value = render(name, template).map_err(|why| format!("{name}: {why}"))?;
         values.insert(name.clone(), value);
     }
     Ok(Value::Object(values))

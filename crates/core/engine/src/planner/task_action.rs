@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use catalogue::schema::PARAMETER_LIST_LENGTH_MAX;
+use catalogue::schema::{PARAMETER_LIST_LENGTH_MAX, is_condition};
 use catalogue::{Action, Impact};
-use expr::eval::Scope;
+use expr::eval::{EvalError, Scope};
 use playbook::manifest::{Kind, Template};
 use serde_json::Value;
 
@@ -71,13 +71,16 @@ impl TaskWork {
         }
     }
 
-    /// The parameter is the path of a request.
-    pub fn is_path(self, parameter: &str) -> bool {
+    /// Renders a parameter. Values are escaped for the path of a request and for the condition of a search.
+    pub fn render(self, scope: &Scope<'_>, parameter: &str, template: &Template) -> Result<Value, EvalError> {
         let TaskWork::Action(action) = self else {
-            return false;
+            return scope.render(template);
         };
-        let pattern = &action.parameters_schema()["properties"][parameter]["pattern"];
-        pattern == catalogue::REQUEST_PATH_PATTERN
+        match &action.parameters_schema()["properties"][parameter] {
+            schema if schema["pattern"] == catalogue::REQUEST_PATH_PATTERN => scope.render_path(template),
+            schema if is_condition(schema) => scope.render_condition(template),
+            _ => scope.render(template),
+        }
     }
 
     /// The worst-case impact. `scope` has the values that all tasks of the step share.

@@ -47,7 +47,8 @@ use std::sync::Arc;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 
-use crate::{Expression, Template, TextPart};
+use crate::embedded::readable;
+use crate::{Expression, Syntax, Template, TextPart};
 
 use aliases::Host;
 pub use aliases::{HostAliases, collect_device_names, compares_devices};
@@ -231,9 +232,19 @@ impl<'a> Scope<'a> {
         })
     }
 
-    /// Renders a template.
+    /// Renders a template. A value in a text that is JSON stays a value.
     pub fn render(&self, template: &Template) -> Result<Value, EvalError> {
         render_with(template, &|expression| self.eval(expression))
+    }
+
+    /// Renders the condition of a search, in which each value stays a value.
+    pub fn render_condition(&self, template: &Template) -> Result<Value, EvalError> {
+        match template {
+            Template::Text(parts) => {
+                render_parts(parts, Syntax::Condition, &|expression| self.eval(expression))
+            }
+            other => self.render(other),
+        }
     }
 
     /// Renders a template as text for people, even if it is a single expression.
@@ -324,16 +335,7 @@ fn render_with(
     match template {
         Template::Literal(value) => Ok(value.clone()),
         Template::Expression(expression) => eval(expression),
-        Template::Text(parts) => {
-            let mut text = String::new();
-            for part in parts {
-                match part {
-                    TextPart::Text(part) => text.push_str(part),
-                    TextPart::Expression(expression) => text.push_str(&readable(eval(expression)?)),
-                }
-            }
-            Ok(Value::String(text))
-        }
+        Template::Text(parts) => render_parts(parts, Syntax::of(parts), eval),
         Template::List(items) => items
             .iter()
             .map(|item| render_with(item, eval))
@@ -349,12 +351,15 @@ fn render_with(
     }
 }
 
-/// For people to read, never to be parsed.
-fn readable(value: Value) -> String {
-    match value {
-        Value::String(text) => text,
-        other => other.to_string(),
-    }
+fn render_parts(
+    parts: &[TextPart],
+    syntax: Syntax,
+    eval: &dyn Fn(&Expression) -> Result<Value, EvalError>,
+) -> Result<Value, EvalError> {
+    let text = syntax.join(parts, |expression, write| {
+        write(eval(expression)?).map_err(|reason| failed(expression, reason))
+    });
+    text.map(Value::String)
 }
 
 fn failed(expression: &Expression, reason: String) -> EvalError {

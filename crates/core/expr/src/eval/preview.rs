@@ -1,9 +1,11 @@
 //! Renders templates partially, to show a plan before anything has run.
 
+use std::convert::Infallible;
+
 use serde_json::{Map, Value};
 
 use super::{Scope, as_written};
-use crate::{Expression, Template, TextPart};
+use crate::{Expression, Syntax, Template, TextPart};
 
 impl Scope<'_> {
     /// Renders the expressions whose names are in scope. The others, and those that fail, stay as written:
@@ -14,7 +16,7 @@ impl Scope<'_> {
             Template::Expression(expression) => self
                 .known(expression)
                 .unwrap_or_else(|| Value::String(written(expression))),
-            Template::Text(parts) => Value::String(parts.iter().map(|part| self.part(part)).collect()),
+            Template::Text(parts) => self.preview_parts(parts, Syntax::of(parts)),
             Template::List(items) => items.iter().map(|item| self.preview(item)).collect(),
             Template::Map(entries) => {
                 let entries = entries
@@ -25,15 +27,20 @@ impl Scope<'_> {
         }
     }
 
-    fn part(&self, part: &TextPart) -> String {
-        match part {
-            TextPart::Text(text) => text.clone(),
-            TextPart::Expression(expression) => match self.known(expression) {
-                Some(Value::String(text)) => text,
-                Some(other) => other.to_string(),
-                None => written(expression),
-            },
+    /// As [`Scope::preview`], for what [`Scope::render_condition`] renders.
+    pub fn preview_condition(&self, template: &Template) -> Value {
+        match template {
+            Template::Text(parts) => self.preview_parts(parts, Syntax::Condition),
+            other => self.preview(other),
         }
+    }
+
+    fn preview_parts(&self, parts: &[TextPart], syntax: Syntax) -> Value {
+        let Ok(text) = syntax.join(parts, |expression, write| {
+            let known = self.known(expression).and_then(|value| write(value).ok());
+            Ok::<_, Infallible>(known.unwrap_or_else(|| written(expression)))
+        });
+        Value::String(text)
     }
 
     fn known(&self, expression: &Expression) -> Option<Value> {

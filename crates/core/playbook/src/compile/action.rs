@@ -26,8 +26,10 @@ impl Compiler {
             return;
         };
         for (given, template) in with.iter_mut() {
-            let refanged = respell(template, &action.parameters_schema()["properties"][given]);
-            self.warn_refanged(places.get(given).copied().unwrap_or(place), &refanged);
+            let schema = &action.parameters_schema()["properties"][given];
+            let at = places.get(given).copied().unwrap_or(place);
+            self.warn_refanged(at, &respell(template, schema));
+            self.warn_pasted(given, template, schema, at);
         }
         let with = &*with;
         let parameters = action.parameters();

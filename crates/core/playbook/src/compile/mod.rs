@@ -4,6 +4,7 @@ mod action;
 mod bits;
 mod check;
 mod cycles;
+mod embedded;
 mod fields;
 mod flow;
 mod follow;

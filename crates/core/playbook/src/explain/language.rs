@@ -779,6 +779,25 @@ pub(super) const ALL: &[Explanation] = &[
         "cut: {do: host.isolate, targets: all, with: {mode: network, ttl: 1h, allow: [\"192.0.2[.]1\"]}}",
         "cut: {do: host.isolate, targets: all, with: {mode: network, ttl: 1h, allow: [192.0.2.1]}}",
     ),
+    with_example(
+        "W0411",
+        "A value is pasted into a search's condition",
+        "A warning: names in alerts are chosen by attackers. Cordon escapes what `${...}` puts into `where`, so a value \
+         cannot add to the condition. A `where` that is one `${...}` cannot be escaped. The condition reads `inputs` and \
+         `config` itself; for other values write `${toJson(...)}`, without quotes.",
+        Steps,
+        "find: {do: events.search, with: {class: authentication, within: 1h, where: 'event.user.name == \"${inputs.name}\"'}}",
+        "find: {do: events.search, with: {class: authentication, within: 1h, where: event.user.name == inputs.name}}",
+    ),
+    with_example(
+        "W0412",
+        "A value is pasted into JSON text",
+        "A warning: Cordon escapes what `${...}` puts into a text that it recognises as JSON, so a value cannot add \
+         fields. Build the value and leave its text to Cordon: with `json` of `http.call`, or with `toJson`.",
+        Steps,
+        "send: {do: http.call, with: {connection: chat, method: POST, path: /, text: '{\"user\": \"${inputs.name}\"}'},\n  compensate: {do: http.call, with: {connection: chat, method: DELETE, path: /}}}",
+        "send: {do: http.call, with: {connection: chat, method: POST, path: /, json: {user: \"${inputs.name}\"}},\n  compensate: {do: http.call, with: {connection: chat, method: DELETE, path: /}}}",
+    ),
     plain(
         "E0501",
         "The inputs are not a map",

@@ -125,6 +125,7 @@ mod tests {
             include_str!("../compile/mod.rs"),
             include_str!("../compile/action.rs"),
             include_str!("../compile/check.rs"),
+            include_str!("../compile/embedded.rs"),
             include_str!("../../../expr/src/document/fields.rs"),
             include_str!("../../../expr/src/document/reader.rs"),
             include_str!("../../../expr/src/document/source.rs"),
