@@ -133,6 +133,7 @@ fn command(agent: &AgentId, client: u64, number: u64, fill: usize) -> Envelope {
         request: None,
         actor: Actor::Operator("bench".to_owned()),
         command: Command::SetLabels {
+            guards_device_uid: true,
             agent: agent.clone(),
             labels: BTreeMap::from([("n".to_owned(), value)]),
         },

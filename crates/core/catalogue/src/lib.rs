@@ -8,6 +8,7 @@
 //! - `artifact`, `email`, `events`, `http`, `incident`, `intel`, `inventory`, `mail`: actions
 //!   of the coordinators, on what they store or over a connection to another system.
 //! - `account`, `backup`, `identity`, `net`: actions on hosts or over a connection. `placement` says how the two differ.
+//! - `reach`: what an action touches besides its targets, for scopes and caps.
 //! - `parameters`: declares an action's parameters once, as a schema and as the struct that its executor reads.
 //! - [`schema`]: the building blocks of the schemas, and what `action describe` shows of them.
 //! - `check`: compiled validators, and their errors as text for people.
@@ -44,6 +45,7 @@ pub mod net;
 mod parameters;
 mod placement;
 pub mod process;
+mod reach;
 pub mod scan;
 pub mod schema;
 mod typed;
@@ -56,6 +58,7 @@ use serde_json::Value;
 
 pub use parameters::{Missing, Size, Span};
 pub use placement::{CONNECTION, Placement};
+pub use reach::{Asset, Reach};
 pub use schema::{Parameter, REQUEST_PATH_PATTERN};
 pub use typed::{canonical, kind_of};
 pub use units::{format_clock_offset, format_duration, parse_duration, parse_size};

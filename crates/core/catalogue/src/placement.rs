@@ -52,15 +52,6 @@ impl Action {
         Placement { required, refused }
     }
 
-    /// The parameter that names the host which a call changes. The cluster's policy and scopes apply to that host.
-    pub fn device_parameter(&self) -> Option<&'static str> {
-        match self.name {
-            "backup.restore" => Some("host"),
-            "host.isolate" | "host.release" => Some("device"),
-            _ => None,
-        }
-    }
-
     /// The output field that is true if a call changed nothing. A rollback skips the inverse of such a call.
     pub fn found_already_done(&self) -> Option<&'static str> {
         match self.name {

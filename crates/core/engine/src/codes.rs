@@ -14,3 +14,9 @@ pub const TARGETS: &str = "targets";
 pub const REFUSED: &str = "refused";
 /// The block would cover an address of the allow list.
 pub(crate) const ALLOW_LISTED: &str = "allow_listed";
+/// The policy protects the account.
+pub(crate) const PROTECTED: &str = "protected";
+/// The host that a call names is not certainly within the scope of the person behind the call.
+pub(crate) const OUT_OF_SCOPE: &str = "out_of_scope";
+/// The rule of a connection does not let the person behind a call use it.
+pub(crate) const NOT_ALLOWED: &str = "not_allowed";

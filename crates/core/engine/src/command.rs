@@ -196,6 +196,9 @@ pub enum Command {
         agent: AgentId,
         /// The complete new set of labels.
         labels: BTreeMap<String, String>,
+        /// A critical host's `device_uid` is guarded like its critical label. False in entries that predate this rule.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        guards_device_uid: bool,
     },
     /// Confirms that an agent with a self-chosen id is the host that the id names.
     ConfirmAgent {

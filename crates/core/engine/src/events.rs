@@ -22,7 +22,7 @@ use values::first_bytes;
 
 use crate::command::{Cause, Duplicates, Hit, NewEvent, TakeEvents};
 use crate::hash::digest_of;
-use crate::id::{Digest, RunId, TriggerId};
+use crate::id::{AgentId, Digest, RunId, TriggerId};
 use crate::limits::{EVENT_KEY_BYTES_MAX, MESSAGE_BYTES_MAX};
 use crate::names::aliases_of;
 use crate::planner::wait_scope;
@@ -191,13 +191,13 @@ pub struct TriggerMatches {
 ///
 /// Conditions may be slow. A caller that shares the state should copy the [`Listeners`] and evaluate them separately.
 pub fn match_triggers(state: &State, now: Timestamp, events: &[Event]) -> MatchedEvents {
-    let Ok(asked) = Listeners::to(state, events).ask(events, |_| Ok::<_, Infallible>(()));
+    let Ok(asked) = Listeners::to(state, events, None).ask(events, |_| Ok::<_, Infallible>(()));
     asked.drop_duplicates(state, now)
 }
 
 impl Listeners {
-    /// Collects the listeners for these events.
-    pub fn to(state: &State, events: &[Event]) -> Listeners {
+    /// Collects the listeners for these events. `sender` is the host whose log source sent them, if any.
+    pub fn to(state: &State, events: &[Event], sender: Option<&AgentId>) -> Listeners {
         let mut by_source: BTreeMap<Source, Listening> = events
             .iter()
             .map(|event| (event.source.clone(), Listening::default()))
@@ -215,7 +215,9 @@ impl Listeners {
             let Kind::WaitEvent { class, when, .. } = &run.declared(step).kind else {
                 continue;
             };
-            if let Some(listening) = by_source.get_mut(&Source::Class(class.clone())) {
+            if let Some(listening) = by_source.get_mut(&Source::Class(class.clone()))
+                && state.view_of_step(run, step).has_events_of(sender)
+            {
                 let when = when.clone().map(|when| {
                     let scope = wait_scope(state, run, &when);
                     (when, scope)

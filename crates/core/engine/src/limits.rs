@@ -87,13 +87,19 @@ pub(crate) const CERTIFICATES_REMEMBERED_MAX: usize = 16;
 pub(crate) const REVOCATIONS_MAX: usize = 10_000;
 /// Roles that the policy names as approvers.
 pub(crate) const APPROVER_ROLES_MAX: usize = 16;
+/// Accounts that the policy protects.
+pub(crate) const PROTECTED_ACCOUNTS_MAX: usize = 1_000;
+/// Connections that have a rule.
+pub(crate) const CONNECTION_RULES_MAX: usize = 256;
+/// Roles and scopes that the rule of one connection names.
+pub(crate) const CONNECTION_RULE_ENTRIES_MAX: usize = 64;
 /// Changes of labels or of the policy that wait for approvers.
 pub(crate) const CHANGES_WAITING_MAX: usize = 1_000;
 /// The least time that the policy may give approvers. With less, nobody could approve a better policy.
 pub(crate) const APPROVAL_MS_MIN: u64 = 60 * 1000;
 /// How long tasks that the policy holds back wait for further hosts of their step, so that people are asked once.
 pub(crate) const GATHER_MS: u64 = 2 * 1000;
-/// The period of the cap on hosts per hour.
+/// The period of the caps per hour.
 pub(crate) const CAP_PERIOD_MS: u64 = 60 * 60 * 1000;
 /// How long a host counts as isolated after it was told to isolate itself. By then its agent reports the isolation.
 pub(crate) const ISOLATION_REPORTED_MS: u64 = 2 * 60 * 1000;

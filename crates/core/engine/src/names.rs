@@ -206,6 +206,24 @@ impl HostNames<'_> {
         normal(self.enrolled_as) == name || normal(&self.reported().hostname) == name
     }
 
+    /// Whether the name is the host's id, its [`DEVICE_LABEL`], or the name with which it enrolled, with or without the
+    /// domain. What the host reports later does not count.
+    pub(crate) fn bears(&self, name: &str) -> bool {
+        let own = [self.id.as_str(), self.enrolled_as, stem(self.enrolled_as)];
+        self.has_device_uid(name) || own.iter().any(|own| is_equal(own, name))
+    }
+
+    /// Whether the host bears the name because an admin or its id says so.
+    pub(crate) fn is_certainly(&self, name: &str) -> bool {
+        self.has_device_uid(name) || (self.bears(name) && self.is_called(&normal(name)))
+    }
+
+    fn has_device_uid(&self, name: &str) -> bool {
+        self.labels
+            .get(DEVICE_LABEL)
+            .is_some_and(|uid| is_equal(uid, name))
+    }
+
     /// Whether the name matches the host's id, or a host name from which the id derives.
     fn is_called(&self, name: &str) -> bool {
         let id = self.id.as_str();
@@ -238,6 +256,11 @@ impl<'a> Names<'a> {
     pub fn find(&self, name: &str) -> Result<ResolvedHost<'a>, NoHost> {
         let (fits, is_reported) = self.fits(name);
         self.only(fits, is_reported, name)
+    }
+
+    /// Whether the name fits any of the hosts.
+    pub(crate) fn has(&self, name: &str) -> bool {
+        !self.fits(name).0.is_empty()
     }
 
     /// Resolves a name or an OCSF device. Each field of a device narrows the candidates, and a field that matches no
@@ -374,7 +397,16 @@ impl Index {
 
 /// Normalises case, surrounding whitespace and the trailing dot.
 fn normal(name: &str) -> String {
-    name.trim().trim_end_matches('.').to_ascii_lowercase()
+    trimmed(name).to_ascii_lowercase()
+}
+
+fn trimmed(name: &str) -> &str {
+    name.trim().trim_end_matches('.')
+}
+
+/// Whether two names have the same [`normal`] form. An empty name equals none.
+pub(crate) fn is_equal(one: &str, other: &str) -> bool {
+    !trimmed(one).is_empty() && trimmed(one).eq_ignore_ascii_case(trimmed(other))
 }
 
 /// The name without its domain.

@@ -5,11 +5,21 @@
 use std::collections::BTreeMap;
 
 use crate::limits::CRITICAL_LABEL;
+use crate::names::{DEVICE_LABEL, is_equal};
 
 /// Whether these labels mark a critical host. Case and surrounding whitespace are ignored.
 pub(crate) fn is_critical(labels: &BTreeMap<String, String>) -> bool {
     let (name, value) = CRITICAL_LABEL;
     crate::labels::has(labels, name, value)
+}
+
+/// Whether new labels take away the name by which another system knows a host.
+pub(crate) fn drops_device_uid(old: &BTreeMap<String, String>, new: &BTreeMap<String, String>) -> bool {
+    let is_kept = |uid: &String| {
+        new.get(DEVICE_LABEL)
+            .is_some_and(|new| new == uid || is_equal(new, uid))
+    };
+    old.get(DEVICE_LABEL).is_some_and(|uid| !is_kept(uid))
 }
 
 /// Why starting a playbook of this impact needs two people. Its hosts are not known yet.

@@ -128,8 +128,9 @@ impl Report {
     /// Adds the attached evidence, and the submitted files that the runs name and `reader` may see.
     pub fn add_files(&mut self, state: &State, reader: Option<&str>) {
         for sha256 in self.attached.clone() {
-            let is_visible = |host| reader.is_none_or(|reader| state.view_of(reader).has_host(host));
-            if let Some(custody) = state.custody(&sha256).find(|custody| is_visible(&custody.agent)) {
+            let is_visible =
+                |record: &&_| reader.is_none_or(|reader| state.view_of(reader).has_custody(record));
+            if let Some(custody) = state.custody(&sha256).find(is_visible) {
                 self.push(Section::Evidence, json!(FileRecord::from(custody)));
             }
         }

@@ -3,11 +3,14 @@
 //! The state stores these values (`state::access`) and checks them when it applies a command. The coordinator checks
 //! every call against the same rules.
 
+mod guards;
 mod permission;
 mod policy;
 mod revocation;
 mod scope;
 
+pub(crate) use guards::normal;
+pub use guards::{Caps, ConnectionRule, Guards, GuardsChange};
 pub use permission::{ADMIN, Denial, Permission};
 pub(crate) use permission::{APPROVER, BUILT_IN_ROLES, RESPONDER, VIEWER};
 pub(crate) use policy::{Footprint, ISOLATE, POLICY_QUORUM, RELEASE};

@@ -3,7 +3,7 @@
 use catalogue::{Impact, format_duration};
 use serde::{Deserialize, Serialize};
 
-use super::APPROVER;
+use super::{APPROVER, Guards, GuardsChange};
 use crate::limits::{APPROVAL_MS_MAX, CRITICAL_LABEL, FLEET_PERCENT_MAX};
 
 /// The number of approvers that the policy requires, besides the requester.
@@ -28,6 +28,9 @@ pub struct Policy {
     pub hosts_per_hour: u32,
     /// Cap on the hosts that are isolated at once.
     pub hosts_isolated: u32,
+    /// The rules for accounts, mailboxes, addresses and connections.
+    #[serde(default, skip_serializing_if = "Guards::is_unused")]
+    pub guards: Guards,
 }
 
 /// `apply` uses these values when roles are turned on, so a change here changes the meaning of stored logs.
@@ -41,6 +44,7 @@ impl Default for Policy {
             hosts_per_run: 50,
             hosts_per_hour: 100,
             hosts_isolated: 200,
+            guards: Guards::default(),
         }
     }
 }
@@ -114,6 +118,7 @@ impl Policy {
             hosts_per_run: change.hosts_per_run.unwrap_or(self.hosts_per_run),
             hosts_per_hour: change.hosts_per_hour.unwrap_or(self.hosts_per_hour),
             hosts_isolated: change.hosts_isolated.unwrap_or(self.hosts_isolated),
+            guards: self.guards.with(&change.guards),
         }
     }
 
@@ -124,6 +129,7 @@ impl Policy {
                 hosts_per_run: self.hosts_per_run.min(next.hosts_per_run),
                 hosts_per_hour: self.hosts_per_hour.min(next.hosts_per_hour),
                 hosts_isolated: self.hosts_isolated.min(next.hosts_isolated),
+                guards: self.guards.tightened_to(&next.guards),
                 ..self.clone()
             }
     }
@@ -134,6 +140,7 @@ impl Policy {
         let changed = pairs.filter(|(old, new)| old != new);
         let changed: Vec<String> = changed
             .map(|((name, old), (_, new))| format!("{name} from {old} to {new}"))
+            .chain(self.guards.differences(&next.guards))
             .collect();
         changed.join("; ")
     }
@@ -165,4 +172,7 @@ pub struct PolicyChange {
     pub hosts_per_hour: Option<u32>,
     /// See [`Policy::hosts_isolated`].
     pub hosts_isolated: Option<u32>,
+    /// See [`Policy::guards`].
+    #[serde(default, skip_serializing_if = "GuardsChange::is_unused")]
+    pub guards: GuardsChange,
 }

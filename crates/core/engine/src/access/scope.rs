@@ -21,6 +21,11 @@ impl Scope {
             .iter()
             .all(|(name, value)| crate::labels::has(labels, name, value))
     }
+
+    /// Whether every host of the other scope is within this one.
+    pub fn includes(&self, other: &Scope) -> bool {
+        self.covers(&other.0)
+    }
 }
 
 impl fmt::Display for Scope {

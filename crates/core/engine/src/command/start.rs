@@ -46,6 +46,9 @@ pub struct StartRun {
     /// Which of its hosts are critical.
     #[serde(default, skip_serializing_if = "LabelRule::is_exact")]
     pub label_rule: LabelRule,
+    /// Scopes hold for all that the run touches. False in entries that predate this rule.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub guards_reach: bool,
     /// One note per target set for which some hosts' membership could not be determined, with the hosts and the reason.
     /// Those hosts are excluded, and readers of the run's results must know that.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

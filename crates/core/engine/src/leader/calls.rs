@@ -127,9 +127,9 @@ impl Calls {
                     key,
                     aborted_outcome(&call, was_sent, ctx.now.cluster_time),
                 ));
-            } else if is_new && let Some(why) = ctx.state.device_out_of_scope(run, &call) {
+            } else if is_new && let Some(why) = ctx.state.refusal_of_call(&call) {
                 let was_sent = self.leave(key, ctx);
-                self.end(CallEnded::new(key, out_of_scope(why, was_sent)));
+                self.end(CallEnded::new(key, forbidden(why, was_sent)));
             }
         }
     }
@@ -325,8 +325,8 @@ fn aborted_outcome(call: &Assignment, was_sent: bool, now: Timestamp) -> Outcome
     }
 }
 
-/// The outcome of a call that a scope forbids. An earlier leader may have made it before the scope changed.
-fn out_of_scope(message: String, was_sent: bool) -> Outcome {
+/// The outcome of a call that its person may not make. An earlier leader may have made it before the rules changed.
+fn forbidden(why: TaskError, was_sent: bool) -> Outcome {
     Outcome {
         status: if was_sent {
             OutcomeStatus::Unknown
@@ -334,10 +334,7 @@ fn out_of_scope(message: String, was_sent: bool) -> Outcome {
             OutcomeStatus::Failed
         },
         output: Value::Null,
-        error: Some(TaskError {
-            code: "out_of_scope".into(),
-            message,
-        }),
+        error: Some(why),
     }
 }
 

@@ -309,6 +309,7 @@ impl Plan {
             claims: self.claims,
             inputs_hash: self.inputs_hash,
             left_out: self.left_out,
+            guards_reach: true,
             label_rule: LabelRule::AnyCase,
         }
     }

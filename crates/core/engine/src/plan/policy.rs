@@ -9,7 +9,7 @@ use playbook::manifest::OnExpiry;
 use super::gate::{PlannedGate, critical};
 use super::left_out::HostExclusions;
 use super::{ClusterView, PlannedStep, Sets};
-use crate::access::{Footprint, ISOLATE, POLICY_QUORUM, Policy, Scope};
+use crate::access::{Footprint, Guards, ISOLATE, POLICY_QUORUM, Policy, Scope};
 use crate::id::AgentId;
 use crate::state::State;
 use crate::state::access::total_with;
@@ -80,7 +80,7 @@ pub(super) fn add_gates(
         }
         in_run.extend(hosts.iter().cloned());
         let with_these = |counted: &[AgentId]| total_with(&counted.iter().collect(), &hosts.iter().collect());
-        let reasons = known.policy.reasons(Footprint {
+        let mut reasons = known.policy.reasons(Footprint {
             action: &step.action,
             impact,
             fleet: known.fleet,
@@ -92,6 +92,7 @@ pub(super) fn add_gates(
                 0
             },
         });
+        reasons.extend(guard_reasons(step, &known.policy.guards));
         let critical = critical(&hosts, cluster_view);
         let of = if step.each.is_none() && set.is_some() {
             Some(hosts.len())
@@ -116,6 +117,19 @@ pub(super) fn add_gates(
             people_later: Vec::new(),
         });
     }
+}
+
+/// What the guards ask for, as far as the plan knows the connection and the number of items.
+fn guard_reasons(step: &PlannedStep, guards: &Guards) -> Vec<String> {
+    let asset = catalogue::find(&step.action).and_then(catalogue::Action::restricts);
+    let items = step.each.as_ref().and_then(|each| each.list.as_array());
+    let count = items.map(Vec::len).or(step.tasks.filter(|_| step.set.is_empty()));
+    let caps = asset
+        .zip(count)
+        .map(|(asset, count)| guards.cap_reasons(asset, count as u64, 0));
+    let connection = step.parameters[catalogue::CONNECTION].as_str();
+    let connection = connection.and_then(|name| guards.connection_reason(name));
+    caps.into_iter().flatten().chain(connection).collect()
 }
 
 /// The warning that too few people can approve, if so.

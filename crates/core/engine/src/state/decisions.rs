@@ -273,7 +273,10 @@ impl Run {
         let mut next = self.next_to_assign(step);
         let is_changed = !next.is_empty();
         // Refused and held tasks leave room for others. Each pass removes at least one more, so the loop ends.
-        while self.refuse_allow_listed(step, &next, ctx) || self.hold_for_policy(step, &next, ctx) {
+        while self.refuse_allow_listed(step, &next, ctx)
+            || self.refuse_protected(step, &next, ctx)
+            || self.hold_for_policy(step, &next, ctx)
+        {
             next = self.next_to_assign(step);
         }
         self.count_for_caps(step, &next, ctx);

@@ -16,7 +16,7 @@ use crate::state::nodes::Cluster;
 use crate::state::tokens::Token;
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
-use crate::two_people::is_critical;
+use crate::two_people::{drops_device_uid, is_critical};
 
 impl State {
     pub(super) fn bootstrap(
@@ -364,6 +364,7 @@ impl State {
         &mut self,
         id: &AgentId,
         labels: &BTreeMap<String, String>,
+        guards_device_uid: bool,
         ctx: &mut ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
         check_labels(labels)?;
@@ -371,7 +372,8 @@ impl State {
             .agents
             .get(id)
             .ok_or_else(|| not_found("agent", id.as_str()))?;
-        if self.access.rules().guards_critical_label && is_critical(&agent.labels) && !is_critical(labels) {
+        let weakens = !is_critical(labels) || (guards_device_uid && drops_device_uid(&agent.labels, labels));
+        if self.access.rules().guards_critical_label && is_critical(&agent.labels) && weakens {
             return self.ask_to_relabel(id, labels, ctx);
         }
         self.relabel(id, labels, ctx);

@@ -214,7 +214,11 @@ impl State {
                 machine,
                 becomes,
             } => self.split_agent(agent, *machine, becomes.as_ref(), ctx),
-            Command::SetLabels { agent, labels } => self.set_labels(agent, labels, ctx),
+            Command::SetLabels {
+                agent,
+                labels,
+                guards_device_uid,
+            } => self.set_labels(agent, labels, *guards_device_uid, ctx),
             Command::ConfirmAgent { agent } => self.confirm_agent(agent, ctx),
             Command::RevokeAgent { agent, reason } => self.revoke_agent(agent, reason, ctx),
             Command::Sessions {

@@ -16,7 +16,7 @@
 use catalogue::Impact;
 use serde_json::json;
 
-use crate::codes::ALLOW_LISTED;
+use crate::codes::{ALLOW_LISTED, PROTECTED};
 use crate::command::TaskError;
 use crate::effect::Reply;
 use crate::error::Refusal;
@@ -607,7 +607,9 @@ impl Run {
 pub(super) fn may_be_tried_again(task: &Task, unknown: bool) -> bool {
     let code = task.error.as_ref().map_or("", |error| error.code.as_str());
     match task.status {
-        TaskStatus::Failed => task.token > 0 || matches!(code, "denied" | "approval_expired" | ALLOW_LISTED),
+        TaskStatus::Failed => {
+            task.token > 0 || matches!(code, "denied" | "approval_expired" | ALLOW_LISTED | PROTECTED)
+        }
         // Callers have already excluded runs that a person cancelled.
         TaskStatus::Cancelled => task.token > 0 || matches!(code, "step_failed" | "cancelled"),
         TaskStatus::Expired => true,

@@ -111,7 +111,7 @@ impl State {
                 }
             }
         }
-        self.check_targets_in_scope(start, &requester, parent)?;
+        let scope = self.check_targets_in_scope(start, &requester, parent)?;
         let plan_hash = self.plan_hash(start)?;
         let line = parent.map_or_else(BTreeSet::new, |parent| self.line_of(parent.attempt.task.run));
         self.check_claims(manifest, &start.claims, &line)?;
@@ -184,6 +184,7 @@ impl State {
             begins: begins(start),
             claims: start.claims.clone(),
             left_out: start.left_out.clone(),
+            scope: start.guards_reach.then_some(scope),
             label_rule: start.label_rule,
             trigger,
         });

@@ -11,6 +11,7 @@ use playbook::manifest::{Kind, Manifest, OnFailure};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::access::Scope;
 use crate::command::{LabelRule, TaskError};
 use crate::id::{AgentId, AttemptKey, Digest, RunId, TaskKey, TriggerId};
 use crate::limits::{CALLS_PARALLEL_DEFAULT, DEPTH_MAX, FINISHED_TASK_BYTES_MAX};
@@ -133,6 +134,9 @@ pub struct Run {
     /// The rule that decides which of its hosts are critical.
     #[serde(default, skip_serializing_if = "LabelRule::is_exact")]
     pub(crate) label_rule: LabelRule,
+    /// The scope in which it started. None: it predates [`crate::command::StartRun::guards_reach`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) scope: Option<Scope>,
     /// For display: the hosts whose membership in its targets could not be determined. The run does not cover them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,

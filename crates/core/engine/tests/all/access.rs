@@ -16,17 +16,22 @@ use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use crate::world::{World, agent, digest, uuid};
-use catalogue::Impact;
+use catalogue::{Asset, Impact};
 use engine::access::{Certificate, Party};
 use engine::audit::Search;
 use engine::command::{HostStatus, ReportedIsolation};
+use engine::events::{Listeners, read};
 use engine::id::{ApprovalId, NodeId, RunId};
 use engine::{Actor, Command, State, Timestamp};
 use report::{Format, Report, RunRecord};
 use serde_json::{Value, json};
 
 /// Short names for what most steps do.
-const ABBREVIATIONS: [(&str, &str); 5] = [
+const ABBREVIATIONS: [(&str, &str); 6] = [
+    (
+        "DISABLE_EACH",
+        "do: account.disable, with: {connection: ad, user: '${u}'}",
+    ),
     ("LOOK", "do: host.info, targets: hosts"),
     (
         "ISOLATE",
@@ -61,6 +66,19 @@ fn roles_scopes_and_revocations_hold() {
 #[test]
 fn a_connection_is_no_way_around_the_rules() {
     assert!(check(include_str!("../access/connections.txt")) > 0);
+}
+
+#[test]
+fn scopes_hold_for_all_that_a_run_touches() {
+    let cases = include_str!("../access/reach.txt")
+        .replace("NEAR_FILE", &digest("near").to_string())
+        .replace("FAR_FILE", &digest("far").to_string());
+    assert!(check(&cases) > 0);
+}
+
+#[test]
+fn guards_hold_for_assets_and_connections() {
+    assert!(check(include_str!("../access/guards.txt")) > 0);
 }
 
 #[test]
@@ -310,6 +328,30 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
             joined(all.into_iter().filter(has), " ")
         }
         ["sees", name] => view.has_run(run(name)).to_string(),
+        ["sees-playbooks"] => {
+            let seen = state.runs_newest_first().filter(|run| view.has_run(run));
+            joined(seen.map(|run| &run.manifest().playbook), " ")
+        }
+        ["has-device", name] => view.has_device(name).to_string(),
+        ["denied-connections"] => joined(view.denied_connections().keys(), " "),
+        ["assets"] => joined(
+            Asset::ALL.map(|asset| state.assets_changed(asset, state.now())),
+            " ",
+        ),
+        ["calls-open"] => {
+            let calls = state.runs_newest_first().map(|run| state.calls(&run.id).len());
+            calls.sum::<usize>().to_string()
+        }
+        // How many steps would take a login that this host sent; `-` for any other sender.
+        ["heard-from", host] => {
+            let events = [read(r#"{"class_uid": 3002}"#, None).expect("an event")];
+            let sender = (host != "-").then(|| agent(host));
+            let listeners = Listeners::to(state, &events, sender.as_ref());
+            let asked = listeners.ask(&events, |_| Ok::<_, ()>(())).expect("no limit");
+            asked.drop_duplicates(state, state.now()).matched[0]
+                .waits
+                .to_string()
+        }
         ["denylist"] => joined(state.revocations().iter().map(|entry| &entry.revocation.id), " "),
         ["is-revoked", party, id, key, serial, issued] => {
             let party: Party = serde_json::from_value(json!(party)).expect("a party");

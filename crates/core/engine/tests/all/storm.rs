@@ -169,7 +169,7 @@ fn who_asks_may_stop_and_what_was_seen_meanwhile_is_not_taken_again() {
         "{event: authentication, dedupe: {key: '${event.device.uid}', window: 1h}}, {event: authentication, when: event.number > 1}",
     );
     let events = [event(1, "a"), event(2, "b")];
-    let listeners = Listeners::to(&world.state, &events);
+    let listeners = Listeners::to(&world.state, &events, None);
     let mut asked = 0;
     let stopped = listeners.ask(&events, |_| {
         asked += 1;

@@ -14,10 +14,12 @@ use crate::error::Refusal;
 use crate::hash::FieldHasher;
 use crate::id::{AgentId, ApprovalId, RunId};
 use crate::limits::{APPROVAL_MS_MAX, APPROVAL_MS_MIN, APPROVER_ROLES_MAX, CHANGES_WAITING_MAX};
+use crate::names::DEVICE_LABEL;
 use crate::state::approvals::{Answer, Approval, ApprovalStatus};
 use crate::state::enrolment::within;
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, State};
+use crate::two_people::is_critical;
 
 /// The placeholder run id of a change request, which belongs to no run.
 pub(super) const NO_RUN: RunId = RunId(uuid::Uuid::max());
@@ -84,6 +86,7 @@ impl State {
         check_reason(reason)?;
         let next = current.with(change);
         self.check_policy(&next)?;
+        self.check_guards(&change.guards, &next.guards)?;
         if next == *current {
             return Ok(Reply::Done);
         }
@@ -101,10 +104,11 @@ impl State {
         labels: &BTreeMap<String, String>,
         ctx: &mut ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
-        let text = format!(
-            "remove the critical label of {host}; its labels become {}",
-            json!(labels)
-        );
+        let what = match is_critical(labels) {
+            true => format!("change the {DEVICE_LABEL} of the critical host {host}"),
+            false => format!("remove the critical label of {host}"),
+        };
+        let text = format!("{what}; its labels become {}", json!(labels));
         self.ask_for_change(Change::Labels(host.clone(), labels.clone()), text, ctx)
     }
 

@@ -8,7 +8,7 @@ use crate::id::{AgentId, ApprovalId, Digest, RunId};
 use crate::state::children::Parent;
 use crate::state::{Approval, Run, State};
 
-static WHOLE_FLEET: Scope = Scope(BTreeMap::new());
+pub(super) static WHOLE_FLEET: Scope = Scope(BTreeMap::new());
 
 impl State {
     /// Checks a person's roles against a permission.
@@ -51,21 +51,13 @@ impl State {
         }
     }
 
-    /// The scope that applies to a run's children and searches. Triggers belong to the cluster, so their runs have none.
-    pub fn scope_below(&self, run: RunId) -> &Scope {
-        match self.runs.get(&run) {
-            Some(run) if !self.is_unattended(run) => self.scope_of(&run.requester),
-            _ => &WHOLE_FLEET,
-        }
-    }
-
-    /// Labels and scopes may have changed since the run was planned.
+    /// Returns the scope in which a run starts. Labels and scopes may have changed since the run was planned.
     pub(in crate::state) fn check_targets_in_scope(
         &self,
         start: &StartRun,
         requester: &str,
         parent: Option<Parent>,
-    ) -> Result<(), Denial> {
+    ) -> Result<Scope, Denial> {
         let scope = match (parent, &start.fired) {
             (Some(parent), _) => self.scope_below(parent.attempt.task.run),
             (None, Some(_)) => &WHOLE_FLEET,
@@ -80,7 +72,8 @@ impl State {
             .targets
             .values()
             .flatten()
-            .try_for_each(|host| view.check_host(host))
+            .try_for_each(|host| view.check_host(host))?;
+        Ok(scope.clone())
     }
 }
 
@@ -88,12 +81,17 @@ impl State {
 /// outside the scope. For a person without a scope they always succeed.
 #[derive(Clone, Copy)]
 pub struct View<'a> {
-    state: &'a State,
-    operator: &'a str,
-    scope: &'a Scope,
+    pub(super) state: &'a State,
+    pub(super) operator: &'a str,
+    pub(super) scope: &'a Scope,
 }
 
 impl View<'_> {
+    /// The scope that limits the view.
+    pub fn scope(&self) -> &Scope {
+        self.scope
+    }
+
     /// Whether the person has no scope.
     pub fn is_whole_fleet(&self) -> bool {
         self.scope.is_whole_fleet()
@@ -108,7 +106,7 @@ impl View<'_> {
                 .is_some_and(|agent| self.scope.covers(&agent.labels))
     }
 
-    /// Whether all hosts of a run and of the runs below it are within the scope. Somebody else's run must also have
+    /// Whether all that a run and the runs below it touch is within the scope. Somebody else's run must also have
     /// hosts, and no sub-playbooks, which could reach any host.
     pub fn has_run(&self, run: &Run) -> bool {
         if self.is_whole_fleet() {
@@ -120,6 +118,7 @@ impl View<'_> {
             hosts().next().is_some() && !(0..run.manifest().step_count()).any(|step| run.begins_run(step));
         (is_own || is_bounded)
             && hosts().all(|host| self.has_host(host))
+            && self.has_reach_of(run)
             && self.state.children(run.id).all(|child| self.has_run(child))
     }
 
@@ -174,13 +173,8 @@ impl View<'_> {
     /// # Errors
     /// The content came neither from a host within the scope nor from the person.
     pub fn check_evidence(&self, sha256: &Digest) -> Result<(), Denial> {
-        let is_within = || {
-            self.state.custody(sha256).any(|record| self.has_custody(record))
-                || self
-                    .state
-                    .handed_in()
-                    .any(|file| file.sha256 == *sha256 && self.has_submitted(file))
-        };
+        let is_within =
+            || self.has_file(sha256) || self.state.custody(sha256).any(|record| self.has_custody(record));
         self.require(is_within, || format!("evidence {sha256}"))
     }
 

@@ -3,18 +3,22 @@
 //! | file | job |
 //! |---|---|
 //! | `check` | answers whether a person may do something, and what a person may see |
+//! | `reach` | applies scopes and the rules of connections to all that a run touches besides its targets |
 //! | `people` | grants, withdrawals and scopes |
 //! | `revocations` | the denylist |
 //! | `two_person_hold` | holds tasks back for two people, where the policy says so |
 //! | `devices` | finds the hosts that calls change through other systems |
 //! | `usage` | counts hosts for the policy |
+//! | `assets` | counts accounts, mailboxes and addresses, and refuses protected accounts |
 //! | `changes` | changes of labels and of the policy that wait for two people |
 //! | `stop` | the emergency stop |
 
+mod assets;
 mod changes;
 mod check;
 mod devices;
 mod people;
+mod reach;
 mod revocations;
 mod stop;
 mod two_person_hold;

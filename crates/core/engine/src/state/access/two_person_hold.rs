@@ -148,6 +148,7 @@ impl Run {
                 .or_default()
                 .insert(host.clone());
         }
+        self.count_assets_for_run(step, items, ctx);
         if self.covered(step, items, ctx).is_none() {
             return false;
         }
@@ -176,6 +177,7 @@ impl Run {
             for device in self.devices_at(step, items, ctx.agents).into_values() {
                 ctx.access.usage.count_device(action, device.id, ctx.now);
             }
+            self.count_assets_for_hour(step, items, ctx);
         }
     }
 
@@ -240,10 +242,11 @@ impl Run {
             return None;
         }
         let devices = self.devices_at(step, &items, ctx.agents);
-        let reasons = ctx
+        let mut reasons = ctx
             .access
             .policy()?
             .reasons(self.footprint(step, &items, &devices, ctx));
+        reasons.extend(self.guard_reasons(step, &items, ctx));
         let on_critical = |item: &u32| {
             ctx.agents
                 .get_of(self, step, *item)

@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use catalogue::Asset;
 use serde::{Deserialize, Serialize};
 
+use super::assets::AssetUsage;
 use crate::access::{ISOLATE, RELEASE};
 use crate::id::{AgentId, RunId};
 use crate::limits::{CAP_PERIOD_MS, DEVICE_ISOLATED_MS, ISOLATION_REPORTED_MS};
@@ -23,6 +25,9 @@ pub(super) struct Usage {
     /// When each host was last isolated over a connection, unless it was released in that way since.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     device_isolated_at: BTreeMap<AgentId, Timestamp>,
+    /// What runs restrict besides hosts.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub assets: BTreeMap<Asset, AssetUsage>,
 }
 
 impl Usage {

@@ -168,12 +168,6 @@ impl State {
         }
     }
 
-    /// The person whose scope limits what a run may see. None if the run has no such limit.
-    pub fn scoped_requester(&self, run: RunId) -> Option<&str> {
-        let run = self.runs.get(&run)?;
-        (!self.scope_below(run.id).is_whole_fleet()).then_some(run.requester.as_str())
-    }
-
     /// These runs and all runs below them, the oldest first.
     pub fn with_descendants(&self, runs: &[RunId]) -> Vec<&Run> {
         let mut found = BTreeMap::new();

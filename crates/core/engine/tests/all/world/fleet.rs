@@ -210,11 +210,15 @@ impl World {
                 };
                 self.ask(self.actor.clone(), Command::SetDocument(set));
             }
-            // labels AGENT NAME VALUE
+            // labels AGENT [NAME VALUE]... [old=1]: `old` is an entry of an earlier version
             "labels" => {
-                let labels = [(plain[1].to_owned(), plain[2].to_owned())].into();
-                let agent = agent(plain[0]);
-                self.ask(self.actor.clone(), Command::SetLabels { agent, labels });
+                let label = |pair: &[&str]| (pair[0].to_owned(), pair[1].to_owned());
+                let command = Command::SetLabels {
+                    agent: agent(plain[0]),
+                    labels: plain[1..].chunks(2).map(label).collect(),
+                    guards_device_uid: !named.contains_key("old"),
+                };
+                self.ask(self.actor.clone(), command);
             }
             _ => return false,
         }

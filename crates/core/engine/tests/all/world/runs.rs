@@ -50,6 +50,7 @@ impl World {
                     fired: None,
                     left_out: Vec::new(),
                     label_rule: Default::default(),
+                    guards_reach: false,
                 };
                 self.ask(self.actor.clone(), Command::StartRun(Box::new(start)));
             }
