@@ -19,4 +19,10 @@ pub enum Connection {
         /// The connection's name, as in `[connections.NAME]`.
         name: String,
     },
+    /// Say who may use a connection, and whether changes over it need approval. It replaces the connection's rule.
+    ///
+    /// The rule is part of the policy: a stricter one applies at once, and any other waits for approvers. `cordon policy
+    /// show` lists the rules. See docs/guides/access.md#connections.
+    #[command(after_help = example(r#"cordon connection restrict okta --role identity --approval --reason "only the identity team""#))]
+    Restrict(super::RestrictConnection),
 }

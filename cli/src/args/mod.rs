@@ -8,6 +8,7 @@ mod cluster;
 mod connection;
 mod event;
 mod evidence;
+mod guards;
 mod hook;
 mod hunt;
 mod incident;
@@ -27,8 +28,8 @@ use clap::{Args, Parser, Subcommand};
 
 pub(crate) use self::{
     agent::*, approval::*, audit::*, certificate::*, cluster::*, connection::*, event::*, evidence::*,
-    hook::*, hunt::*, incident::*, integration::*, playbook::*, policy::*, ruleset::*, run::*, source::*,
-    up::*, user::*,
+    guards::*, hook::*, hunt::*, incident::*, integration::*, playbook::*, policy::*, ruleset::*, run::*,
+    source::*, up::*, user::*,
 };
 use crate::output::Format;
 
@@ -168,7 +169,7 @@ pub enum Command {
     /// See and change the cluster's constants, which playbooks read as `config.NAME`.
     #[command(subcommand)]
     Constant(Constant),
-    /// List and test the connections to other systems.
+    /// List, test and restrict the connections to other systems.
     #[command(subcommand)]
     Connection(Connection),
     /// Test and publish the files that describe the APIs of other systems.

@@ -46,6 +46,8 @@ pub struct SetPolicy {
     /// Cap on the hosts that are isolated at once.
     #[arg(long, value_name = "N")]
     pub hosts_isolated: Option<u32>,
+    #[command(flatten)]
+    pub guards: super::SetGuards,
     /// Why, for the approvers and the audit.
     #[arg(long)]
     pub reason: String,

@@ -1,4 +1,4 @@
-//! `connection list|test`: the coordinators' connections to other systems.
+//! `connection list|test|restrict`: the coordinators' connections to other systems.
 
 use std::time::Duration;
 
@@ -28,6 +28,7 @@ pub fn run(out: Output, global: &Global, command: Connection) -> Result<u8> {
     with_client(global, async |client| match command {
         Connection::List => list(out, client).await,
         Connection::Test { name } => test(out, super::context(global)?, &name).await,
+        Connection::Restrict(args) => super::guards::restrict(out, client, args).await,
     })
 }
 

@@ -16,6 +16,7 @@ mod enroll_token;
 mod event;
 mod evidence;
 mod explain;
+mod guards;
 mod hook;
 mod hunt;
 mod incident;

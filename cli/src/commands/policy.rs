@@ -3,7 +3,7 @@
 use client::{Api, Client, request_id, view};
 use proto::v1::{GetPolicyRequest, Policy, SetPolicyRequest};
 
-use super::{online, policy_test, user::ROLES_OFF, with_client};
+use super::{guards, online, policy_test, user::ROLES_OFF, with_client};
 use crate::{
     args::{self, Global, SetPolicy},
     error::{CliError, Result},
@@ -32,17 +32,22 @@ async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
         hosts_per_run: args.hosts_per_run,
         hosts_per_hour: args.hosts_per_hour,
         hosts_isolated: args.hosts_isolated,
+        guards: guards::change(args.guards),
     };
     if change == Policy::default() {
         return Err(CliError::new(exit_codes::USAGE, "no setting to change was given")
             .with_hint("`cordon policy set --help` lists them"));
     }
+    let sets_guards = change.guards.is_some();
     let request = SetPolicyRequest {
         change: Some(change),
         reason: args.reason,
         request_id: request_id(),
     };
     let reply = client.call(Api::set_policy, &request).await?;
+    if sets_guards {
+        guards::applied(&reply)?;
+    }
     print(out, &view::Policy::new(&reply))
 }
 
@@ -64,6 +69,7 @@ fn in_words(out: Output, policy: &view::Policy) -> String {
         true => "nobody".to_owned(),
         false => policy.approvers.join(", "),
     };
+    let [accounts, mailboxes, addresses, protected, connections] = guards::fields(policy);
     let fields = out.fields(&[
         (
             "fleet percent",
@@ -86,6 +92,11 @@ fn in_words(out: Output, policy: &view::Policy) -> String {
                 used.hosts_isolated
             ),
         ),
+        accounts,
+        mailboxes,
+        addresses,
+        protected,
+        connections,
         ("approver roles", settings.approver_roles.join(" or ")),
         ("approvers", approvers),
         (

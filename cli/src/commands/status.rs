@@ -2,7 +2,7 @@
 
 use client::{Client, view};
 
-use super::{cluster, stop, user::ROLES_OFF};
+use super::{cluster, guards, stop, user::ROLES_OFF};
 use crate::{
     error::Result,
     exit_codes,
@@ -74,6 +74,7 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
             format!("{} online of {}{age}", status.agents_online, status.agents_total),
         ),
         ("active runs", status.runs_active.to_string()),
+        ("no caps on", guards::uncapped(&status.uncapped)),
         ("you are", status.operator_id.clone()),
         ("roles", if status.roles_off { ROLES_OFF } else { "" }.to_owned()),
     ]);

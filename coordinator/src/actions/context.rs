@@ -1,13 +1,14 @@
 //! What actions work with.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use connect::intel::Intel;
 use connect::{Call, CallError, Connections, codes};
 use engine::command::DocumentKind;
-use engine::state::Document;
-use engine::{Actor, Command, Envelope, Reply};
+use engine::state::access::View;
+use engine::state::{Document, Run};
+use engine::{Actor, Command, Envelope, Reply, State};
 use futures::FutureExt as _;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use parking_lot::Mutex;
@@ -32,6 +33,8 @@ pub struct Context {
     pub(super) intel: Intel,
     pub(super) tickets: Tickets,
     connections: Arc<Mutex<Option<CachedConnections>>>,
+    /// The connections that the person behind this clone may not use, each with the reason.
+    denied: Arc<BTreeMap<String, String>>,
 }
 
 /// The connections of a configuration, with the integrations of a revision of the documents.
@@ -52,14 +55,49 @@ impl Context {
             intel: Intel::default(),
             tickets: Tickets::default(),
             connections: Arc::default(),
+            denied: Arc::default(),
         }
+    }
+
+    /// The context for somebody who may not use these connections, however an action comes to choose one.
+    pub(crate) fn denying(&self, denied: BTreeMap<String, String>) -> Context {
+        Context {
+            denied: Arc::new(denied),
+            ..self.clone()
+        }
+    }
+
+    /// The connections that a person may use.
+    pub(crate) fn connections_for(&self, person: &str) -> Connections {
+        let denied = self
+            .control
+            .local(|state| state.view_of(person).denied_connections());
+        self.denying(denied).connections()
+    }
+
+    /// Reads the state as the person behind a task sees it.
+    pub(super) fn view_for<R>(
+        &self,
+        task: &Task<'_>,
+        read: impl FnOnce(&State, &Run, View<'_>) -> R,
+    ) -> Result<R, CallError> {
+        let key = task.assignment.key.task;
+        let found = self.control.local(|state| {
+            let run = state.run(&key.run)?;
+            Some(read(state, run, state.view_of_step(run, key.step)))
+        });
+        found.ok_or_else(|| CallError::failed(codes::NOT_FOUND, "the run no longer exists"))
     }
 
     /// This node's connections, with the integrations that are published now.
     pub(crate) fn connections(&self) -> Connections {
+        self.all_connections().denying(self.denied.clone())
+    }
+
+    fn all_connections(&self) -> Connections {
         let mut cached = self.connections.lock();
         let config = self.config.borrow().clone();
-        let revision = self.control.local(engine::State::documents_revision);
+        let revision = self.control.local(State::documents_revision);
         if let Some(cached) = &*cached
             && Arc::ptr_eq(&cached.config, &config)
             && cached.revision == revision

@@ -1,6 +1,6 @@
 //! `events.search`.
 
-use connect::{CallError, codes};
+use connect::CallError;
 use serde_json::Value;
 
 use super::{Context, Task};
@@ -13,20 +13,16 @@ type Parameters = catalogue::events::Search;
 
 pub(super) async fn search(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
     let parameters: Parameters = task.parse()?;
-    let search = context.control.local(|state| {
-        let run = state.run(&task.assignment.key.task.run)?;
-        Some(Search {
-            class: parameters.class,
-            condition: parameters.r#where,
-            inputs: run.inputs.clone(),
-            config: run.config.clone(),
-            within_ms: parameters.within.ms(),
-            limit: parameters.limit,
-            connections: parameters.sources,
-            scope: state.scope_below(run.id).clone(),
-        })
-    });
-    let search = search.ok_or_else(|| CallError::failed(codes::NOT_FOUND, "the run no longer exists"))?;
+    let search = context.view_for(task, |_, run, view| Search {
+        class: parameters.class,
+        condition: parameters.r#where,
+        inputs: run.inputs.clone(),
+        config: run.config.clone(),
+        within_ms: parameters.within.ms(),
+        limit: parameters.limit,
+        connections: parameters.sources,
+        scope: view.scope().clone(),
+    })?;
     let mut findings = context.events.search(search, &context.connections()).await?;
     // Playbooks test the size of `events`, so an empty list must mean that there is none.
     if let Some(reason) = findings

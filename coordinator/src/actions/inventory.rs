@@ -7,7 +7,7 @@ use std::sync::Arc;
 use catalogue::inventory::Find;
 use connect::{CallError, codes};
 use engine::State;
-use engine::id::RunId;
+use engine::state::access::View;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use values::Kind;
@@ -56,9 +56,7 @@ struct Facts {
 pub(super) async fn find(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
     let search = Search::new(task.parse()?)?;
     let connection = search.0.connection.clone();
-    let agents = context
-        .control
-        .local(|state| agents_for(state, task.assignment.key.task.run));
+    let agents = context.view_for(task, |state, _, view| agents_for(state, view))?;
     let found = tokio::task::spawn_blocking(move || search.among(agents)).await;
     let mut found = found.map_err(|error| CallError::failed(codes::INTERNAL, error.to_string()))?;
     if let Some(connection) = connection {
@@ -71,18 +69,21 @@ pub(super) async fn find(context: &Context, task: &Task<'_>) -> Result<Value, Ca
                 format!("the output of {connection} has no list `hosts`"),
             )
         };
-        found.merge(serde_json::from_value(answer).map_err(malformed)?);
+        let mut others: Found = serde_json::from_value(answer).map_err(malformed)?;
+        context.view_for(task, |_, _, view| {
+            others.hosts.retain(|host| view.has_device(&host.name))
+        })?;
+        found.merge(others);
     }
     found.fit_into_output();
     output(&found)
 }
 
 /// The agents that a run may see, each with its facts. Those are parsed later, without holding the state.
-fn agents_for(state: &State, run: RunId) -> Vec<(Host, Arc<str>)> {
-    let view = state.scoped_requester(run).map(|person| state.view_of(person));
+fn agents_for(state: &State, view: View<'_>) -> Vec<(Host, Arc<str>)> {
     let agents = state
         .agents()
-        .filter(|agent| agent.revoked.is_none() && view.is_none_or(|view| view.has_host(&agent.id)));
+        .filter(|agent| agent.revoked.is_none() && view.has_host(&agent.id));
     let describe = |agent: &engine::state::Agent| Host {
         id: Some(agent.id.to_string()),
         name: agent.id.to_string(),

@@ -49,6 +49,7 @@ fn recognises_resend(context: &Context, task: &Task<'_>) -> bool {
 }
 
 async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
+    let context = &context.denying(context.view_for(task, |_, _, view| view.denied_connections())?);
     match task.assignment.action.as_str() {
         engine::NOTIFY => notify::notify(context, task).await,
         "events.search" => events::search(context, task).await,

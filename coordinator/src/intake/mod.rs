@@ -115,7 +115,7 @@ impl Intake {
             let now = self.control.raft().now();
             let read = |state: &State| {
                 (
-                    Listeners::to(state, &batch.events),
+                    Listeners::to(state, &batch.events, batch.host()),
                     state.triggers().revision(),
                     batch.earlier(state, request, now),
                 )

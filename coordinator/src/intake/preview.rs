@@ -46,7 +46,7 @@ impl Preview {
             .firings()
             .last()
             .map_or(0, |firing| firing.id);
-        let listeners = Listeners::to(&self.state, events);
+        let listeners = Listeners::to(&self.state, events, None);
         let mut time = Stopwatch::new();
         let asked = listeners.ask(events, |next| time.switch_to(next));
         let asked = asked.map_err(|TooLong(longest)| ApiError::TooCostly { events: 1, longest })?;

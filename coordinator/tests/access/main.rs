@@ -4,6 +4,7 @@ mod clients;
 #[path = "../common/mod.rs"]
 mod common;
 mod events;
+mod guards;
 mod matrix;
 mod objects;
 mod raw;

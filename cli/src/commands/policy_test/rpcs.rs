@@ -121,6 +121,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("constant list", Some("ListConstants")),
     ("connection list", Some("ListConnections")),
     ("connection test", Some("TestConnection")),
+    ("connection restrict", Some("SetPolicy")),
     ("integration list", Some("ListDocuments")),
     ("integration show", Some("GetDocument")),
     ("integration test", None),

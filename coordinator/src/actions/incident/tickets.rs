@@ -62,7 +62,8 @@ pub(super) async fn update_for(context: &Context, id: IncidentId, task: &Task<'_
     let Some((before, entries)) = read() else {
         return TicketStatus::default();
     };
-    let background = context.clone();
+    // The ticket mirrors the whole incident for the cluster, whoever changed it last.
+    let background = context.denying(Default::default());
     let updating = tokio::spawn(async move { update(&background, id).await });
     let wait = TICKET_WAIT_MAX.min(Duration::from_millis(task.assignment.attempt_timeout_ms / 2));
     // The state says how far it got.

@@ -77,6 +77,7 @@ impl Operators {
         let command = Command::SetLabels {
             agent: agent.clone(),
             labels,
+            guards_device_uid: true,
         };
         self.submit(operator, &asked.request_id, command).await?;
         Ok(v1::Agent {

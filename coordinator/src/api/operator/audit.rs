@@ -115,7 +115,11 @@ fn search_part(
     };
     let (Cursor::After(at) | Cursor::Before(at)) = cursor;
     *at = records.last()?.sequence;
-    let found = |record| Some(to_wire(record, &search.find(state, record)?, search));
+    let found = |record: &AuditRecord| {
+        let summary = search.find(state, record)?;
+        let detail_json = state.view_of(&search.reader).show_detail(record);
+        Some(to_wire(record, detail_json, &summary, search))
+    };
     Some(records.into_iter().filter_map(found).collect())
 }
 
@@ -156,7 +160,12 @@ fn check_ever_seen(state: &State, person: &str) -> Result<(), engine::Refusal> {
     }
 }
 
-fn to_wire(record: &AuditRecord, summary: &Summary<'_>, search: &Search) -> v1::AuditRecord {
+fn to_wire(
+    record: &AuditRecord,
+    detail_json: String,
+    summary: &Summary<'_>,
+    search: &Search,
+) -> v1::AuditRecord {
     let others = summary
         .hosts
         .iter()
@@ -169,7 +178,7 @@ fn to_wire(record: &AuditRecord, summary: &Summary<'_>, search: &Search) -> v1::
         actor: record.actor.clone(),
         verb: record.verb.clone(),
         subject: record.subject.clone(),
-        detail_json: record.detail.clone(),
+        detail_json,
         hash: record.hash.to_string(),
         person: summary.person.unwrap_or_default().to_owned(),
         action: summary.action.unwrap_or_default().to_owned(),

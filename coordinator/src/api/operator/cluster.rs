@@ -30,6 +30,7 @@ impl Operators {
             operator_id: operator,
             stale: raft.is_stale || is_unheard,
             roles_off: state.cluster().is_some() && state.policy().is_none(),
+            uncapped: super::guards::uncapped(state),
             stop: super::stop::in_force(state),
             tasks_stopping: state.emergency_stop().map_or(0, |_| state.tasks_in_flight()),
             time_ahead_ms: self.control.raft().ahead_ms().unwrap_or_default(),

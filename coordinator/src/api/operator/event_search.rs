@@ -36,7 +36,7 @@ impl Operators {
                 scope: state.scope_of(&operator).clone(),
             })
         });
-        let (search, connections) = (search.await??, self.actions.connections());
+        let (search, connections) = (search.await??, self.actions.connections_for(&operator));
         let findings = match tokio::time::timeout(
             SEARCH_TIMEOUT,
             self.actions.events.search(search, &connections),

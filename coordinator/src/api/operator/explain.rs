@@ -11,7 +11,7 @@ use crate::error::{ApiError, invalid};
 impl Operators {
     pub(super) async fn explain_run(
         &self,
-        _: String,
+        operator: String,
         asked: v1::ExplainRunRequest,
     ) -> Result<v1::ExplainRunReply, ApiError> {
         let id: RunId = parse("run_id", &asked.run_id)?;
@@ -26,6 +26,10 @@ impl Operators {
         let now = self.control.raft().now();
         let reply = self.control.query(|state| {
             let run = state.run(&id).ok_or_else(|| not_found("run", id))?;
+            // An error would name the host.
+            let host = host
+                .as_ref()
+                .filter(|host| state.view_of(&operator).has_host(host));
             let about = match (asked.step.as_str(), asked.task.as_str()) {
                 ("", _) => Subject::Run,
                 (step, task) => {

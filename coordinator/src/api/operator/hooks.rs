@@ -77,15 +77,19 @@ impl Operators {
 
     pub(super) async fn list_hooks(
         &self,
-        _operator: String,
+        operator: String,
         _: v1::ListHooksRequest,
     ) -> Result<v1::ListHooksReply, ApiError> {
         let now = self.control.raft().now();
-        let describe = |(name, hook): (&String, &Hook)| self.describe_hook(name, hook, now);
-        let hooks = self
-            .control
-            .query(|state| state.hooks().iter().map(describe).collect())
-            .await?;
+        let list = |state: &engine::State| {
+            let describe = |(name, hook): (&String, &Hook)| {
+                let mut hook = self.describe_hook(name, hook, now);
+                hook.last_problem = state.view_of(&operator).show_problem(&hook.last_problem);
+                hook
+            };
+            state.hooks().iter().map(describe).collect()
+        };
+        let hooks = self.control.query(list).await?;
         Ok(v1::ListHooksReply { hooks })
     }
 

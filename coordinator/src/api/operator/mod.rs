@@ -13,6 +13,7 @@ mod event_test;
 mod events;
 mod evidence;
 mod explain;
+mod guards;
 mod hooks;
 mod hosts;
 mod incidents;

@@ -78,7 +78,7 @@ impl Operators {
                 "only hosts within the scope of {operator} are selected: {scope}"
             ));
         }
-        let connections = self.actions.connections();
+        let connections = self.actions.connections_for(&operator);
         permit
             .run(move || {
                 let plan = draft.make_plan(&cluster_view, &operator).map_err(refused)?;

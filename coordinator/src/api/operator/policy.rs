@@ -8,7 +8,7 @@ use proto::v1;
 
 use super::scope::Object;
 use super::users::{name, names};
-use super::{Operators, not_found};
+use super::{Operators, guards, not_found};
 use crate::api::auth::permission_of;
 use crate::error::ApiError;
 
@@ -27,6 +27,7 @@ impl Operators {
                 approvers: state.roles().holders(&policy.approver_roles, None),
                 hosts_last_hour: state.hosts_changed(now).len() as u32,
                 hosts_isolated: state.hosts_isolated(now).len() as u32,
+                assets_last_hour: Some(guards::last_hour(state, now)),
                 policy: Some(v1::Policy {
                     approver_roles: policy.approver_roles,
                     fleet_percent: Some(policy.fleet_percent),
@@ -34,6 +35,7 @@ impl Operators {
                     hosts_per_run: Some(policy.hosts_per_run),
                     hosts_per_hour: Some(policy.hosts_per_hour),
                     hosts_isolated: Some(policy.hosts_isolated),
+                    guards: Some(guards::to_wire(&policy.guards)),
                 }),
             }
         };
@@ -46,6 +48,10 @@ impl Operators {
         asked: v1::SetPolicyRequest,
     ) -> Result<v1::GetPolicyReply, ApiError> {
         let wire = asked.change.unwrap_or_default();
+        let (guards, connections) = (wire.guards.unwrap_or_default(), self.actions.connections());
+        let guards = self
+            .control
+            .local(|state| guards::change_from_wire(guards, state, &connections))?;
         let change = PolicyChange {
             approver_roles: Some(names(&wire.approver_roles)).filter(|roles| !roles.is_empty()),
             fleet_percent: wire.fleet_percent,
@@ -53,6 +59,7 @@ impl Operators {
             hosts_per_run: wire.hosts_per_run,
             hosts_per_hour: wire.hosts_per_hour,
             hosts_isolated: wire.hosts_isolated,
+            guards,
         };
         let command = AccessCommand::SetPolicy {
             change,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use engine::Command;
 use engine::id::TriggerId;
+use engine::state::access::View;
 use engine::state::triggers::Trigger;
 use engine::{State, Timestamp};
 use playbook::manifest::TriggerOn;
@@ -15,7 +16,7 @@ use crate::error::ApiError;
 impl Operators {
     pub(super) async fn list_triggers(
         &self,
-        _: String,
+        operator: String,
         asked: v1::ListTriggersRequest,
     ) -> Result<v1::ListTriggersReply, ApiError> {
         let triggers = self
@@ -24,7 +25,7 @@ impl Operators {
                 let waiting = waiting(state);
                 let all = state.triggers().iter();
                 all.filter(|trigger| asked.playbook.is_empty() || trigger.id.playbook == asked.playbook)
-                    .map(|trigger| convert(trigger, &waiting))
+                    .map(|trigger| convert(trigger, &waiting, state.view_of(&operator)))
                     .collect()
             })
             .await?;
@@ -42,10 +43,10 @@ impl Operators {
             enabled: asked.enabled,
             reason: asked.reason,
         };
-        self.submit(operator, &asked.request_id, command).await?;
+        self.submit(operator.clone(), &asked.request_id, command).await?;
         let found = self.control.query(|state| {
             let trigger = state.triggers().get(&id)?;
-            Some(convert(trigger, &waiting(state)))
+            Some(convert(trigger, &waiting(state), state.view_of(&operator)))
         });
         found.await?.ok_or_else(|| not_found("trigger", id))
     }
@@ -60,7 +61,7 @@ fn waiting(state: &State) -> BTreeMap<&TriggerId, u32> {
     waiting
 }
 
-fn convert(trigger: &Trigger, waiting: &BTreeMap<&TriggerId, u32>) -> v1::Trigger {
+fn convert(trigger: &Trigger, waiting: &BTreeMap<&TriggerId, u32>, view: View<'_>) -> v1::Trigger {
     let (on, what) = in_words(&trigger.declared.on);
     let disabled = trigger.disabled.as_ref();
     let problem = trigger.problem.as_ref();
@@ -85,7 +86,7 @@ fn convert(trigger: &Trigger, waiting: &BTreeMap<&TriggerId, u32>) -> v1::Trigge
         broken: trigger.counts.broken,
         evicted: trigger.counts.evicted,
         missed: trigger.counts.missed,
-        problem: problem.map_or(String::new(), |(_, why)| why.clone()),
+        problem: problem.map_or(String::new(), |(_, why)| view.show_problem(why)),
         problem_at_ms: ms(problem.map(|(at, _)| *at)),
         last_run_id: trigger.last_run.map_or(String::new(), |run| run.to_string()),
         next_at_ms: ms(trigger.next_at),

@@ -180,7 +180,7 @@ pub(super) fn names(typed: &[String]) -> Vec<String> {
     names.into_iter().collect()
 }
 
-fn scope(labels: HashMap<String, String>) -> Result<Scope, ApiError> {
+pub(super) fn scope(labels: HashMap<String, String>) -> Result<Scope, ApiError> {
     let is_selector = |(name, value): &(&String, &String)| {
         name.ends_with('!') || value.starts_with('=') || value.contains('*') || value.trim().is_empty()
     };

@@ -23,6 +23,8 @@ pub type Integrations = BTreeMap<String, Result<Arc<Integration>, String>>;
 pub struct Connections {
     by_name: Arc<BTreeMap<String, Connection>>,
     published: Arc<Integrations>,
+    /// The connections that the holder of this clone may not use, each with the reason.
+    denied: Arc<BTreeMap<String, String>>,
 }
 
 /// One connection, ready for use.
@@ -104,7 +106,7 @@ impl FromIterator<(String, Connection)> for Connections {
     fn from_iter<I: IntoIterator<Item = (String, Connection)>>(named: I) -> Connections {
         Connections {
             by_name: Arc::new(named.into_iter().collect()),
-            published: Arc::default(),
+            ..Connections::default()
         }
     }
 }
@@ -147,9 +149,20 @@ impl Connections {
     /// The same connections with these published integrations.
     pub fn with_published(&self, published: Integrations) -> Connections {
         Connections {
-            by_name: self.by_name.clone(),
             published: Arc::new(published),
+            ..self.clone()
         }
+    }
+
+    /// The same connections, for somebody who may not use these. Each comes with the reason.
+    pub fn denying(self, denied: Arc<BTreeMap<String, String>>) -> Connections {
+        Connections { denied, ..self }
+    }
+
+    /// Fails if the connection is [denied](Connections::denying).
+    pub(crate) fn check_allowed(&self, name: &str) -> Result<(), CallError> {
+        let denial = self.denied.get(name);
+        denial.map_or(Ok(()), |why| Err(CallError::failed(codes::NOT_ALLOWED, why)))
     }
 
     /// The names, sorted.
@@ -172,7 +185,9 @@ impl Connections {
 
     /// The names of the connections that provide an action.
     pub(crate) fn providing(&self, action: &str) -> Vec<String> {
-        let provides = |name: &&str| self.get(name).is_ok_and(|connector| connector.provides(action));
+        // The choice of a connection must not depend on who asks.
+        let all = self.clone().denying(Arc::default());
+        let provides = |name: &&str| all.get(name).is_ok_and(|connector| connector.provides(action));
         self.names().filter(provides).map(str::to_owned).collect()
     }
 
@@ -243,6 +258,7 @@ impl Connections {
     }
 
     fn find(&self, name: &str) -> Result<&Connection, CallError> {
+        self.check_allowed(name)?;
         self.by_name.get(name).ok_or_else(|| {
             CallError::failed(codes::NO_CONNECTION, format!(
                 "this coordinator has no connection {name:?}; add [connections.{name}] to every coordinator.toml, \

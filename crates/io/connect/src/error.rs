@@ -12,6 +12,8 @@ pub mod codes {
     pub const PARAMETERS: &str = "parameters";
     /// The connection is not configured, or its kind is not known.
     pub const NO_CONNECTION: &str = "no_connection";
+    /// The cluster's policy does not let this person use the connection.
+    pub const NOT_ALLOWED: &str = "not_allowed";
     /// A secret's file cannot be read.
     pub(crate) const NO_SECRET: &str = "no_secret";
     /// The connection cannot do this.

@@ -2,7 +2,7 @@
 
 use proto::v1::{self, revocation::Only};
 
-use super::Labels;
+use super::{AssetsUsed, Guards, Labels};
 
 crate::view! {
     pub struct User(user: &v1::User) { id: String, roles: Vec<String>, scope: Labels, revoked: bool }
@@ -30,10 +30,12 @@ crate::view! {
     pub struct PolicySettings(policy: &v1::Policy) {
         approver_roles: Vec<String>, fleet_percent: Option<u32>, expires_ms: Option<u64>,
         hosts_per_run: Option<u32>, hosts_per_hour: Option<u32>, hosts_isolated: Option<u32>,
+        #[serde(flatten)] guards: Guards = Guards::new(&policy.guards.clone().unwrap_or_default()),
     }
 
     pub struct CapsUsed(reply: &v1::GetPolicyReply) {
         hosts_per_hour: u32 = reply.hosts_last_hour, hosts_isolated: u32,
+        #[serde(flatten)] assets: AssetsUsed = AssetsUsed::new(&reply.assets_last_hour.unwrap_or_default()),
     }
 
     /// The certificates that a revocation covers: all of the party's, unless one of the options narrows them.

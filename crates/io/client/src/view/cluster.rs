@@ -12,6 +12,7 @@ crate::view! {
         problems: Vec<String> = problems,
         time_ahead_ms: u64, roles_off: bool, stop: Option<Stop>, tasks_stopping: u32,
         unoptimised: Unoptimised = unoptimised,
+        uncapped: Vec<String>,
     }
 
     pub struct Cluster(reply: &v1::ClusterStatusReply) {

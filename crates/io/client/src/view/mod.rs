@@ -12,6 +12,7 @@ mod connection;
 mod document;
 mod event;
 mod evidence;
+mod guards;
 mod hook;
 mod incident;
 mod plan;
@@ -27,7 +28,7 @@ use serde_json::Value;
 
 pub use self::{
     access::*, agent::*, approval::*, audit::*, cluster::*, connection::*, document::*, event::*,
-    evidence::*, hook::*, incident::*, plan::*, rollback::*, run::*, source::*, trigger::*,
+    evidence::*, guards::*, hook::*, incident::*, plan::*, rollback::*, run::*, source::*, trigger::*,
 };
 
 /// Declares structs that implement `Serialize`, each with a function `new` that takes the arguments after its name.

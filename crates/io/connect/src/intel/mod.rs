@@ -141,6 +141,8 @@ impl Intel {
                     .await?,
             )
         };
+        // A stored answer is the provider's too.
+        connections.check_allowed(provider)?;
         match connections.kind(provider) {
             None => Err(CallError::failed(
                 NOT_CONFIGURED,
