@@ -154,6 +154,11 @@ impl IssuingCa {
         })
     }
 
+    /// Signs bytes that are no certificate. The caller must give them a prefix that says what they are.
+    pub(crate) fn sign(&self, message: &[u8]) -> Result<Vec<u8>, IssueError> {
+        rcgen::SigningKey::sign(self.issuer.key(), message).map_err(IssueError::Make)
+    }
+
     /// Derives a symmetric key from this CA's key. Every holder of the CA gets the same key for the same purpose.
     pub fn derive_key(&self, purpose: &str) -> Zeroizing<Vec<u8>> {
         use aws_lc_rs::hmac;

@@ -13,6 +13,7 @@
 //! | `files` | key files with mode 0600 in folders with mode 0700, replaced in one step |
 //! | `init` | creates a cluster's keys offline, which is the only way to make the first operator |
 //! | `person` | an operator's key, which stays on that person's machine: its request, and the signer's answer |
+//! | `policy_change` | a change of the cluster's policy, signed by the operators' offline CA |
 //! | `tls` | TLS 1.3, both sides |
 //!
 //! Invariants: every key is ECDSA P-256. A certificate identifies by exactly one URI of a strict grammar. Its other
@@ -32,6 +33,7 @@ pub mod init;
 pub mod issue;
 pub mod leaf;
 pub mod person;
+pub mod policy_change;
 pub mod roots;
 pub mod spiffe;
 pub mod text;

@@ -144,7 +144,7 @@ fn refuse_if_there(home: &Path) -> Result<(), InitError> {
 #[derive(Clone, Copy)]
 pub(super) enum FirstStart<'a> {
     /// It founds the cluster, with this operator as the first admin.
-    Found { admin: &'a str },
+    Found { admin: &'a str, approvers: Option<u32> },
     /// It waits to be added, and learns the roles from the others.
     Join,
 }
@@ -196,11 +196,17 @@ fn coordinator_config(cluster: &Cluster, me: &Member, start: FirstStart<'_>) -> 
         "\n[cluster]\nid = \"{}\"\ntrust_domain = \"{}\"\n",
         cluster.id, cluster.trust_domain
     );
-    if let FirstStart::Found { admin } = start {
+    if let FirstStart::Found { admin, approvers } = start {
         let _ = writeln!(
             text,
             "# The first admin. Read only when the cluster is founded.\nadmin = \"{admin}\""
         );
+        if let Some(approvers) = approvers {
+            let _ = writeln!(
+                text,
+                "# Read only then, too. Afterwards use `cordon policy set`.\napprovers = {approvers}"
+            );
+        }
     }
     for member in &cluster.members {
         let _ = write!(

@@ -69,8 +69,22 @@ pub struct Cluster {
 pub fn create(
     folder: &Path,
     trust_domain: &str,
+    members: Vec<Member>,
+    operator: &str,
+) -> Result<Cluster, InitError> {
+    create_with_approvers(folder, trust_domain, members, operator, None)
+}
+
+/// As [`create`], with the number of approvers of the first policy. None: the coordinator's default.
+///
+/// # Errors
+/// As there.
+pub fn create_with_approvers(
+    folder: &Path,
+    trust_domain: &str,
     mut members: Vec<Member>,
     operator: &str,
+    approvers: Option<u32>,
 ) -> Result<Cluster, InitError> {
     check_trust_domain(trust_domain)?;
     check_id(operator)?;
@@ -90,7 +104,15 @@ pub fn create(
         IssuingCa::create(role, trust_domain, CA_VALIDITY)?.save_new(&folder.join("ca"))?;
     }
     for member in &cluster.members {
-        make_coordinator_folder(folder, &cluster, member, FirstStart::Found { admin: operator })?;
+        make_coordinator_folder(
+            folder,
+            &cluster,
+            member,
+            FirstStart::Found {
+                admin: operator,
+                approvers,
+            },
+        )?;
     }
     issue_operator(folder, &cluster, operator)?;
     // This file comes last, because the other commands look for it: a partly written cluster must not be used.
