@@ -20,6 +20,14 @@ cases:
       outputs_exact: {released: [a1, b2, c3], was_not_isolated: [], foreign_edits: [], still_infected: [], not_released: [], nowhere: []}
       took: {at_least: 10m}
 
+  without approve_all only a critical host waits for people:
+    inputs: {approve_all: false}
+    fleet: {c3: {labels: {criticality: critical}}}
+    expect:
+      run: succeeded
+      approvals: {release: {status: approved, times: 1}}
+      outputs: {released: [a1, b2, c3]}
+
   a host that still has the file, and one that could not be searched, stay isolated:
     inputs: {sha256: [&bad "1111111111111111111111111111111111111111111111111111111111111111"]}
     fleet: {c3: {online: false}}

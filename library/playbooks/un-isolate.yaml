@@ -1,13 +1,14 @@
 # Lets isolated hosts back on the network: one first, then a tenth, then the rest. People agree to each group. With hashes given, a
 # host on which one of these files is still found, or which was not searched, stays as it is.
 playbook: un-isolate
-version: 4
+version: 5
 info: {category: recovery, impact: 60, owner: soc, description: Let isolated hosts back on the network in groups}
 inputs:
   hosts:  {type: list<host>, min: 1, max: 1000, distinct: true}
   reason: {type: string, min: 8, max: 900}                        # for the audit and for each host's own log
   sha256: {type: list<sha256>, default: [], max: 1000, distinct: true}   # what must be gone first; none: nothing is searched
   roots:  {type: list<path>, default: &usual [/home, /root, /opt, /srv, /tmp, /var/tmp, /dev/shm, /usr/local], min: 1, max: 64}
+  approve_all: {type: bool, default: true}                        # false: people are asked about critical hosts only
   webhook: {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}   # a named connection that is told too; empty: only the log
 limits: {timeout: 12h}
 targets:
@@ -41,7 +42,9 @@ steps:
       && steps.check.here.status == "succeeded" && size(steps.check.here.output.matches) == 0)
     do: host.release
     with: {reason: "${run.id}: ${inputs.reason}"}
-    gate: {approve: {roles: [incident-commander, approver], quorum: 1, expires: 1h, on_expiry: reject, not: requester}}
+    gate:
+      when: inputs.approve_all || (has(target.labels.criticality) && target.labels.criticality.lowerAscii() == "critical")
+      approve: {roles: [incident-commander, approver], quorum: 1, expires: 1h, on_expiry: reject, not: requester}
     strategy: {canary: 1, waves: [10%], soak: 5m}
     retry: {max: 5, initial: 2s, factor: 2, max_delay: 30s, when: 'error.code in ["unreachable", "busy"]'}
     timeout: {queue: 10m, attempt: 60s, total: 30m}
