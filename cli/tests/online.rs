@@ -348,6 +348,7 @@ unasked! {
     rotate_hook(RotateHookRequest) -> ChangeHookReply;
     delete_hook(DeleteHookRequest) -> ChangeHookReply;
     test_events(TestEventsRequest) -> TestEventsReply;
+    withdraw_approval(WithdrawApprovalRequest) -> Approval;
     list_roles(ListRolesRequest) -> ListRolesReply;
     grant_role(GrantRoleRequest) -> GrantRoleReply;
     revoke_role(RevokeRoleRequest) -> RevokeRoleReply;

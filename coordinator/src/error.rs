@@ -28,9 +28,7 @@ pub enum ApiError {
     #[error("your certificate has expired")]
     CertificateExpired,
     /// The change is not made until approvers agree.
-    #[error(
-        "nothing has changed yet: two other people must agree, and approval {id} asks them; {who} can answer"
-    )]
+    #[error("nothing has changed yet: it waits for approval {id}; {who} can answer")]
     ApprovalNeeded {
         /// The request.
         id: ApprovalId,
@@ -177,7 +175,7 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
         ApiError::ApprovalNeeded { .. } => (
             Code::FailedPrecondition,
             "approval_needed",
-            "the change is made with the second `cordon approval approve`; `cordon user grant` appoints approvers",
+            "the change is made with the last `cordon approval approve`; `cordon user grant` appoints approvers",
         ),
         ApiError::NotEnrolled(_) => (
             Code::PermissionDenied,
@@ -428,6 +426,16 @@ fn describe_answer(refusal: &AnswerRefusal) -> (Code, &'static str, &'static str
             Code::PermissionDenied,
             "approval_foreign",
             "somebody with one of these roles must answer; `cordon role list` says who that is",
+        ),
+        AnswerRefusal::NotOwn { .. } => (
+            Code::PermissionDenied,
+            "approval_not_own",
+            "approvers can end it with `cordon approval deny`",
+        ),
+        AnswerRefusal::Publisher { .. } => (
+            Code::PermissionDenied,
+            "approval_publisher",
+            "somebody else must answer; `cordon approval show` says who can",
         ),
         AnswerRefusal::Requester { .. } => (
             Code::PermissionDenied,

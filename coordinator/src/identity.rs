@@ -38,6 +38,8 @@ pub struct Credentials {
     pub agent_roots: Roots,
     /// The roots with which agents and operators verify coordinators.
     pub coordinator_roots: Roots,
+    /// The roots of the operators' offline CA, whose key is on no coordinator.
+    pub offline_roots: Roots,
     /// The operators' listener.
     pub operator: ServerTls,
     /// The agents' listener.
@@ -152,6 +154,7 @@ impl Credentials {
             agent_issuer: Arc::new(issuer(Role::Agent)?),
             coordinator_issuer,
             agent_roots,
+            offline_roots: roots("operator")?,
             coordinator_roots,
             identity,
             folder,

@@ -478,6 +478,7 @@ async fn events_outlive_the_log_and_a_snapshot_leaves_a_known_gap() {
     let mut cluster = Cluster::new(3).await;
     cluster.stop(3).await;
     let bootstrap = Command::Bootstrap {
+        policy: None,
         cluster: cluster.id,
         trust_domain: DOMAIN.into(),
         nodes: Vec::new(),

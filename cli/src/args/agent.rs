@@ -29,10 +29,10 @@ pub enum Agent {
     ///
     /// Blanks around a label are removed, and a label needs a value. Playbooks compare labels exactly, so the command
     /// warns about one that differs only slightly from an existing one, such as `criticality=Critical`. Only the rule
-    /// that two people approve actions on hosts with `criticality=critical` ignores case. Separate labels by blanks:
+    /// that people approve actions on hosts with `criticality=critical` ignores case. Separate labels by blanks:
     /// `criticality=critical,env=prod` is one label, and gets a warning.
     ///
-    /// Removing `criticality=critical` waits for two approvers, with exit code 6.
+    /// Removing `criticality=critical` waits for the approvers, with exit code 6.
     #[command(after_help = example("cordon agent label web-1 criticality=critical role-"))]
     Label {
         /// The agent's id or host name.
@@ -59,11 +59,17 @@ pub enum Agent {
         /// An address that stays reachable besides the coordinators, such as `10.0.9.7:22` or `dns`. Can be repeated.
         #[arg(long, value_name = "ADDRESS")]
         allow: Vec<String>,
+        /// Contain without approval, if the policy allows it. Approvers are notified, and another person must review it.
+        #[arg(long, value_name = "REASON")]
+        break_glass: Option<String>,
         /// Do not ask for confirmation.
         #[arg(long)]
         confirm: bool,
     },
-    /// End the isolation of hosts after another person approves. Runs library:un-isolate and follows the run.
+    /// End the isolation of hosts. Runs library:un-isolate and follows the run.
+    ///
+    /// It needs the same people as the rollback of `agent isolate`: the approvers for critical hosts or much of the
+    /// fleet, and otherwise nobody.
     #[command(after_help = example(r#"cordon agent release web-1 web-2 --reason "cleaned and patched""#))]
     Release {
         /// The agents' ids or host names.

@@ -8,7 +8,7 @@ use super::example;
 pub enum Approval {
     /// List pending approvals and questions, the newest first.
     ///
-    /// These are steps of runs, and changes of the policy or of labels. See docs/guides/approvals.md.
+    /// These are steps of runs, changes of the policy or of labels, and reviews. See docs/guides/approvals.md.
     List {
         /// Include those that have ended.
         #[arg(long)]
@@ -29,6 +29,14 @@ pub enum Approval {
     /// Deny a request. One denial overrides all approvals.
     #[command(after_help = example(r#"cordon approval deny 7 --reason "that is the payment gateway""#))]
     Deny(AnswerArgs),
+    /// Take your own request back. Its tasks fail as if they were denied.
+    #[command(after_help = example(r#"cordon approval withdraw 7 --reason "wrong host""#))]
+    Withdraw {
+        id: u64,
+        /// The reason. It is recorded with your name.
+        #[arg(long)]
+        reason: Option<String>,
+    },
     /// Fill in the form of a question.
     #[command(after_help = example(r#"cordon approval answer 8 --reason "the last good backup" --set point=2026-03-01T00:00:00Z --set hosts=db-1 --set hosts=db-2"#))]
     Answer {

@@ -21,6 +21,10 @@ pub(crate) struct Init {
     /// The first operator's id. That person becomes admin and responder.
     #[arg(long, default_value = "admin", value_name = "NAME")]
     pub operator: String,
+    /// How many people besides the requester must agree to what destroys, or changes critical hosts or much of the
+    /// fleet: 0, 1 or 2. See docs/guides/teams.md.
+    #[arg(long, default_value = "2", value_name = "N", value_parser = super::policy::approvers)]
+    pub approvers: u32,
 }
 
 #[derive(Debug, Subcommand)]

@@ -36,7 +36,7 @@ pub enum Integration {
     /// Test an integration and publish it to the cluster.
     ///
     /// Calls that start afterwards use it. It replaces the library's integration of the same name. While roles are
-    /// on, two people must approve.
+    /// on, the policy's approvers must agree.
     #[command(after_help = example("cordon integration publish reputation.yaml"))]
     Publish { file: PathBuf },
     /// Remove a published integration.

@@ -87,7 +87,7 @@ pub enum Command {
     /// See and change people's roles and scopes.
     #[command(subcommand)]
     User(User),
-    /// See and change when two people must agree, and test what a person may do.
+    /// See and change when other people must agree, and test what a person may do.
     #[command(subcommand)]
     Policy(Policy),
     /// Halt all runs at once, or lift the stop.

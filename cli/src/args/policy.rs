@@ -1,18 +1,39 @@
 //! The arguments of `policy` and `stop`.
 
-use clap::{Args, Subcommand};
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand, builder::BoolishValueParser};
 
 use super::example;
 
 #[derive(Debug, Subcommand)]
 pub enum Policy {
-    /// Show when two approvers are needed, who can approve, and how much of each cap is used.
+    /// Show when approvers are needed, who can approve, and how much of each cap is used.
     Show,
-    /// Change the policy. Lower caps apply at once. Other changes wait for two approvers, with exit code 6.
+    /// Change the policy. Lower caps apply at once. Other changes wait for the approvers, with exit code 6.
     ///
-    /// A change that waits has the code `approval_needed` and the approval's id. The second approval applies it.
+    /// A change that waits has the code `approval_needed` and the approval's id. The last approval applies it.
     #[command(after_help = example(r#"cordon policy set --hosts-per-run 80 --reason "the fleet has doubled""#))]
     Set(SetPolicy),
+    /// Sign a change of the policy with the offline CA, for a cluster whose approvers are missing. Works offline.
+    ///
+    /// The file holds no secret. It works once, in this cluster, within 24 hours.
+    #[command(after_help = example(r#"cordon policy sign /secure/cordon --approvers 1 --reason "we are two now""#))]
+    Sign {
+        /// The folder of `cordon init` or `cordon up`.
+        dir: PathBuf,
+        #[command(flatten)]
+        change: SetPolicy,
+        /// The file to write. It replaces an earlier signed change, and no other file.
+        #[arg(long, default_value = "policy-change.pem", value_name = "FILE")]
+        to: PathBuf,
+    },
+    /// Apply a change from `policy sign`, without approvers. It is announced, and waits for a review.
+    #[command(after_help = example("cordon policy apply policy-change.pem"))]
+    Apply {
+        /// The signed change.
+        file: PathBuf,
+    },
     /// Check whether a person may use a command, and show why. Nothing is run. The exit code is 5 if not.
     ///
     /// A command's name alone tests the role. With hosts, a run, evidence, an approval or a playbook, it also tests
@@ -28,6 +49,12 @@ pub enum Policy {
 
 #[derive(Debug, Args)]
 pub struct SetPolicy {
+    /// How many people besides the requester must agree: 0, 1 or 2.
+    #[arg(long, value_name = "N", value_parser = approvers)]
+    pub approvers: Option<u32>,
+    /// Whether a responder may contain alone with `--break-glass`.
+    #[arg(long, value_name = "on|off", value_parser = BoolishValueParser::new(), hide_possible_values = true)]
+    pub break_glass: Option<bool>,
     /// The roles that may approve. They replace the current ones.
     #[arg(long, value_name = "ROLE,...", value_delimiter = ',')]
     pub approver_roles: Vec<String>,
@@ -64,6 +91,15 @@ pub struct Stop {
     /// Why. Everybody sees it in `cordon status`.
     #[arg(long, required_unless_present = "lift")]
     pub reason: Option<String>,
+}
+
+pub(super) fn approvers(text: &str) -> Result<u32, String> {
+    let number = text.trim().parse().ok();
+    number
+        .filter(|approvers| *approvers <= engine::access::APPROVERS_DEFAULT)
+        .ok_or_else(|| {
+            "write 0, 1 or 2: the number of people besides the requester who must agree".to_owned()
+        })
 }
 
 fn percent(text: &str) -> Result<u32, String> {

@@ -95,6 +95,9 @@ pub struct Start {
     /// Start the run only if its plan has this hash, which `cordon playbook plan` prints last.
     #[arg(long, value_name = "HASH", value_parser = sha256)]
     pub plan: Option<String>,
+    /// Contain without approval, if the policy allows it. Approvers are notified, and another person must review it.
+    #[arg(long, value_name = "REASON")]
+    pub break_glass: Option<String>,
     /// Follow the run until it ends. The exit code is 1 unless it succeeded.
     #[arg(long)]
     pub watch: bool,

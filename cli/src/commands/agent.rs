@@ -42,15 +42,17 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
             reason,
             ttl,
             allow,
+            break_glass,
             confirm,
         } => {
-            return start(out, client, isolation(&hosts, &reason, ttl, &allow), confirm).await;
+            let asked = isolation(&hosts, &reason, ttl, &allow);
+            return start(out, client, asked, break_glass, confirm).await;
         }
         Agent::Release {
             hosts,
             reason,
             confirm,
-        } => return start(out, client, release(&hosts, &reason), confirm).await,
+        } => return start(out, client, release(&hosts, &reason), None, confirm).await,
         Agent::Confirm { ids, all, confirm } => {
             let ids = match all {
                 true => unconfirmed(client, confirm).await?,
@@ -95,7 +97,10 @@ pub fn isolation(hosts: &[String], reason: &str, ttl: Option<String>, allow: &[S
 
 /// The run that `agent release` is short for.
 pub fn release(hosts: &[String], reason: &str) -> PlanArgs {
-    library_run("un-isolate", hosts, reason)
+    let mut asked = library_run("un-isolate", hosts, reason);
+    // A rollback of the isolation asks about critical hosts only, and both ways must need the same people.
+    asked.inputs.push("approve_all=false".to_owned());
+    asked
 }
 
 fn library_run(playbook: &str, hosts: &[String], reason: &str) -> PlanArgs {
@@ -108,10 +113,17 @@ fn library_run(playbook: &str, hosts: &[String], reason: &str) -> PlanArgs {
 }
 
 /// Starts a run as `run start` does, and follows it.
-async fn start(out: Output, client: &mut Client, asked: PlanArgs, confirm: bool) -> Result<u8> {
+async fn start(
+    out: Output,
+    client: &mut Client,
+    asked: PlanArgs,
+    break_glass: Option<String>,
+    confirm: bool,
+) -> Result<u8> {
     let start = Start {
         asked,
         plan: None,
+        break_glass,
         watch: true,
         confirm,
     };

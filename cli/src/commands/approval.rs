@@ -1,9 +1,12 @@
-//! `approval list|show|approve|deny|answer|watch`: shows and answers approval requests.
+//! `approval list|show|approve|deny|withdraw|answer|watch`: shows and answers approval requests.
 
 use std::time::Duration;
 
 use client::{Api, Client, request_id, view};
-use proto::v1::{AnswerApprovalRequest, GetApprovalRequest, ListApprovalsRequest, WatchApprovalsRequest};
+use proto::v1::{
+    AnswerApprovalRequest, GetApprovalRequest, ListApprovalsRequest, WatchApprovalsRequest,
+    WithdrawApprovalRequest,
+};
 use serde_json::{Map, Value};
 use tokio::time::{Instant, sleep};
 
@@ -37,6 +40,7 @@ pub async fn run(out: Output, client: &mut Client, command: Approval) -> Result<
         Approval::Approve(say) => send_verdict(out, client, say, "approve", &[]).await?,
         Approval::Deny(say) => send_verdict(out, client, say, "deny", &[]).await?,
         Approval::Answer { say, set } => send_verdict(out, client, say, "answer", &set).await?,
+        Approval::Withdraw { id, reason } => withdraw(out, client, id, reason.unwrap_or_default()).await?,
         Approval::Watch => watch(out, client).await?,
     }
     Ok(exit_codes::OK)
@@ -47,7 +51,7 @@ pub(crate) fn report_waiting(out: Output, mut error: CliError) -> Result<u8> {
     if let Some(id) = error.approval_id {
         out.one("", &Waiting::new(id))?;
         error.hint = Some(format!(
-            "not done yet: the change is applied once two approvers have run `cordon approval approve \
+            "not done yet: the change is applied once the approvers have run `cordon approval approve \
              {id} --reason ...`; `cordon user grant NAME approver` appoints an approver"
         ));
     }
@@ -148,6 +152,20 @@ async fn send_verdict(
     out.one(&text, &approval)
 }
 
+async fn withdraw(out: Output, client: &mut Client, id: u64, reason: String) -> Result<()> {
+    let request = WithdrawApprovalRequest {
+        id,
+        reason,
+        request_id: request_id(),
+    };
+    let approval = view::Approval::new(&client.call(Api::withdraw_approval, &request).await?);
+    let subject = clean(&describe_subject(&approval));
+    out.one(
+        &format!("Approval {id} is withdrawn, and this is not done: {subject}.\n"),
+        &approval,
+    )
+}
+
 /// Parses the given form fields. A value is JSON if its type needs that. A list may be given item by item.
 fn filled_in(asked: &view::Approval, set: &[String]) -> Result<Value> {
     let mut fields: Map<String, Value> = Map::new();
@@ -235,6 +253,9 @@ pub fn line(approval: &view::Approval) -> String {
         false => format!("step {}", approval.step),
     };
     match approval.status.as_str() {
+        "waiting" if !approval.sentence.is_empty() => {
+            format!("approval {}  {}", approval.id, approval.sentence)
+        }
         "waiting" => format!(
             "approval {}  {subject} waits: {}; {}, {} left{}",
             approval.id,
@@ -265,6 +286,7 @@ pub(crate) fn line_of_run(approval: &view::Approval) -> String {
 fn describe_subject(approval: &view::Approval) -> String {
     match approval.kind.as_str() {
         "change" => approval.text.clone(),
+        "review" => format!("review: {} {}", approval.requester, approval.text),
         "question" => match approval.text.as_str() {
             "" => "a question".to_owned(),
             text => values::first_chars(text, 60).to_owned(),
@@ -282,9 +304,9 @@ fn tasks(approval: &view::Approval) -> String {
     }
 }
 
-/// The time left to answer. Empty if the request has ended.
+/// The time left to answer. Empty if the request has ended, or has no deadline.
 fn left(approval: &view::Approval) -> String {
-    if approval.status != "waiting" {
+    if approval.status != "waiting" || is_review(approval) {
         return String::new();
     }
     let clock_ms = match approval.paused_at_ms {
@@ -314,6 +336,10 @@ fn in_words(approval: &view::Approval) -> String {
         text.push_str(&clean(&line));
         text.push('\n');
     };
+    if !approval.sentence.is_empty() {
+        say(approval.sentence.clone());
+        say(String::new());
+    }
     match is_change(approval) {
         true => change(approval, &mut say),
         false => step(approval, &mut say),
@@ -341,6 +367,13 @@ fn in_words(approval: &view::Approval) -> String {
         say(format!("{}  {}", moment(approval.ended_at_ms), approval.status));
         return text;
     }
+    if is_review(approval) {
+        let id = approval.id;
+        say(format!(
+            "`cordon approval approve {id} --reason ...` accepts it, and `deny` records an objection. Neither undoes it."
+        ));
+        return text;
+    }
     let then = match approval.on_expiry.as_str() {
         "escalate" => "others are asked as well",
         _ if approval.kind == "question" => "the step fails",
@@ -359,12 +392,28 @@ fn in_words(approval: &view::Approval) -> String {
     text
 }
 
-/// A change of labels, the policy or a document belongs to no run.
+/// A change of labels, the policy or a document belongs to no step. Nor does a review.
 fn is_change(approval: &view::Approval) -> bool {
-    approval.kind == "change"
+    approval.kind == "change" || is_review(approval)
+}
+
+fn is_review(approval: &view::Approval) -> bool {
+    approval.kind == "review"
 }
 
 fn change(approval: &view::Approval, say: &mut impl FnMut(String)) {
+    if is_review(approval) {
+        let view::Approval {
+            id, status, run_id, ..
+        } = approval;
+        say(format!(
+            "Approval {id} ({status}) reviews what was done without approval"
+        ));
+        if !run_id.is_empty() {
+            say(format!("`cordon run show {run_id}` shows what the run did."));
+        }
+        return;
+    }
     say(format!(
         "Approval {} ({}) for a change that {} asked for",
         approval.id, approval.status, approval.requester
@@ -420,6 +469,12 @@ fn who_must_answer(approval: &view::Approval, say: &mut impl FnMut(String)) {
             people(need.quorum, &need.roles),
             need.source,
             need.missing
+        ));
+    }
+    if !approval.publishers.is_empty() {
+        let publishers = approval.publishers.join(", ");
+        say(format!(
+            "Whoever published a playbook of this run may not answer either: {publishers}."
         ));
     }
     if approval.needs.len() > 1 {

@@ -122,6 +122,7 @@ fn describe(out: Output, incident: Overview) -> String {
             "ticket",
             incident.ticket_url.or(incident.ticket).unwrap_or_default(),
         ),
+        ("NOT REVIEWED", incident.unreviewed.join("; ")),
         ("ticket error", incident.ticket_error.unwrap_or_default()),
         ("description", incident.description),
     ]);

@@ -32,6 +32,7 @@ mod plan;
 mod playbook;
 mod playbook_test;
 mod policy;
+mod policy_signed;
 mod policy_test;
 mod published;
 mod revocation;

@@ -16,6 +16,7 @@ client::view! {
         cluster_id: String = cluster.id.clone(), trust_domain: String,
         dir: String = args.dir.display().to_string(), members: Vec<MemberId>,
         operator: String = args.operator.clone(), admin: String = args.operator.clone(),
+        approvers_needed: u32 = args.approvers,
     }
 
     struct MemberId(member: &Member) { name: String, raft_id: u64 }
@@ -48,7 +49,13 @@ pub fn init(out: Output, args: &Init) -> Result<u8> {
             .map(|text| text.parse())
             .collect::<std::result::Result<_, _>>()?
     };
-    let cluster = init::create(&args.dir, &args.trust_domain, members, &args.operator)?;
+    let cluster = init::create_with_approvers(
+        &args.dir,
+        &args.trust_domain,
+        members,
+        &args.operator,
+        Some(args.approvers),
+    )?;
     let dir = args.dir.display();
     let names: Vec<&str> = cluster
         .members
@@ -56,20 +63,33 @@ pub fn init(out: Output, args: &Init) -> Result<u8> {
         .map(|member| member.name.as_str())
         .collect();
     let operator = &args.operator;
+    let meaning = super::policy::meaning_of(args.approvers);
+    let people = match args.approvers {
+        0 => "You need nobody else. To add a person later:".to_owned(),
+        1 => format!(
+            "Appoint an approver besides {operator}: nothing that destroys can run before. For each person:"
+        ),
+        _ => format!(
+            "Appoint two approvers besides {operator}: nothing that destroys can run before. For each person:"
+        ),
+    };
     let text = format!(
         "Made cluster {id} ({domain}) in {dir}: {members}.\n\
          {operator} is its first admin, and a responder.\n\
+         {meaning}\n\
+         That is `--approvers {approvers}`. Choose fewer than there are people in your team; `cordon policy sign` changes it.\n\
          Next:\n\
          1. Copy {dir}/coordinators/NAME to each coordinator (keep the modes: `cp -a`, `rsync -a`) and start\n   \
             `cordon-coordinator --config NAME/coordinator.toml` there.\n\
          2. Use `--config {dir}/operators/{operator}/config.toml`, or `export CORDON_CONFIG=` it: `cordon status`.\n   \
             The certificate holds 12 hours; renew it with the first three commands below.\n\
-         3. Appoint two approvers besides {operator}: nothing that destroys can run before. For each person:\n     \
+         3. {people}\n     \
               cordon auth request --to request.pem  (on that person's machine)\n     \
               cordon operator sign {dir} NAME request.pem --to signed.pem  (here)\n     \
               cordon auth install signed.pem  (on that person's machine)\n     \
               cordon user grant NAME approver --new  (as {operator})\n\
          4. Keep {dir}/ca offline. The operator CA's key is nowhere else.\n",
+        approvers = args.approvers,
         id = cluster.id,
         domain = cluster.trust_domain,
         members = names.join(", "),

@@ -32,6 +32,8 @@ pub struct Request {
     pub inputs_json: String,
     /// The summaries of the files that inputs were read from.
     pub notes: Vec<String>,
+    /// The reason to contain without approval.
+    pub break_glass: Option<String>,
     loops: Loops,
 }
 
@@ -92,6 +94,7 @@ impl Request {
             yaml,
             inputs_json,
             notes,
+            break_glass: None,
             loops: checked.loops,
         })
     }
@@ -145,6 +148,7 @@ pub async fn fetch(client: &mut Client, request: &Request) -> Result<view::Plan>
     let request = PlanRunRequest {
         playbook_yaml: request.yaml.clone(),
         inputs_json: request.inputs_json.clone(),
+        break_glass: request.break_glass.clone(),
     };
     Ok(view::Plan::new(&client.call(Api::plan_run, &request).await?))
 }
@@ -322,14 +326,7 @@ fn people(plan: &view::Plan, say: &mut impl FnMut(String)) {
             when => format!(" (those for which {when})"),
         };
         say(format!("{}: {tasks}{which}.", step.name));
-        let who = match gate.quorum {
-            1 => "One person".to_owned(),
-            many => format!("{many} different people"),
-        };
-        let but = match gate.not_requester {
-            true => ", excluding the requester",
-            false => "",
-        };
+        let (who, but) = who_and_but(gate);
         let then = match gate.on_expiry.as_str() {
             "escalate" => format!("{} are asked as well", gate.escalate_to.join(" and ")),
             _ if gate.question => "the step fails".to_owned(),
@@ -364,14 +361,30 @@ fn policy(plan: &view::Plan, say: &mut impl FnMut(String)) {
             "{}: the cluster's policy {tasks}: {}.",
             step.name, gate.why
         ));
+        let (who, but) = who_and_but(gate);
         say(format!(
-            "  {} different people with the role {} must approve within {}, excluding the requester.",
-            gate.quorum,
+            "  {who} with the role {} must approve within {}{but}.",
             gate.roles.join(" or "),
             catalogue::format_duration(gate.expires_ms)
         ));
         say(format!("  Who can: {}.", who_can(gate)));
     }
+}
+
+/// How many people must answer, and the clause that excludes the requester.
+fn who_and_but(gate: &view::PlannedGate) -> (String, &'static str) {
+    let who = match gate.quorum {
+        1 => "One person".to_owned(),
+        many => format!("{many} different people"),
+    };
+    (
+        who,
+        if gate.not_requester {
+            ", excluding the requester"
+        } else {
+            ""
+        },
+    )
 }
 
 fn who_can(gate: &view::PlannedGate) -> String {

@@ -1,20 +1,23 @@
 //! `policy show|set`.
 
 use client::{Api, Client, request_id, view};
+use engine::access::APPROVERS_DEFAULT;
 use proto::v1::{GetPolicyRequest, Policy, SetPolicyRequest};
 
-use super::{guards, online, policy_test, user::ROLES_OFF, with_client};
+use super::{guards, online, policy_signed, policy_test, user::ROLES_OFF, warn, with_client};
 use crate::{
     args::{self, Global, SetPolicy},
     error::{CliError, Result},
     exit_codes,
-    output::{Output, print_stderr},
+    output::Output,
 };
 
 pub fn run(out: Output, global: &Global, command: args::Policy) -> Result<u8> {
     match command {
         args::Policy::Show => with_client(global, async |client| show(out, client).await),
         args::Policy::Set(args) => online(global, set, args),
+        args::Policy::Sign { dir, change, to } => policy_signed::sign(out, &dir, change, &to),
+        args::Policy::Apply { file } => online(global, policy_signed::apply, file),
         args::Policy::Test { person, command } => policy_test::run(global, &person, &command),
     }
 }
@@ -24,8 +27,11 @@ async fn show(out: Output, client: &mut Client) -> Result<u8> {
     print(out, &view::Policy::new(&reply))
 }
 
-async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
+/// The settings that were given, and the reason.
+pub(super) fn change_of(args: SetPolicy) -> Result<(Policy, String)> {
     let change = Policy {
+        approvers: args.approvers,
+        break_glass: args.break_glass,
         approver_roles: args.approver_roles,
         fleet_percent: args.fleet_percent,
         expires_ms: args.expires,
@@ -38,11 +44,17 @@ async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
         return Err(CliError::new(exit_codes::USAGE, "no setting to change was given")
             .with_hint("`cordon policy set --help` lists them"));
     }
+    Ok((change, args.reason))
+}
+
+async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
+    let (change, reason) = change_of(args)?;
     let sets_guards = change.guards.is_some();
     let request = SetPolicyRequest {
         change: Some(change),
-        reason: args.reason,
+        reason,
         request_id: request_id(),
+        signed: None,
     };
     let reply = client.call(Api::set_policy, &request).await?;
     if sets_guards {
@@ -51,15 +63,13 @@ async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
     print(out, &view::Policy::new(&reply))
 }
 
-fn print(out: Output, policy: &view::Policy) -> Result<u8> {
+pub(super) fn print(out: Output, policy: &view::Policy) -> Result<u8> {
     let text = match policy.is_in_force {
         true => in_words(out, policy),
         false => format!("Roles are {ROLES_OFF}.\n"),
     };
     out.one(&text, policy)?;
-    if !policy.roles_off && policy.approvers.len() < 2 {
-        print_stderr("warning: fewer than two people can approve; `cordon user grant` gives a role");
-    }
+    warn(&policy.team_warnings);
     Ok(exit_codes::OK)
 }
 
@@ -100,6 +110,15 @@ fn in_words(out: Output, policy: &view::Policy) -> String {
         ("approver roles", settings.approver_roles.join(" or ")),
         ("approvers", approvers),
         (
+            "break glass",
+            if settings.break_glass == Some(true) {
+                "on"
+            } else {
+                "off"
+            }
+            .to_owned(),
+        ),
+        (
             "expires",
             format!(
                 "after {}",
@@ -107,8 +126,18 @@ fn in_words(out: Output, policy: &view::Policy) -> String {
             ),
         ),
     ]);
+    let needed = settings.approvers_needed.unwrap_or(APPROVERS_DEFAULT);
+    format!("{}\n\n{fields}", meaning_of(needed))
+}
+
+/// What a number of approvers means, in a sentence.
+pub(super) fn meaning_of(approvers: u32) -> String {
+    let who = match approvers {
+        0 => return "Nobody besides the requester must approve: one responder can destroy, also on critical hosts.".to_owned(),
+        1 => "One person",
+        _ => "Two people",
+    };
     format!(
-        "Two people besides the requester must approve anything that destroys, changes a critical host, \
-         or exceeds a limit.\n\n{fields}"
+        "{who} besides the requester must approve anything that destroys, changes a critical host, or exceeds a limit."
     )
 }

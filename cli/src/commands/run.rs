@@ -52,7 +52,8 @@ pub async fn run(out: Output, client: &mut Client, command: Run) -> Result<u8> {
 /// # Errors
 /// Why it cannot run, or was not confirmed.
 pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> {
-    let request = plan::prepare(client, &args.asked).await?;
+    let mut request = plan::prepare(client, &args.asked).await?;
+    request.break_glass.clone_from(&args.break_glass);
     super::lists::show(&request.notes);
     let plan = plan::fetch(client, &request).await?;
     let asks = !args.confirm && !plan.above_observe.is_empty();
@@ -75,6 +76,11 @@ pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> 
     let reply = submit(client, request, plan.plan_sha256).await?;
     for warning in reply.warnings.iter().filter(|_| !shown) {
         print_stderr(format_args!("warning: {}", clean(warning)));
+    }
+    if args.break_glass.is_some() {
+        print_stderr(
+            "note: you broke the glass; `cordon status` shows that until another person has reviewed it",
+        );
     }
     let hosts: Vec<String> = reply
         .targets
@@ -109,6 +115,7 @@ pub(super) async fn submit(
         inputs_json: request.inputs_json,
         request_id: request_id(),
         plan_sha256,
+        break_glass: request.break_glass,
     };
     Ok(view::StartedRun::new(
         &client.call(Api::start_run, &request).await?,

@@ -6,7 +6,7 @@ use super::{cluster, guards, stop, user::ROLES_OFF};
 use crate::{
     error::Result,
     exit_codes,
-    output::{Output, plural},
+    output::{Output, clean, plural},
 };
 
 pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
@@ -48,7 +48,7 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
         )
     });
     let stopping = (status.tasks_stopping > 0).then(|| plural(status.tasks_stopping, "task"));
-    let text = out.fields(&[
+    let mut text = out.fields(&[
         ("STOPPED", stopped.unwrap_or_default()),
         ("still running", stopping.unwrap_or_default()),
         ("cluster", status.cluster_id.clone()),
@@ -68,6 +68,7 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
             "unoptimised",
             cluster::unoptimised(&status.unoptimised).unwrap_or_default(),
         ),
+        ("policy", status.team_warnings.join("; ")),
         ("applied index", status.applied_index.to_string()),
         (
             "agents",
@@ -78,6 +79,10 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
         ("you are", status.operator_id.clone()),
         ("roles", if status.roles_off { ROLES_OFF } else { "" }.to_owned()),
     ]);
+    for review in &status.reviews {
+        let (id, sentence) = (review.id, clean(&review.sentence));
+        text += &format!("\nNOT REVIEWED: {sentence}\n  cordon approval show {id}\n");
+    }
     out.one(&text, &status)?;
     Ok(exit_codes::OK)
 }

@@ -214,6 +214,11 @@ fn describe_event(verb: &str, detail: &Value, places: &Places) -> String {
             };
             format!("approval {approval}{what}{}", because("why"))
         }
+        "approval.withdraw" => format!("withdrew approval {approval}{}", because("reason")),
+        "run.break_glass" => format!(
+            "broke the glass, to be reviewed as approval {approval}{}",
+            because("reason")
+        ),
         "approval.end" => format!("approval {approval} ended: {}", text("status")),
         "evidence.custody" => format!("{} kept from {}: {}", text("sha256"), text("agent"), text("path")),
         "refused" => format!("was refused {}{}", text("verb"), because("why")),

@@ -212,7 +212,7 @@ impl View {
                     super::run::line_within(run, approval)
                 ))?;
                 if is_new {
-                    self.policy_waits(approval)?;
+                    self.say_what_to_do(approval)?;
                 }
             }
         }
@@ -226,22 +226,29 @@ impl View {
         Ok(())
     }
 
-    /// Reports an approval that the policy requires. The playbook does not show it, so it is reported in every format.
-    /// With JSON it goes to standard error.
-    fn policy_waits(&self, approval: &Approval) -> Result<()> {
-        if approval.needs.iter().all(|need| need.source != "policy") {
+    /// Says how to get a request approved. With JSON it goes to standard error, and only if the policy requires the
+    /// approval, which the playbook does not show.
+    fn say_what_to_do(&self, approval: &Approval) -> Result<()> {
+        let by_policy = approval.needs.iter().any(|need| need.source == "policy");
+        if approval.kind == "question" || !(by_policy || self.out.format == Format::Table) {
             return Ok(());
         }
-        let id = approval.id;
-        for text in [
+        let Approval { id, requester, .. } = approval;
+        let held = by_policy.then(|| {
             format!(
                 "  NOT DONE YET: the cluster's policy holds back step {}: {}",
                 approval.step, approval.note
+            )
+        });
+        let commands =
+            format!("`cordon approval show {id}`, then `cordon approval approve {id} --reason ...`");
+        let next = match approval.can_answer.contains(requester) {
+            true => format!(
+                "  As {requester}, in another terminal or after Ctrl-C (the run goes on), type {commands}"
             ),
-            format!(
-                "  Ask the approvers to run `cordon approval show {id}`, then `cordon approval approve {id} --reason ...`"
-            ),
-        ] {
+            false => format!("  Ask the approvers to run {commands}"),
+        };
+        for text in held.into_iter().chain([next]) {
             match self.out.format {
                 Format::Table => self.line(&text)?,
                 Format::Json | Format::Jsonl => print_stderr(clean(&text)),

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use connect::CallError;
 use engine::effect::Effect;
+use engine::explain::request_in_words;
 use engine::id::ApprovalId;
 use engine::limits::NOTIFY_MS_DEFAULT;
 use engine::state::Approval;
@@ -17,6 +18,8 @@ use super::notify::{self, Message};
 
 const RETRY_PAUSE_MIN: Duration = Duration::from_secs(1);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(60);
+/// How long a review is still announced if it was answered first.
+const REVIEW_NEWS_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// Never returns. Each recipient has its own loop, so one that is down delays no other.
 pub(crate) async fn announce_approvals(context: &Context) {
@@ -38,7 +41,7 @@ async fn serve(context: &Context, to: &str) {
         let owed: Vec<ApprovalId> = context.control.local(|state| {
             let open = state
                 .approvals_newest_first()
-                .filter(|approval| !approval.status.is_end());
+                .filter(|approval| is_news(state, approval));
             open.filter(|approval| !approval.announced_to.contains(to))
                 .map(|approval| approval.id)
                 .collect()
@@ -65,7 +68,7 @@ async fn serve(context: &Context, to: &str) {
 
 async fn announce(context: &Context, id: ApprovalId, to: &str, is_inherited: bool) -> Result<(), CallError> {
     let open = context.control.local(|state| {
-        let approval = state.approval(id).filter(|approval| !approval.status.is_end())?;
+        let approval = state.approval(id).filter(|approval| is_news(state, approval))?;
         Some((
             text(state, approval),
             approval.escalated,
@@ -113,32 +116,22 @@ fn position(context: &Context, to: &str) -> Option<usize> {
         .position(|other| other == to)
 }
 
-/// Names no host and no parameter, because a channel has more readers than the request has.
+/// Whether recipients should hear of a request. A quick review must not keep them from learning what was done.
+fn is_news(state: &State, approval: &Approval) -> bool {
+    let is_recent = approval.created_at.plus_ms(REVIEW_NEWS_MS) > state.now();
+    !approval.status.is_end() || (approval.is_review() && is_recent)
+}
+
 fn text(state: &State, approval: &Approval) -> String {
-    let subject = match (state.run(&approval.run), &approval.change) {
-        (Some(run), _) => format!(
-            "step {} of {}",
-            run.declared(approval.step).name,
-            run.manifest().playbook
-        ),
-        (None, Some(change)) => format!("a change by {}", change.requester),
-        (None, None) => "a run".to_owned(),
+    let headline = match approval.escalated {
+        _ if approval.is_review() => "reports what was done without approval",
+        true => "is escalated",
+        false => "is waiting",
     };
     format!(
-        "Approval {} {}: {subject}\nIt needs {} answer(s) from {} within {} min.{}",
+        "Approval {} {headline}: {}{}",
         approval.id,
-        if approval.escalated {
-            "is escalated"
-        } else {
-            "is waiting"
-        },
-        approval.missing(),
-        approval.roles.join(" or "),
-        approval
-            .expires_at
-            .0
-            .saturating_sub(state.now().0)
-            .div_ceil(60_000),
+        request_in_words(state, approval),
         notify::answer_line(approval.id),
     )
 }

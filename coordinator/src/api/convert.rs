@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use engine::command::{Custody, SubmittedEvidence};
-use engine::explain::{LeftOut, left_out};
+use engine::explain::{LeftOut, left_out, request_in_words};
 use engine::id::{Digest, TaskKey};
 use engine::planner::{ROLLBACK, rolled_back};
 use engine::state::agents::Agent;
@@ -319,10 +319,14 @@ pub fn approval(state: &State, approval: &Approval, detail: Detail, now: Timesta
         id: approval.id.0,
         kind: match (question, change) {
             (Some(_), _) => "question",
+            (_, Some(_)) if approval.is_review() => "review",
             (_, Some(_)) => "change",
             _ => "gate",
         }
         .into(),
+        sentence: request_in_words(state, approval),
+        can_answer: state.who_can_answer(approval),
+        publishers: approval.barred_publishers().cloned().collect(),
         needs: needs(approval),
         document_text: change
             .filter(|_| full)
@@ -330,7 +334,11 @@ pub fn approval(state: &State, approval: &Approval, detail: Detail, now: Timesta
             .unwrap_or_default()
             .to_owned(),
         status: approval.status.as_str().into(),
-        run_id: run.map(|run| run.id.to_string()).unwrap_or_default(),
+        run_id: run
+            .map(|run| run.id)
+            .or_else(|| change?.run())
+            .map(|id| id.to_string())
+            .unwrap_or_default(),
         playbook: run.map(|run| run.manifest().playbook.clone()).unwrap_or_default(),
         version: run.map_or(0, |run| run.manifest().version),
         requester: run
@@ -352,7 +360,11 @@ pub fn approval(state: &State, approval: &Approval, detail: Detail, now: Timesta
         missing: approval.missing(),
         not_requester: approval.barred.is_some(),
         created_at_ms: approval.created_at.0,
-        expires_at_ms: approval.expires_at.0,
+        expires_at_ms: if approval.is_review() {
+            0
+        } else {
+            approval.expires_at.0
+        },
         ended_at_ms: time(approval.ended_at),
         escalated: approval.escalated,
         on_expiry: if escalates { "escalate" } else { "reject" }.into(),

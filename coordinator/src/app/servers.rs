@@ -76,6 +76,7 @@ fn operator_routes(
         trust_domain: config.trust_domain.clone(),
         node_name: config.name.clone(),
         ca_sha256: credentials.coordinator_roots.pin(),
+        offline_roots: credentials.offline_roots.clone(),
     };
     let operators = Operators::new(
         node.control.clone(),

@@ -41,6 +41,8 @@ pub struct Config {
     pub trust_domain: String,
     /// The first admin of a cluster that this node founds. None: it starts with roles off.
     pub admin: Option<String>,
+    /// How many approvers the first policy of that cluster asks for.
+    pub approvers: u32,
     /// The members at the first start; afterwards the replicated address book counts.
     pub members: Vec<NodeInfo>,
     /// Where to listen.

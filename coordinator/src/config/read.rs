@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use connect::{Connection, Connections};
+use engine::access::APPROVERS_DEFAULT;
 use engine::command::NodeInfo;
 use engine::id::{AgentId, NodeId};
 use program::config::Table;
@@ -25,13 +26,16 @@ pub(super) fn config(top: &mut Table<'_>, folder: &Path) -> Config {
         .optional("home")
         .map_or_else(|| folder.to_owned(), |home: PathBuf| folder.join(home));
     let data = home.join(top.optional("data").unwrap_or_else(|| PathBuf::from("data")));
-    let (cluster, trust_domain, admin, members) = top.table("cluster", |table| {
+    let (cluster, trust_domain, admin, approvers, members) = top.table("cluster", |table| {
         (
             table.required_with("id", cluster_id).unwrap_or_default(),
             table
                 .required_with("trust_domain", trust_domain)
                 .unwrap_or_default(),
             table.optional_with("admin", name),
+            table
+                .optional_with("approvers", approvers)
+                .unwrap_or(APPROVERS_DEFAULT),
             members(table),
         )
     });
@@ -48,6 +52,7 @@ pub(super) fn config(top: &mut Table<'_>, folder: &Path) -> Config {
         cluster,
         trust_domain,
         admin,
+        approvers,
         members,
         listen: top.table("listen", listen),
         hooks: top
@@ -241,6 +246,15 @@ fn name(text: String) -> Result<String, String> {
         Ok(_) => Ok(text),
         Err(_) => Err(format!(
             "{text:?} is not a valid name; expected 1 to 63 characters of a-z, 0-9 and -"
+        )),
+    }
+}
+
+fn approvers(number: u32) -> Result<u32, String> {
+    match number <= APPROVERS_DEFAULT {
+        true => Ok(number),
+        false => Err(format!(
+            "{number} is not a valid number of approvers; write 0, 1 or 2"
         )),
     }
 }

@@ -164,6 +164,7 @@ impl LeaderShell {
             trust_domain: config.trust_domain.clone(),
             nodes: config.members.clone(),
             admin: config.admin.clone(),
+            policy: Some(Box::new(engine::access::PolicyChange::founding(config.approvers))),
         });
         Settings {
             founding,

@@ -742,6 +742,7 @@ fn no_entry_carries_the_old_time_past_a_correction() {
     let mut world = World::new(3, 1_000);
     let leader = world.await_leader();
     let founding = Command::Bootstrap {
+        policy: None,
         admin: None,
         cluster: uuid::Uuid::nil(),
         trust_domain: "cordon.test".to_owned(),

@@ -49,7 +49,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             | "ListDocuments" | "GetDocument" | "ListConnections" | "ListUsers" | "GetPolicy" | "TestPolicy"
             | "ListRevocations",
         ) => "viewer responder scoped approver admin",
-        (_, "AnswerApproval") => "responder scoped approver admin",
+        (_, "AnswerApproval" | "WithdrawApproval") => "responder scoped approver admin",
         (
             _,
             "StartRun" | "CancelRun" | "PauseRun" | "ResumeRun" | "RetryRun" | "RollbackRun" | "SettleTask"

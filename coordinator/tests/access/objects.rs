@@ -113,6 +113,8 @@ fn calls(host: &str, run: &str, evidence: &str, approval: u64) -> Vec<(&'static 
         ("GetEvidence", field(1, evidence)),
         ("VerifyEvidence", field(1, evidence)),
         ("GetApproval", approval.clone()),
+        // The bad request id ends the call once its scope is checked.
+        ("WithdrawApproval", [approval.clone(), field(3, "x")].concat()),
         ("AnswerApproval", approval),
     ];
     let by_run = "GetRun ListTasks WatchRun ListEvidence ExplainRun ReplayRun PlanRollback PauseRun ResumeRun RetryRun SettleTask RollbackRun CancelRun";
@@ -197,6 +199,7 @@ async fn lists_plans_and_watches_keep_to_a_scope() {
         .await,
     );
     let everywhere = v1::PlanRunRequest {
+break_glass: None,
         playbook_yaml: "{playbook: p, version: 1, targets: {all: {select: 'true'}}, steps: {s: {do: host.info, targets: all}}}".into(),
         inputs_json: String::new(),
     };
@@ -244,6 +247,7 @@ async fn lists_plans_and_watches_keep_to_a_scope() {
     );
     let peek = api
         .plan_run(v1::PlanRunRequest {
+            break_glass: None,
             playbook_yaml,
             inputs_json: String::new(),
         })

@@ -408,6 +408,7 @@ pub async fn start_run(
     hosts: &[&str],
 ) -> String {
     let request = v1::StartRunRequest {
+        break_glass: None,
         playbook_yaml: playbook_yaml.into(),
         inputs_json: serde_json::json!({"hosts": hosts}).to_string(),
         request_id: uuid::Uuid::now_v7().to_string(),

@@ -92,6 +92,7 @@ async fn found(leader: &RaftHandle) -> anyhow::Result<AgentId> {
     let id: AgentId = "bench".parse()?;
     let commands = [
         Command::Bootstrap {
+            policy: None,
             admin: None,
             cluster: uuid::Uuid::new_v4(),
             trust_domain: "bench.cordon".to_owned(),

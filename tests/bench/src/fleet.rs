@@ -42,6 +42,7 @@ impl Fleet {
         fleet.apply(
             Actor::Leader,
             Command::Bootstrap {
+                policy: None,
                 admin: None,
                 cluster: uuid::Uuid::from_u128(1),
                 trust_domain: "cordon.bench".into(),

@@ -37,6 +37,7 @@ static BASE: LazyLock<State> = LazyLock::new(|| {
         enroll_endpoint: String::new(),
     };
     let bootstrap = Command::Bootstrap {
+policy: None,
         admin: None,
         cluster: uuid::Uuid::nil(),
         trust_domain: "cordon.test".into(),

@@ -417,6 +417,7 @@ pub(super) fn setup_client(rng: &mut Rng, options: &Options) -> Client {
         })
         .collect();
     let mut commands = vec![Command::Bootstrap {
+        policy: None,
         admin: None,
         cluster: rng.uuid(EPOCH_MS),
         trust_domain: "sim.cordon".to_owned(),

@@ -218,6 +218,7 @@ impl OperatorClient {
         inputs: &serde_json::Value,
     ) -> Result<v1::StartRunReply, WorldError> {
         let request = v1::StartRunRequest {
+            break_glass: None,
             playbook_yaml: playbook_yaml.to_owned(),
             inputs_json: inputs.to_string(),
             request_id: request_id(),

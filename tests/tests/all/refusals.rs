@@ -209,6 +209,7 @@ fn requests_are_refused_by_their_cause() {
         let deployment = Deployment::start(world, 1, 0).await?;
         let mut api = deployment.operator.api().await.map_err(anyhow::Error::msg)?;
         let plan = |inputs: &str| v1::PlanRunRequest {
+            break_glass: None,
             playbook_yaml: PLAYBOOK.into(),
             inputs_json: inputs.into(),
         };

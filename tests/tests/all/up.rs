@@ -155,6 +155,7 @@ fn up_never_takes_over_another_cluster() {
     );
     assert!(!computer.home.path().join("second").exists());
     computer.refused(&format!("up {address}:7500"), 6, "was made at");
+    computer.refused("up --approvers 1", 6, "exists already with `--approvers 0`");
 }
 
 #[test]

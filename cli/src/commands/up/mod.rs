@@ -42,6 +42,7 @@ struct Started {
     operator: String,
     endpoint: String,
     config: String,
+    approvers_needed: u32,
     /// The command for the first host, while there is none.
     enroll_command: Option<String>,
 }
@@ -71,12 +72,15 @@ pub fn up(out: Output, global: &Global, args: &Up) -> Result<u8> {
         cluster_id: cluster.id,
         operator,
         config: location.config.display().to_string(),
+        approvers_needed: 0,
         enroll_command: None,
     };
     with_client(global, async |client| {
         let enroll_command = first_host_command(client).await?;
+        let approvers_needed = approvers_needed(client, args).await?;
         let started = Started {
             enroll_command,
+            approvers_needed,
             ..started
         };
         out.one(&describe(&started, &state, global), &started)?;
@@ -135,10 +139,18 @@ fn refuse_other_cluster(location: &IdentityLocation, dir: &Path) -> Result<()> {
 fn create(dir: &Path, args: &Up) -> Result<(Cluster, String)> {
     let address = args.address.clone().map_or_else(address::of_this_computer, Ok)?;
     let operator = args.operator.as_deref().unwrap_or("admin");
+    // One person is all that a new cluster of `up` has.
+    let approvers = args.approvers.unwrap_or(0);
     let member = format!("{MEMBER}={address}").parse()?;
     // The address is part of the cluster, so a wrong one must be found before the cluster is made.
     address::check(&member)?;
-    let cluster = init::create(dir, init::TRUST_DOMAIN_DEFAULT, vec![member], operator)?;
+    let cluster = init::create_with_approvers(
+        dir,
+        init::TRUST_DOMAIN_DEFAULT,
+        vec![member],
+        operator,
+        Some(approvers),
+    )?;
     files::create_new(&dir.join(OPERATOR_FILE), operator.as_bytes(), files::PUBLIC_MODE).map_err(invalid)?;
     Ok((cluster, operator.to_owned()))
 }
@@ -187,6 +199,23 @@ fn set_up_operator(dir: &Path, cluster: &Cluster, name: &str, location: &mut Ide
     Ok(location.add_endpoints(&endpoints)?)
 }
 
+/// The policy's number of approvers. `--approvers` must not seem to have changed it in an existing cluster.
+async fn approvers_needed(client: &mut Client, args: &Up) -> Result<u32> {
+    let reply = client
+        .call(client::Api::get_policy, &proto::v1::GetPolicyRequest {})
+        .await?;
+    let needed = reply.policy.and_then(|policy| policy.approvers);
+    let needed = needed.unwrap_or(engine::access::APPROVERS_DEFAULT);
+    if let Some(asked) = args.approvers.filter(|asked| *asked != needed) {
+        let what = format!("the cluster is up, but it exists already with `--approvers {needed}`");
+        return Err(CliError::new(exit_codes::REFUSED, what).with_hint(format!(
+            "change that with `cordon policy set --approvers {asked} --reason ...`"
+        )));
+    }
+    super::warn(&reply.team_warnings);
+    Ok(needed)
+}
+
 /// Also shows that the cluster serves: a read needs a leader.
 async fn first_host_command(client: &mut Client) -> Result<Option<String>> {
     let request = proto::v1::ListAgentsRequest {
@@ -229,6 +258,8 @@ fn describe(started: &Started, state: &process::State, global: &Global) -> Strin
     if let Some(name) = &global.context {
         text += &format!("  your context        --context {name}\n");
     }
+    let meaning = super::policy::meaning_of(started.approvers_needed);
+    text += &format!("{meaning}\n`cordon policy set --approvers` changes that.\n");
     if *state != process::State::Moved {
         text += "`cordon down` stops it. It does not start by itself after a reboot.\n";
     }

@@ -72,6 +72,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/GetApproval", Person(View)),
     ("/cordon.v1.OperatorService/WatchApprovals", Person(View)),
     ("/cordon.v1.OperatorService/AnswerApproval", Person(Answer)),
+    ("/cordon.v1.OperatorService/WithdrawApproval", Person(Answer)),
     ("/cordon.v1.OperatorService/ListRoles", Person(View)),
     ("/cordon.v1.OperatorService/GrantRole", Person(Administer)),
     ("/cordon.v1.OperatorService/RevokeRole", Person(Administer)),

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use engine::command::{AnswerContent, GiveAnswer};
+use engine::command::{AccessCommand, AnswerContent, GiveAnswer};
 use engine::effect::Effect;
 use engine::id::{ApprovalId, RunId};
 use engine::plan::ClusterView;
@@ -52,7 +52,8 @@ impl Operators {
                     .filter(|approval| run.is_none_or(|run| state.is_run_or_descendant(approval.run, run)))
                     .filter(|approval| state.view_of(&operator).has_approval(approval));
                 let listed = wanted.map(|approval| convert::approval(state, approval, Detail::Listed, now));
-                fill(listed, page(asked.limit), |_| 512)
+                let weigh = |one: &v1::Approval| 512 + one.sentence.len() + 64 * one.can_answer.len();
+                fill(listed, page(asked.limit), weigh)
             })
             .await?;
         let last = approvals.last().filter(|_| is_more);
@@ -94,6 +95,17 @@ impl Operators {
             reason: asked.reason,
         }));
         self.submit(operator, &asked.request_id, command).await?;
+        self.approval(approval, 0).await
+    }
+
+    pub(super) async fn withdraw_approval(
+        &self,
+        operator: String,
+        asked: v1::WithdrawApprovalRequest,
+    ) -> Result<v1::Approval, ApiError> {
+        let (approval, reason) = (ApprovalId(asked.id), asked.reason);
+        let command = AccessCommand::WithdrawRequest { approval, reason };
+        self.submit_access(operator, &asked.request_id, command).await?;
         self.approval(approval, 0).await
     }
 

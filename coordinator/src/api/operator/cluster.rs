@@ -27,6 +27,8 @@ impl Operators {
             agents_online: state.agents_online() as u32,
             runs_active: state.runs_active() as u32,
             version: env!("CORDON_VERSION").into(),
+            team_warnings: self.team_warnings(state, &operator),
+            reviews: super::team::reviews(state, &operator),
             operator_id: operator,
             stale: raft.is_stale || is_unheard,
             roles_off: state.cluster().is_some() && state.policy().is_none(),

@@ -33,6 +33,7 @@ mod service;
 mod sources;
 mod stop;
 mod submissions;
+mod team;
 mod tokens;
 mod triggered_runs;
 mod triggers;
@@ -101,6 +102,8 @@ pub(crate) struct NodeMetadata {
     pub node_name: String,
     /// SHA-256 of the coordinators' CA key: what enrolling agents pin.
     pub ca_sha256: [u8; 32],
+    /// The CAs that may sign a change of the policy.
+    pub offline_roots: certs::Roots,
 }
 
 impl Operators {
@@ -145,7 +148,7 @@ impl Operators {
                 id,
                 who: self
                     .control
-                    .query(|state| policy::who_can_answer(state, id))
+                    .query(|state| team::who_can_answer(state, id))
                     .await?,
             }),
             reply => Ok(reply),

@@ -37,7 +37,13 @@ impl Operators {
         asked: v1::PlanRunRequest,
     ) -> Result<v1::Plan, ApiError> {
         let drafted = self
-            .make_plan(operator, asked.playbook_yaml, asked.inputs_json, None)
+            .make_plan(
+                operator,
+                asked.playbook_yaml,
+                asked.inputs_json,
+                None,
+                asked.break_glass,
+            )
             .await?;
         Ok(plan::plan(&drafted.plan, drafted.warnings))
     }
@@ -50,6 +56,7 @@ impl Operators {
         playbook_yaml: String,
         inputs_json: String,
         request: Option<RequestId>,
+        break_glass: Option<String>,
     ) -> Result<PlanWithWarnings, ApiError> {
         let permit = CpuPermit::acquire(&self.planning).await?;
         let config = self.control.query(engine::State::config).await?;
@@ -72,6 +79,11 @@ impl Operators {
             .control
             .query(|state| draft.operator_view(state, &operator, request, now))
             .await?;
+        if let Some(reason) = &break_glass {
+            self.control.local(|state| state.check_break_glass(reason))?;
+            warnings.extend(self.unheard_glass());
+        }
+        let cluster_view = cluster_view.breaking_glass(break_glass);
         let scope = self.control.local(|state| state.scope_of(&operator).clone());
         if !scope.is_whole_fleet() && draft.named_hosts().next().is_none() {
             warnings.push(format!(

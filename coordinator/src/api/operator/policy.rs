@@ -15,7 +15,7 @@ use crate::error::ApiError;
 impl Operators {
     pub(super) async fn get_policy(
         &self,
-        _: String,
+        operator: String,
         _: v1::GetPolicyRequest,
     ) -> Result<v1::GetPolicyReply, ApiError> {
         let now = self.control.raft().now();
@@ -25,10 +25,13 @@ impl Operators {
             v1::GetPolicyReply {
                 roles_off: state.policy().is_none(),
                 approvers: state.roles().holders(&policy.approver_roles, None),
+                team_warnings: self.team_warnings(state, &operator),
                 hosts_last_hour: state.hosts_changed(now).len() as u32,
                 hosts_isolated: state.hosts_isolated(now).len() as u32,
                 assets_last_hour: Some(guards::last_hour(state, now)),
                 policy: Some(v1::Policy {
+                    approvers: Some(policy.approvers),
+                    break_glass: Some(policy.break_glass),
                     approver_roles: policy.approver_roles,
                     fleet_percent: Some(policy.fleet_percent),
                     expires_ms: Some(policy.expires_ms),
@@ -47,12 +50,32 @@ impl Operators {
         operator: String,
         asked: v1::SetPolicyRequest,
     ) -> Result<v1::GetPolicyReply, ApiError> {
-        let wire = asked.change.unwrap_or_default();
+        let command = match asked.signed {
+            None => AccessCommand::SetPolicy {
+                change: self.change_of(asked.change.unwrap_or_default())?,
+                reason: asked.reason,
+            },
+            Some(signed) if asked.change.is_none() => AccessCommand::SetSignedPolicy(self.verified(signed)?),
+            Some(_) => {
+                return Err(ApiError::Invalid {
+                    field: "signed",
+                    problem: "give either `signed` or `change`".to_owned(),
+                });
+            }
+        };
+        self.submit_access(operator.clone(), &asked.request_id, command)
+            .await?;
+        self.get_policy(operator, v1::GetPolicyRequest {}).await
+    }
+
+    pub(super) fn change_of(&self, wire: v1::Policy) -> Result<PolicyChange, ApiError> {
         let (guards, connections) = (wire.guards.unwrap_or_default(), self.actions.connections());
         let guards = self
             .control
             .local(|state| guards::change_from_wire(guards, state, &connections))?;
-        let change = PolicyChange {
+        Ok(PolicyChange {
+            approvers: wire.approvers,
+            break_glass: wire.break_glass,
             approver_roles: Some(names(&wire.approver_roles)).filter(|roles| !roles.is_empty()),
             fleet_percent: wire.fleet_percent,
             expires_ms: wire.expires_ms,
@@ -60,14 +83,7 @@ impl Operators {
             hosts_per_hour: wire.hosts_per_hour,
             hosts_isolated: wire.hosts_isolated,
             guards,
-        };
-        let command = AccessCommand::SetPolicy {
-            change,
-            reason: asked.reason,
-        };
-        self.submit_access(operator.clone(), &asked.request_id, command)
-            .await?;
-        self.get_policy(operator, v1::GetPolicyRequest {}).await
+        })
     }
 
     pub(super) async fn test_policy(
@@ -119,7 +135,13 @@ impl Operators {
         let mut notes = Vec::from_iter(self.control.local(|state| general_note(state, &asked.rpc)));
         if !asked.playbook_yaml.is_empty() {
             let drafted = self
-                .make_plan(person.to_owned(), asked.playbook_yaml, asked.inputs_json, None)
+                .make_plan(
+                    person.to_owned(),
+                    asked.playbook_yaml,
+                    asked.inputs_json,
+                    None,
+                    None,
+                )
                 .await?;
             for step in drafted.plan.steps {
                 notes.extend(step.policy_below.then(|| {
@@ -175,16 +197,5 @@ fn general_note(state: &State, rpc: &str) -> Option<String> {
         "SetAgentLabels" => under_policy("removing the critical label waits for two approvers"),
         "SetPolicy" => under_policy("every change but a lower cap waits for two approvers"),
         _ => None,
-    }
-}
-
-/// The people who can still answer a request, in words.
-pub(super) fn who_can_answer(state: &State, id: ApprovalId) -> String {
-    let mut people = Vec::from_iter(state.people());
-    people.retain(|person| state.may_answer(person, id).is_ok());
-    match people.as_slice() {
-        [] => "nobody".to_owned(),
-        [one] => format!("only {one}"),
-        all => all.join(", "),
     }
 }

@@ -26,6 +26,7 @@ impl Operators {
                 asked.playbook_yaml,
                 asked.inputs_json,
                 super::request(&asked.request_id)?,
+                asked.break_glass,
             )
             .await?;
         let mut warnings = drafted.warnings;

@@ -136,6 +136,7 @@ service! {
     list_approvals(ListApprovalsRequest) -> ListApprovalsReply, [Run(run_id)];
     get_approval(GetApprovalRequest) -> Approval, [Approval(id)];
     answer_approval(AnswerApprovalRequest) -> Approval, [Approval(id)];
+    withdraw_approval(WithdrawApprovalRequest) -> Approval, [Approval(id)];
     grant_role(GrantRoleRequest) -> GrantRoleReply, [];
     revoke_role(RevokeRoleRequest) -> RevokeRoleReply, [];
     set_constant(SetConstantRequest) -> SetConstantReply, [];

@@ -132,7 +132,9 @@ fn summarize<'a>(
         .step
         .as_deref()
         .and_then(|name| run.step_number(name))
-        .or(approval.map(|approval| approval.step));
+        .or(approval
+            .filter(|approval| !approval.is_review())
+            .map(|approval| approval.step));
     summary
         .person
         .get_or_insert(step.map_or(run.requester.as_str(), |step| run.asked_by(step)));

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::access::PolicyChange;
 use crate::id::{AgentId, ApprovalId, Digest, NodeId, RequestId, RunId, TaskKey, TriggerId};
 use crate::time::{SetBack, Timestamp};
 
@@ -26,7 +27,7 @@ mod report;
 mod start;
 
 pub use crate::compat::LabelRule;
-pub use access::{AccessCommand, RefusedCall};
+pub use access::{AccessCommand, RefusedCall, SignedPolicyChange};
 pub use decision::{Decision, Gated, InitialOutcome, NewTask, NewTasks, NewUndo, Verdict};
 pub use documents::{DocumentKind, SetDocument};
 pub use event_log::{EventBlock, SourceProgress};
@@ -110,6 +111,9 @@ pub enum Command {
         /// The first admin. None: roles are off.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         admin: Option<String>,
+        /// How the first policy differs from [`crate::access::Policy::default`]. It counts only with an admin.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        policy: Option<Box<PolicyChange>>,
     },
     /// Adds a member to the address book, or replaces its entry. Raft manages voting membership separately.
     PutNode(NodeInfo),

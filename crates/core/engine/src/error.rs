@@ -136,6 +136,22 @@ pub enum AnswerRefusal {
         /// The operator's id.
         operator: String,
     },
+    /// The operator published a playbook of the run's tree.
+    #[error("{operator} published a playbook of this run, and may not answer approval {id} for that")]
+    Publisher {
+        /// The request's id.
+        id: u64,
+        /// The operator's id.
+        operator: String,
+    },
+    /// Only the requester may withdraw a request.
+    #[error("{requester} asked for approval {id}, and nobody else can withdraw it")]
+    NotOwn {
+        /// The request's id.
+        id: u64,
+        /// Who may withdraw it.
+        requester: String,
+    },
     /// The answer's binding does not match the current request.
     #[error("approval {id} is not for what was answered: what would be done has changed")]
     Changed {

@@ -95,6 +95,10 @@ pub(crate) const CONNECTION_RULES_MAX: usize = 256;
 pub(crate) const CONNECTION_RULE_ENTRIES_MAX: usize = 64;
 /// Changes of labels or of the policy that wait for approvers.
 pub(crate) const CHANGES_WAITING_MAX: usize = 1_000;
+/// Broken glasses that wait for a review.
+pub(crate) const REVIEWS_WAITING_MAX: usize = 100;
+/// How long a run may contain without approval after the glass was broken.
+pub(crate) const BREAK_GLASS_MS: u64 = 60 * 60 * 1000;
 /// The least time that the policy may give approvers. With less, nobody could approve a better policy.
 pub(crate) const APPROVAL_MS_MIN: u64 = 60 * 1000;
 /// How long tasks that the policy holds back wait for further hosts of their step, so that people are asked once.

@@ -533,6 +533,7 @@ pub(crate) fn bootstrap() -> Command {
         enroll_endpoint: at(7403),
     };
     Command::Bootstrap {
+        policy: None,
         admin: None,
         cluster: uuid::Uuid::from_u128(1),
         trust_domain: "rehearsal.test".to_owned(),

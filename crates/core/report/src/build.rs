@@ -70,6 +70,9 @@ impl Report {
                 );
             }
         }
+        for line in &overview.unreviewed {
+            push(Section::OpenItems, open_item(None, None, Value::Null, line));
+        }
         if let Some(why) = &overview.ticket_error {
             push(
                 Section::OpenItems,

@@ -28,6 +28,9 @@ pub struct Overview {
     pub ticket: Option<String>,
     pub ticket_url: Option<String>,
     pub ticket_error: Option<String>,
+    /// A line for each broken glass that nobody has reviewed.
+    #[serde(default)]
+    pub unreviewed: Vec<String>,
     pub runs: Vec<RunLine>,
     pub observables: Vec<Observable>,
     /// What was attached, and the first files that the runs collected.
@@ -105,6 +108,7 @@ impl Overview {
             ticket: ticket.map(|ticket| ticket.id.clone()),
             ticket_url: ticket.and_then(|ticket| ticket.url.clone()),
             ticket_error: mirror.and_then(|mirror| mirror.error.clone()),
+            unreviewed: state.unreviewed_in(incident),
             runs: run_lines.collect(),
             observables: incident.observables.clone(),
             evidence: evidence().take(RECORDED_TASKS_MAX).collect(),

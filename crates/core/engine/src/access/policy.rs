@@ -3,20 +3,26 @@
 use catalogue::{Impact, format_duration};
 use serde::{Deserialize, Serialize};
 
-use super::{APPROVER, Guards, GuardsChange};
+use super::{APPROVER, Guards, GuardsChange, RESPONDER};
 use crate::limits::{APPROVAL_MS_MAX, CRITICAL_LABEL, FLEET_PERCENT_MAX};
 
-/// The number of approvers that the policy requires, besides the requester.
-pub(crate) const POLICY_QUORUM: u32 = 2;
+/// The default of [`Policy::approvers`], and its maximum.
+pub const APPROVERS_DEFAULT: u32 = 2;
 /// The action that counts against [`Policy::hosts_isolated`].
 pub(crate) const ISOLATE: &str = "host.isolate";
 /// The action that ends an isolation.
 pub(crate) const RELEASE: &str = "host.release";
 
-/// When two people must agree, and who they are. To "change" a host is to do more than collect there.
+/// When other people must agree, and who they are. To "change" a host is to do more than collect there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Policy {
-    /// The two must each hold one of these roles.
+    /// How many people besides the requester must agree. With 0, any responder confirms what still waits.
+    #[serde(default = "approvers_default", skip_serializing_if = "is_approvers_default")]
+    pub approvers: u32,
+    /// Whether a responder may contain alone, if another person reviews it afterwards.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub break_glass: bool,
+    /// Approvers must each hold one of these roles.
     pub approver_roles: Vec<String>,
     /// The share of the fleet that one person may change with one run. One host is always within it.
     pub fleet_percent: u32,
@@ -33,10 +39,21 @@ pub struct Policy {
     pub guards: Guards,
 }
 
+fn approvers_default() -> u32 {
+    APPROVERS_DEFAULT
+}
+
+/// The default is not stored, so that older states and audit records keep their hashes.
+fn is_approvers_default(approvers: &u32) -> bool {
+    *approvers == APPROVERS_DEFAULT
+}
+
 /// `apply` uses these values when roles are turned on, so a change here changes the meaning of stored logs.
 impl Default for Policy {
     fn default() -> Policy {
         Policy {
+            approvers: APPROVERS_DEFAULT,
+            break_glass: false,
             // The gates of the library's playbooks name the second role.
             approver_roles: vec![APPROVER.to_owned(), "incident-commander".to_owned()],
             fleet_percent: FLEET_PERCENT_MAX as u32,
@@ -54,6 +71,8 @@ impl Default for Policy {
 pub(crate) struct Footprint<'a> {
     pub action: &'a str,
     pub impact: Impact,
+    /// The requester has broken the glass, and that covers these tasks.
+    pub breaks_glass: bool,
     /// Hosts that are not revoked.
     pub fleet: usize,
     /// Hosts that the whole run changes; 0: the tasks are on no host.
@@ -65,7 +84,38 @@ pub(crate) struct Footprint<'a> {
 }
 
 impl Policy {
-    /// Why all of these tasks need two people. Empty: only those on critical hosts do.
+    /// The roles that answer the policy's requests.
+    pub fn answering_roles(&self) -> Vec<String> {
+        self.with_confirming_role(&self.approver_roles)
+    }
+
+    /// These roles, and the requester's own role if nobody else must agree.
+    pub(crate) fn with_confirming_role(&self, roles: &[String]) -> Vec<String> {
+        let is_missing = self.approvers == 0 && !roles.iter().any(|role| role == RESPONDER);
+        let confirming = is_missing.then(|| RESPONDER.to_owned());
+        roles.iter().cloned().chain(confirming).collect()
+    }
+
+    /// How many answers a request needs. Without approvers it still needs one, which may be the requester's.
+    pub(crate) fn answers_needed(&self) -> u32 {
+        self.approvers.max(1)
+    }
+
+    /// Whether the requester may destroy, and change critical hosts or much of the fleet, alone. Caps hold even then.
+    pub(crate) fn lets_act_alone(&self, breaks_glass: bool) -> bool {
+        self.approvers == 0 || breaks_glass
+    }
+
+    /// Who must agree, as a clause. The words for two are in audit records, so they must not change.
+    pub fn who_must_agree(&self) -> &'static str {
+        match self.approvers {
+            0 => "a responder must confirm it",
+            1 => "another person must agree",
+            _ => "two people must agree",
+        }
+    }
+
+    /// Why all of these tasks need approval. Empty: only those on critical hosts may.
     pub(crate) fn reasons(&self, footprint: Footprint<'_>) -> Vec<String> {
         let Footprint {
             action,
@@ -74,11 +124,12 @@ impl Policy {
             ..
         } = footprint;
         let mut reasons = Vec::new();
-        if footprint.impact == Impact::Destroy {
+        let is_alone = self.lets_act_alone(footprint.breaks_glass);
+        if footprint.impact == Impact::Destroy && !is_alone {
             reasons.push(format!("{action} destroys"));
         }
         let percent = self.fleet_percent as usize;
-        if in_run > 1 && in_run * 100 > fleet * percent {
+        if in_run > 1 && in_run * 100 > fleet * percent && !is_alone {
             reasons.push(format!(
                 "{in_run} of {fleet} hosts are more than {percent} % of the fleet"
             ));
@@ -99,15 +150,17 @@ impl Policy {
     }
 
     /// Reasons as one sentence for approvers, with the critical label if a host has it. None: there is no reason.
-    pub(crate) fn explain(mut reasons: Vec<String>, any_critical: bool) -> Option<String> {
+    pub(crate) fn explain(&self, mut reasons: Vec<String>, any_critical: bool) -> Option<String> {
         let (name, value) = CRITICAL_LABEL;
         reasons.extend(any_critical.then(|| format!("a host is labelled {name}={value}")));
-        (!reasons.is_empty()).then(|| format!("{}, so two people must agree", reasons.join("; ")))
+        (!reasons.is_empty()).then(|| format!("{}, so {}", reasons.join("; "), self.who_must_agree()))
     }
 
     /// This policy after a change.
     pub(crate) fn with(&self, change: &PolicyChange) -> Policy {
         Policy {
+            approvers: change.approvers.unwrap_or(self.approvers),
+            break_glass: change.break_glass.unwrap_or(self.break_glass),
             approver_roles: change
                 .approver_roles
                 .as_ref()
@@ -145,8 +198,13 @@ impl Policy {
         changed.join("; ")
     }
 
-    fn settings(&self) -> [(&'static str, String); 6] {
+    fn settings(&self) -> [(&'static str, String); 8] {
         [
+            ("approvers", self.approvers.to_string()),
+            (
+                "break glass",
+                if self.break_glass { "on" } else { "off" }.to_owned(),
+            ),
             ("approver roles", self.approver_roles.join(" or ")),
             ("fleet percent", self.fleet_percent.to_string()),
             ("time to approve", format_duration(self.expires_ms)),
@@ -157,9 +215,20 @@ impl Policy {
     }
 }
 
+/// Whether breaking the glass covers an action. It must contain: what destroys or ends a containment can wait.
+pub(crate) fn is_containment(action: &str, impact: Impact) -> bool {
+    impact == Impact::Contain && !catalogue::find(action).is_some_and(catalogue::Action::undoes_another)
+}
+
 /// New values for fields of the [`Policy`]. None: the field stays.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PolicyChange {
+    /// See [`Policy::approvers`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approvers: Option<u32>,
+    /// See [`Policy::break_glass`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub break_glass: Option<bool>,
     /// See [`Policy::approver_roles`].
     pub approver_roles: Option<Vec<String>>,
     /// See [`Policy::fleet_percent`].
@@ -175,4 +244,14 @@ pub struct PolicyChange {
     /// See [`Policy::guards`].
     #[serde(default, skip_serializing_if = "GuardsChange::is_unused")]
     pub guards: GuardsChange,
+}
+
+impl PolicyChange {
+    /// How the policy of a new cluster differs from [`Policy::default`]. The founding entry carries it.
+    pub fn founding(approvers: u32) -> PolicyChange {
+        PolicyChange {
+            approvers: Some(approvers),
+            ..PolicyChange::default()
+        }
+    }
 }

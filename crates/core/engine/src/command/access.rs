@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::Command;
 use crate::access::{Certificate, Permission, PolicyChange, Revocation, Scope};
-use crate::id::{AgentId, Digest};
+use crate::id::{AgentId, ApprovalId, Digest};
+use crate::time::Timestamp;
 
 /// A command about access.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -46,6 +47,15 @@ pub enum AccessCommand {
         /// Why, for approvers and the audit.
         reason: String,
     },
+    /// Changes the policy without approvers. The receiving node has verified the offline CA's signature.
+    SetSignedPolicy(SignedPolicyChange),
+    /// The requester takes an open approval request back.
+    WithdrawRequest {
+        /// The request.
+        approval: ApprovalId,
+        /// Why; may be empty.
+        reason: String,
+    },
     /// Adds an entry to the denylist.
     Revoke {
         /// The entry.
@@ -72,6 +82,21 @@ pub enum AccessCommand {
     Refused(Vec<RefusedCall>),
 }
 
+/// A change of the policy that the offline CA has signed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SignedPolicyChange {
+    /// SHA-256 of the signed bytes. Each is applied once.
+    pub sha256: Digest,
+    /// The cluster for which it was signed.
+    pub cluster: uuid::Uuid,
+    /// From then on it is refused.
+    pub expires_at: Timestamp,
+    /// The new values.
+    pub change: PolicyChange,
+    /// The signer's reason.
+    pub reason: String,
+}
+
 /// Calls of one kind that a coordinator refused.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RefusedCall {
@@ -96,6 +121,8 @@ impl AccessCommand {
             AccessCommand::Withdraw { operator, .. } => ("role.revoke", operator.clone()),
             AccessCommand::SetScope { operator, .. } => ("user.scope", operator.clone()),
             AccessCommand::SetPolicy { .. } => ("policy.set", "policy".to_owned()),
+            AccessCommand::SetSignedPolicy(_) => ("policy.override", "policy".to_owned()),
+            AccessCommand::WithdrawRequest { approval, .. } => ("approval.withdraw", approval.to_string()),
             AccessCommand::Revoke { revocation, .. } => ("certificate.revoke", revocation.id.clone()),
             AccessCommand::StopAll { .. } => ("cluster.stop", String::new()),
             AccessCommand::LiftStop { .. } => ("cluster.lift", String::new()),
@@ -108,6 +135,7 @@ impl AccessCommand {
         match self {
             AccessCommand::StopAll { .. } => Permission::Stop,
             AccessCommand::LiftStop { .. } => Permission::Lift,
+            AccessCommand::WithdrawRequest { .. } => Permission::Answer,
             AccessCommand::ReadEvidence { .. } => Permission::Respond,
             _ => Permission::Administer,
         }

@@ -1,6 +1,6 @@
 //! Runs to begin, and playbooks to publish.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -53,6 +53,12 @@ pub struct StartRun {
     /// Those hosts are excluded, and readers of the run's results must know that.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
+    /// Who published its playbook, or one that its steps start. They approve nothing in the run's tree.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub publishers: BTreeSet<String>,
+    /// The requester's reason to contain without approval. It counts only in a run that a person starts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub break_glass: Option<String>,
 }
 
 /// The trigger firing that starts a run.

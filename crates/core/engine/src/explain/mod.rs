@@ -6,6 +6,7 @@
 
 mod format;
 mod left_out;
+mod request;
 mod step;
 mod task;
 
@@ -16,6 +17,7 @@ use values::shorten;
 
 use self::format::{ago, escape_for_terminal, plural, span};
 pub use self::left_out::{LeftOut, left_out};
+pub use self::request::request_in_words;
 use crate::state::audit::AuditRecord;
 use crate::state::tasks::TaskStatus;
 use crate::state::{Run, RunStatus, State, StepStatus};

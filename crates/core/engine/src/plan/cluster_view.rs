@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use catalogue::Impact;
 use expr::eval::{HostAliases, Shared};
 use playbook::manifest::{Kind, Manifest};
 use serde_json::{Map, Value};
 
-use crate::access::Scope;
+use crate::access::{Scope, is_containment};
 use crate::id::{AgentId, RunId};
 use crate::names::{HostNames, Names, aliases_of_devices};
 use crate::plan::child::{Source, source};
@@ -15,7 +16,7 @@ use crate::plan::policy::PolicyView;
 use crate::sources::parsed;
 use crate::state::agents::Agent;
 use crate::state::claims::Claims;
-use crate::state::{Roles, State};
+use crate::state::{Published, Roles, State};
 use crate::time::Timestamp;
 
 /// The cluster as it was at one index of the log.
@@ -34,6 +35,10 @@ pub struct ClusterView {
     pub(super) places: Vec<(String, Option<String>, RunId)>,
     /// The published playbooks that the planned one starts, by name and the version that it asks for.
     pub(super) playbooks: BTreeMap<(String, Option<u32>), Source>,
+    /// See [`crate::command::StartRun::publishers`]. Empty while roles are off.
+    pub(super) publishers: BTreeSet<String>,
+    /// The requester's reason to break the glass, if any.
+    pub(super) break_glass: Option<String>,
     /// The triggering event. Null if a person or another run starts the run.
     pub(super) event: Value,
     /// The triggering group of events, or null.
@@ -104,6 +109,8 @@ impl ClusterView {
                 .map(|run| (run.manifest().playbook.clone(), run.claims.key.clone(), run.id))
                 .collect(),
             playbooks: BTreeMap::new(),
+            publishers: BTreeSet::new(),
+            break_glass: None,
             event: Value::Null,
             group: Value::Null,
             aliases: Arc::default(),
@@ -121,6 +128,17 @@ impl ClusterView {
     pub fn for_person(mut self, state: &State, operator: &str, now: Timestamp) -> ClusterView {
         self.policy = PolicyView::of(state, now);
         self.within(state.scope_of(operator))
+    }
+
+    /// Plans with a broken glass, if there is a reason. [`State::check_break_glass`] says whether that is allowed.
+    pub fn breaking_glass(mut self, reason: Option<String>) -> ClusterView {
+        self.break_glass = reason;
+        self
+    }
+
+    /// Whether the broken glass covers an action.
+    pub(super) fn breaks_glass(&self, action: &str, impact: Impact) -> bool {
+        self.break_glass.is_some() && is_containment(action, impact)
     }
 
     /// Sets the triggering event or group of events.
@@ -147,14 +165,21 @@ impl ClusterView {
         }))
     }
 
-    /// Adds the published playbooks that the manifest's steps start.
+    /// Adds the published playbooks that the manifest's steps start, and their publishers.
     pub(crate) fn with_playbooks(mut self, state: &State, manifest: &Manifest) -> ClusterView {
+        let own = state.playbooks().get(&manifest.playbook, Some(manifest.version));
+        let mut published = Vec::from_iter(own.filter(|own| is_written_by_publisher(manifest, own)));
         for step in manifest.steps.iter().chain(&manifest.finally) {
             if let Kind::Playbook { name, version, .. } = &step.kind
                 && let Some(source) = source(state, None, name, *version)
             {
                 self.playbooks.insert((name.clone(), *version), source);
+                published.extend(state.playbooks().get(name, *version));
             }
+        }
+        if state.policy().is_some() {
+            self.publishers
+                .extend(published.iter().map(|one| one.published_by.clone()));
         }
         self
     }
@@ -247,6 +272,17 @@ impl AgentView {
             .with("facts", Shared::new(&Value::Object(facts)))
             .with("version", Shared::text(&self.version))
     }
+}
+
+/// Whether a manifest is that of a published playbook. The library's own text does not count: `agent isolate` must not
+/// lose an approver because somebody has also published `isolate`.
+fn is_written_by_publisher(manifest: &Manifest, published: &Published) -> bool {
+    let is_same = || {
+        // An earlier version may have compiled the same text to another hash.
+        published.manifest_hash.to_string() == manifest.sha256()
+            || playbook::compile(&published.text).is_ok_and(|compiled| compiled.manifest == *manifest)
+    };
+    playbook::library::find(&published.name) != Some(&*published.text) && is_same()
 }
 
 /// The strings of a list in a host's facts. Empty if the fact is not a list.

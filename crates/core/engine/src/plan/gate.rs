@@ -11,7 +11,7 @@ use crate::id::AgentId;
 use crate::limits::GATE_STEPS_MAX;
 use crate::planner::target_value;
 use crate::sources::Sources;
-use crate::two_people::{is_critical, two_person_reason_for_run};
+use crate::two_people::{GateRule, asks_approvers, is_critical, two_person_reason_for_run};
 
 /// A gate or question in a plan.
 #[derive(Clone, Debug, PartialEq)]
@@ -117,7 +117,17 @@ pub(super) fn of_gate(
     requester: &str,
 ) -> PlannedGate {
     let hosts = tasks.hosts;
-    let waits = waiting(declared, gate, impact, tasks, scope, cluster_view);
+    let policy = cluster_view.policy.as_ref().map(|known| &known.policy);
+    let action = match &declared.kind {
+        Kind::Do { action, .. } => action.as_str(),
+        _ => "",
+    };
+    let is_passed = cluster_view.breaks_glass(action, impact)
+        && policy.is_some_and(|policy| asks_approvers(gate, policy));
+    let waits = match is_passed {
+        true => Some(0),
+        false => waiting(declared, gate, impact, tasks, scope, cluster_view),
+    };
     // As in a run, all hosts of the step count, whether they wait or not.
     let two = match declared.kind {
         Kind::Playbook { .. } => two_person_reason_for_run(impact),
@@ -127,25 +137,27 @@ pub(super) fn of_gate(
         }),
     }
     .filter(|_| waits != Some(0));
-    // Where the rule asks for two, they are two besides the requester.
-    let not_requester = gate.not_requester || two.is_some();
-    let two = two.filter(|_| gate.quorum < 2);
-    let barred = not_requester.then_some(requester);
-    let people = cluster_view.roles.holders(&gate.roles, barred);
-    let mut people_later = cluster_view.roles.holders(&gate.escalate_to, barred);
+    let rule = GateRule::of(gate, two, policy);
+    let holders = |roles: &[String]| {
+        let mut holders = cluster_view.roles.holders(roles, None);
+        holders
+            .retain(|id| !(rule.bars_requester && (id == requester || cluster_view.publishers.contains(id))));
+        holders
+    };
+    let (people, mut people_later) = (holders(&rule.roles), holders(&gate.escalate_to));
     people_later.retain(|operator| !people.contains(operator));
     PlannedGate {
         is_question: false,
         when: gate.when.as_ref().map(as_written),
         waits,
         of: tasks.may_act(&declared.over),
-        roles: gate.roles.clone(),
-        quorum: if two.is_some() { 2 } else { gate.quorum },
-        why: two,
+        roles: rule.roles,
+        quorum: rule.quorum,
+        why: rule.why,
         expires_ms: gate.expires_ms,
         on_expiry: gate.on_expiry,
         escalate_to: gate.escalate_to.clone(),
-        not_requester,
+        not_requester: rule.bars_requester,
         people,
         people_later,
     }

@@ -75,6 +75,10 @@ pub struct Plan {
     foreseen: Vec<StepMetadata>,
     event: Value,
     group: Value,
+    /// See [`StartRun::publishers`].
+    publishers: BTreeSet<String>,
+    /// See [`StartRun::break_glass`].
+    break_glass: Option<String>,
 }
 
 /// A host of a plan, as it is now.
@@ -234,6 +238,7 @@ fn make_plan(
     let mut warnings = left_out.clone();
     warnings.extend(unconfirmed);
     warn(&hosts, &steps, &mut warnings);
+    warnings.extend(policy::not_covered_by_glass(&steps, cluster_view));
     let copied = |host: &PlannedHost| cluster_view.get(&host.id)?.copied.clone();
     let touched = hosts.iter().filter(|host| host.is_touched);
     warnings.extend(touched.filter_map(copied).take(NAMED_MAX));
@@ -273,6 +278,8 @@ fn make_plan(
         foreseen,
         event: cluster_view.event.clone(),
         group: cluster_view.group.clone(),
+        publishers: cluster_view.publishers.clone(),
+        break_glass: cluster_view.break_glass.clone(),
     })
 }
 
@@ -310,6 +317,8 @@ impl Plan {
             inputs_hash: self.inputs_hash,
             left_out: self.left_out,
             guards_reach: true,
+            publishers: self.publishers,
+            break_glass: self.break_glass,
             label_rule: LabelRule::AnyCase,
         }
     }

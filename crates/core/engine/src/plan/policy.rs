@@ -9,7 +9,7 @@ use playbook::manifest::OnExpiry;
 use super::gate::{PlannedGate, critical};
 use super::left_out::HostExclusions;
 use super::{ClusterView, PlannedStep, Sets};
-use crate::access::{Footprint, Guards, ISOLATE, POLICY_QUORUM, Policy, Scope};
+use crate::access::{Footprint, Guards, ISOLATE, Policy, Scope};
 use crate::id::AgentId;
 use crate::state::State;
 use crate::state::access::total_with;
@@ -18,7 +18,7 @@ use crate::time::Timestamp;
 /// The policy and what it counts, copied from the state.
 #[derive(Clone, Debug)]
 pub(super) struct PolicyView {
-    policy: Policy,
+    pub policy: Policy,
     fleet: usize,
     changed: Vec<AgentId>,
     isolated: Vec<AgentId>,
@@ -29,7 +29,7 @@ impl PolicyView {
     /// None: roles are off.
     pub fn of(state: &State, now: Timestamp) -> Option<PolicyView> {
         let policy = state.policy()?.clone();
-        let approvers = state.roles().holders(&policy.approver_roles, None).into_iter();
+        let approvers = state.roles().holders(&policy.answering_roles(), None).into_iter();
         Some(PolicyView {
             fleet: state.agents.fleet(),
             changed: state.hosts_changed(now).into_iter().cloned().collect(),
@@ -41,7 +41,7 @@ impl PolicyView {
         })
     }
 
-    /// The approvers whose scope has all hosts of the plan, without the requester.
+    /// The approvers whose scope has all hosts of the plan, without those who may not answer.
     fn people(&self, targets: &Sets, cluster_view: &ClusterView, requester: &str) -> Vec<String> {
         let labels = || {
             targets
@@ -50,10 +50,13 @@ impl PolicyView {
                 .filter_map(|host| cluster_view.labels(host))
         };
         let has_all = |scope: &Scope| scope.is_whole_fleet() || labels().all(|labels| scope.covers(labels));
+        let is_barred = |id: &String| {
+            self.policy.approvers > 0 && (id == requester || cluster_view.publishers.contains(id))
+        };
         let able = self
             .approvers
             .iter()
-            .filter(|(id, scope)| *id != requester && has_all(scope));
+            .filter(|(id, scope)| !is_barred(id) && has_all(scope));
         able.map(|(id, _)| id.clone()).collect()
     }
 }
@@ -72,7 +75,7 @@ pub(super) fn add_gates(
         let Some(impact) = step.impact.filter(|impact| *impact > Impact::Collect) else {
             continue;
         };
-        step.policy_below = step.starts.is_some();
+        step.policy_below = step.starts.is_some() && known.policy.approvers > 0;
         let set = targets.get(&step.set);
         let hosts = set.map(|set| ways.may_act_on(number, set)).unwrap_or_default();
         if step.starts.is_some() || ways.is_ruled_out(number) || (set.is_some() && hosts.is_empty()) {
@@ -80,9 +83,11 @@ pub(super) fn add_gates(
         }
         in_run.extend(hosts.iter().cloned());
         let with_these = |counted: &[AgentId]| total_with(&counted.iter().collect(), &hosts.iter().collect());
+        let breaks_glass = cluster_view.breaks_glass(&step.action, impact);
         let mut reasons = known.policy.reasons(Footprint {
             action: &step.action,
             impact,
+            breaks_glass,
             fleet: known.fleet,
             in_run: set.map_or(0, |_| in_run.len()),
             in_hour: with_these(&known.changed),
@@ -93,7 +98,10 @@ pub(super) fn add_gates(
             },
         });
         reasons.extend(guard_reasons(step, &known.policy.guards));
-        let critical = critical(&hosts, cluster_view);
+        let critical = match known.policy.lets_act_alone(breaks_glass) {
+            true => 0,
+            false => critical(&hosts, cluster_view),
+        };
         let of = if step.each.is_none() && set.is_some() {
             Some(hosts.len())
         } else {
@@ -101,21 +109,24 @@ pub(super) fn add_gates(
         };
         let waits = if reasons.is_empty() { Some(critical) } else { of };
         let is_certain = step.when.is_none() && step.each.is_none();
-        step.policy_gate = Policy::explain(reasons, critical > 0).map(|why| PlannedGate {
-            is_question: false,
-            when: None,
-            waits: waits.filter(|_| is_certain),
-            of,
-            roles: known.policy.approver_roles.clone(),
-            quorum: POLICY_QUORUM,
-            why: Some(why),
-            expires_ms: known.policy.expires_ms,
-            on_expiry: OnExpiry::Reject,
-            escalate_to: Vec::new(),
-            not_requester: true,
-            people: known.people(targets, cluster_view, requester),
-            people_later: Vec::new(),
-        });
+        step.policy_gate = known
+            .policy
+            .explain(reasons, critical > 0)
+            .map(|why| PlannedGate {
+                is_question: false,
+                when: None,
+                waits: waits.filter(|_| is_certain),
+                of,
+                roles: known.policy.answering_roles(),
+                quorum: known.policy.answers_needed(),
+                why: Some(why),
+                expires_ms: known.policy.expires_ms,
+                on_expiry: OnExpiry::Reject,
+                escalate_to: Vec::new(),
+                not_requester: known.policy.approvers > 0,
+                people: known.people(targets, cluster_view, requester),
+                people_later: Vec::new(),
+            });
     }
 }
 
@@ -132,16 +143,37 @@ fn guard_reasons(step: &PlannedStep, guards: &Guards) -> Vec<String> {
     caps.into_iter().flatten().chain(connection).collect()
 }
 
+/// Warns of each step that changes something, and for which the glass cannot be broken.
+pub(super) fn not_covered_by_glass(steps: &[PlannedStep], cluster_view: &ClusterView) -> Vec<String> {
+    let is_left = |step: &&PlannedStep| {
+        let changes = step.impact.filter(|impact| *impact > Impact::Collect);
+        cluster_view.break_glass.is_some()
+            && changes.is_some_and(|impact| !cluster_view.breaks_glass(&step.action, impact))
+    };
+    let warning = |step: &PlannedStep| {
+        format!(
+            "step {}: --break-glass only contains, so {} is approved as usual",
+            step.name, step.action
+        )
+    };
+    steps.iter().filter(is_left).map(warning).collect()
+}
+
 /// The warning that too few people can approve, if so.
 pub(super) fn warning(gate: &PlannedGate, step: &str) -> Option<String> {
     let who = match gate.people.as_slice() {
         [] => "nobody".to_owned(),
-        [one] => format!("only {one}"),
+        [one] if gate.quorum > 1 => format!("only {one}"),
         _ => return None,
+    };
+    let people = if gate.quorum > 1 {
+        "two people"
+    } else {
+        "one person"
     };
     let needs = if gate.waits.is_some() { "needs" } else { "may need" };
     Some(format!(
-        "step {step} {needs} two people with the role {} besides the requester, and {who} can answer: \
+        "step {step} {needs} {people} with the role {} besides the requester, and {who} can answer: \
          `cordon user grant` gives a role",
         gate.roles.join(" or ")
     ))

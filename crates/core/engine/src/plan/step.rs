@@ -184,7 +184,7 @@ impl PlannedStep {
         );
         to.extend(
             self.policy_below
-                .then(|| format!("step {name}: steps of that playbook may wait for two approvers")),
+                .then(|| format!("step {name}: steps of that playbook may wait for approvers")),
         );
         if let Some(hosts) = &self.ungated {
             to.push(format!(

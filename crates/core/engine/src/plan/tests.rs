@@ -38,6 +38,8 @@ fn known(number: usize, labels: &[(&str, &str)]) -> AgentView {
 /// Two of a hundred hosts.
 fn cluster_view() -> ClusterView {
     ClusterView {
+        publishers: Default::default(),
+        break_glass: None,
         policy: None,
         event: Value::Null,
         group: Value::Null,

@@ -9,10 +9,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::access::{POLICY_QUORUM, Policy};
+use crate::access::Policy;
 use crate::id::{ApprovalId, Digest, RunId};
 use crate::limits::{APPROVAL_MS_MAX, APPROVALS_OVER_MAX};
-use crate::state::access::ChangeRequest;
+use crate::state::access::{Change, ChangeRequest};
 use crate::time::Timestamp;
 
 /// The status of an approval request.
@@ -74,9 +74,12 @@ pub struct Approval {
     /// The person who retried the tasks, and may not answer either. Only set if the policy requires the approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retried_by: Option<String>,
+    /// Who published the playbooks of the run's tree. If the requester may not answer, they may not either.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub publishers: BTreeSet<String>,
     /// When the request was opened.
     pub created_at: Timestamp,
-    /// The deadline for answers. Escalation sets a new one.
+    /// The deadline for answers. Escalation sets a new one. It does not hold for a review.
     pub expires_at: Timestamp,
     /// Time ran out once, and more roles were asked.
     pub escalated: bool,
@@ -184,6 +187,7 @@ impl Approval {
             quorum: 0,
             barred: None,
             retried_by: None,
+            publishers: BTreeSet::new(),
             created_at: now,
             expires_at: now.plus_ms(expires_ms),
             escalated: false,
@@ -208,14 +212,27 @@ impl Approval {
             }),
         };
         self.roles = gate.as_ref().map(|gate| gate.roles.clone()).unwrap_or_default();
-        add_roles(&mut self.roles, &policy.approver_roles);
-        self.quorum = self.quorum.max(POLICY_QUORUM);
-        self.barred = Some(requester.to_owned());
+        if policy.approvers > 0 {
+            self.barred = Some(requester.to_owned());
+        }
         let policy = Quorum {
-            roles: policy.approver_roles.clone(),
-            people: POLICY_QUORUM,
+            roles: policy.answering_roles(),
+            people: policy.answers_needed(),
         };
+        add_roles(&mut self.roles, &policy.roles);
+        self.quorum = self.quorum.max(policy.people);
         self.needs = Some(Box::new(Needs { policy, gate }));
+    }
+
+    /// The publishers who may not answer.
+    pub fn barred_publishers(&self) -> impl Iterator<Item = &String> {
+        self.publishers.iter().filter(|_| self.barred.is_some())
+    }
+
+    /// Whether it asks to review what was done without approvers.
+    pub fn is_review(&self) -> bool {
+        let change = self.change.as_ref();
+        change.is_some_and(|request| matches!(request.change, Change::Review(_)))
     }
 
     /// Whether the step's own gate requires this approval, and so decides what happens on expiry.

@@ -179,7 +179,6 @@ impl Run {
         gated: Option<&Gated>,
         ctx: &mut RunContext<'_>,
     ) -> bool {
-        let gate = self.declared(step).gate.clone();
         let over = self.status == RunStatus::Cancelling || self.failed;
         let follows = self.declared(step).follows();
         let by_itself = follows && !self.declared(step).strategy.barrier;
@@ -222,6 +221,7 @@ impl Run {
             true => shared.total,
             false => self.targets[&shared.set].len() as u32,
         };
+        let gate = self.gate_in_force(step, ctx).cloned();
         let is_gated = gated_items(gate.as_ref(), gated);
         let now = ctx.now;
         let make = |host: u32, item: u32| Task {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 use values::first_chars;
 
-use crate::access::Party;
+use crate::access::{Party, Policy, PolicyChange};
 use crate::command::NodeInfo;
 use crate::effect::{Effect, Reply};
 use crate::error::Refusal;
@@ -25,6 +25,7 @@ impl State {
         trust_domain: &str,
         nodes: &[NodeInfo],
         admin: Option<&str>,
+        policy: Option<&PolicyChange>,
         ctx: &ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
         if let Some(cluster) = &self.cluster {
@@ -50,7 +51,8 @@ impl State {
             &json!({"trust_domain": trust_domain, "nodes": names}),
         );
         if let Some(admin) = admin {
-            self.turn_roles_on(admin, ctx);
+            let policy = policy.map_or_else(Policy::default, |change| Policy::default().with(change));
+            self.turn_roles_on(admin, policy, ctx);
         }
         Ok(Reply::Done)
     }

@@ -7,11 +7,12 @@
 mod answering;
 mod open_request;
 mod voiding;
+mod withdrawing;
 
 use std::sync::Arc;
 
 use expr::canonical::canonical_json;
-use playbook::manifest::OnExpiry;
+use playbook::manifest::{Gate, OnExpiry};
 use serde_json::json;
 use values::first_chars;
 
@@ -29,6 +30,7 @@ use crate::state::task_lifecycle::error;
 use crate::state::tasks::{Task, TaskStatus};
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, State};
+use crate::two_people::asks_approvers;
 
 /// The maximum number of characters of a denial's reason that are copied into each task's error.
 const REASON_SHOWN: usize = 200;
@@ -36,7 +38,7 @@ const REASON_SHOWN: usize = 200;
 impl State {
     /// Escalates or expires an approval request whose deadline has passed.
     pub(super) fn approval_is_due(&mut self, id: ApprovalId, ctx: &mut ApplyContext<'_>) {
-        let Some(approval) = self.approvals.get(id) else {
+        let Some(approval) = self.approvals.get(id).filter(|approval| !approval.is_review()) else {
             return;
         };
         if approval.change.is_some() {
@@ -50,11 +52,23 @@ impl State {
 }
 
 impl Run {
+    /// The step's gate, unless a broken glass lets the tasks pass it.
+    pub(super) fn gate_in_force(&self, step: u16, ctx: &RunContext<'_>) -> Option<&Gate> {
+        let is_passed = |gate: &Gate| {
+            self.breaks_glass(step, ctx)
+                && ctx
+                    .access
+                    .policy()
+                    .is_some_and(|policy| asks_approvers(gate, policy))
+        };
+        self.declared(step).gate.as_ref().filter(|gate| !is_passed(gate))
+    }
+
     /// Selects the tasks that need approval before their next attempt: those never approved, and those whose approval
     /// is too old. Tasks exempted by the gate's condition need none.
     pub(super) fn items_needing_approval(&self, step: u16, items: &[u32], ctx: &RunContext<'_>) -> Vec<u32> {
         let state = &self.steps[usize::from(step)];
-        let Some(gate) = &self.declared(step).gate else {
+        let Some(gate) = self.gate_in_force(step, ctx) else {
             return Vec::new();
         };
         let requests = ctx.approvals.newest_of(self.id, step);
@@ -200,7 +214,7 @@ impl Run {
         }
     }
 
-    /// Closes a denied or expired request, and fails its tasks or its question.
+    /// Closes a denied, withdrawn or expired request, and fails its tasks or its question.
     fn end_unapproved(
         &mut self,
         id: ApprovalId,

@@ -195,7 +195,10 @@ impl State {
                 approval
                     .barred
                     .as_ref()
-                    .is_none_or(|barred| !people.contains(barred)),
+                    .is_none_or(|barred| !people.contains(barred))
+                    && approval
+                        .barred_publishers()
+                        .all(|barred| !people.contains(barred)),
                 "{at}: who may not answer has not"
             );
             if approval.status == ApprovalStatus::Approved {

@@ -78,7 +78,7 @@ impl State {
     ) -> Result<Reply, Refusal> {
         is_name("an operator's id", operator)?;
         is_name("a role", role)?;
-        if matches!(ctx.actor, Actor::Operator(id) if id == operator) {
+        if matches!(ctx.actor, Actor::Operator(id) if id == operator) && !self.may_grant_to_self() {
             return Err(Refusal::Own(role.to_owned()));
         }
         within(
@@ -114,7 +114,7 @@ impl State {
         self.forget_answers(operator, role, ctx);
         if self
             .policy()
-            .is_some_and(|policy| policy.approver_roles.iter().any(|named| named == role))
+            .is_some_and(|policy| policy.answering_roles().iter().any(|named| named == role))
         {
             self.void_agreements_of(operator, ctx);
         }

@@ -40,7 +40,13 @@ impl State {
             Actor::Operator(id) => id.clone(),
             other => other.to_string(),
         };
-        self.begin_run(start, requester, None, ctx)
+        let Some(reason) = &start.break_glass else {
+            return self.begin_run(start, requester, None, ctx);
+        };
+        self.check_break_glass(reason)?;
+        let reply = self.begin_run(start, requester.clone(), None, ctx)?;
+        self.break_glass(start.run, requester, reason, ctx);
+        Ok(reply)
     }
 
     /// Starts a run on behalf of `requester`. `parent` is set for a child run.
@@ -153,6 +159,12 @@ impl State {
         });
         if let Some(trigger) = &trigger {
             detail["trigger"] = json!({"id": trigger.by.to_string(), "sha256": trigger.sha256});
+        }
+        if !start.publishers.is_empty() {
+            detail["publishers"] = json!(start.publishers);
+            let root = parent.map_or(start.run, |parent| self.runs.root_of(parent.attempt.task.run));
+            let publishers = self.access.publishers.entry(root).or_default();
+            publishers.extend(start.publishers.iter().cloned());
         }
         let manifest = self.runs.store_manifest(start.manifest_hash, manifest);
         self.runs.begin(Run {

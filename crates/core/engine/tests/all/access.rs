@@ -8,6 +8,7 @@
 //! | `LINE => TEXT` | its output contains the text; without this it must not be refused |
 //! | `LINE == TEXT` | its output is exactly the text |
 //! | `go RUN HOSTS YAML` | starts a playbook with this body; its target set `hosts` has these hosts |
+//! | `glass RUN HOSTS YAML` | the same, breaking the glass |
 //! | `sub NAME YAML` | publishes a playbook with this body |
 //!
 //! [`look`] has the lines that only look at the state.
@@ -27,10 +28,14 @@ use report::{Format, Report, RunRecord};
 use serde_json::{Value, json};
 
 /// Short names for what most steps do.
-const ABBREVIATIONS: [(&str, &str); 6] = [
+const ABBREVIATIONS: [(&str, &str); 7] = [
     (
         "DISABLE_EACH",
         "do: account.disable, with: {connection: ad, user: '${u}'}",
+    ),
+    (
+        "GATE",
+        "gate: {approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, not: requester}}",
     ),
     ("LOOK", "do: host.info, targets: hosts"),
     (
@@ -56,6 +61,21 @@ fn no_way_leads_around_two_people() {
 #[test]
 fn the_policy_asks_and_lets_go() {
     assert!(check(include_str!("../access/policy.txt")) > 0);
+}
+
+#[test]
+fn the_policy_fits_teams_of_any_size() {
+    assert!(check(include_str!("../access/team.txt")) > 0);
+}
+
+#[test]
+fn what_is_done_without_approvers_is_reviewed() {
+    assert!(check(include_str!("../access/reviews.txt")) > 0);
+}
+
+#[test]
+fn requests_read_as_a_sentence_and_can_be_withdrawn() {
+    assert!(check(include_str!("../access/requests.txt")) > 0);
 }
 
 #[test]
@@ -212,13 +232,16 @@ fn carry_out(world: &mut World, line: &str) -> String {
             report_isolation(world, host);
             Vec::new()
         }
-        ["go", run, hosts, body @ ..] => vec![
+        [verb @ ("go" | "glass"), run, hosts, body @ ..] => vec![
             format!(
                 "| {{playbook: p, version: 1, targets: {{hosts: {{hosts: [{hosts}]}}}}, {}}}",
                 body.join(" ")
             ),
             "yaml p".to_owned(),
-            format!("start {run} p"),
+            format!(
+                "start {run} p{}",
+                if *verb == "glass" { " glass=night" } else { "" }
+            ),
         ],
         ["sub", name, body @ ..] => vec![
             format!("| {{playbook: {name}, version: 1, {}}}", body.join(" ")),
@@ -299,6 +322,31 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
                 }),
                 "; ",
             )
+        }
+        ["says", id] => {
+            let asked = state.approval(ApprovalId(id.parse().expect("an id")));
+            joined(
+                asked.map(|asked| engine::explain::request_in_words(state, asked)),
+                "",
+            )
+        }
+        ["team-warning"] => joined(state.team_warning(), ""),
+        ["reviews"] => joined(state.reviews().map(|review| review.id), " "),
+        ["unreviewed", id] => {
+            let incident = state.incident_for(None, id.parse().expect("a number"));
+            joined(
+                report::Overview::of(state, incident.expect("an incident")).unreviewed,
+                "; ",
+            )
+        }
+        // What a plan of the last playbook says would wait, if the glass is broken.
+        ["glass-forecast"] => {
+            let plan = world.drafted_with_glass("p", Some("night")).expect("a plan");
+            let waits = |step: &&engine::plan::PlannedStep| {
+                step.policy_gate.is_some() || step.gate.as_ref().is_some_and(|gate| gate.waits != Some(0))
+            };
+            let waiting = joined(plan.steps.iter().filter(waits).map(|step| &step.name), " ");
+            format!("[{waiting}] {}", joined(&plan.warnings, "; "))
         }
         ["labels-of", host] => json!(state.agent(&agent(host)).expect("a host").labels).to_string(),
         ["policy-is"] => json!(state.policy()).to_string(),

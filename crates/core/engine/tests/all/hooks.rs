@@ -31,6 +31,7 @@ fn token(number: u8) -> HookCredential {
 fn with_hook() -> State {
     let mut state = State::default();
     let bootstrap = Command::Bootstrap {
+        policy: None,
         cluster: uuid::Uuid::nil(),
         trust_domain: "example.org".into(),
         nodes: Vec::new(),

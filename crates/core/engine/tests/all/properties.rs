@@ -157,6 +157,7 @@ fn happen(world: &mut World, (what, a, b): (u8, u8, u8)) {
             0 | 1 => "stop-all".into(),
             2 => format!("labels a{} criticality critical", b / 8 % 4),
             3 => format!("policy {{\"hosts_per_hour\":{}}}", b / 8 % 4),
+            4 => format!("signed-policy s{b} {{\"approvers\":{}}}", b / 8 % 3),
             _ => "lift-stop".into(),
         },
         9 if a % 8 == 0 => match world.state.active_runs().next() {
@@ -253,6 +254,7 @@ fn people(world: &World, what: u8, a: u8, b: u8) -> Option<String> {
     let id = approval.id;
     Some(match (b % 6, &approval.question) {
         (0, _) => format!("deny {id}"),
+        (1, _) if b % 4 == 3 => format!("withdraw {id}"),
         (1, _) => format!("approve {id} binding=old"),
         (_, Some(_)) => format!("answer {id} {{\"go\":{}}}", b.is_multiple_of(2)),
         (_, None) => format!("approve {id}"),

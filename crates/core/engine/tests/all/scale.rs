@@ -81,6 +81,8 @@ fn a_fan_out_takes_few_entries_and_ends() {
     let hosts = state.agents().map(|a| a.id.clone()).collect();
     let begun = Instant::now();
     let start = engine::command::StartRun {
+        publishers: Default::default(),
+        break_glass: None,
         run: RunId(uuid("r")),
         manifest_hash: manifest.sha256().parse().expect("a hash"),
         manifest,

@@ -23,11 +23,13 @@ crate::view! {
     pub struct Policy(reply: &v1::GetPolicyReply) {
         #[serde(flatten)] settings: PolicySettings = PolicySettings::new(&reply.policy.clone().unwrap_or_default()),
         roles_off: bool, approvers: Vec<String>,
+        team_warnings: Vec<String>,
         used: CapsUsed = CapsUsed::new(reply),
         #[serde(skip)] is_in_force: bool = reply.policy.is_some() && !reply.roles_off,
     }
 
     pub struct PolicySettings(policy: &v1::Policy) {
+        approvers_needed: Option<u32> = policy.approvers, break_glass: Option<bool>,
         approver_roles: Vec<String>, fleet_percent: Option<u32>, expires_ms: Option<u64>,
         hosts_per_run: Option<u32>, hosts_per_hour: Option<u32>, hosts_isolated: Option<u32>,
         #[serde(flatten)] guards: Guards = Guards::new(&policy.guards.clone().unwrap_or_default()),

@@ -10,6 +10,7 @@ crate::view! {
         step: String, action: String, impact: String, binding: String, plan_sha256: String,
         roles: Vec<String>, quorum: u32, missing: u32, not_requester: bool, barred: String,
         created_at_ms: u64, expires_at_ms: u64, ended_at_ms: u64, escalated: bool, on_expiry: String, note: String,
+        sentence: String, can_answer: Vec<String>, publishers: Vec<String>,
         answers: Vec<Answer>, tasks_total: u32, tasks: Vec<GatedTask>,
         document_text: String, text: String, form: Vec<FormField>,
         output: Json = Json::new(&approval.output_json),

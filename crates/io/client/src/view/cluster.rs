@@ -2,7 +2,7 @@
 
 use proto::v1;
 
-use super::Json;
+use super::{Approval, Json};
 
 crate::view! {
     pub struct Status(status: &v1::StatusReply, problems: Vec<String>, unoptimised: Unoptimised) {
@@ -10,6 +10,7 @@ crate::view! {
         agents_total: u32, agents_online: u32, runs_active: u32, version: String, operator_id: String,
         /// The problems of all members, for people.
         problems: Vec<String> = problems,
+        team_warnings: Vec<String>, reviews: Vec<Approval>,
         time_ahead_ms: u64, roles_off: bool, stop: Option<Stop>, tasks_stopping: u32,
         unoptimised: Unoptimised = unoptimised,
         uncapped: Vec<String>,

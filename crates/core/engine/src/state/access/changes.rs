@@ -1,4 +1,4 @@
-//! Changes that would weaken the two-person rule, and so need two people themselves: removing the critical label,
+//! Changes that would weaken the two-person rule, and so need approvers themselves: removing the critical label,
 //! changing the policy, and publishing an integration. Each waits as an approval request without a run.
 
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{acting_person, check_reason};
-use crate::access::{Policy, PolicyChange, VIEWER};
+use crate::access::{APPROVERS_DEFAULT, Policy, PolicyChange, VIEWER};
 use crate::command::SetDocument;
 use crate::effect::Reply;
 use crate::error::Refusal;
@@ -46,6 +46,8 @@ pub enum Change {
     Policy(Policy),
     /// A new version of a document. Its text is dropped when the request ends.
     Document(SetDocument),
+    /// Nothing: it was done without approvers, and waits for a review. It names the run, if the glass was broken.
+    Review(Option<RunId>),
 }
 
 impl ChangeRequest {
@@ -53,7 +55,15 @@ impl ChangeRequest {
     pub fn host(&self) -> Option<&AgentId> {
         match &self.change {
             Change::Labels(host, _) => Some(host),
-            Change::Policy(_) | Change::Document(_) => None,
+            Change::Policy(_) | Change::Document(_) | Change::Review(_) => None,
+        }
+    }
+
+    /// The run for which the glass was broken, if this is its review.
+    pub fn run(&self) -> Option<RunId> {
+        match self.change {
+            Change::Review(run) => run,
+            _ => None,
         }
     }
 
@@ -61,7 +71,7 @@ impl ChangeRequest {
     pub fn document_text(&self) -> Option<&str> {
         match &self.change {
             Change::Document(set) => set.text.as_deref(),
-            Change::Labels(..) | Change::Policy(_) => None,
+            Change::Labels(..) | Change::Policy(_) | Change::Review(_) => None,
         }
     }
 
@@ -69,7 +79,8 @@ impl ChangeRequest {
     pub(crate) fn subject(&self) -> String {
         match &self.change {
             Change::Labels(host, _) => host.to_string(),
-            Change::Policy(_) => "policy".to_owned(),
+            Change::Policy(_) | Change::Review(None) => "policy".to_owned(),
+            Change::Review(Some(run)) => run.to_string(),
             Change::Document(set) => set.name_and_subject().1,
         }
     }
@@ -90,7 +101,7 @@ impl State {
         if next == *current {
             return Ok(Reply::Done);
         }
-        if current.only_lowers_caps(&next) {
+        if current.only_lowers_caps(&next) || current.approvers == 0 {
             self.replace_policy(next, reason, ctx);
             return Ok(Reply::Done);
         }
@@ -136,11 +147,16 @@ impl State {
             self.end_change(id, ApprovalStatus::Denied, ctx);
         } else if let Some(request) = request.filter(|_| missing == 0) {
             self.end_change(id, ApprovalStatus::Approved, ctx);
-            match request.change {
-                Change::Labels(host, labels) => self.relabel(&host, &labels, ctx),
-                Change::Document(set) => self.store_document(&set, &request.requester, ctx),
-                Change::Policy(policy) => self.replace_policy(policy, &format!("approval {id}"), ctx),
-            }
+            self.make_change(request.change, &request.requester, &format!("approval {id}"), ctx);
+        }
+    }
+
+    fn make_change(&mut self, change: Change, requester: &str, reason: &str, ctx: &mut ApplyContext<'_>) {
+        match change {
+            Change::Labels(host, labels) => self.relabel(&host, &labels, ctx),
+            Change::Document(set) => self.store_document(&set, requester, ctx),
+            Change::Policy(policy) => self.replace_policy(policy, reason, ctx),
+            Change::Review(_) => {}
         }
     }
 
@@ -188,7 +204,8 @@ impl State {
         ctx.out.approvals = true;
     }
 
-    /// Opens an approval request, or returns the open one for the same change by the same admin.
+    /// Opens an approval request, or returns the open one for the same change by the same admin. Without approvers, it
+    /// makes the change.
     pub(in crate::state) fn ask_for_change(
         &mut self,
         change: Change,
@@ -197,13 +214,17 @@ impl State {
     ) -> Result<Reply, Refusal> {
         let policy = self.policy().ok_or(Refusal::RolesOff)?.clone();
         let requester = acting_person(ctx)?;
+        if policy.approvers == 0 {
+            self.make_change(change, &requester, &text, ctx);
+            return Ok(Reply::Done);
+        }
         if let Some(&id) = self
             .waiting_changes(|open| open.change == change && open.requester == requester)
             .first()
         {
             return Ok(Reply::AwaitsApproval(id));
         }
-        let waiting = self.approvals.waiting_of(NO_RUN).count();
+        let waiting = self.waiting_changes(|_| true).len();
         within(
             "changes that wait for approvers",
             waiting + 1,
@@ -240,27 +261,33 @@ impl State {
             .collect()
     }
 
+    /// Reviews are left out: only an answer ends them.
     fn waiting_changes(&self, is_wanted: impl Fn(&ChangeRequest) -> bool) -> Vec<ApprovalId> {
         let wanted = self
             .approvals
             .waiting_of(NO_RUN)
-            .filter(|approval| approval.change.as_deref().is_some_and(&is_wanted));
+            .filter(|approval| !approval.is_review() && approval.change.as_deref().is_some_and(&is_wanted));
         wanted.map(|approval| approval.id).collect()
     }
 
-    fn replace_policy(&mut self, policy: Policy, reason: &str, ctx: &mut ApplyContext<'_>) {
+    pub(super) fn replace_policy(&mut self, policy: Policy, reason: &str, ctx: &mut ApplyContext<'_>) {
         self.record(
             ctx,
             "policy.set",
             "policy".to_owned(),
             &json!({"policy": policy, "reason": reason}),
         );
-        self.cancel_changes(|change| change.host().is_none(), ctx);
+        let before = self.access.policy.replace(policy.clone()).unwrap_or_default();
+        let needs_others = policy.approvers != before.approvers;
+        self.cancel_changes(|change| change.host().is_none() || needs_others, ctx);
+        if needs_others {
+            self.ask_again(policy.approvers > before.approvers, ctx);
+        }
         self.ask_other_approvers(&policy, ctx);
-        self.access.policy = Some(policy);
+        self.readdress_reviews(&policy, ctx);
     }
 
-    fn check_policy(&self, policy: &Policy) -> Result<(), Refusal> {
+    pub(super) fn check_policy(&self, policy: &Policy) -> Result<(), Refusal> {
         let invalid = |problem: &str| Err(Refusal::Invalid(problem.to_owned()));
         within("approver roles", policy.approver_roles.len(), APPROVER_ROLES_MAX)?;
         policy
@@ -269,6 +296,9 @@ impl State {
             .try_for_each(|role| self.check_known_role(role))?;
         if policy.approver_roles.is_empty() || policy.approver_roles.iter().any(|role| role == VIEWER) {
             return invalid("the policy needs at least one approver role, and viewers cannot approve");
+        }
+        if policy.approvers > APPROVERS_DEFAULT {
+            return invalid("`--approvers` must be 0, 1 or 2");
         }
         if policy.fleet_percent > 100 {
             return invalid("the share of the fleet is 0 to 100 percent");

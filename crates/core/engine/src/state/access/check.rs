@@ -126,7 +126,10 @@ impl View<'_> {
     pub fn has_approval(&self, approval: &Approval) -> bool {
         self.is_whole_fleet()
             || match &approval.change {
-                Some(change) => change.host().is_some_and(|host| self.has_host(host)),
+                Some(change) => {
+                    change.host().is_some_and(|host| self.has_host(host))
+                        || change.run().is_some_and(|run| self.check_run(run).is_ok())
+                }
                 None => self.check_run(approval.run).is_ok(),
             }
     }

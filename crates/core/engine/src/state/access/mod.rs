@@ -11,6 +11,8 @@
 //! | `usage` | counts hosts for the policy |
 //! | `assets` | counts accounts, mailboxes and addresses, and refuses protected accounts |
 //! | `changes` | changes of labels and of the policy that wait for two people |
+//! | `reviews` | what is done without approvers, and reviewed afterwards: a broken glass, a policy signed by the CA |
+//! | `team` | whether the people who exist can meet the policy |
 //! | `stop` | the emergency stop |
 
 mod assets;
@@ -19,12 +21,14 @@ mod check;
 mod devices;
 mod people;
 mod reach;
+mod reviews;
 mod revocations;
 mod stop;
+mod team;
 mod two_person_hold;
 mod usage;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -63,6 +67,15 @@ pub struct Access {
     usage: usage::Usage,
     /// The last person to request a retry, by root run. The policy treats that person like the requester.
     pub(super) retried_by: BTreeMap<RunId, String>,
+    /// Who published the playbooks in a run's tree, by root run. The policy treats them like the requester.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) publishers: BTreeMap<RunId, BTreeSet<String>>,
+    /// When the glass was broken, by root run. Entries that no longer count are dropped with the next one.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    glass_broken_at: BTreeMap<RunId, Timestamp>,
+    /// The hashes of the signed policy changes that were applied.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    signed_changes: BTreeSet<Digest>,
     /// Steps whose held tasks have no approval request yet, with the deadline for opening one.
     pub(super) gathering: BTreeMap<(RunId, u16), Timestamp>,
 }
@@ -111,6 +124,10 @@ impl State {
             AccessCommand::Withdraw { operator, roles } => self.withdraw(operator, roles, ctx)?,
             AccessCommand::SetScope { operator, scope } => self.set_scope(operator, scope, ctx)?,
             AccessCommand::SetPolicy { change, reason } => return self.set_policy(change, reason, ctx),
+            AccessCommand::SetSignedPolicy(signed) => self.set_signed_policy(signed, ctx)?,
+            AccessCommand::WithdrawRequest { approval, reason } => {
+                self.withdraw_request(*approval, reason, ctx)?
+            }
             AccessCommand::Revoke { revocation, is_new } => self.revoke(revocation, *is_new, ctx)?,
             AccessCommand::StopAll { reason } => self.stop_all(reason, ctx)?,
             AccessCommand::LiftStop { reason } => self.lift_stop(reason, ctx)?,
@@ -131,7 +148,11 @@ impl State {
         for (&(run, step), &at) in &self.access.gathering {
             self.timers.change(Timer::Gather(run, step), None, Some(at));
         }
-        for approval in self.approvals.waiting_of(changes::NO_RUN) {
+        for approval in self
+            .approvals
+            .waiting_of(changes::NO_RUN)
+            .filter(|approval| !approval.is_review())
+        {
             self.timers
                 .change(Timer::Approval(approval.id), None, Some(approval.expires_at));
         }

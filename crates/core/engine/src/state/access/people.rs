@@ -46,8 +46,7 @@ impl State {
         }
     }
 
-    pub(in crate::state) fn turn_roles_on(&mut self, admin: &str, ctx: &ApplyContext<'_>) {
-        let policy = Policy::default();
+    pub(in crate::state) fn turn_roles_on(&mut self, admin: &str, policy: Policy, ctx: &ApplyContext<'_>) {
         self.record(ctx, "policy.begin", "policy".to_owned(), &json!(policy));
         self.access.policy = Some(policy);
         for role in FIRST_ROLES {
@@ -75,7 +74,7 @@ impl State {
         }
         for role in roles {
             self.check_known_role(role)?;
-            if is_self && !(turns_on && FIRST_ROLES.contains(&role.as_str())) {
+            if is_self && !self.may_grant_to_self() && !(turns_on && FIRST_ROLES.contains(&role.as_str())) {
                 return Err(Refusal::Own(role.clone()));
             }
             self.check_may_hold(operator, role, scope.unwrap_or(self.scope_of(operator)))?;
@@ -90,7 +89,7 @@ impl State {
         )?;
 
         if turns_on {
-            self.turn_roles_on(&granter, ctx);
+            self.turn_roles_on(&granter, Policy::default(), ctx);
         }
         if let Some(scope) = scope {
             self.replace_scope(operator, scope, ctx);
@@ -157,6 +156,11 @@ impl State {
             true => Ok(()),
             false => Err(unknown("role", role, known)),
         }
+    }
+
+    /// Without approvers an admin can change everything alone, and a team of one has nobody else to grant a role.
+    pub(in crate::state) fn may_grant_to_self(&self) -> bool {
+        self.policy().is_some_and(|policy| policy.approvers == 0)
     }
 
     pub(in crate::state) fn check_may_hold(

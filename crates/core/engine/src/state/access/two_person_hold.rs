@@ -12,11 +12,13 @@ use serde::{Deserialize, Serialize};
 
 use super::devices::Device;
 use super::usage::total_with;
-use crate::access::{Footprint, ISOLATE, Policy};
+use crate::access::{Footprint, ISOLATE};
 use crate::id::AgentId;
 use crate::limits::{APPROVAL_MS_MAX, GATHER_MS};
+use crate::state::approvals::ApprovalStatus;
 use crate::state::outbox::RunContext;
 use crate::state::runs::Run;
+use crate::state::steps::StepStatus;
 use crate::state::tasks::TaskStatus;
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, State};
@@ -78,6 +80,33 @@ impl State {
                         run.touch(ctx);
                     }
                 }
+            });
+        }
+    }
+
+    /// Replaces the open requests of all runs, because the policy asks for another number of approvers. If it asks
+    /// for more, approvals of tasks that have not begun no longer count.
+    pub(super) fn ask_again(&mut self, asks_more: bool, ctx: &mut ApplyContext<'_>) {
+        for id in self.runs.active().clone() {
+            self.with_run(id, ctx, |run, ctx| {
+                for step in 0..run.steps.len() as u16 {
+                    if run.steps[usize::from(step)].status != StepStatus::Running || run.is_question(step) {
+                        continue;
+                    }
+                    let oversight = &mut run.steps[usize::from(step)].oversight;
+                    if !oversight.held.is_empty() {
+                        "the policy has changed while they waited".clone_into(&mut oversight.why);
+                    }
+                    if asks_more {
+                        oversight.agreed.clear();
+                    }
+                    for request in ctx.approvals.waiting_ids(id, step) {
+                        run.end_approval(request, ApprovalStatus::Cancelled, ctx);
+                    }
+                    run.hold_for_policy(step, &run.items_with(step, TaskStatus::Waiting), ctx);
+                    run.ask_approval(step, ctx);
+                }
+                run.touch(ctx);
             });
         }
     }
@@ -242,21 +271,20 @@ impl Run {
             return None;
         }
         let devices = self.devices_at(step, &items, ctx.agents);
-        let mut reasons = ctx
-            .access
-            .policy()?
-            .reasons(self.footprint(step, &items, &devices, ctx));
+        let (policy, footprint) = (ctx.access.policy()?, self.footprint(step, &items, &devices, ctx));
+        let is_alone = policy.lets_act_alone(footprint.breaks_glass);
+        let mut reasons = policy.reasons(footprint);
         reasons.extend(self.guard_reasons(step, &items, ctx));
         let on_critical = |item: &u32| {
-            ctx.agents
-                .get_of(self, step, *item)
-                .is_some_and(|agent| is_critical(&agent.labels))
-                || devices.get(item).is_some_and(|device| device.may_be_critical)
+            let agent = ctx.agents.get_of(self, step, *item);
+            let is_critical = agent.is_some_and(|agent| is_critical(&agent.labels))
+                || devices.get(item).is_some_and(|device| device.may_be_critical);
+            is_critical && !is_alone
         };
         if reasons.is_empty() {
             items.retain(on_critical);
         }
-        let why = Policy::explain(reasons, items.iter().any(on_critical))?;
+        let why = policy.explain(reasons, items.iter().any(on_critical))?;
         let why = match self.siblings(step) {
             1 => why,
             runs => format!(
@@ -286,6 +314,7 @@ impl Run {
         Footprint {
             action,
             impact: self.impact(step),
+            breaks_glass: self.breaks_glass(step, ctx),
             fleet,
             in_run: match hosts.len() {
                 0 => 0,

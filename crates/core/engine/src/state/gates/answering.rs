@@ -1,5 +1,6 @@
 //! Checks an answer: who gives it, and whether it fits the request.
 
+use crate::access::Permission;
 use crate::command::{Actor, AnswerContent, GiveAnswer};
 use crate::effect::Reply;
 use crate::error::{AnswerRefusal, Refusal};
@@ -53,13 +54,8 @@ impl State {
     /// # Errors
     /// Why the person may not answer.
     pub fn may_answer(&self, operator: &str, id: ApprovalId) -> Result<(String, Vec<String>), Refusal> {
-        self.view_of(operator).check_approval(id)?;
-        let approval = self.known_approval(id)?;
+        let approval = self.open_approval(operator, id)?;
         let (id, operator) = (id.0, operator.to_owned());
-        if approval.status.is_end() {
-            let status = approval.status.as_str().to_owned();
-            return Err(AnswerRefusal::Late { id, status }.into());
-        }
         let mut held = approval.roles.clone();
         held.retain(|role| self.roles.holds(&operator, role));
         let Some((role, others)) = held.split_first() else {
@@ -69,6 +65,12 @@ impl State {
         if [&approval.barred, &approval.retried_by].contains(&&Some(operator.clone())) {
             return Err(AnswerRefusal::Requester { id, operator }.into());
         }
+        if approval
+            .barred_publishers()
+            .any(|publisher| *publisher == operator)
+        {
+            return Err(AnswerRefusal::Publisher { id, operator }.into());
+        }
         let others = if approval.needs.is_some() { others } else { &[] };
         // Somebody who was granted a further role may answer again. The new answer replaces the old one.
         let is_repeated =
@@ -77,6 +79,26 @@ impl State {
             return Err(AnswerRefusal::Repeated { id, operator }.into());
         }
         Ok((role.clone(), others.to_vec()))
+    }
+
+    /// The people who can still answer a request, sorted.
+    pub fn who_can_answer(&self, approval: &Approval) -> Vec<String> {
+        let mut people = self.roles.holders(&approval.roles, None);
+        people.retain(|person| {
+            self.permits(person, Permission::Answer).is_ok() && self.may_answer(person, approval.id).is_ok()
+        });
+        people
+    }
+
+    /// A request that is open and within the person's scope.
+    pub(super) fn open_approval(&self, operator: &str, id: ApprovalId) -> Result<&Approval, Refusal> {
+        self.view_of(operator).check_approval(id)?;
+        let approval = self.known_approval(id)?;
+        if approval.status.is_end() {
+            let status = approval.status.as_str().to_owned();
+            return Err(AnswerRefusal::Late { id: id.0, status }.into());
+        }
+        Ok(approval)
     }
 
     fn check_answer(&self, given: &GiveAnswer) -> Result<(), Refusal> {

@@ -12,7 +12,7 @@ use crate::state::outbox::RunContext;
 use crate::state::runs::Run;
 use crate::state::tasks::TaskStatus;
 use crate::state::timers::Timer;
-use crate::two_people::{two_person_reason_for_rollback, two_person_reason_for_run};
+use crate::two_people::{GateRule, two_person_reason_for_rollback, two_person_reason_for_run};
 
 impl Run {
     /// Requests approval of a step's gated tasks. A step's own gate waits until the group is complete, then replaces
@@ -57,9 +57,12 @@ impl Run {
         }
         let mut approval = self.new_request(step, ranges, None, expires_ms.unwrap_or(APPROVAL_MS_MAX), ctx);
         if let Some(gate) = gate {
-            approval.roles.clone_from(&gate.roles);
-            (approval.quorum, approval.barred, approval.note) = self.approver_rules(step, gate, ctx);
+            let (rule, barred, note) = self.approver_rules(step, gate, ctx);
+            (approval.roles, approval.quorum) = (rule.roles, rule.quorum);
+            (approval.barred, approval.note) = (barred, note);
         }
+        approval.publishers = ctx.access.publishers.get(&ctx.root).cloned().unwrap_or_default();
+        approval.publishers.remove(self.asked_by(step));
         self.add_policy(&mut approval, ctx);
         self.put(approval, ctx);
     }
@@ -73,7 +76,11 @@ impl Run {
         {
             approval.require_policy(policy, self.asked_by(approval.step));
             approval.add_note(&why);
-            let retried_by = ctx.access.retried_by.get(&ctx.root);
+            let retried_by = ctx
+                .access
+                .retried_by
+                .get(&ctx.root)
+                .filter(|_| policy.approvers > 0);
             if let Some(person) = retried_by.filter(|person| *person != self.asked_by(approval.step)) {
                 approval.add_note(&format!(
                     "{person} had the run tried again, and cannot be one of them"
@@ -83,26 +90,21 @@ impl Run {
         }
     }
 
-    /// Returns the gate's quorum, the person barred from approving, and the note for approvers.
+    /// Returns the gate's rule, the person barred from approving, and the note for approvers.
     pub(super) fn approver_rules(
         &self,
         step: u16,
         gate: &Gate,
         ctx: &RunContext<'_>,
-    ) -> (u32, Option<String>, String) {
-        let mut note = self.steps[usize::from(step)].gate_problem.clone();
-        let two = self.needs_two(step, ctx);
-        // The requester never counts towards the two-person rule.
-        let barred = (gate.not_requester || two.is_some()).then(|| self.asked_by(step).to_owned());
-        if let Some(why) = two.filter(|_| gate.quorum < 2) {
-            note = if note.is_empty() {
-                why
-            } else {
-                format!("{note}; {why}")
-            };
-            return (2, barred, note);
-        }
-        (gate.quorum, barred, note)
+    ) -> (GateRule, Option<String>, String) {
+        let rule = GateRule::of(gate, self.needs_two(step, ctx), ctx.access.policy());
+        let barred = rule.bars_requester.then(|| self.asked_by(step).to_owned());
+        let note = match (self.steps[usize::from(step)].gate_problem.as_str(), &rule.why) {
+            (problem, None) => problem.to_owned(),
+            ("", Some(why)) => why.clone(),
+            (problem, Some(why)) => format!("{problem}; {why}"),
+        };
+        (rule, barred, note)
     }
 
     /// Creates a request for tasks or a question, with no approver roles yet.
@@ -131,11 +133,14 @@ impl Run {
 
     /// Records a request and starts its timer.
     pub(in crate::state) fn put(&self, approval: Approval, ctx: &mut RunContext<'_>) {
-        let detail = json!({
+        let mut detail = json!({
             "approval": approval.id, "step": self.declared(approval.step).name, "items": approval.items,
             "roles": approval.roles, "quorum": approval.quorum, "expires_at_ms": approval.expires_at.0,
             "binding": approval.binding, "note": approval.note,
         });
+        if approval.barred_publishers().next().is_some() {
+            detail["publishers"] = json!(approval.publishers);
+        }
         ctx.events.note("approval.ask", self.id, detail);
         let due = Some(approval.expires_at).filter(|_| self.paused_at.is_none());
         ctx.timers.change(Timer::Approval(approval.id), None, due);

@@ -95,7 +95,7 @@ impl State {
             approval
                 .needs
                 .as_ref()
-                .is_some_and(|needs| needs.policy.roles != policy.approver_roles)
+                .is_some_and(|needs| needs.policy.roles != policy.answering_roles())
         };
         for id in self.open_requests(is_outdated) {
             let Some(approval) = self.approvals.get_mut(id) else {
@@ -194,9 +194,9 @@ impl Run {
     fn tighten(&self, approval: &mut Approval, ctx: &RunContext<'_>) {
         let step = approval.step;
         if let Some(gate) = &self.declared(step).gate {
-            let (quorum, barred, note) = self.approver_rules(step, gate, ctx);
-            if quorum >= approval.quorum {
-                (approval.quorum, approval.note) = (quorum, note);
+            let (rule, barred, note) = self.approver_rules(step, gate, ctx);
+            if rule.quorum >= approval.quorum {
+                (approval.quorum, approval.note) = (rule.quorum, note);
             }
             approval.barred = barred.or(approval.barred.take());
         }

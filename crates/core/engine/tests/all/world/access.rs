@@ -2,9 +2,9 @@
 
 use engine::Command;
 use engine::access::{Certificate, Certificates, Party, Revocation, Scope};
-use engine::command::{AccessCommand, RefusedCall};
+use engine::command::{AccessCommand, RefusedCall, SignedPolicyChange};
 
-use super::{Words, World, digest};
+use super::{Words, World, digest, uuid};
 
 impl World {
     /// Whether the verb was one of these.
@@ -41,6 +41,18 @@ impl World {
             // policy JSON
             "policy" => AccessCommand::SetPolicy {
                 change: serde_json::from_str(plain[0]).expect("a change of the policy"),
+                reason,
+            },
+            // signed-policy NAME JSON [cluster=NAME] [lasts=MS]
+            "signed-policy" => AccessCommand::SetSignedPolicy(SignedPolicyChange {
+                sha256: digest(plain[0]),
+                cluster: uuid(named.get("cluster").unwrap_or(&"cluster")),
+                expires_at: engine::Timestamp(self.now + words.number("lasts", 1_000)),
+                change: serde_json::from_str(plain[1]).expect("a change of the policy"),
+                reason,
+            }),
+            "withdraw" => AccessCommand::WithdrawRequest {
+                approval: plain[0].parse().expect("an approval's id"),
                 reason,
             },
             // revoke-operator ID [key=KEY | serial=SERIAL | before=MS] [new=1]

@@ -36,6 +36,11 @@ impl World {
                     Actor::Leader,
                     Command::Bootstrap {
                         admin: named.get("admin").map(|admin| (*admin).to_owned()),
+                        policy: named.get("approvers").map(|approvers| {
+                            Box::new(engine::access::PolicyChange::founding(
+                                approvers.parse().expect("a number"),
+                            ))
+                        }),
                         cluster,
                         trust_domain: "cordon.test".into(),
                         nodes,

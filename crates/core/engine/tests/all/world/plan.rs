@@ -13,13 +13,18 @@ use super::{World, uuid};
 impl World {
     /// What a run of a playbook would do now.
     pub fn drafted(&self, playbook: &str) -> Result<Plan, PlanError> {
+        self.drafted_with_glass(playbook, None)
+    }
+
+    /// The same, with a reason to break the glass.
+    pub fn drafted_with_glass(&self, playbook: &str, glass: Option<&str>) -> Result<Plan, PlanError> {
         let manifest = self.playbooks[playbook].clone();
         let config = self.state.config();
         let draft = Draft::bind(manifest, &self.inputs, config).expect("good inputs");
         let draft = draft.with_event(self.event.clone(), self.group.clone());
         let cluster_view = draft.cluster_view(&self.state, &Default::default());
         let cluster_view = cluster_view.for_person(&self.state, "alice", self.state.now());
-        draft.make_plan(&cluster_view, "alice")
+        draft.make_plan(&cluster_view.breaking_glass(glass.map(str::to_owned)), "alice")
     }
 
     pub(super) fn show_plan(&mut self, playbook: &str) {
@@ -38,8 +43,8 @@ impl World {
         self.out.push_str(&words);
     }
 
-    pub(super) fn start_planned(&mut self, run: &str, playbook: &str, expected: bool) {
-        let plan = self.drafted(playbook).expect("a plan");
+    pub(super) fn start_planned(&mut self, run: &str, playbook: &str, expected: bool, glass: Option<&str>) {
+        let plan = self.drafted_with_glass(playbook, glass).expect("a plan");
         let expected = expected.then(|| self.shown.expect("a plan that was shown"));
         let start = plan.start(RunId(uuid(run)), expected);
         match self.apply(self.actor.clone(), Command::StartRun(Box::new(start))) {

@@ -36,6 +36,8 @@ impl World {
                 hosts.sort();
                 let targets = self.targets(&manifest, hosts);
                 let start = StartRun {
+                    publishers: Default::default(),
+                    break_glass: None,
                     run: RunId(uuid(plain[0])),
                     manifest_hash: manifest.sha256().parse().expect("a hash"),
                     manifest,
@@ -55,9 +57,14 @@ impl World {
                 self.ask(self.actor.clone(), Command::StartRun(Box::new(start)));
             }
             // plan PLAYBOOK: what a run of it would do. start RUN PLAYBOOK [expected=1]: as planned now, and with
-            // `expected` only if that is the plan that was last shown.
+            // `expected` only if that is the plan that was last shown. With `glass=REASON` it breaks the glass.
             "plan" => self.show_plan(plain[0]),
-            "start" => self.start_planned(plain[0], plain[1], named.contains_key("expected")),
+            "start" => self.start_planned(
+                plain[0],
+                plain[1],
+                named.contains_key("expected"),
+                named.get("glass").copied(),
+            ),
             "cancel" => self.ask(
                 self.actor.clone(),
                 Command::CancelRun {
