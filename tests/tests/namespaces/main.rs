@@ -14,6 +14,7 @@ mod isolation;
 mod library;
 mod library_runs;
 mod rollback;
+mod teams;
 
 use support::needs;
 
@@ -27,6 +28,7 @@ fn main() -> std::process::ExitCode {
         library::TESTS,
         library_runs::TESTS,
         rollback::TESTS,
+        teams::TESTS,
     ];
     needs::run(&libtest_mimic::Arguments::from_args(), &modules)
 }
