@@ -170,7 +170,7 @@ impl Team {
         )
         .await?;
         team.start_coordinator().await?;
-        team.enrol(host).await?;
+        team.enrol(host, approvers.max(1)).await?;
 
         let (colleagues, roles) = match approvers {
             0 => (0, None),
@@ -221,7 +221,8 @@ impl Team {
         Ok(())
     }
 
-    async fn enrol(&self, host: &str) -> anyhow::Result<()> {
+    /// Does what the installer does, without writing to `/etc`.
+    async fn enrol(&self, host: &str, signatures: u32) -> anyhow::Result<()> {
         let token = self
             .ok("alice", &format!("cordon enroll-token create --agent-id {host}"))
             .await?;
@@ -229,7 +230,10 @@ impl Team {
             .lines()
             .find(|line| line.contains("--token"))
             .context("a command")?;
-        std::fs::write(self.path("agent.toml"), "state_dir = 'agent'\n")?;
+        let config = format!(
+            "state_dir = 'agent'\n[signatures]\nrequired = {signatures}\noperator_root = 'secure/ca/operator.crt'\n"
+        );
+        std::fs::write(self.path("agent.toml"), config)?;
         let command = command.replace("cordon-agent", "cordon __agent") + " --config agent.toml";
         self.host.stdout_of(self.launch("root", &command)).await?;
         self.start_agent().await

@@ -61,8 +61,6 @@ impl Run {
             (approval.roles, approval.quorum) = (rule.roles, rule.quorum);
             (approval.barred, approval.note) = (barred, note);
         }
-        approval.publishers = ctx.access.publishers.get(&ctx.root).cloned().unwrap_or_default();
-        approval.publishers.remove(self.asked_by(step));
         self.add_policy(&mut approval, ctx);
         self.put(approval, ctx);
     }
@@ -124,8 +122,11 @@ impl Run {
             ctx.now,
             expires_ms,
         );
+        let mut publishers = ctx.access.publishers.get(&ctx.root).cloned().unwrap_or_default();
+        publishers.remove(self.asked_by(step));
         Approval {
             items,
+            publishers,
             question,
             ..open
         }
