@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
+pub use values::peer::PeerPort;
 
 /// The shortest IPv4 and IPv6 prefixes allowed without a local policy. Wider exemptions would defeat the isolation.
 const PREFIX_BITS_MIN: (u8, u8) = (16, 48);
@@ -18,15 +19,6 @@ pub struct Peer {
     pub net: IpNet,
     /// None: every port and protocol.
     pub port: Option<PeerPort>,
-}
-
-/// A port at either end of a conversation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct PeerPort {
-    /// Its number.
-    pub number: u16,
-    /// UDP instead of TCP.
-    pub udp: bool,
 }
 
 impl Peer {
@@ -77,47 +69,8 @@ impl FromStr for Peer {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        parse(text).ok_or_else(|| {
-            format!(
-                "{text:?} is not a valid address: write 10.0.0.5, 10.0.0.0/24, 10.0.0.5:22, [fd00::5]:443 or 10.0.0.5:123/udp"
-            )
-        })
+        values::peer::parse(text).map(|(net, port)| Peer { net, port })
     }
-}
-
-fn parse(text: &str) -> Option<Peer> {
-    let (text, udp) = match text.strip_suffix("/udp") {
-        Some(text) => (text, Some(true)),
-        None => match text.strip_suffix("/tcp") {
-            Some(text) => (text, Some(false)),
-            None => (text, None),
-        },
-    };
-    // Try a bare address first, because the colons in IPv6 do not introduce a port.
-    if let Some(net) = parse_net(text) {
-        return udp.is_none().then_some(Peer { net, port: None });
-    }
-    let (net, port) = text.rsplit_once(':')?;
-    let net = match net.strip_prefix('[') {
-        Some(net) => parse_net(net.strip_suffix(']')?).filter(|net| net.addr().is_ipv6())?,
-        None => parse_net(net).filter(|net| net.addr().is_ipv4())?,
-    };
-    let number = port.parse().ok().filter(|number| *number != 0)?;
-    Some(Peer {
-        net,
-        port: Some(PeerPort {
-            number,
-            udp: udp.unwrap_or(false),
-        }),
-    })
-}
-
-fn parse_net(text: &str) -> Option<IpNet> {
-    let net = match text.parse::<IpAddr>() {
-        Ok(address) => IpNet::from(address.to_canonical()),
-        Err(_) => text.parse::<IpNet>().ok()?,
-    };
-    Some(net.trunc())
 }
 
 impl fmt::Display for Peer {

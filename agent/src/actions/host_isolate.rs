@@ -18,7 +18,7 @@ type Parameters = catalogue::host::Isolate<Allowed>;
 /// An entry of `allow`. The catalogue's schema rejects all other values.
 #[derive(Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-enum Allowed {
+pub(super) enum Allowed {
     Coordinator,
     Dns,
     Programs,

@@ -75,3 +75,6 @@ impl<'de> Deserialize<'de> for FilePath {
         Ok(FilePath(path))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -13,16 +13,13 @@ use host::{ActionError, ExactPath, process};
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::output;
 use super::parameters::{self, Program};
 use crate::context::Context;
-
-/// Processes in one order, at most.
-const PROCESSES_MAX: usize = 256;
 
 /// How long a process may take to be gone after the signal.
 const GONE_WITHIN: Duration = Duration::from_secs(10);
@@ -85,13 +82,6 @@ enum Verdict {
 /// has been sent.
 pub async fn run(context: Context) -> Result<Value, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters)?;
-    if parameters.processes.len() > PROCESSES_MAX {
-        let message = format!(
-            "`processes` has {} entries; the limit is {PROCESSES_MAX}: split the list",
-            parameters.processes.len()
-        );
-        return Err(ActionError::new("invalid_parameters", message));
-    }
     let signal = match parameters.signal {
         catalogue::process::Signal::Kill => Signal::KILL,
         catalogue::process::Signal::Term => Signal::TERM,
@@ -198,7 +188,7 @@ impl Output {
     /// Succeeds only if every process has exited.
     fn end(self) -> Result<Value, ActionError> {
         let Some(first) = self.refused.first() else {
-            return output::to_json(self);
+            return self.into_json();
         };
         let is_one_reason = self.refused.iter().all(|refused| refused.code == first.code);
         let code = if is_one_reason { first.code } else { "incomplete" };
@@ -216,8 +206,29 @@ impl Output {
             self.refused.len() + self.killed.len() + self.gone.len(),
             reasons.join("; ")
         );
-        let error = ActionError::new(code, message).with_output(output::to_json(self)?);
+        let error = ActionError::new(code, message).with_output(self.into_json()?);
         Err(if was_signalled { error.uncertain() } else { error })
+    }
+
+    /// Cuts the lists to fit an answer. The refusals get their room first, because somebody must act on them.
+    fn into_json(self) -> Result<Value, ActionError> {
+        let counts =
+            json!({"killed": self.killed.len(), "gone": self.gone.len(), "refused": self.refused.len()});
+        let mut output = output::to_json(self)?;
+        let mut bytes = 0;
+        for name in ["refused", "killed", "gone"] {
+            let Some(list) = output[name].as_array_mut() else {
+                continue;
+            };
+            list.retain(|entry| {
+                bytes += entry.to_string().len() + 1;
+                bytes <= output::LISTS_BYTES_MAX
+            });
+        }
+        if bytes > output::LISTS_BYTES_MAX {
+            output["counts"] = counts;
+        }
+        Ok(output)
     }
 }
 

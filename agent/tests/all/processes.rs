@@ -88,6 +88,18 @@ async fn a_process_is_listed_and_killed_by_its_identity() {
 }
 
 #[tokio::test]
+async fn kill_takes_a_whole_listing_and_counts_what_it_cannot_name() {
+    // Linux gives no process the number 4,194,304.
+    let targets = vec![json!({"pid": 4_194_304, "start_ticks": 1}); 10_000];
+    let output = run_in("process.kill", &[], kill_parameters(&targets)).await;
+    assert_eq!(
+        output["counts"],
+        json!({"killed": 0, "gone": 10_000, "refused": 0})
+    );
+    assert!(output.to_string().len() < 64 << 10);
+}
+
+#[tokio::test]
 async fn what_a_process_started_ends_with_it() {
     let folder = tempfile::tempdir().expect("a folder");
     let shell = folder.path().join("cordon-sleeper");

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::parameters::parameters;
 use crate::placement::connection;
-use crate::schema::{about, count, host, list, name, object, path, text, timestamp};
+use crate::schema::{about, count, host, name, object, path, some, text, timestamp};
 use crate::{Action, Impact, RunsOn};
 
 pub(crate) const fn restore() -> Action {
@@ -41,7 +41,7 @@ parameters! {
         /// The last backup at or before this time is restored.
         point: Time => timestamp(),
         /// Only these folders and files. Default: the whole host.
-        paths: Option<Vec<PathBuf>> = None => list(path(), 1_000),
+        paths: Option<Vec<PathBuf>> = None => some(path()),
     }
 }
 

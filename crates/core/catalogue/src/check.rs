@@ -1,15 +1,18 @@
 //! Compiled validators, and their errors as text for people.
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use jsonschema::error::{TypeKind, ValidationErrorKind};
 use jsonschema::{Draft, JsonType, ValidationError, Validator};
 use serde_json::Value;
+use values::Kind;
 
 use crate::host::ALLOWED_PATTERN;
 use crate::net::{ADDRESS_PATTERN, parse_address};
 use crate::schema::{
-    DURATION_PATTERN, HOST_PATTERN, NAME_PATTERN, PATH_PATTERN, PERCENT_PATTERN, REQUEST_PATH_PATTERN,
-    RULESET_PATTERN, SHA256_PATTERN, SIZE_PATTERN, TIMESTAMP_PATTERN,
+    BASE64_PATTERN, DURATION_PATTERN, HOST_PATTERN, NAME_PATTERN, PATH_PATTERN, PERCENT_PATTERN,
+    REQUEST_PATH_PATTERN, RULESET_PATTERN, SHA256_PATTERN, SIZE_PATTERN, TIMESTAMP_PATTERN,
 };
+use crate::typed::is_integer;
 use crate::units::{parse_duration, parse_size};
 
 /// Further errors would say nothing new.
@@ -36,9 +39,9 @@ impl Schemas {
 
     pub(crate) fn check_parameters(&self, parameters: &Value) -> Vec<String> {
         let mut findings = findings(&self.parameters_validator, parameters);
-        // A pattern cannot find overflows and units in the wrong order.
+        // A pattern cannot find an overflow, the 30th of February, or a bracket that is not closed.
         if findings.is_empty() {
-            check_units(&self.parameters, parameters, &mut findings);
+            check_types(&self.parameters, parameters, "", &mut findings);
         }
         findings
     }
@@ -175,23 +178,50 @@ fn place_of(pointer: &str) -> String {
     place
 }
 
-/// Parses every duration, size and address of the top level.
-fn check_units(schema: &Value, parameters: &Value, findings: &mut Vec<String>) {
-    let Some(properties) = schema["properties"].as_object() else {
-        return;
-    };
-    for (name, property) in properties {
-        let Some(text) = parameters[name].as_str() else {
-            continue;
-        };
-        let error = match property["title"].as_str() {
-            Some("duration") => parse_duration(text).err().map(|error| error.to_string()),
-            Some("size") => parse_size(&parameters[name]).err().map(|error| error.to_string()),
-            _ if property["pattern"] == ADDRESS_PATTERN => parse_address(text).err(),
-            _ => None,
-        };
-        if let Some(error) = error {
-            findings.push(format!("`{name}`: {error}"));
+/// Parses every typed value, at any depth, with the parser that its executor uses.
+fn check_types(schema: &Value, value: &Value, pointer: &str, findings: &mut Vec<String>) {
+    match value {
+        _ if schema.is_null() || findings.len() >= FINDINGS_MAX => {}
+        Value::Array(items) => {
+            for (index, item) in items.iter().enumerate() {
+                check_types(&schema["items"], item, &format!("{pointer}/{index}"), findings);
+            }
         }
+        Value::Object(fields) => {
+            for (name, field) in fields {
+                let schema = &schema["properties"][name];
+                check_types(schema, field, &format!("{pointer}/{name}"), findings);
+            }
+        }
+        _ => {
+            let error = parse(schema, value).err();
+            findings.extend(error.map(|error| format!("`{}`: {error}", place_of(pointer))));
+        }
+    }
+}
+
+fn parse(schema: &Value, value: &Value) -> Result<(), String> {
+    let Some(text) = value.as_str() else {
+        // JSON Schema takes `1.0` for an integer. The canonical spelling has no fraction.
+        return match value.is_f64() && is_integer(schema) {
+            true => Err("must be a whole number of at most 63 bits, written in digits".to_owned()),
+            false => Ok(()),
+        };
+    };
+    match (schema["title"].as_str(), schema["pattern"].as_str()) {
+        (Some("duration"), _) => parse_duration(text).map(drop).map_err(|error| error.to_string()),
+        (Some("size"), _) => parse_size(value).map(drop).map_err(|error| error.to_string()),
+        (Some("timestamp"), _) => values::parse(Kind::Timestamp, text)
+            .map(drop)
+            .map_err(|error| error.to_string()),
+        (Some("glob"), _) => values::glob::parse(text).map(drop),
+        (_, Some(ADDRESS_PATTERN)) => parse_address(text).map(drop),
+        // The entries without a dot or a colon are words.
+        (_, Some(ALLOWED_PATTERN)) if text.contains(['.', ':']) => values::peer::parse(text).map(drop),
+        (_, Some(BASE64_PATTERN)) => BASE64_STANDARD
+            .decode(text)
+            .map(drop)
+            .map_err(|_| "must be base64 with its padding; copy it from an output".to_owned()),
+        _ => Ok(()),
     }
 }

@@ -9,7 +9,7 @@ use crate::intel::PROVIDERS_MAX;
 use crate::parameters::{Missing, Size, Span, parameters};
 use crate::schema::{
     TEXT_LENGTH_MAX, about, any_of, artifact, between, boolean, count, duration, found_path, given_file,
-    glob, list, listing, missing, name, object, path_base64, path_errors, pid, ruleset, sha256, size, some,
+    globs, list, listing, missing, name, object, path_base64, path_errors, pid, ruleset, sha256, size, some,
     text, whole_list,
 };
 use crate::{Action, Impact, RunsOn};
@@ -101,9 +101,9 @@ parameters! {
         /// Folders to search.
         roots: Vec<File> => some(given_file()),
         /// A file's path beneath its root, or its name, must match one of these. Default: every file.
-        globs: Vec<String> = Vec::new() => some(glob()),
+        globs: Vec<String> = Vec::new() => globs(),
         /// Files and folders that match one of these are skipped.
-        exclude: Vec<String> = Vec::new() => some(glob()),
+        exclude: Vec<String> = Vec::new() => globs(),
         /// Smaller files are skipped.
         size_min: Size = Size(0) => size(),
         /// Larger files are skipped.
@@ -137,7 +137,7 @@ parameters! {
         /// Folders to collect from, with `globs`.
         roots: Vec<File> = Vec::new() => some(given_file()),
         /// Which files beneath `roots`.
-        globs: Vec<String> = Vec::new() => some(glob()),
+        globs: Vec<String> = Vec::new() => globs(),
         /// The limit for all files together. `skipped` names the others. Programs of `processes` go first, then files,
         /// the smallest first, and holes do not count.
         max_bytes: Size => size(),

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::parameters::{Size, Span, choice, parameters};
 use crate::placement::connection;
 use crate::schema::{
-    about, any_of, between, boolean, code, count, duration, filled_text, found_path, glob, list, listing,
+    about, any_of, between, boolean, code, count, duration, filled_text, found_path, globs, list, listing,
     name, object, one_of, path, path_base64, path_errors, percent, ruleset, sha256, size, some, text,
     whole_list,
 };
@@ -207,7 +207,7 @@ parameters! {
     /// The parameters of `host.collect`.
     pub struct Collect<File> {
         /// Which files beneath `roots`.
-        files: Option<Vec<String>> = None => some(glob()),
+        files: Option<Vec<String>> = None => globs(),
         /// Folders to collect from. Default: every local file system.
         roots: Option<Vec<File>> = None => some(path()),
         /// Logs by their common names, e.g. `security`, `system`, `audit`, `sysmon`, `journal`. `skipped` names those
@@ -289,7 +289,7 @@ fn device() -> Value {
     )
 }
 
-/// An entry of `allow`. The agent parses the addresses; this pattern finds most mistakes before a run begins.
+/// The form of an entry of `allow`. `values::peer` parses the addresses.
 pub(crate) const ALLOWED_PATTERN: &str = r"^(coordinator|dns|programs|([0-9]{1,3}(\.[0-9]{1,3}){3}(/[0-9]{1,2})?(:[0-9]{1,5}(/(tcp|udp))?)?)|([0-9a-fA-F:.]*:[0-9a-fA-F:.]*(/[0-9]{1,3})?)|(\[[0-9a-fA-F:.]+(/[0-9]{1,3})?\]:[0-9]{1,5}(/(tcp|udp))?))$";
 
 fn allowed() -> Value {

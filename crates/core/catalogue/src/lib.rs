@@ -19,6 +19,7 @@
 //! - Every object is closed (`additionalProperties: false`), and every text, list and number has a limit. So an agent
 //!   cannot send more than its schema allows. Only data from other systems may be open, as OCSF events or any JSON;
 //!   its total size is limited.
+//! - An executor can read all parameters that pass [`Action::check_parameters`]: both use one parser for each type.
 //! - An inverse is an action of the catalogue without an inverse. It takes its required parameters from the action
 //!   that it undoes.
 //! - "Succeeded" means done, as [`Action::success`] says for each action. Whatever was not done or not read fails the

@@ -12,6 +12,9 @@ use crate::schema::{
 };
 use crate::{Action, Impact, RunsOn};
 
+/// Time for thousands of mailboxes on a server that throttles.
+const CAMPAIGN_MS: u64 = 1_800_000;
+
 pub(crate) const fn search() -> Action {
     Action {
         name: "mail.search",
@@ -24,7 +27,7 @@ pub(crate) const fn search() -> Action {
         runs_on: RunsOn::Coordinator,
         opt_in: false,
         platforms: &[],
-        default_timeout_ms: 300_000,
+        default_timeout_ms: CAMPAIGN_MS,
         // Without any of these, every message of every mailbox would match.
         parameters: || {
             any_of(
@@ -59,7 +62,7 @@ pub(crate) const fn purge() -> Action {
         runs_on: RunsOn::Coordinator,
         opt_in: false,
         platforms: &[],
-        default_timeout_ms: 300_000,
+        default_timeout_ms: CAMPAIGN_MS,
         parameters: purge_parameters,
         output: || moved("purged"),
         schemas: OnceLock::new(),
@@ -78,7 +81,7 @@ pub(crate) const fn restore() -> Action {
         runs_on: RunsOn::Coordinator,
         opt_in: false,
         platforms: &[],
-        default_timeout_ms: 300_000,
+        default_timeout_ms: CAMPAIGN_MS,
         parameters: || with_connection(Move::schema()),
         output: || moved("restored"),
         schemas: OnceLock::new(),
@@ -98,8 +101,8 @@ parameters! {
         recipient: Option<String> = None => typed_text(Kind::Email, 320),
         /// How far back.
         within: Span => duration(),
-        /// The highest number of results. Default: 1000.
-        limit: usize = 1000 => between(1, LISTING_LENGTH_MAX as i64),
+        /// The highest number of results. Default: 10,000.
+        limit: usize = 10_000 => between(1, LISTING_LENGTH_MAX as i64),
     }
 
     /// The parameters of `mail.purge` and `mail.restore`.

@@ -142,6 +142,10 @@ fn kill_output() -> Value {
                 json!({"pid": pid(), "code": code(), "reason": text(1024)}),
                 &["pid", "code", "reason"],
             )),
+            "counts": about(
+                object(json!({"killed": count(), "gone": count(), "refused": count()}), &["killed", "gone", "refused"]),
+                "Only if a list is too long for an answer, and was cut: the true lengths.",
+            ),
         }),
         &["killed", "gone", "refused"],
     )

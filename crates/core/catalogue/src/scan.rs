@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::parameters::{Missing, Size, parameters};
 use crate::schema::{
     RULES_LENGTH_MAX, about, any_of, between, boolean, code, count, filled_text, found_path, given_file,
-    glob, list, listing, missing, object, path_base64, path_errors, pid, sha256, size, some, text,
+    glob, globs, list, listing, missing, object, path_base64, path_errors, pid, sha256, size, some, text,
     whole_list,
 };
 use crate::{Action, Impact, RunsOn};
@@ -43,7 +43,7 @@ parameters! {
         /// `{name, exe}`, as in `process.list`.
         processes: Vec<ProcessSelector> = Vec::new() => some(any_of(ProcessSelector::schema(), &[&["pid"], &["name"], &["exe"]])),
         /// Only files that match one of these. Default: every file.
-        globs: Vec<String> = Vec::new() => some(glob()),
+        globs: Vec<String> = Vec::new() => globs(),
         /// Larger files are skipped. Default: `64MiB`.
         max_file_bytes: Size = Size(64 << 20) => size(),
         /// Stop after this many matches. Default: 1000.

@@ -4,10 +4,8 @@ use serde_json::{Map, Value, json};
 
 /// The longest path that Linux takes.
 pub(crate) const PATH_LENGTH_MAX: u64 = 4096;
-/// The most entries in one list of an output. `truncated` says that there were more.
+/// The most entries in one list of an output, where `truncated` says that there were more, or of a parameter.
 pub const LISTING_LENGTH_MAX: u64 = 10_000;
-/// The most roots, paths, globs or hashes in the parameters of one task.
-pub const PARAMETER_LIST_LENGTH_MAX: u64 = 1_000;
 /// The longest free text, e.g. a reason or an error.
 pub(crate) const TEXT_LENGTH_MAX: u64 = 1_024;
 /// The longest text of YARA rules in parameters, which are part of the replicated log. A longer text is evidence, and
@@ -21,6 +19,8 @@ pub const SIZE_PATTERN: &str = "^[0-9]{1,15}(B|KiB|MiB|GiB|TiB|KB|MB|GB|TB|kB)?$
 pub const SHA256_PATTERN: &str = "^[0-9a-f]{64}$";
 /// An absolute path.
 pub(crate) const PATH_PATTERN: &str = "^/[^\\x00]*$";
+/// The characters of base64.
+pub(crate) const BASE64_PATTERN: &str = "^[A-Za-z0-9+/]*={0,2}$";
 /// An agent's id.
 pub(crate) const HOST_PATTERN: &str = "^[a-z0-9-]{1,63}$";
 /// A time in RFC 3339.
@@ -82,9 +82,9 @@ pub(crate) fn list(items: Value, length_max: u64) -> Value {
     json!({"type": "array", "items": items, "maxItems": length_max})
 }
 
-/// A list of parameters with at least one item.
+/// A list of parameters with at least one item. It takes any listing of an output.
 pub(crate) fn some(items: Value) -> Value {
-    json!({"type": "array", "items": items, "minItems": 1, "maxItems": PARAMETER_LIST_LENGTH_MAX})
+    json!({"type": "array", "items": items, "minItems": 1, "maxItems": LISTING_LENGTH_MAX})
 }
 
 /// A listing in an output.
@@ -157,12 +157,17 @@ pub(crate) fn found_path() -> Value {
 
 /// The exact bytes of a path that is not UTF-8.
 pub(crate) fn path_base64() -> Value {
-    json!({"type": "string", "pattern": "^[A-Za-z0-9+/]*={0,2}$", "maxLength": 2 * PATH_LENGTH_MAX})
+    json!({"type": "string", "pattern": BASE64_PATTERN, "maxLength": 2 * PATH_LENGTH_MAX})
 }
 
 /// A shell-like pattern.
 pub(crate) fn glob() -> Value {
     json!({"type": "string", "title": "glob", "minLength": 1, "maxLength": PATH_LENGTH_MAX})
+}
+
+/// At least one such pattern.
+pub(crate) fn globs() -> Value {
+    json!({"type": "array", "items": glob(), "minItems": 1, "maxItems": values::glob::GLOBS_MAX})
 }
 
 /// 64 lower-case hex digits.

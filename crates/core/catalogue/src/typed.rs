@@ -26,6 +26,13 @@ pub fn canonical(schema: &Value, value: &mut Value) {
                 *value = rewritten;
             }
         }
+        Value::Number(number) if number.is_f64() && is_integer(schema) => {
+            // A number beyond 63 bits is left for the check.
+            let is_whole = |float: &f64| float.fract() == 0.0 && float.abs() < i64::MAX as f64;
+            if let Some(whole) = number.as_f64().filter(is_whole) {
+                *number = (whole as i64).into();
+            }
+        }
         Value::Array(items) => {
             if let Some(schema) = schema.get("items") {
                 items.iter_mut().for_each(|item| canonical(schema, item));
@@ -54,6 +61,14 @@ pub fn canonical(schema: &Value, value: &mut Value) {
             }
         }
         _ => {}
+    }
+}
+
+/// Whether the only numbers that a schema takes are whole ones.
+pub(crate) fn is_integer(schema: &Value) -> bool {
+    match &schema["type"] {
+        Value::Array(types) => types.contains(&"integer".into()) && !types.contains(&"number".into()),
+        only => only == "integer",
     }
 }
 

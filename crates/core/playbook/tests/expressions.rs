@@ -451,7 +451,7 @@ fn a_list_that_can_outgrow_a_parameter_gets_a_warning() {
         ("1001", "MATCHES.map(m, m.path)", true),
         (
             "'${size(inputs.note)}'",
-            "['/a'] + MATCHES.map(m, {'path': m.path}).distinct()",
+            "['/a'] + MATCHES.map(m, m.path).distinct()",
             true,
         ),
         ("1001", "steps.d.output.paths", true),
@@ -461,11 +461,13 @@ fn a_list_that_can_outgrow_a_parameter_gets_a_warning() {
     ] {
         let steps = "f: {do: file.find, targets: all, with: {roots: [/a], max_matches: LIMIT}}\n\
              d: {needs: [f], decide: [{else: {paths: '${steps.f.ok.map(i, i.output.matches.map(m, m.path)).flatten()}'}}]}\n\
-             x: {needs: [f, d], do: file.hash, targets: all, with: {paths: \"${PATHS}\"}}"
+             x: {needs: [f, d], do: file.find, targets: all, with: {roots: [/a], exclude: \"${PATHS}\"}}"
             .replace("LIMIT", limit)
             .replace("PATHS", paths)
             .replace("MATCHES", "steps.f.here.output.matches");
         assert_eq!(codes(&steps).contains(&"W0408"), is_warned, "{steps}");
+        let takes_any_listing = steps.replace("roots: [/a], exclude", "roots");
+        assert!(!codes(&takes_any_listing).contains(&"W0408"), "{steps}");
     }
 }
 

@@ -4,6 +4,8 @@
 //! - [`refang`]: undoes `hxxp`, `[.]` and the like.
 //! - [`parse_duration`], [`parse_size`]: the same spellings, to numbers.
 //! - [`config`]: durations and sizes in configuration files.
+//! - [`glob`]: patterns for the names of files.
+//! - [`peer`]: an address or a network, with or without a port.
 //! - [`text`]: bytes to text, with byte-order marks and UTF-16.
 //! - [`first_bytes`], [`first_chars`], [`shorten()`]: text within a limit.
 //! - [`escape`]: foreign text for terminals and pages.
@@ -22,9 +24,11 @@ mod decimal;
 mod defang;
 mod duration;
 pub mod escape;
+pub mod glob;
 mod hash;
 pub mod json;
 mod name;
+pub mod peer;
 mod redact;
 mod shorten;
 mod size;

@@ -6,7 +6,7 @@ use crate::{Cause, Kind, ValueError, trim};
 /// A size must fit an int of CEL.
 const BYTES_MAX: u64 = i64::MAX as u64;
 
-const UNITS: [(&str, u64); 12] = [
+const UNITS: [(&str, u64); 16] = [
     ("", 1),
     ("B", 1),
     ("byte", 1),
@@ -19,6 +19,11 @@ const UNITS: [(&str, u64); 12] = [
     ("MiB", 1 << 20),
     ("GiB", 1 << 30),
     ("TiB", 1 << 40),
+    // As Kubernetes writes them.
+    ("Ki", 1 << 10),
+    ("Mi", 1 << 20),
+    ("Gi", 1 << 30),
+    ("Ti", 1 << 40),
 ];
 
 pub(crate) const FORM: &str =

@@ -4,15 +4,10 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
+use globset::{GlobSet, GlobSetBuilder};
+use values::glob::{self, GLOBS_MAX};
 
 use crate::error::ActionError;
-
-/// At most this many globs in one list.
-const GLOBS_MAX: usize = 64;
-
-/// At most this many bytes in one glob.
-const GLOB_BYTES_MAX: usize = 1024;
 
 /// A set of globs. A glob without `/` matches the file name at any depth (`*.locked`). A glob with `/` matches the path
 /// relative to the root (`home/*/notes.txt`) or the absolute path (`/srv/**/README*`). `*` does not cross a `/`; `**`
@@ -38,17 +33,7 @@ impl Patterns {
         }
         let (mut names, mut paths) = (GlobSetBuilder::new(), GlobSetBuilder::new());
         for text in globs {
-            if text.len() > GLOB_BYTES_MAX {
-                return Err(wrong(format!(
-                    "a glob has {} bytes; the limit is {GLOB_BYTES_MAX}",
-                    text.len()
-                )));
-            }
-            let glob = GlobBuilder::new(&plain(text).map_err(wrong)?)
-                .literal_separator(true)
-                .backslash_escape(true)
-                .build()
-                .map_err(|error| wrong(format!("{text:?} is not a valid glob: {}", error.kind())))?;
+            let glob = glob::parse(text).map_err(wrong)?;
             if text.contains('/') {
                 paths.add(glob)
             } else {
@@ -75,44 +60,6 @@ impl Patterns {
             || self.paths.is_match(path(relative))
             || self.paths.is_match(path(absolute))
     }
-}
-
-/// Removes redundant path components from a glob and rejects likely typos. A mistyped glob would match nothing, and the
-/// host would appear clean.
-fn plain(text: &str) -> Result<String, String> {
-    let text = text.trim();
-    let is_quoted = ['"', '\'']
-        .iter()
-        .any(|quote| text.starts_with(*quote) && text.ends_with(*quote));
-    if is_quoted && text.len() > 1 {
-        return Err(format!("{text} has quotes around it: leave them out"));
-    }
-    let after_backslash = text.split('\\').skip(1).filter_map(|rest| rest.chars().next());
-    if let Some(next) = after_backslash.into_iter().find(|next| next.is_alphanumeric()) {
-        return Err(format!(
-            "{text:?} has a `\\` before `{next}`: write `/` between folders"
-        ));
-    }
-    let parts: Vec<&str> = text.split('/').collect();
-    if parts.contains(&"..") {
-        return Err(format!(
-            "{text:?} contains `..` and can never match: write the path without `..`"
-        ));
-    }
-    let said: Vec<&str> = parts
-        .iter()
-        .copied()
-        .filter(|part| !["", "."].contains(part))
-        .collect();
-    let start = if text.starts_with('/') { "/" } else { "" };
-    let plain = format!("{start}{}", said.join("/"));
-    let is_folder = parts.len() > 1 && parts.last() == Some(&"");
-    Ok(match (is_folder, said.len()) {
-        (_, 0) => format!("{start}**"),
-        (false, _) => plain,
-        (true, 1) if start.is_empty() => format!("**/{plain}/**"),
-        (true, _) => format!("{plain}/**"),
-    })
 }
 
 #[cfg(test)]

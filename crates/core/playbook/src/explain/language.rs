@@ -757,9 +757,9 @@ pub(super) const ALL: &[Explanation] = &[
          them. Lower the limit of that step, use a `foreach`, or choose a part with `take`.",
         Steps,
         "find: {do: file.find, targets: all, with: {roots: [/srv], max_matches: 5000}}\n\
-         hash: {do: file.hash, targets: all, needs: [find], with: {paths: \"${steps.find.here.output.matches.map(m, m.path)}\"}}",
-        "find: {do: file.find, targets: all, with: {roots: [/srv], max_matches: 1000}}\n\
-         hash: {do: file.hash, targets: all, needs: [find], with: {paths: \"${steps.find.here.output.matches.map(m, m.path)}\"}}",
+         rest: {do: file.find, targets: all, needs: [find], with: {roots: [/srv], exclude: \"${steps.find.here.output.matches.map(m, m.path)}\"}}",
+        "find: {do: file.find, targets: all, with: {roots: [/srv], max_matches: 64}}\n\
+         rest: {do: file.find, targets: all, needs: [find], with: {roots: [/srv], exclude: \"${steps.find.here.output.matches.map(m, m.path)}\"}}",
     ),
     with_example(
         "W0409",

@@ -1,6 +1,6 @@
 //! Finds lists of results that can have more entries than a parameter takes.
 
-use catalogue::schema::{LISTING_LENGTH_MAX, PARAMETER_LIST_LENGTH_MAX};
+use catalogue::schema::LISTING_LENGTH_MAX;
 use expr::document::ReadFields;
 
 use super::Flow;
@@ -8,6 +8,9 @@ use super::origin::{Leaf, Origins};
 use crate::compile::Compiler;
 use crate::compile::step::Placed;
 use crate::manifest::{Kind, Step, Template};
+
+/// The default of `max_matches` and `max_files`.
+const RESULTS_DEFAULT: u64 = 1_000;
 
 impl Compiler {
     /// Warns of each parameter of a traced step that gets such a list.
@@ -21,6 +24,7 @@ impl Compiler {
         for (name, template) in with {
             if let Template::Expression(expression) = template
                 && let Some(entries_max) = action.parameters_schema()["properties"][name]["maxItems"].as_u64()
+                && entries_max < LISTING_LENGTH_MAX
                 && let Some(number) = placed
                     .uses
                     .clone()
@@ -34,7 +38,7 @@ impl Compiler {
                     "W0408",
                     flow.uses[number].place,
                     format!("this list can have more than the {entries_max} entries that `{name}` takes; the task then fails"),
-                    format!("lower `max_matches` or `max_files` to {entries_max}, use a `foreach`, or pass on a part with `.take({entries_max}, 250000)`"),
+                    format!("lower `max_matches` or `max_files` to {entries_max}, use a `foreach`, or pass on a part with `.take({entries_max})`"),
                 );
             }
         }
@@ -63,13 +67,13 @@ impl Origins<'_> {
     }
 }
 
-/// Whether a step may raise the limit of its results above that of a parameter.
+/// Whether a step may raise the limit of its results above the default.
 fn asks_for_many(step: &Step) -> bool {
     let Kind::Do { with, .. } = &step.kind else {
         return false;
     };
     match with.get("max_matches").or(with.get("max_files")) {
-        Some(Template::Literal(limit)) => limit.as_u64() > Some(PARAMETER_LIST_LENGTH_MAX),
+        Some(Template::Literal(limit)) => limit.as_u64() > Some(RESULTS_DEFAULT),
         computed => computed.is_some(),
     }
 }
