@@ -10,6 +10,9 @@ use crate::{
     output::{Format, Output, clean, plural},
 };
 
+/// A table shows no more of a task's parameters, which may hold a list of thousands.
+const PARAMETERS_SHOWN_BYTES_MAX: usize = 2_000;
+
 /// Rolls back an ended run. The cluster carries out exactly the plan that was shown, or refuses.
 pub async fn rollback(
     out: Output,
@@ -136,6 +139,11 @@ fn with(undo: &view::Undo, task: &view::UndoTask) -> String {
         ("", _) if task.parameters.text.is_empty() && !task.goes_on => {
             "computed later, from a long list".to_owned()
         }
+        ("", _) if task.parameters.text.len() > PARAMETERS_SHOWN_BYTES_MAX => format!(
+            "{}... ({} bytes; `-o json` has all)",
+            values::first_bytes(&task.parameters.text, PARAMETERS_SHOWN_BYTES_MAX),
+            task.parameters.text.len()
+        ),
         ("", _) => task.parameters.text.clone(),
         (problem, "") => problem.to_owned(),
         (problem, _) => format!("will fail: {problem}"),

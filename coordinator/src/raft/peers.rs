@@ -25,8 +25,8 @@ use crate::storage::Checkpoint;
 
 /// The maximum number of queued batches per peer. Further ones are dropped and reported to Raft.
 const QUEUE_MAX: usize = 512;
-/// A batch, and a frame of several, is closed when it has grown beyond this. (One message may be 1 MiB, so a frame stays
-/// below 4 MiB; servers take 16 MiB.)
+/// A batch, and a frame of several, is closed when it has grown beyond this. (One message may be 5 MiB, so a frame stays
+/// below 8 MiB; servers take 16 MiB.)
 const FRAME_BYTES: usize = 1 << 20;
 /// The first pause before another try to connect; doubled up to [`BACKOFF_MAX`], with jitter.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);

@@ -8,7 +8,7 @@ use crate::raft::codec;
 use crate::raft::io::{Halt, ProposalId, Refused};
 use crate::raft::membership::{Change, ChangeRefused};
 
-/// The largest entry. (The rule for commands is 64 KiB; plans and manifests may be larger.)
+/// The largest entry, apart from the parameters of one task. (The rule for commands is 64 KiB; plans and manifests may be larger.)
 pub const ENTRY_BYTES_MAX: usize = 1 << 20;
 /// Proposals are refused when more than this many committed entries are unapplied.
 const APPLY_LAG_MAX: u64 = 10_000;
@@ -31,12 +31,16 @@ impl Replica {
             return self.refused.push((id, Refused::Busy));
         }
         let sets_back = matches!(envelope.command, Command::SetTimeBack(_));
+        let limit_bytes = match envelope.command {
+            Command::Decide { .. } => ENTRY_BYTES_MAX + engine::limits::DECISIONS_EXTRA_BYTES_MAX,
+            _ => ENTRY_BYTES_MAX,
+        };
         let at = self.time.now();
         let bytes = codec::encode(&Entry { at, envelope });
-        if bytes.len() > ENTRY_BYTES_MAX {
+        if bytes.len() > limit_bytes {
             let refused = Refused::TooLarge {
                 size_bytes: bytes.len(),
-                limit_bytes: ENTRY_BYTES_MAX,
+                limit_bytes,
             };
             return self.refused.push((id, refused));
         }

@@ -180,7 +180,7 @@ pub(crate) const SCHEDULE_LATE_MS: u64 = 60 * 1000;
 
 /// What the planner aims at for one command, bytes (estimated): large entries slow every small one.
 pub const COMMAND_BYTES: usize = 48 * 1024;
-/// One decision, bytes. The rest of a log entry's 1 MiB is for its envelope.
+/// One decision without its largest parameters, bytes. The rest of a log entry's 1 MiB is for its envelope.
 pub(crate) const DECISION_BYTES_MAX: usize = 1_040_000;
 /// The long lists of one host in one run that expressions read, bytes of JSON.
 pub const HOST_LISTS_BYTES_MAX: u64 = 16 << 20;
@@ -194,8 +194,16 @@ pub(crate) const LIST_BYTES_MIN: u64 = 32 << 10;
 pub(crate) const LIST_ENTRY_STEPS: u64 = 100;
 /// The most such further steps.
 pub(crate) const LIST_STEPS_MAX: u64 = 4 * expr::eval::STEPS_MAX;
-/// Rendered parameters of one task, bytes of JSON.
+/// Rendered parameters of a message or a child run, bytes of JSON. Those of an action count as large beyond this.
 pub(crate) const PARAMETERS_BYTES_MAX: usize = 256 * 1024;
+/// Rendered parameters of a call. No expression has a larger result.
+pub(crate) const CALL_PARAMETERS_BYTES_MAX: usize = 4 << 20;
+/// Rendered parameters of a task on a host. Agents of every version read messages of 2 MiB.
+pub(crate) const HOST_PARAMETERS_BYTES_MAX: usize = 2_000_000;
+/// The large parameters of all tasks of one step.
+pub(crate) const STEP_PARAMETERS_BYTES_MAX: usize = 64 << 20;
+/// How much larger than other log entries one with decisions may be: by the parameters of one task.
+pub const DECISIONS_EXTRA_BYTES_MAX: usize = CALL_PARAMETERS_BYTES_MAX;
 /// How long the planner waits for its own proposals to be applied before it thinks that they were
 /// dropped and decides again.
 pub(crate) const PROPOSAL_WAIT_MS: u64 = 1_000;

@@ -18,6 +18,8 @@ use crate::{RECORDED_RUN_BYTES_MAX, RECORDED_STEP_BYTES_MAX, RECORDED_TASKS_MAX}
 #[rustfmt::skip]
 const INTERVENTIONS: [&str; 7] =
     ["run.cancel", "run.pause", "run.resume", "run.retry", "run.rollback", "run.timeout", "task.settle"];
+/// The JSON that stands for details which are too large.
+const LEFT_OUT: &str = "\"(left out)\"";
 /// The estimated size of a task without its texts.
 const TASK_BYTES: usize = 256;
 
@@ -232,7 +234,14 @@ impl Recorder<'_> {
             ended_at: step.ended_at,
             counts: step.counts,
             output: step.output.clone(),
-            parameters: step.shared.as_ref().and_then(|shared| shared.parameters.clone()),
+            parameters: step.shared.as_ref().and_then(|shared| {
+                let text = shared.parameters.clone()?;
+                Some(if text.len() <= RECORDED_STEP_BYTES_MAX {
+                    text
+                } else {
+                    LEFT_OUT.into()
+                })
+            }),
             tasks: self.tasks(number),
         }
     }
@@ -287,10 +296,8 @@ impl Recorder<'_> {
             self.room_bytes = room_bytes;
             step_room -= detail_bytes;
             detailed += usize::from(fits);
-            let detail = |text: &Option<Arc<str>>| {
-                text.clone()
-                    .map(|text| if fits { text } else { "\"(left out)\"".into() })
-            };
+            let detail =
+                |text: &Option<Arc<str>>| text.clone().map(|text| if fits { text } else { LEFT_OUT.into() });
             kept.push(TaskRecord {
                 number: view.item,
                 host: view.agent.cloned(),

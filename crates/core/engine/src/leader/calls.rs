@@ -50,6 +50,8 @@ struct CallState {
     call: Assignment,
     stage: Stage,
     system: String,
+    /// It counts among the calls in flight to its system.
+    has_slot: bool,
     until_ms: u64,
     /// The receiver may have seen the call.
     may_be_sent: bool,
@@ -224,6 +226,7 @@ impl Calls {
             call,
             stage: Stage::Waiting,
             system,
+            has_slot: false,
             until_ms,
             may_be_sent: !self.had_first_look,
             is_inherited: !self.had_first_look,
@@ -244,6 +247,7 @@ impl Calls {
             if let Some(known) = known.filter(|known| known.stage == Stage::Waiting) {
                 known.stage = Stage::Made;
                 known.may_be_sent = true;
+                known.has_slot = true;
                 turns.taken += 1;
                 ctx.outputs.push(Output::Call(known.call.clone()));
             }
@@ -267,9 +271,14 @@ impl Calls {
         was_sent
     }
 
-    fn release_call_slot(&mut self, key: AttemptKey) {
-        let Some(known) = self.known.get(&key) else { return };
-        if let Some(turns) = self.turns.get_mut(&known.system) {
+    /// Lets the next call to the same system begin.
+    pub fn release_call_slot(&mut self, key: AttemptKey) {
+        let Some(known) = self.known.get_mut(&key) else {
+            return;
+        };
+        if std::mem::take(&mut known.has_slot)
+            && let Some(turns) = self.turns.get_mut(&known.system)
+        {
             turns.taken -= 1;
             self.freed.insert(known.system.clone());
         }

@@ -93,6 +93,9 @@ pub enum Input<'a> {
     EffectsLost,
     /// A proposal was answered.
     Answered(ProposalId, ProposalResult),
+    /// A call has made its change, and only polls until the change takes effect. That may take hours, so the call no
+    /// longer keeps others to its system waiting.
+    Polling(AttemptKey),
     /// A call ended by itself.
     Called(CallEnded),
     /// Drafting a run finished or failed.
@@ -246,6 +249,7 @@ impl Leader {
                     self.answered(now, purpose, answer);
                 }
             }
+            Input::Polling(attempt) => self.calls.release_call_slot(attempt),
             Input::Called(ended) => self.calls.called(ended),
             Input::Drafted(drafted) => match *drafted {
                 DraftResult::Child(attempt, drafted) => self.children.drafted(attempt, drafted),

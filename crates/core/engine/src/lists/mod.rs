@@ -14,6 +14,7 @@ use expr::eval::Shared;
 use serde_json::Value;
 
 use crate::id::{Digest, TaskKey};
+use crate::limits::PARAMETERS_BYTES_MAX;
 use crate::sources::parsed;
 
 pub(crate) use admission::{Admission, refusals};
@@ -30,6 +31,12 @@ const ENTRY_BYTES_MAX: usize = 1 << 20;
 /// Whether an agent's name for evidence is that of a list, like `file.find/matches.jsonl`. Files have absolute paths.
 pub fn is_list_name(path: &[u8]) -> bool {
     !path.starts_with(b"/") && path.ends_with(b".jsonl")
+}
+
+/// The size of parameters that are large, because they hold a long list. Others count as 0.
+pub(crate) fn large_bytes(parameters: Option<&str>) -> usize {
+    let bytes = parameters.map(str::len);
+    bytes.filter(|bytes| *bytes > PARAMETERS_BYTES_MAX).unwrap_or(0)
 }
 
 /// Names one long list of one task.

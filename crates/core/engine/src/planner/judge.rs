@@ -12,6 +12,7 @@ use super::task_action::TaskWork;
 use crate::codes::EXPECTATION;
 use crate::command::{Decision, TaskError, Verdict};
 use crate::limits::PASS_EVAL_STEPS_MAX;
+use crate::lists::large_bytes;
 use crate::sources::{Sources, parsed};
 use crate::state::probes::ProbeSettings;
 
@@ -53,7 +54,10 @@ impl RunPlanner<'_> {
         for (item, _, verdict) in &verdicts {
             self.verdicts.insert((step, *item), verdict.clone());
         }
-        for chunk in verdicts.chunks(1_000) {
+        // A probe with large parameters needs a log entry of its own.
+        let is_large = |(_, _, verdict): &(u32, u32, Verdict)| matches!(verdict, Verdict::Probe(look) if large_bytes(Some(&look.parameters)) > 0);
+        let groups = verdicts.chunk_by(|one, next| !is_large(one) && !is_large(next));
+        for chunk in groups.flat_map(|group| group.chunks(1_000)) {
             self.decisions.push(Decision::Judge {
                 run: self.run.id,
                 step,

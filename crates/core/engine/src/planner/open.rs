@@ -1,5 +1,6 @@
 //! Opens a step: evaluates its condition, items and parameters, and creates its tasks.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -15,8 +16,9 @@ use super::task_action::TaskWork;
 use crate::command::{Decision, Gated, InitialOutcome, NewTask, NewTasks, TaskError};
 use crate::id::AgentId;
 use crate::limits::{
-    COMMAND_BYTES, PARAMETERS_BYTES_MAX, PASS_EVAL_STEPS_MAX, STEP_STEPS_MAX, STEP_TASKS_MAX,
+    COMMAND_BYTES, PASS_EVAL_STEPS_MAX, STEP_PARAMETERS_BYTES_MAX, STEP_STEPS_MAX, STEP_TASKS_MAX,
 };
+use crate::lists::large_bytes;
 use crate::sources::{Sources, parsed};
 use crate::state::steps::Shared;
 use crate::state::tasks::Task;
@@ -182,7 +184,16 @@ impl RunPlanner<'_> {
                 "the step has {total} tasks; the limit is {STEP_TASKS_MAX}"
             ));
         }
-        let render = |scope: &Scope<'_>| parameters(self.state, scope, with, work);
+        let large = Cell::new(0);
+        let render = |scope: &Scope<'_>| -> Result<Arc<str>, TaskError> {
+            // The step fails below, so further parameters would only take memory.
+            if large.get() > STEP_PARAMETERS_BYTES_MAX {
+                return Ok("{}".into());
+            }
+            let text = parameters(self.state, scope, with, work)?;
+            large.set(large.get() + large_bytes(Some(&text)));
+            Ok(text)
+        };
         let same = if own || total == 0 {
             None
         } else {
@@ -241,6 +252,7 @@ impl RunPlanner<'_> {
                 NewTasks::Each(take_within_budget(tasks, total)?)
             }
         };
+        self.check_large_parameters(step, large.get())?;
         let gated = match &tasks {
             NewTasks::Hosts { count } => self.gated(
                 declared,
@@ -254,6 +266,26 @@ impl RunPlanner<'_> {
             }
         };
         Ok(Opening { shared, tasks, gated })
+    }
+
+    /// Every coordinator keeps all parameters in memory, so the large ones of a step have a common limit.
+    fn check_large_parameters(&self, step: u16, added_bytes: usize) -> Result<(), String> {
+        if added_bytes == 0 {
+            return Ok(());
+        }
+        let known = self.run.steps[usize::from(step)].tasks.iter();
+        let bytes = added_bytes
+            + known
+                .map(|task| large_bytes(task.parameters.as_deref()))
+                .sum::<usize>();
+        if bytes > STEP_PARAMETERS_BYTES_MAX {
+            return Err(super::too_large(
+                "the parameters of a step",
+                bytes,
+                STEP_PARAMETERS_BYTES_MAX,
+            ));
+        }
+        Ok(())
     }
 
     /// The eligible hosts that have no task yet, in rollout order. In a staged rollout critical hosts come last, so
@@ -592,8 +624,9 @@ pub(super) fn parameters(
         return Err(error("parameters", problems));
     }
     let text = canonical_json(&value);
-    if text.len() > PARAMETERS_BYTES_MAX {
-        let why = super::too_large("the parameters of a task", text.len(), PARAMETERS_BYTES_MAX);
+    let bytes_max = work.parameters_bytes_max(&value);
+    if text.len() > bytes_max {
+        let why = super::too_large("the parameters of a task", text.len(), bytes_max);
         return Err(error("parameters", why));
     }
     Ok(text.into())

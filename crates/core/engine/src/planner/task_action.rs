@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use catalogue::schema::{PARAMETER_LIST_LENGTH_MAX, is_condition};
+use catalogue::schema::{LISTING_LENGTH_MAX, is_condition};
 use catalogue::{Action, Impact};
 use expr::eval::{EvalError, Scope};
 use playbook::manifest::{Kind, Template};
 use serde_json::Value;
 
 use super::SHORTEN;
-use crate::limits::{ATTEMPT_MS_DEFAULT, CHILD_MS_DEFAULT};
+use crate::limits::{
+    ATTEMPT_MS_DEFAULT, CALL_PARAMETERS_BYTES_MAX, CHILD_MS_DEFAULT, HOST_PARAMETERS_BYTES_MAX,
+    PARAMETERS_BYTES_MAX,
+};
 use crate::plan::child::impact_of;
 use crate::state::{Run, State};
 
@@ -61,13 +64,23 @@ impl TaskWork {
                 let mut text = format!("{}: {}", action.name, problems.join("; "));
                 let values = parameters.as_object().into_iter().flat_map(|all| all.values());
                 let longest = values.filter_map(Value::as_array).map(Vec::len).max();
-                if let Some(entries) = longest.filter(|&entries| entries as u64 > PARAMETER_LIST_LENGTH_MAX) {
+                if let Some(entries) = longest.filter(|&entries| entries as u64 > LISTING_LENGTH_MAX) {
                     text +=
                         &format!(". {entries} entries are too many for the parameters of a task: {SHORTEN}");
                 }
                 Some(text)
             }
             TaskWork::Run(_) => None,
+        }
+    }
+
+    /// The limit for these parameters, as JSON.
+    pub fn parameters_bytes_max(self, parameters: &Value) -> usize {
+        let has_connection = parameters.get(catalogue::CONNECTION).is_some();
+        match self {
+            TaskWork::Action(action) if action.is_call(has_connection) => CALL_PARAMETERS_BYTES_MAX,
+            TaskWork::Action(_) => HOST_PARAMETERS_BYTES_MAX,
+            TaskWork::Run(_) => PARAMETERS_BYTES_MAX,
         }
     }
 

@@ -15,6 +15,7 @@ use crate::access::Scope;
 use crate::command::{LabelRule, TaskError};
 use crate::id::{AgentId, AttemptKey, Digest, RunId, TaskKey, TriggerId};
 use crate::limits::{CALLS_PARALLEL_DEFAULT, DEPTH_MAX, FINISHED_TASK_BYTES_MAX};
+use crate::lists::large_bytes;
 use crate::state::children::Parent;
 use crate::state::claims::Claims;
 use crate::state::steps::{StepState, StepStatus};
@@ -310,7 +311,11 @@ impl Run {
     fn task_bytes(&self) -> usize {
         let text = self.trigger.as_ref().and_then(|trigger| trigger.text.as_ref());
         let tasks = self.steps.iter().flat_map(|step| &step.tasks);
-        text.map_or(0, |text| text.len()) + tasks.map(Task::size_bytes).sum::<usize>()
+        let shared = self.steps.iter().filter_map(|step| step.shared.as_ref());
+        let lists_bytes: usize = shared
+            .map(|shared| large_bytes(shared.parameters.as_deref()))
+            .sum();
+        text.map_or(0, |text| text.len()) + tasks.map(Task::size_bytes).sum::<usize>() + lists_bytes
     }
 }
 
@@ -447,6 +452,9 @@ impl Runs {
                     trigger.text = None;
                 }
                 for step in &mut run.steps {
+                    if let Some(shared) = &mut step.shared {
+                        shared.parameters.take_if(|text| large_bytes(Some(&**text)) > 0);
+                    }
                     step.tasks = Vec::new();
                     step.probes = BTreeMap::new();
                     step.call_retries = BTreeMap::new();

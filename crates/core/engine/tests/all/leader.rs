@@ -92,6 +92,41 @@ fn sessions_of_a_node_are_closed_when_it_was_silent_for_long() {
 }
 
 #[test]
+fn a_call_that_only_polls_gives_up_its_turn_once() {
+    let mut world = World::with_agents(1);
+    let step = format!(
+        "|   ask: {{foreach: {{in: '{:?}', as: n, max_parallel: 100}}, do: http.call, with: {{connection: edr, method: GET, path: /}}}}",
+        Vec::from_iter(0..70)
+    );
+    for line in [
+        "| playbook: calls",
+        "| version: 1",
+        "| steps:",
+        &step,
+        "yaml calls",
+        "run r calls empty=1",
+    ] {
+        world.line(line);
+    }
+    let mut leader = Leader::new(Settings::default(), &world.state, at(&world, 0));
+    let calls = |leader: &mut Leader| {
+        let outputs = leader.step(&world.state, at(&world, 0)).into_iter();
+        let call = |output| match output {
+            Output::Call(call) => Some(call),
+            _ => None,
+        };
+        Vec::from_iter(outputs.filter_map(call))
+    };
+    let first = calls(&mut leader);
+    assert_eq!(first.len(), 64);
+    leader.handle(at(&world, 0), Input::Polling(first[0].key));
+    assert_eq!(calls(&mut leader).len(), 1);
+    let ended = CallEnded::new(first[0].key, first[0].unanswered());
+    leader.handle(at(&world, 0), Input::Called(ended));
+    assert_eq!(calls(&mut leader).len(), 0);
+}
+
+#[test]
 fn a_call_is_given_up_when_its_time_is_over_and_its_answer_is_not_heard_then() {
     let mut world = World::with_agents(1);
     for line in [

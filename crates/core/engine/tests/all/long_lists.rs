@@ -226,7 +226,7 @@ outputs: {n: '${steps.scan.ok.map(i, has(i.output.processes) && !i.output.trunca
 fn values_too_large_for_the_log_are_refused_by_the_name_of_the_limit() {
     let list = "steps.find.ok[0].output.matches";
     let step = |body: String| format!("\n  next: {{needs: [find], {body}}}");
-    let collect = "targets: hosts, do: file.collect, with: {max_bytes: 1MiB, paths: '${steps.find.here.output.matches.map(m, m.path)}'}";
+    let collect = "targets: hosts, do: file.collect, with: {max_bytes: 1MiB, paths: '${steps.find.here.output.matches.map(m, m.path + m.path + m.path + m.path + m.path)}'}";
     let notify = "notify: {to: ['log:soc'], text: found}";
     for (rest, limit) in [
         (
@@ -247,6 +247,42 @@ fn values_too_large_for_the_log_are_refused_by_the_name_of_the_limit() {
         assert!(reason.contains(limit) && reason.contains("take("), "{reason}");
         fleet.check_log();
     }
+}
+
+#[test]
+fn a_whole_list_is_the_parameter_of_the_next_step() {
+    let rest = "
+  hash: {needs: [find], targets: hosts, do: file.hash, with: {paths: '${steps.find.here.output.matches.map(m, m.path + m.path + m.path)}'}}";
+    let mut fleet = Fleet::start(1, rest);
+    fleet.find("r/find/a0", 10_000);
+    fleet.load_all();
+    let text = fleet.run().steps[1].tasks[0].parameters.as_deref();
+    let text = text.unwrap_or_else(|| panic!("{}", fleet.why()));
+    let parameters: serde_json::Value = serde_json::from_str(text).expect("JSON");
+    assert_eq!(parameters["paths"].as_array().map(Vec::len), Some(10_000));
+    assert!(text.len() > 1 << 20);
+}
+
+#[test]
+fn large_parameters_of_a_step_have_a_common_limit() {
+    let rest = format!(
+        "
+  post:
+    needs: [find]
+    foreach: {{in: '{:?}', as: n}}
+    do: http.call
+    with: {{connection: c, method: GET, path: '/${{n}}', json: '${{steps.find.ok[0].output.matches.take(1000).map(m, \"{}\")}}'}}",
+        Vec::from_iter(0..20),
+        "x".repeat(3_900)
+    );
+    let mut fleet = Fleet::start(1, &rest);
+    fleet.find("r/find/a0", 1_000);
+    fleet.load_all();
+    assert!(
+        fleet.why().contains("the parameters of a step"),
+        "{}",
+        fleet.why()
+    );
 }
 
 #[test]

@@ -1,8 +1,9 @@
 //! Decisions that are taken back before they are proposed: those that lack a long list, and those too large for the log.
 
 use super::RunPlanner;
-use crate::command::Decision;
+use crate::command::{Decision, NewTasks};
 use crate::limits::DECISION_BYTES_MAX;
+use crate::lists::large_bytes;
 use crate::planner::lists::Reader;
 use crate::planner::too_large;
 use crate::state::StepStatus;
@@ -45,11 +46,20 @@ impl RunPlanner<'_> {
 
 /// Why a decision does not fit a log entry.
 fn oversized(decision: &Decision) -> Option<String> {
-    let limit = match decision {
-        Decision::Close { .. } => "the output of a step",
-        Decision::Open { .. } => "the item of a foreach",
+    let (limit, parameters_bytes) = match decision {
+        Decision::Close { .. } => ("the output of a step", 0),
+        Decision::Open { shared, tasks, .. } => {
+            let own = match tasks {
+                NewTasks::Each(tasks) => tasks.as_slice(),
+                NewTasks::Hosts { .. } => &[],
+            };
+            let all = own.iter().map(|task| &task.parameters);
+            let all = all.chain(shared.iter().map(|shared| &shared.parameters));
+            let largest = all.map(|parameters| large_bytes(parameters.as_deref())).max();
+            ("the item of a foreach", largest.unwrap_or(0))
+        }
         _ => return None,
     };
-    let size = decision.size_bytes();
+    let size = decision.size_bytes() - parameters_bytes;
     (size > DECISION_BYTES_MAX).then(|| too_large(limit, size, DECISION_BYTES_MAX))
 }
