@@ -154,7 +154,8 @@ fn test(file: &str, text: &str) -> Report {
             };
         }
     };
-    let (results, untested) = (integration.test(), integration.untested_actions());
+    let mapper: integration::Mapper = std::sync::Arc::new(mapping::library::apply);
+    let (results, untested) = (integration.test(&mapper), integration.untested_actions());
     let failed = results.iter().filter(|result| result.failure.is_some()).count();
     let mut text = format!(
         "{shown}: valid, {}, {failed} failed\n",

@@ -31,6 +31,8 @@ pub(super) struct Comparison {
 struct Answer {
     events: Vec<Value>,
     truncated: bool,
+    /// Why some records could not be read.
+    incomplete: Option<String>,
 }
 
 /// Searches all connections at once. It fails if any of them does.
@@ -93,8 +95,11 @@ async fn search_one(
             return Ok(findings);
         }
         if limit == FOUND_EVENTS_MAX || findings.searched < limit as u64 {
+            let unread = findings
+                .incomplete
+                .map_or(String::new(), |why| format!("; {why}"));
             findings.incomplete = Some(format!(
-                "only the newest {} events of {name} were checked: search a shorter time, or compare a field with `==`",
+                "only the newest {} events of {name} were checked: search a shorter time, or compare a field with `==`{unread}",
                 findings.searched
             ));
             return Ok(findings);
@@ -104,11 +109,15 @@ async fn search_one(
 }
 
 fn check(answer: Value, criteria: &Criteria) -> Result<Findings, &'static str> {
-    let Answer { events, truncated } =
-        serde_json::from_value(answer).map_err(|_| "the output needs `events` and `truncated`")?;
+    let Answer {
+        events,
+        truncated,
+        incomplete,
+    } = serde_json::from_value(answer).map_err(|_| "the output needs `events` and `truncated`")?;
     let mut findings = Findings {
         searched: events.len() as u64,
         truncated,
+        incomplete: incomplete.map(|why| values::first_chars(&why, 1_000).to_owned()),
         ..Findings::default()
     };
     for mut event in events {

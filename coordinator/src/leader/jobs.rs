@@ -22,6 +22,8 @@ pub(super) struct BackgroundTasks {
 
 enum JobResult {
     Called(CallEnded),
+    /// None: the call ended without polling.
+    Polling(Option<AttemptKey>),
     Drafted(Box<DraftResult>),
     Loaded(ListId, Result<List, ListError>),
 }
@@ -38,10 +40,11 @@ impl BackgroundTasks {
     /// Makes a call.
     pub fn call(&mut self, call: Assignment) {
         let (key, context) = (call.key, self.context.clone());
-        let making = self
-            .done
-            .spawn(async move { JobResult::Called(actions::call(&context, &call).await) });
-        self.calls.insert(key, making);
+        let (making, polling) =
+            connect::watch_polling(async move { JobResult::Called(actions::call(&context, &call).await) });
+        self.calls.insert(key, self.done.spawn(making));
+        self.done
+            .spawn(async move { JobResult::Polling(polling.await.ok().map(|()| key)) });
     }
 
     /// Aborts a call.
@@ -96,6 +99,7 @@ impl BackgroundTasks {
                 self.calls.remove(&ended.key);
                 Some(Input::Called(ended))
             }
+            JobResult::Polling(attempt) => attempt.map(Input::Polling),
             JobResult::Loaded(list, loaded) => Some(Input::Loaded(list, loaded)),
             JobResult::Drafted(drafted) => Some(Input::Drafted(drafted)),
         }

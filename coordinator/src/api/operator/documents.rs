@@ -120,7 +120,8 @@ fn validate_integration(name: &str, text: &str) -> Result<(), String> {
             "{name} is a built-in kind of connection: choose another name"
         ));
     }
-    let mut examples = integration.test().into_iter();
+    let mapper: integration::Mapper = std::sync::Arc::new(mapping::library::apply);
+    let mut examples = integration.test(&mapper).into_iter();
     let failure = examples.find_map(|example| {
         Some(format!(
             "the example {:?} fails: {}",

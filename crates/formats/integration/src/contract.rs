@@ -169,7 +169,7 @@ fn lookups() -> [Contract; 4] {
                 &[],
             ),
             object(
-                json!({"events": list(&event), "truncated": {"type": "boolean"}}),
+                json!({"events": list(&event), "truncated": {"type": "boolean"}, "incomplete": text()}),
                 &["events", "truncated"],
             ),
         ),

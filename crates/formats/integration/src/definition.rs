@@ -86,12 +86,22 @@ pub(crate) struct Exchange {
     pub headers: NamedTemplates,
     pub body: Option<Body>,
     pub only_reads: bool,
+    /// The part of the API that counts this request against a limit of its own.
+    pub api: Option<String>,
     pub expects_json: bool,
     /// Lets a response pass whatever its status.
     pub accept: Option<Expression>,
     pub errors: Vec<Rule>,
     pub repeat: Option<Repeat>,
+    pub records: Option<Box<Records>>,
     pub result: Option<Template>,
+}
+
+/// The records of a response, which a mapping turns into events.
+#[derive(Debug)]
+pub(crate) struct Records {
+    pub each: ForEach,
+    pub mapping: String,
 }
 
 #[derive(Debug)]
@@ -114,6 +124,8 @@ pub(crate) struct Pages {
     pub url: Option<Template>,
     pub query: NamedTemplates,
     pub json: NamedTemplates,
+    /// The pause before the next page.
+    pub after: Option<Template>,
     pub max: u32,
 }
 

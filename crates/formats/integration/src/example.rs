@@ -6,7 +6,7 @@ use expr::Template;
 use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value, json};
 
-use crate::call::{Call, Context, Failure, Input, Next, Request, Response};
+use crate::call::{Call, Context, Failure, Input, Mapper, Next, Request, Response};
 use crate::definition::Integration;
 
 const URL: &str = "https://api.example";
@@ -55,11 +55,11 @@ pub struct ExampleResult {
 
 impl Integration {
     /// Runs all examples.
-    pub fn test(&self) -> Vec<ExampleResult> {
+    pub fn test(&self, mapper: &Mapper) -> Vec<ExampleResult> {
         let run = |example: &Example| ExampleResult {
             name: example.name.clone(),
             failure: example
-                .play(self)
+                .play(self, mapper)
                 .and_then(|end| example.expected.check(&end))
                 .err(),
         };
@@ -107,7 +107,11 @@ impl Integration {
 
 impl Example {
     /// Starts the example's call, and returns it with its time.
-    pub fn start<'a>(&self, integration: &'a Integration) -> Result<(Call<'a>, u64), String> {
+    pub fn start<'a>(
+        &self,
+        integration: &'a Integration,
+        mapper: &Mapper,
+    ) -> Result<(Call<'a>, u64), String> {
         if let Some(action) = integration.action(&self.action) {
             action.contract.check_parameters(&self.parameters)?;
         }
@@ -126,6 +130,7 @@ impl Example {
             settings: self.settings.clone(),
             secrets,
             key: "example-key".to_owned(),
+            mapper: mapper.clone(),
         };
         let call = Call::new(integration, &self.action, &self.parameters, context)
             .map_err(|failure| failure.message)?;
@@ -133,8 +138,8 @@ impl Example {
     }
 
     /// Returns how the call ended, or how its requests differ from the exchanges.
-    fn play(&self, integration: &Integration) -> Result<Result<Value, Failure>, String> {
-        let (mut call, mut now_ms) = self.start(integration)?;
+    fn play(&self, integration: &Integration, mapper: &Mapper) -> Result<Result<Value, Failure>, String> {
+        let (mut call, mut now_ms) = self.start(integration, mapper)?;
         let (mut input, mut sent) = (Input::Resume, 0);
         let end = loop {
             input = match call.advance(input, now_ms) {

@@ -11,6 +11,7 @@
 //! - Only requests can read secrets. If a server repeats one, it is removed from messages and outputs.
 //! - A call that fails after it may have changed something says so, unless a rule of the step knows better.
 //! - The crate is pure. Sockets, TLS, the connection's own credentials and pacing are in the crate `connect`.
+//!   The caller also brings the mappings, because a published one replaces a built-in one.
 
 mod call;
 mod compile;
@@ -21,7 +22,7 @@ pub mod library;
 #[cfg(test)]
 mod tests;
 
-pub use call::{Call, Context, Failure, Input, Next, RESPONSE_BYTES_MAX, Request, Response};
+pub use call::{Call, Context, Failure, Input, Mapper, Next, RESPONSE_BYTES_MAX, Request, Response};
 pub use compile::compile;
 pub use contract::{Contract, PREFLIGHT};
 pub use definition::{Integration, Setting};

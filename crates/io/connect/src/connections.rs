@@ -6,7 +6,8 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
-use integration::Integration;
+use integration::{Integration, Mapper};
+use mapping::{Mapping, Received};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use toml::Table;
@@ -25,6 +26,8 @@ pub struct Connections {
     published: Arc<Integrations>,
     /// The connections that the holder of this clone may not use, each with the reason.
     denied: Arc<BTreeMap<String, String>>,
+    /// Published mappings by name, each compiled or with its problems. They hide those of the library.
+    mappings: Arc<BTreeMap<String, Result<Mapping, String>>>,
 }
 
 /// One connection, ready for use.
@@ -154,6 +157,18 @@ impl Connections {
         }
     }
 
+    /// The same connections with these published mappings, given as names and texts.
+    pub fn with_mappings<'a>(&self, texts: impl Iterator<Item = (&'a str, &'a str)>) -> Connections {
+        let compile = |(name, text): (&str, &str)| {
+            let failed = |problems| format!("this version cannot compile the mapping `{name}`: {problems}");
+            (name.to_owned(), Mapping::compile(text).map_err(failed))
+        };
+        Connections {
+            mappings: Arc::new(texts.map(compile).collect()),
+            ..self.clone()
+        }
+    }
+
     /// The same connections, for somebody who may not use these. Each comes with the reason.
     pub fn denying(self, denied: Arc<BTreeMap<String, String>>) -> Connections {
         Connections { denied, ..self }
@@ -211,7 +226,7 @@ impl Connections {
             Backend::Module(connector) => Ok(connector.clone()),
             Backend::Integration(account) => self
                 .integration(&connection.kind)
-                .and_then(|integration| account.connector(integration))
+                .and_then(|integration| account.connector(integration, self.mapper()))
                 .map_err(|why| {
                     CallError::failed(codes::NO_CONNECTION, format!("connection {name:?}: {why}"))
                 }),
@@ -275,6 +290,21 @@ impl Connections {
             format!(
                 "there is no integration {kind:?}; publish it, or take a kind from `cordon integration list`"
             )
+        })
+    }
+
+    fn mapper(&self) -> Mapper {
+        let published = self.mappings.clone();
+        Arc::new(move |name: &str, record: &str, at_ms: i64| {
+            let Some(mapping) = published.get(name) else {
+                return mapping::library::apply(name, record, at_ms);
+            };
+            let received = Received {
+                at_ms,
+                ..Received::default()
+            };
+            let events = mapping.as_ref().map_err(String::clone)?.apply(record, received);
+            events.map_err(|error| error.to_string())
         })
     }
 

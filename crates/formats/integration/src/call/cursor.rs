@@ -9,8 +9,10 @@ use crate::definition::{Pages, Poll, Step};
 
 /// How often a request in the middle of a call is repeated after a transient failure.
 const REQUEST_RETRIES_MAX: u32 = 4;
-/// The longest pause before such a repeat.
+/// The longest pause before such a repeat, or before a page.
 const REQUEST_PAUSE_MS_MAX: u64 = 120_000;
+/// The pause between polls grows to this, unless `every` is longer.
+const POLL_PAUSE_MS_MAX: u64 = 120_000;
 
 /// A step that has begun.
 pub(super) struct Cursor<'a> {
@@ -31,7 +33,9 @@ pub(super) struct Progress {
     pub started_at_ms: Option<u64>,
     /// The transient failures since the last good response.
     pub retries: u32,
-    pages: u32,
+    /// The responses that said that a job goes on.
+    pub polls: u32,
+    pub pages: u32,
     /// The items of those pages.
     collected: Vec<Value>,
 }
@@ -82,13 +86,14 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Collects a page, and finishes the item if it is the last one. `scope` has `response`.
+    /// Collects a page, and finishes the item if it is the last one. Returns the pause before the next page, if any.
+    /// `scope` has `response`.
     pub(crate) fn add_page(
         &mut self,
         pages: &Pages,
         result: Value,
         scope: &mut Scope<'_>,
-    ) -> Result<(), Failure> {
+    ) -> Result<Option<u64>, Failure> {
         let Value::Array(items) = result else {
             return Err(Failure::bad_answer("the `result` of a page is not a list"));
         };
@@ -102,25 +107,33 @@ impl<'a> Cursor<'a> {
         if !scope.test(&pages.has_more)? {
             let all = std::mem::take(&mut progress.collected);
             self.finish_item(all.into());
-        } else if progress.pages < pages.max {
-            progress.next_page = NextPage::render(pages, scope)?;
-        } else {
+            return Ok(None);
+        }
+        if progress.pages >= pages.max {
             let message = format!(
                 "there are more than {} pages; ask for less, or raise `pages.max`",
                 pages.max
             );
             return Err(Failure::new("too_large", message));
         }
-        Ok(())
+        progress.next_page = NextPage::render(pages, scope)?;
+        let Some(after) = &pages.after else {
+            return Ok(None);
+        };
+        let pause_ms = values::parse_duration(&scope.render_text(after)?)
+            .map_err(|error| Failure::bad_answer(format!("`pages.after`: {error}")))?;
+        Ok(Some(pause_ms.min(REQUEST_PAUSE_MS_MAX)))
     }
 }
 
 impl Progress {
-    /// The pause before the next poll. None: it would end after the timeout.
+    /// The pause before the next poll: a quarter of the job's age, so a slow job costs few requests. None: it would end
+    /// after the timeout.
     pub(crate) fn poll_pause_ms(&self, poll: &Poll, retry_after_ms: Option<u64>, now_ms: u64) -> Option<u64> {
-        let pause_ms = poll.every_ms.max(retry_after_ms.unwrap_or(0));
+        let least_ms = poll.every_ms.max(retry_after_ms.unwrap_or(0));
         let elapsed_ms = now_ms.saturating_sub(self.started_at_ms.unwrap_or(now_ms));
-        (elapsed_ms.saturating_add(pause_ms) <= poll.timeout_ms).then_some(pause_ms)
+        let left_ms = poll.timeout_ms.saturating_sub(elapsed_ms);
+        (least_ms <= left_ms).then(|| (elapsed_ms / 4).min(POLL_PAUSE_MS_MAX).clamp(least_ms, left_ms))
     }
 
     /// Counts a transient failure, and returns the pause before the repeat. None: there is no repeat.

@@ -1,6 +1,7 @@
 //! What a call and its driver say to each other.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde_json::{Map, Value};
 
@@ -16,7 +17,12 @@ pub struct Context {
     pub secrets: BTreeMap<String, String>,
     /// The attempt's idempotency key.
     pub key: String,
+    /// Reads the `records` of responses.
+    pub mapper: Mapper,
 }
+
+/// Takes a mapping's name, a record as JSON and the Unix time in ms. Gives the record's events, or why it has none.
+pub type Mapper = Arc<dyn Fn(&str, &str, i64) -> Result<Vec<Value>, String> + Send + Sync>;
 
 /// What happened since the last [`Next`].
 #[derive(Debug)]

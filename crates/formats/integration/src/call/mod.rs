@@ -3,6 +3,7 @@
 mod cursor;
 mod driver;
 mod failure;
+mod records;
 mod request;
 mod response;
 
@@ -15,7 +16,7 @@ use url::Url;
 use crate::contract::Effect;
 use crate::definition::{Action, Exchange, Integration, Repeat, Work};
 use cursor::Cursor;
-pub use driver::{Context, Input, Next};
+pub use driver::{Context, Input, Mapper, Next};
 pub use failure::Failure;
 use failure::Redactor;
 use request::NextPage;
@@ -37,6 +38,7 @@ pub struct Call<'a> {
     action: &'a Action,
     url: Url,
     key: String,
+    mapper: Mapper,
     /// All names but `secrets` and `response`.
     scope: Scope<'static>,
     secrets: Shared,
@@ -79,6 +81,7 @@ impl<'a> Call<'a> {
             mut settings,
             secrets,
             key,
+            mapper,
         } = context;
         let action = integration.action(action).ok_or_else(|| {
             let provided = integration.actions().collect::<Vec<_>>().join(", ");
@@ -115,6 +118,7 @@ impl<'a> Call<'a> {
             action,
             url,
             key,
+            mapper,
             scope,
             secrets: Shared::new(&json!(secrets)),
             redactor,
@@ -207,8 +211,9 @@ impl<'a> Call<'a> {
                         Some(login) => self.request(login, &NextPage::default(), &identity),
                         None => self.request(exchange, &cursor.progress.next_page, &identity),
                     };
+                    let polls = cursor.progress.polls;
                     self.cursor = Some(cursor);
-                    return request.map(Next::Send);
+                    return request.map(|request| Next::Send(Request { polls, ..request }));
                 }
             }
         }
@@ -295,6 +300,7 @@ impl<'a> Call<'a> {
         {
             // The job may still take effect, even if an earlier leader started it.
             self.has_changed = true;
+            cursor.progress.polls += 1;
             let pause_ms = cursor
                 .progress
                 .poll_pause_ms(poll, response.retry_after_ms(), now_ms);
@@ -303,12 +309,16 @@ impl<'a> Call<'a> {
                 .map(Some)
                 .ok_or_else(|| Failure::new("timeout", format!("the job has not ended within {timeout}")));
         }
-        let result = response.into_result(exchange, &scope)?;
+        scope.bind("pages", &json!({"count": cursor.progress.pages + 1}));
+        let result = match &exchange.records {
+            Some(records) => records.read(exchange.result.as_ref(), &self.mapper, &scope, now_ms)?,
+            None => response.into_result(exchange, &scope)?,
+        };
         count_result(&mut self.results_bytes, &result)?;
-        match &exchange.repeat {
-            Some(Repeat::Pages(pages)) => cursor.add_page(pages, result, &mut scope)?,
-            _ => cursor.finish_item(result),
+        if let Some(Repeat::Pages(pages)) = &exchange.repeat {
+            return cursor.add_page(pages, result, &mut scope);
         }
+        cursor.finish_item(result);
         Ok(None)
     }
 

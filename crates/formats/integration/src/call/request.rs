@@ -23,6 +23,10 @@ pub struct Request {
     pub body: Option<Vec<u8>>,
     /// Whether it changes nothing.
     pub only_reads: bool,
+    /// The part of the API whose own limit of requests it counts against. None: the common limit.
+    pub api: Option<String>,
+    /// How often the server has already answered this request with "not yet".
+    pub polls: u32,
     /// For `Idempotency-Key`. It differs between the requests of a call, and is the same when the call is repeated.
     pub key: String,
 }
@@ -98,6 +102,8 @@ impl Exchange {
             headers,
             body: body.map(|(_, text)| text.into_bytes()).or(empty),
             only_reads: self.only_reads,
+            api: self.api.clone(),
+            polls: 0,
             key: String::new(),
         })
     }

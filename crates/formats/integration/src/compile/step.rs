@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::Compiler;
 use crate::contract::{count, object, text};
 use crate::definition::{
-    Body, DeclaredFailure, Exchange, ForEach, NamedTemplates, Pages, Poll, Repeat, Rule, Step, Work,
+    Body, DeclaredFailure, Exchange, ForEach, NamedTemplates, Pages, Poll, Records, Repeat, Rule, Step, Work,
 };
 
 /// The pages of one request.
@@ -31,11 +31,13 @@ const STEP: &[&str] = &[
     "form",
     "body",
     "read_only",
+    "api",
     "answer",
     "accept",
     "errors",
     "pages",
     "poll",
+    "records",
 ];
 const SESSION_STEP: &[&str] = &[
     "method", "path", "query", "headers", "json", "form", "body", "answer", "errors", "result",
@@ -68,7 +70,10 @@ impl Compiler {
         let when = self.condition(&fields, "when", variables);
         let mut variables = variables.clone();
         let foreach = match fields.get("foreach") {
-            Some(node) => Some(self.foreach(node, &mut variables)?),
+            Some(node) => {
+                let fields = self.reader.fields(node, "`foreach`", &["in", "as"])?;
+                Some(self.foreach(&fields, &mut variables)?)
+            }
             None => None,
         };
         let has_only = |own: &str| {
@@ -116,14 +121,14 @@ impl Compiler {
         self.exchange(&fields, variables, true)
     }
 
-    fn foreach(&mut self, node: &Node, variables: &mut Variables) -> Option<ForEach> {
-        let fields = self.reader.fields(node, "`foreach`", &["in", "as"])?;
+    /// Compiles `in` and `as`, and adds the item to the variables.
+    fn foreach(&mut self, fields: &Fields<'_>, variables: &mut Variables) -> Option<ForEach> {
         let list = self
             .reader
-            .required(&fields, "in")
+            .required(fields, "in")
             .and_then(|node| self.reader.list_expression(node, variables));
         let key = Key {
-            name: self.required_text(&fields, "as")?,
+            name: self.required_text(fields, "as")?,
             place: fields.get("as")?.place,
         };
         self.reader.identifier(&key, "an item");
@@ -140,6 +145,23 @@ impl Compiler {
             list: list?,
             variable: key.name,
         })
+    }
+
+    /// Compiles `records`, and adds the record and its event to the variables of `result`.
+    fn records(&mut self, node: &Node, variables: &mut Variables) -> Option<Box<Records>> {
+        let fields = self.reader.fields(node, "`records`", &["in", "as", "mapping"])?;
+        let each = self.foreach(&fields, variables);
+        if variables.contains("event") {
+            let hint = "choose another name after `as`";
+            self.reader
+                .problem("E0128", node.place, "the name `event` is already in use", hint);
+        }
+        *variables = variables.clone().with("event");
+        let mapping = self.reader.required(&fields, "mapping")?;
+        Some(Box::new(Records {
+            mapping: self.reader.name(mapping, "the mapping")?,
+            each: each?,
+        }))
     }
 
     fn exchange(
@@ -179,17 +201,28 @@ impl Compiler {
         let answer = fields
             .get("answer")
             .and_then(|node| self.reader.one_of(node, "`answer`", &["json", "text"]));
+        let mut reading = match pages {
+            Some(_) => receiving
+                .clone()
+                .with_schema("pages", object(json!({"count": count()}), &[])),
+            None => receiving.clone(),
+        };
+        let records = fields
+            .get("records")
+            .and_then(|node| self.records(node, &mut reading));
         Some(Box::new(Exchange {
             path: fields.get("path").and_then(|node| self.path(node, &sending)),
             query: self.named(fields, "query", &sending),
             headers: self.headers(fields, &sending),
             body: self.body(fields, &sending),
             only_reads,
+            api: fields.get("api").and_then(|node| self.reader.name(node, "`api`")),
             expects_json: answer != Some("text") && method != Some("HEAD"),
             accept: self.condition(fields, "accept", &receiving),
             errors: self.rules(fields, &receiving),
             repeat: pages.or(poll),
-            result: self.template(fields, "result", &receiving),
+            records,
+            result: self.template(fields, "result", &reading),
             method: method?,
         }))
     }
@@ -268,9 +301,11 @@ impl Compiler {
 
     fn pages(&mut self, node: &Node, step: &Fields<'_>, variables: &Variables) -> Option<Repeat> {
         const CHANGES: &[&str] = &["url", "query", "json"];
-        let fields = self
-            .reader
-            .fields(node, "`pages`", &["while", "url", "query", "json", "max"])?;
+        let fields = self.reader.fields(
+            node,
+            "`pages`",
+            &["while", "url", "query", "json", "after", "max"],
+        )?;
         let variables = variables
             .clone()
             .with_schema("pages", object(json!({"count": count(), "items": count()}), &[]));
@@ -294,6 +329,7 @@ impl Compiler {
             url: self.template(&fields, "url", &variables),
             query: self.named(&fields, "query", &variables),
             json: self.named(&fields, "json", &variables),
+            after: self.template(&fields, "after", &variables),
             max: max.unwrap_or(PAGES_DEFAULT),
             has_more: self.condition(&fields, "while", &variables)?,
         })))

@@ -35,6 +35,7 @@ fn run(url: &str, user: &str, steps: &str, responses: &[&str]) -> Transcript {
         settings: Default::default(),
         secrets,
         key: "k".to_owned(),
+        mapper: super::mapper(),
     };
     let mut call = Call::new(
         &integration,
@@ -230,6 +231,19 @@ fn a_job_is_followed_through_an_outage_until_it_ends() {
         run(BASE, "u", &inherited, &["200||0"]).failure(),
         ("timeout", true)
     );
+}
+
+#[test]
+fn polls_back_off_and_the_last_one_is_at_the_timeout() {
+    let steps = "a: {method: GET, api: jobs, poll: {until: response.json == 1, every: 15s, timeout: 1h}}";
+    let pending = run(BASE, "u", steps, &["200||0"]);
+    assert_eq!(pending.failure(), ("timeout", true));
+    let pauses_ms = &pending.pauses_ms;
+    assert_eq!((pauses_ms[0], pauses_ms.iter().max()), (15_000, Some(&120_000)));
+    assert!(pauses_ms.len() < 45 && pauses_ms.iter().sum::<u64>() > 3_585_000);
+    for (polls, request) in (0..).zip(&pending.requests) {
+        assert_eq!((request.polls, request.api.as_deref()), (polls, Some("jobs")));
+    }
 }
 
 #[test]

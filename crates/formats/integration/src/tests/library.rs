@@ -1,5 +1,7 @@
 //! Every integration of the library passes its examples, and survives a server that misbehaves.
 
+use serde_json::json;
+
 use super::passing;
 use crate::example::{Example, Expected};
 use crate::{Failure, Input, Integration, Next, Response, library};
@@ -62,6 +64,50 @@ fn none_succeeds_when_the_server_breaks_at_any_request() {
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
+/// A search that asks only some of those fields would answer "not found" for the others.
+#[test]
+fn searches_ask_every_field_in_which_their_mapping_finds_a_host_a_user_or_an_address() {
+    const VALUE: &str = "192.0.2.66";
+    let prefixes = [("item.", ""), ("record.", ""), ("win.", "data.win.eventdata.")];
+    for (name, empty) in [
+        ("elastic", json!({"kibana": {"alert": {"rule": {"name": "r"}}}})),
+        ("wazuh", json!({"rule": {"level": 3}})),
+    ] {
+        let words =
+            |text: &'static str| text.split(|c: char| !c.is_ascii_alphanumeric() && !"._".contains(c));
+        let asked: Vec<_> =
+            words(library::text(name).unwrap().split("\nexamples:").next().unwrap()).collect();
+        let mut checked = 0;
+        for word in words(mapping::library::text(name).unwrap()) {
+            let field = prefixes
+                .iter()
+                .find_map(|(prefix, path)| Some(format!("{path}{}", word.strip_prefix(prefix)?)));
+            let Some(field) = field else { continue };
+            let mut record = empty.clone();
+            let place = field.split('.').try_fold(&mut record, |parent, name| {
+                (parent.is_null() || parent.is_object()).then(|| &mut parent[name])
+            });
+            let Some(place) = place else { continue };
+            *place = VALUE.into();
+            let events = mapping::library::apply(name, &record.to_string(), 0).unwrap_or_default();
+            let places = [
+                "/device/hostname",
+                "/evidences/0/user/name",
+                "/evidences/0/src_endpoint/ip",
+            ];
+            if events.iter().any(|event| {
+                places
+                    .iter()
+                    .any(|place| event.pointer(place).is_some_and(|found| found == VALUE))
+            }) {
+                checked += 1;
+                assert!(asked.contains(&field.as_str()), "{name} does not ask for {field}");
+            }
+        }
+        assert!(checked >= 3, "{name}");
+    }
+}
+
 /// Answers `good` requests as the example does, and all later ones with the fault.
 fn break_after(
     integration: &Integration,
@@ -69,7 +115,7 @@ fn break_after(
     good: usize,
     fault: &Response,
 ) -> Option<Failure> {
-    let (mut call, mut now_ms) = example.start(integration).unwrap();
+    let (mut call, mut now_ms) = example.start(integration, &super::mapper()).unwrap();
     let mut responses = example.exchanges[..good]
         .iter()
         .filter_map(|exchange| exchange.response.as_ref());

@@ -3,13 +3,18 @@
 mod calls;
 mod library;
 mod problems;
+mod real_sizes;
 
-use crate::{Integration, compile};
+use crate::{Integration, Mapper, compile};
+
+fn mapper() -> Mapper {
+    std::sync::Arc::new(mapping::library::apply)
+}
 
 /// Compiles a text, and asserts that it has examples and that they pass.
 fn passing(text: &str) -> Integration {
     let integration = compile(text).unwrap_or_else(|problems| panic!("{problems}"));
-    let results = integration.test();
+    let results = integration.test(&mapper());
     let failed: Vec<_> = results.iter().filter(|result| result.failure.is_some()).collect();
     assert!(
         !results.is_empty() && failed.is_empty(),
@@ -59,7 +64,7 @@ fn an_example_fails_at_its_first_difference() {
         ("type: domain", "type: host", "`with.type`"),
         ("? \"malicious\"", "? \"evil\"", "`output.verdict`"),
     ] {
-        let results = compile(&text.replace(old, new)).unwrap().test();
+        let results = compile(&text.replace(old, new)).unwrap().test(&mapper());
         let found = results.into_iter().find_map(|result| result.failure).expect(new);
         assert!(found.contains(failure), "{found}");
     }

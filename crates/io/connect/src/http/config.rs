@@ -29,6 +29,7 @@ pub(crate) struct Config {
     pub proxy_user: Option<String>,
     pub proxy_password_file: Option<PathBuf>,
     pub calls_per_minute: Option<NonZeroU32>,
+    pub test_path: Option<String>,
 }
 
 /// The further keys of a connection whose kind is an integration.
@@ -61,6 +62,11 @@ impl ModuleConfig for Config {
                 .iter()
                 .map(|oauth| parse("oauth", &oauth.token_url).map(drop)),
         );
+        checks.extend(self.test_path.iter().map(|path| {
+            let problem = "test_path must begin with `/`, and have no query";
+            let is_plain = path.starts_with('/') && !path.contains(['?', '#']);
+            ConfigError::unless(is_plain, "test_path", problem)
+        }));
         checks.extend(self.check_credentials());
         checks
     }

@@ -6,12 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use integration::{Context, Failure, Input, Integration, Next, PREFLIGHT, RESPONSE_BYTES_MAX};
+use catalogue::Impact;
+use integration::{Context, Failure, Input, Integration, Mapper, Next, PREFLIGHT, RESPONSE_BYTES_MAX};
 use program::now_ms;
 use serde_json::{Map, Value, json};
 use tokio::runtime::{Handle, RuntimeFlavor};
 
 use super::endpoint::{Endpoint, IDEMPOTENCY_KEY, Session};
+use super::rate::Pace;
 use super::response::{is_conclusive, read_body};
 use super::{ACTION, Config, IntegrationConfig};
 use crate::redact::hide_in;
@@ -47,12 +49,14 @@ impl Account {
     pub(crate) fn connector(
         self: &Arc<Self>,
         integration: Arc<Integration>,
+        mapper: Mapper,
     ) -> Result<Arc<dyn Connector>, String> {
         let secret_names: Vec<_> = self.secrets.keys().map(String::as_str).collect();
         integration.check_settings(&self.settings, &secret_names)?;
         Ok(Arc::new(Driver {
             account: self.clone(),
             integration,
+            mapper,
         }))
     }
 }
@@ -60,6 +64,7 @@ impl Account {
 struct Driver {
     account: Arc<Account>,
     integration: Arc<Integration>,
+    mapper: Mapper,
 }
 
 #[async_trait]
@@ -77,13 +82,14 @@ impl Connector for Driver {
         }
         let mut session = self.account.endpoint.session()?;
         session.read_deadline = call.read_deadline;
-        let default_rate = self.integration.calls_per_minute.and_then(NonZeroU32::new);
-        session.calls_per_minute = session.calls_per_minute.or(default_rate);
         let result = self.drive(&mut session, call).await;
         hide_in(&session.redactor, result)
     }
 
     async fn preflight(&self) -> Result<String, CallError> {
+        if self.account.endpoint.test_path.is_some() {
+            return self.account.endpoint.preflight().await;
+        }
         if !self.integration.provides(PREFLIGHT) {
             let found = self.account.endpoint.preflight().await?;
             return Ok(format!("{found} (the integration has no preflight)"));
@@ -116,9 +122,15 @@ impl Driver {
             settings: self.account.settings.clone(),
             secrets,
             key: call.idempotency_key.to_owned(),
+            mapper: self.mapper.clone(),
         };
         let mut machine = integration::Call::new(&self.integration, call.action, call.parameters, context)
             .map_err(call_error)?;
+        // The connection's own figure counts all requests together.
+        let has_own_rate = session.calls_per_minute.is_some();
+        let default_rate = self.integration.calls_per_minute.and_then(NonZeroU32::new);
+        session.calls_per_minute = session.calls_per_minute.or(default_rate);
+        let changes = catalogue::find(call.action).is_some_and(|action| action.impact > Impact::Observe);
         let mut input = Input::Resume;
         // What the last exchange means for a retry.
         let (mut was_conclusive, mut retry_after) = (false, None);
@@ -129,6 +141,16 @@ impl Driver {
                 error.retry_after = error.retry_after.max(retry_after);
                 error
             })?;
+            if let Next::Send(request) = &next {
+                session.pace = Pace {
+                    api: request.api.clone().filter(|_| !has_own_rate),
+                    polls: request.polls,
+                };
+                // A search still works while it is polled, so it keeps its turn.
+                if changes && request.polls > 0 {
+                    crate::polling::report();
+                }
+            }
             input = match next {
                 Next::Done(output) => return Ok(output),
                 Next::Wait { ms } => {

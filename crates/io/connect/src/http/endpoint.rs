@@ -10,7 +10,7 @@ use values::Redactor;
 
 use super::auth::{Auth, basic};
 use super::config::{Config, UrlRules};
-use super::rate::RateLimiter;
+use super::rate::{Pace, RateLimiter};
 use super::response::no_response;
 use crate::{CONNECT_MAX, CallError, ConfigError, ReadDeadline, SecretFile, Setup, codes, error_chain};
 
@@ -27,6 +27,8 @@ pub struct Endpoint {
     proxy_login: Option<(String, String)>,
     calls_per_minute: Option<NonZeroU32>,
     limiter: RateLimiter,
+    /// What the test of the connection reads.
+    pub(super) test_path: Option<String>,
 }
 
 enum Address {
@@ -40,6 +42,8 @@ pub(crate) struct Session<'a> {
     pub base: Url,
     pub redactor: Redactor,
     pub calls_per_minute: Option<NonZeroU32>,
+    /// How the next request counts against that limit.
+    pub(super) pace: Pace,
     pub read_deadline: ReadDeadline,
     has_sent: bool,
 }
@@ -73,6 +77,7 @@ impl Endpoint {
             proxy_login,
             calls_per_minute: config.calls_per_minute,
             limiter: RateLimiter::default(),
+            test_path: config.test_path.clone(),
         })
     }
 
@@ -86,6 +91,7 @@ impl Endpoint {
             base: self.address.url(&mut redactor)?,
             redactor,
             calls_per_minute: self.calls_per_minute,
+            pace: Pace::default(),
             read_deadline: ReadDeadline::default(),
             has_sent: false,
         })
@@ -161,7 +167,9 @@ impl Session<'_> {
         } = self.endpoint;
         let deadline = self.read_deadline;
         if let Some(limit) = self.calls_per_minute {
-            deadline.limit(limiter.wait(limit, self.has_sent)).await?;
+            deadline
+                .limit(limiter.wait(limit, &self.pace, self.has_sent))
+                .await?;
         }
         let credentials = deadline.limit(auth.header(client, &mut self.redactor)).await?;
         if let Some((name, value)) = &credentials {

@@ -53,6 +53,14 @@ impl Connector for Endpoint {
 
     async fn preflight(&self) -> Result<String, CallError> {
         let mut session = self.session()?;
+        if let Some(path) = &self.test_path {
+            let request = session.request(Method::GET, path::beneath(&session.base, path)?);
+            let response = session.send(request, true).await?;
+            return match response.status().as_u16() {
+                status @ 200..300 => Ok(format!("GET {path} was answered with {status}")),
+                _ => Err(status_error(&response, true)),
+            };
+        }
         let request = session.request(Method::HEAD, session.base.clone());
         let response = session.send(request, true).await?;
         match response.status().as_u16() {
@@ -60,7 +68,7 @@ impl Connector for Endpoint {
             status @ ..300 => Ok(format!("HEAD was answered with {status}")),
             // Many APIs serve nothing at their base URL.
             status => Ok(format!(
-                "the server is reachable; its answer {status} to HEAD confirms neither the path nor the credentials"
+                "the server is reachable; its answer {status} to HEAD confirms neither the path nor the credentials: set test_path"
             )),
         }
     }

@@ -1,6 +1,9 @@
 //! Keeps a connection within its requests a minute. The window slides, so no minute ever has more.
+//!
+//! Repeated polls get only a share of the limit, and never queue. So devices that are switched off cannot use up the
+//! requests that a new isolation needs.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::num::NonZeroU32;
 use std::time::Duration;
 
@@ -12,18 +15,34 @@ use crate::{CallError, codes};
 const WINDOW: Duration = Duration::from_secs(60);
 /// How long a call waits for its first request. A call that timed out in the queue would end unknown for no reason.
 const RATE_WAIT_MAX: Duration = Duration::from_secs(5);
+/// A job that was polled this often is unlikely to end soon, and gives way to younger ones.
+const OLD_JOB_POLLS: u32 = 4;
+
+/// How a request counts against the limit.
+#[derive(Default)]
+pub(super) struct Pace {
+    /// The part of the API with a limit of its own. None: the common limit.
+    pub api: Option<String>,
+    /// How often the server has already answered this request with "not yet".
+    pub polls: u32,
+}
 
 #[derive(Default)]
 pub(super) struct RateLimiter {
-    /// The times of recent and reserved requests, in order.
-    slots: Mutex<VecDeque<Instant>>,
+    /// For each part of the API, the times of recent and reserved requests, in order.
+    slots: Mutex<BTreeMap<Option<String>, VecDeque<Instant>>>,
 }
 
 impl RateLimiter {
     /// Waits until a request may go. A call that has begun waits longer, because a retry would start from its first page.
-    pub(super) async fn wait(&self, limit: NonZeroU32, has_begun: bool) -> Result<(), CallError> {
+    pub(super) async fn wait(
+        &self,
+        limit: NonZeroU32,
+        pace: &Pace,
+        has_begun: bool,
+    ) -> Result<(), CallError> {
         let patience = if has_begun { WINDOW } else { RATE_WAIT_MAX };
-        let pause = self.reserve(limit, Instant::now(), patience).map_err(|pause| {
+        let pause = self.reserve(limit, pace, Instant::now(), patience).map_err(|pause| {
             let message = format!("the connection has used its {limit} calls a minute; give the step a `retry`, or raise calls_per_minute");
             CallError::failed(codes::RATE_LIMITED, message).with_retry_after(pause).inconclusive()
         })?;
@@ -34,12 +53,25 @@ impl RateLimiter {
     }
 
     /// The time until the next free slot. It is an error, and reserves nothing, if that exceeds `patience`.
-    fn reserve(&self, limit: NonZeroU32, now: Instant, patience: Duration) -> Result<Duration, Duration> {
-        let mut slots = self.slots.lock();
+    fn reserve(
+        &self,
+        limit: NonZeroU32,
+        pace: &Pace,
+        now: Instant,
+        patience: Duration,
+    ) -> Result<Duration, Duration> {
+        let limit = limit.get() as usize;
+        let (share, patience) = match pace.polls {
+            0 => (limit, patience),
+            1..OLD_JOB_POLLS => ((limit * 3).div_ceil(4), Duration::ZERO),
+            _ => (limit.div_ceil(2), Duration::ZERO),
+        };
+        let mut all = self.slots.lock();
+        let slots = all.entry(pace.api.clone()).or_default();
         while slots.front().is_some_and(|at| *at + WINDOW <= now) {
             slots.pop_front();
         }
-        let oldest_in_window = slots.iter().nth_back(limit.get() as usize - 1);
+        let oldest_in_window = slots.iter().nth_back(share - 1);
         let pause = oldest_in_window.map_or(Duration::ZERO, |at| *at + WINDOW - now);
         if pause > patience {
             return Err(pause);
@@ -59,6 +91,7 @@ mod tests {
         let at = |second| {
             limiter.reserve(
                 NonZeroU32::new(2).unwrap(),
+                &Pace::default(),
                 start + seconds(second),
                 RATE_WAIT_MAX,
             )
@@ -69,5 +102,24 @@ mod tests {
         assert_eq!(at(57), Ok(seconds(3)));
         assert_eq!(at(61), Err(seconds(29)));
         assert_eq!(at(90), Ok(seconds(0)));
+    }
+
+    #[test]
+    fn polls_leave_room_for_younger_jobs_and_new_calls() {
+        let (limiter, now) = (RateLimiter::default(), Instant::now());
+        let sent_at_once = |api: Option<&str>, polls| {
+            let pace = Pace {
+                api: api.map(str::to_owned),
+                polls,
+            };
+            let reserve = || {
+                limiter
+                    .reserve(NonZeroU32::new(100).unwrap(), &pace, now, RATE_WAIT_MAX)
+                    .ok()
+            };
+            std::iter::from_fn(reserve).count()
+        };
+        assert_eq!([9, 1, 0].map(|polls| sent_at_once(None, polls)), [50, 25, 25]);
+        assert_eq!(sent_at_once(Some("isolate"), 0), 100);
     }
 }

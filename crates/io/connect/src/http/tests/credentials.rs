@@ -167,3 +167,23 @@ async fn mutual_tls_needs_the_private_ca_and_the_client_certificate() {
         assert_eq!(end(tool.send("GET").await), expected, "{keys}");
     }
 }
+
+#[tokio::test]
+async fn the_test_of_a_connection_reads_its_test_path_with_the_credentials() {
+    for (status, expected) in [
+        (200, "ok"),
+        (401, "unauthorized"),
+        (404, "not_found"),
+        (302, "refused"),
+    ] {
+        let mock = Mock::start(&[answer(status, &[], "")]).await;
+        let tool = Tool::new(&mock.url, "token_file = 'secret'\ntest_path = '/me'");
+        let tested = tool.connections.get("tool").unwrap().preflight().await;
+        assert_eq!(end(tested.map(Into::into)), expected);
+        let request = &mock.requests()[0];
+        assert!(
+            request.starts_with("GET /me ") && request.contains(SECRET),
+            "{request}"
+        );
+    }
+}

@@ -31,6 +31,10 @@ actions:
       read: {method: GET, path: /user}
       write: {method: POST, path: /enable}
     output: {user: "${with.user}", enabled: true}
+  host.isolate:
+    steps:
+      job: {method: GET, path: /job, poll: {until: response.json.done, every: 100ms}}
+    output: {isolated: true}
 "#;
 
 fn tool(url: &str, keys: &str) -> Tool {
@@ -150,4 +154,35 @@ async fn a_read_that_hangs_is_known_to_have_changed_nothing() {
     // A write is left to the caller's own timeout, which ends its task as unknown.
     let write = tokio::time::timeout(Duration::from_millis(300), call("account.disable")).await;
     assert!(write.is_err(), "{write:?}");
+}
+
+#[tokio::test]
+async fn a_change_says_when_it_begins_to_poll() {
+    for (answers, polls) in [(&[true][..], false), (&[false, false, true][..], true)] {
+        let answers: Vec<_> = answers.iter().map(|done| ok(json!({"done": done}))).collect();
+        let tool = tool(&Mock::start(&answers).await.url, "");
+        let (call, polling) = crate::watch_polling(tool.call("host.isolate", json!({"device": "d"})));
+        assert_eq!(end(call.await), "ok");
+        assert_eq!(polling.await.is_ok(), polls);
+    }
+}
+
+#[tokio::test]
+async fn a_search_uses_the_published_mapping_of_its_product() {
+    let alert =
+        json!({"timestamp": "2026-01-01T00:00:00Z", "rule": {"level": 3}, "agent": {"name": "web-1"}});
+    let hits = json!({"total": {"value": 1}, "hits": [{"_source": alert}]});
+    let mock = Mock::start(&[ok(
+        json!({"timed_out": false, "_shards": {"failed": 0}, "hits": hits}),
+    )])
+    .await;
+    let mut tool = Tool::new(&mock.url, "kind = 'wazuh'");
+    let search = json!({"class": "detection_finding", "class_uid": 2004, "since_ms": 1, "until_ms": 2, "limit": 9, "filter": []});
+    let own =
+        "{mapping: wazuh, summary: s, rules: [{class: detection_finding, event: {device: {hostname: own}}}]}";
+    for host in ["web-1", "own"] {
+        let found = tool.call("events.search", search.clone()).await.unwrap();
+        assert_eq!(found["events"][0]["device"]["hostname"], host, "{found}");
+        tool.connections = tool.connections.with_mappings([("wazuh", own)].into_iter());
+    }
 }
