@@ -3,6 +3,7 @@
 integration: crowdstrike
 summary: Network containment by CrowdStrike Falcon
 tried_against: No real server. The examples are model-written after the endpoint descriptions in CrowdStrike's SDK FalconPy.
+calls_per_minute: 3000  # Half of what a customer has for all clients.
 error_message: ${response.json.errors[0].message}
 errors:
   - {when: 'response.status < 300 && size(coalesce(response.json.errors, [])) > 0', code: refused}
@@ -13,7 +14,16 @@ errors:
 preflight:
   steps:
     hosts: {method: GET, path: /devices/queries/devices/v1, query: {limit: 1}}
-  output: {detail: "${steps.hosts.meta.pagination.total} hosts can be read"}
+    write:  # There is no such host, so only a missing scope gives 403.
+      method: POST
+      path: /devices/entities/devices-actions/v2
+      query: {action_name: lift_containment}
+      json: {ids: [ffffffffffffffffffffffffffffffff]}
+      accept: response.status in [400, 404, 409] || response.status < 300 && has(response.json.meta)
+      errors:
+        - {when: response.status == 403, code: denied, message: "hosts may not be contained; add the scope Hosts: write"}
+        - {when: response.status < 300 && !has(response.json.meta), code: bad_answer, message: this is not Falcon}
+  output: {detail: "${steps.hosts.meta.pagination.total} hosts can be read, and a change was not forbidden"}
 
 actions:
   host.isolate:
@@ -29,14 +39,17 @@ actions:
             ${with.device.matches("^[0-9a-f]{32}$") ? "device_id" : "hostname"}:'${with.device}'
           limit: 100
         result: ${response.json.resources}
-      hosts: &hosts  # The filter also finds similar names.
+      entries: &entries  # The filter also finds similar names.
         when: size(steps.ids) > 0
         method: GET
         path: /devices/entities/devices/v2
         query: {ids: "${steps.ids}"}
         result: ${response.json.resources.filter(h, with.device.lowerAscii() in [h.device_id, coalesce(h.hostname, "").lowerAscii()])}
+      active: &active  # A reinstalled host gets a new entry, and the old one stays for weeks.
+        result: ${coalesce(steps.entries, []).filter(h, timestamp(call.now) - timestamp(coalesce(h.last_seen, call.now)) < duration("7d"))}
+      hosts: &hosts {result: "${size(steps.active) > 0 ? steps.active : coalesce(steps.entries, [])}"}
       none: &none
-        when: size(coalesce(steps.hosts, [])) == 0
+        when: size(steps.hosts) == 0
         fail: {code: not_found, message: "Falcon has no host ${with.device}"}
       several: &several
         when: size(steps.hosts) > 1 || size(steps.ids) == 100
@@ -59,6 +72,8 @@ actions:
     steps:
       name: *name
       ids: *ids
+      entries: *entries
+      active: *active
       hosts: *hosts
       none: *none
       several: *several
@@ -81,19 +96,19 @@ examples:
     action: host.isolate
     with: {device: pc-1}
     exchanges:
-      - &query {request: {method: GET, query: {filter: "hostname:'pc-1'"}}, response: {json: {resources: [a1, a2], errors: []}}}
-      - request: {method: GET, path: /devices/entities/devices/v2, query: {ids: [a1, a2]}}
-        response: {json: {resources: [{device_id: a2, hostname: PC-10}, {device_id: a1, hostname: PC-1, status: normal}]}}
-      - {request: {method: POST, query: {action_name: contain}, json: {ids: [a1]}}, response: &taken {status: 202, json: {errors: []}}}
+      - &query {request: {method: GET, query: {filter: "hostname:'pc-1'"}}, response: {json: {resources: [ef55ff16f66f43360266b95db6f8feca, e2c3a4249d77070058649dbd822dcafa], errors: []}}}
+      - request: {method: GET, path: /devices/entities/devices/v2, query: {ids: [ef55ff16f66f43360266b95db6f8feca, e2c3a4249d77070058649dbd822dcafa]}}
+        response: {json: {resources: [{device_id: e2c3a4249d77070058649dbd822dcafa, hostname: PC-10}, {device_id: ef55ff16f66f43360266b95db6f8feca, hostname: PC-1, status: normal}]}}
+      - {request: {method: POST, query: {action_name: contain}, json: {ids: [ef55ff16f66f43360266b95db6f8feca]}}, response: &taken {status: 202, json: {errors: []}}}
       - {request: {method: GET}, response: {json: {resources: [{status: containment_pending}]}}}
-      - &contained {request: {method: GET}, response: {json: {resources: [{device_id: a1, hostname: PC-1, status: contained}]}}}
-    output: {isolated: true, was_isolated: false, device_id: a1}
+      - &contained {request: {method: GET}, response: {json: {resources: [{device_id: ef55ff16f66f43360266b95db6f8feca, hostname: PC-1, status: contained}]}}}
+    output: {isolated: true, was_isolated: false, device_id: ef55ff16f66f43360266b95db6f8feca}
   two hosts have the name:
     action: host.isolate
     with: {device: pc-1}
     exchanges:
       - *query
-      - {request: {method: GET}, response: {json: {resources: [{device_id: a1, hostname: PC-1}, {device_id: a2, hostname: pc-1}]}}}
+      - {request: {method: GET}, response: {json: {resources: [{device_id: ef55ff16f66f43360266b95db6f8feca, hostname: PC-1}, {device_id: e2c3a4249d77070058649dbd822dcafa, hostname: pc-1}]}}}
     error: ambiguous
   containment is lifted:
     action: host.release
@@ -104,4 +119,20 @@ examples:
       - {request: {method: POST, query: {action_name: lift_containment}}, response: *taken}
       - {request: {method: GET}, response: {json: {resources: [{status: normal}]}}}
     output: {released: true, was_isolated: true}
-  hosts can be read: {action: preflight, exchanges: [{request: {method: GET}, response: {json: {meta: {pagination: {total: 9}}}}}]}
+  a reinstalled host is its active entry:
+    action: host.isolate
+    with: {device: pc-1}
+    exchanges:
+      - *query
+      - request: {method: GET}
+        response:
+          json:
+            resources:
+              - {device_id: e2c3a4249d77070058649dbd822dcafa, hostname: PC-1, status: normal, last_seen: "2025-12-01T08:00:00Z"}
+              - {device_id: ef55ff16f66f43360266b95db6f8feca, hostname: PC-1, status: contained, last_seen: "2025-12-31T08:00:00Z"}
+      - *contained
+    output: {device_id: ef55ff16f66f43360266b95db6f8feca}
+  hosts can be contained:
+    action: preflight
+    exchanges: [&count {request: {method: GET}, response: {json: {meta: {pagination: {total: 9000}}}}}, {request: {method: POST}, response: {status: 404}}]
+  the client may only read: {action: preflight, exchanges: [*count, {request: {method: POST}, response: {status: 403}}], error: denied}

@@ -4,32 +4,48 @@
 integration: defender
 summary: Isolation by Microsoft Defender for Endpoint
 tried_against: No real server. The examples are model-written after the pages "Isolate machine", "List machines" and "List MachineActions".
-calls_per_minute: 100
+calls_per_minute: 100  # For each of its APIs.
 error_message: "${response.json.error.code}: ${response.json.error.message}"
 
 preflight:
   steps:
-    machines: {method: GET, path: /api/machines, query: {$top: 1}, result: "${response.json.value}"}
-  output: {detail: machines can be read}
+    machines: {api: machines, method: GET, path: /api/machines, query: {$top: 1}, result: "${response.json.value}"}
+    history: {api: history, method: GET, path: /api/machineactions, query: {$top: 1}, result: "${response.json.value}"}
+    write:  # There is no such machine, and the request lacks its comment, so only a missing permission gives 403.
+      api: isolate
+      method: POST
+      path: /api/machines/ffffffffffffffffffffffffffffffffffffffff/isolate
+      json: {}
+      accept: response.status in [400, 404]
+      errors:
+        - {when: response.status == 403, code: denied, message: machines may not be isolated; grant Machine.Isolate}
+        - {when: response.status < 300, code: bad_answer, message: this is not Defender}
+  output: {detail: "machines and their actions can be read, and an isolation was not forbidden"}
 
 actions:
   host.isolate:
     steps:
-      machine: &machine
+      entries: &entries  # Defender also lists devices that it has only seen on the network.
+        api: machines
         method: GET
         path: /api/machines
         query:
           $filter: >-
             ${with.device.matches("^[0-9a-f]{40}$") ? "id" : "computerDnsName"} eq '${with.device.lowerAscii().replace("'", "''")}'
-        errors:
-          - when: size(response.json.value) == 0
-            code: not_found
-            message: Defender has no machine ${with.device}; give its full DNS name
-          - when: size(response.json.value) > 1
-            code: ambiguous
-            message: "several machines have this name; give an id: ${response.json.value.map(m, m.id)}"
-        result: ${response.json.value[0]}
+        result: ${response.json.value.filter(m, coalesce(m.onboardingStatus, "Onboarded") == "Onboarded")}
+      machines: &machines  # A reinstalled device gets a new entry. The old one stays, and becomes inactive after seven days.
+        result: ${steps.entries.filter(m, coalesce(m.healthStatus) != "Inactive" || steps.entries.all(other, coalesce(other.healthStatus) == "Inactive"))}
+      none: &none
+        when: size(steps.machines) == 0
+        fail: {code: not_found, message: "Defender has no onboarded machine ${with.device}; give its full DNS name"}
+      several: &several
+        when: size(steps.machines) > 1
+        fail:
+          code: ambiguous
+          message: 'several machines have this name; give an id: ${steps.machines.map(m, m.id + " (last seen " + coalesce(m.lastSeen, "never") + ")").join(", ")}'
+      machine: &machine {result: "${steps.machines[0]}"}
       history: &history
+        api: history
         method: GET
         path: /api/machineactions
         query: {$filter: "machineId eq '${steps.machine.id}'"}
@@ -45,11 +61,13 @@ actions:
           || timestamp(call.now) - timestamp(steps.last.creationDateTimeUtc) > duration("6d")
           || !steps.machine.osPlatform.matches("(?i)^(windows|mac)") && steps.last.status == "Succeeded"
           && !coalesce(steps.last.requestorComment, "").startsWith("Cordon " + call.key + ":")
+        api: isolate
         method: POST
         path: /api/machines/${steps.machine.id}/isolate
         json: {Comment: &comment 'Cordon ${call.key}: ${coalesce(with.reason, "no reason given")}', IsolationType: Full}
         result: ${response.json.id}
       job: &job
+        api: job
         method: GET
         path: /api/machineactions/${coalesce(steps.start, steps.last.id)}
         errors:
@@ -59,12 +77,17 @@ actions:
 
   host.release:
     steps:
+      entries: *entries
+      machines: *machines
+      none: *none
+      several: *several
       machine: *machine
       history: *history
       last: *last
       was_isolated: *was_isolated
       start:
         when: coalesce(steps.last.type) != "Unisolate"
+        api: unisolate
         method: POST
         path: /api/machines/${steps.machine.id}/unisolate
         json: {Comment: *comment}
@@ -79,14 +102,14 @@ examples:
     exchanges:
       - &found
         request: {method: GET, path: /api/machines, query: {$filter: computerDnsName eq 'pc-1.corp.example'}}
-        response: {json: {value: [{id: m1, osPlatform: Windows11}]}}
+        response: {json: {value: [{id: eca0df2c95aa144c1d0ff2ff3c8f967fdc1de9ea, osPlatform: Windows11}]}}
       - &nothing {request: {method: GET}, response: {json: {value: []}}}
       - &isolate
-        request: {method: POST, path: /api/machines/m1/isolate, json: {Comment: "Cordon example-key: INC-1", IsolationType: Full}}
-        response: {status: 201, json: {id: j1, status: Pending}}
-      - {request: {method: GET}, response: {json: {id: j1, status: InProgress}}}
-      - &done {request: {method: GET, path: /api/machineactions/j1}, response: {json: {id: j1, status: Succeeded}}}
-    output: {isolated: true, was_isolated: false, device_id: m1, job: j1}
+        request: {method: POST, path: /api/machines/eca0df2c95aa144c1d0ff2ff3c8f967fdc1de9ea/isolate, json: {Comment: "Cordon example-key: INC-1", IsolationType: Full}}
+        response: {status: 201, json: {id: 6caeba44-4797-4281-a011-0e0c80ad5814, status: Pending}}
+      - {request: {method: GET}, response: {json: {id: 6caeba44-4797-4281-a011-0e0c80ad5814, status: InProgress}}}
+      - &done {request: {method: GET, path: /api/machineactions/6caeba44-4797-4281-a011-0e0c80ad5814}, response: {json: {id: 6caeba44-4797-4281-a011-0e0c80ad5814, status: Succeeded}}}
+    output: {isolated: true, was_isolated: false, device_id: eca0df2c95aa144c1d0ff2ff3c8f967fdc1de9ea, job: 6caeba44-4797-4281-a011-0e0c80ad5814}
   a repeat follows the earlier action:
     action: host.isolate
     with: *device
@@ -97,8 +120,8 @@ examples:
         response:
           json:
             value:
-              - {id: j0, type: Unisolate, status: Succeeded, creationDateTimeUtc: "2025-06-01T00:00:00.1234567Z"}
-              - {id: j1, type: Isolate, status: Succeeded, creationDateTimeUtc: "2025-12-31T23:59:00Z"}
+              - {id: 17cb7ff3-71c1-4d48-897f-ce25fe8d000d, type: Unisolate, status: Succeeded, creationDateTimeUtc: "2025-06-01T00:00:00.1234567Z"}
+              - {id: 6caeba44-4797-4281-a011-0e0c80ad5814, type: Isolate, status: Succeeded, creationDateTimeUtc: "2025-12-31T23:59:00Z"}
       - *done
     output: {isolated: true, was_isolated: true}
   the action fails:
@@ -112,10 +135,34 @@ examples:
     exchanges:
       - *found
       - *earlier
-      - {request: {method: POST, path: /api/machines/m1/unisolate}, response: {status: 201, json: {id: j2}}}
-      - {request: {method: GET, path: /api/machineactions/j2}, response: {json: {id: j2, status: Succeeded}}}
+      - {request: {method: POST, path: /api/machines/eca0df2c95aa144c1d0ff2ff3c8f967fdc1de9ea/unisolate}, response: {status: 201, json: {id: 843eca75-5623-4d9c-90ea-e1fc0f1e2939}}}
+      - {request: {method: GET, path: /api/machineactions/843eca75-5623-4d9c-90ea-e1fc0f1e2939}, response: {json: {id: 843eca75-5623-4d9c-90ea-e1fc0f1e2939, status: Succeeded}}}
     output: {released: true, was_isolated: true}
-  machines can be read: {action: preflight, exchanges: [*nothing]}
+  machines can be isolated: {action: preflight, exchanges: [*nothing, *nothing, {request: {method: POST}, response: {status: 404}}]}
+  the application may only read:
+    action: preflight
+    exchanges: [*nothing, *nothing, {request: {method: POST}, response: {status: 403}}]
+    error: {code: denied, message: Machine.Isolate}
+  a reinstalled device is its active entry:
+    action: host.isolate
+    with: *device
+    exchanges:
+      - request: {method: GET}
+        response:
+          json:
+            value:
+              - &old {id: ee4223ed20d7ea5740a326e2b268ca6db91d041a, healthStatus: Inactive, lastSeen: "2025-04-01T08:00:00Z"}
+              - {id: e29c1b289e7522195b362e44f54e05470b69ad2a, healthStatus: Active, onboardingStatus: CanBeOnboarded}
+              - {id: eca0df2c95aa144c1d0ff2ff3c8f967fdc1de9ea, healthStatus: Active, onboardingStatus: Onboarded, osPlatform: Windows11}
+      - *nothing
+      - *isolate
+      - *done
+    output: {device_id: eca0df2c95aa144c1d0ff2ff3c8f967fdc1de9ea}
+  neither of two entries is active:
+    action: host.isolate
+    with: *device
+    exchanges: [{request: {method: GET}, response: {json: {value: [*old, {id: eca0df2c95aa144c1d0ff2ff3c8f967fdc1de9ea, healthStatus: Inactive}]}}}]
+    error: {code: ambiguous, message: last seen 2025-04-01}
   an isolation that has expired does not keep a rollback from releasing:
     action: host.isolate
     with: *device
@@ -125,7 +172,7 @@ examples:
   on Linux, another's isolation proves nothing:
     action: host.isolate
     with: *device
-    exchanges: [&linux {request: {method: GET}, response: {json: {value: [{id: m1, osPlatform: Ubuntu}]}}}, *earlier, *isolate, *done]
+    exchanges: [&linux {request: {method: GET}, response: {json: {value: [{id: eca0df2c95aa144c1d0ff2ff3c8f967fdc1de9ea, osPlatform: Ubuntu}]}}}, *earlier, *isolate, *done]
   a repeat knows its own isolation:
     action: host.isolate
     with: *device
@@ -133,5 +180,5 @@ examples:
       - *linux
       - request: {method: GET}
         response:
-          json: {value: [{id: j1, type: Isolate, status: Succeeded, requestorComment: "Cordon example-key: INC-1", creationDateTimeUtc: "2025-12-31T23:59:00Z"}]}
+          json: {value: [{id: 6caeba44-4797-4281-a011-0e0c80ad5814, type: Isolate, status: Succeeded, requestorComment: "Cordon example-key: INC-1", creationDateTimeUtc: "2025-12-31T23:59:00Z"}]}
       - *done

@@ -37,7 +37,7 @@ actions:
         foreach: {in: steps.before, as: hash}
         method: DELETE
         path: /delegate/${steps.user.username}/profile/session/${hash}
-        accept: response.status == 404
+        accept: response.status in [404, 500]  # The other sessions must end all the same.
       after: *sessions
       verify:
         when: steps.after.exists(hash, hash in steps.before)

@@ -18,7 +18,16 @@ preflight:
   steps:
     me: {method: GET, path: /rest/api/2/myself}
     project: {method: GET, path: "/rest/api/2/project/${settings.project}"}
-  output: {detail: "${steps.me.displayName} can see the project ${steps.project.name}"}
+    type:
+      when: steps.project.issueTypes.all(t, t.name != settings.issue_type)
+      fail: {code: not_found, message: "set `issue_type` to one of ${steps.project.issueTypes.map(t, t.name)}"}
+    lacking:
+      method: GET
+      path: /rest/api/2/mypermissions
+      query: {projectKey: "${settings.project}", permissions: "CREATE_ISSUES,ADD_COMMENTS,TRANSITION_ISSUES"}
+      result: ${["CREATE_ISSUES", "ADD_COMMENTS", "TRANSITION_ISSUES"].filter(name, !response.json.permissions[name].havePermission)}
+    allowed: {when: size(steps.lacking) > 0, fail: {code: denied, message: "the account lacks the permissions ${steps.lacking}"}}
+  output: {detail: "${steps.me.displayName} may create, comment on and close issues of ${steps.project.name}"}
 
 actions:
   incident.open:
@@ -108,12 +117,22 @@ examples:
       - request: {method: GET}
         response: {json: {fields: {status: {statusCategory: {key: new}}}, transitions: [{id: "31", name: Done}]}}
       - {request: {method: POST, json: {transition: {id: "31"}}}, response: {status: 204}}
-  the project is visible:
+  issues can be written:
     action: preflight
     settings: *settings
     exchanges:
-      - {request: {method: GET}, response: {json: {displayName: Cordon}}}
-      - {request: {method: GET, path: /rest/api/2/project/SEC}, response: {json: {name: Security}}}
+      - &me {request: {method: GET}, response: {json: {displayName: Cordon}}}
+      - &project {request: {method: GET, path: /rest/api/2/project/SEC}, response: {json: {name: Security, issueTypes: [{name: Task}]}}}
+      - request: {method: GET, path: /rest/api/2/mypermissions}
+        response: {json: {permissions: {CREATE_ISSUES: &has {havePermission: true}, ADD_COMMENTS: *has, TRANSITION_ISSUES: *has}}}
+  the account may not create issues:
+    action: preflight
+    settings: *settings
+    exchanges:
+      - *me
+      - *project
+      - {request: {method: GET}, response: {json: {permissions: {CREATE_ISSUES: {havePermission: false}, ADD_COMMENTS: *has, TRANSITION_ISSUES: *has}}}}
+    error: {code: denied, message: CREATE_ISSUES}
   an expired token is not an empty search:
     action: incident.open
     settings: *settings

@@ -16,7 +16,7 @@ preflight:
       path: &table /api/now/table/${settings.table}
       query: {sysparm_limit: 1, sysparm_fields: number}
       result: ${response.json.result}
-  output: {detail: "the table `${settings.table}` can be read"}
+  output: {detail: "the table `${settings.table}` can be read; the right to write cannot be tried without a record"}
 
 actions:
   incident.open:
@@ -74,21 +74,21 @@ examples:
     with: &incident {incident: INC-1, dedupe_key: k1, title: Ransomware, category: malware, severity: critical}
     exchanges:
       - request: {method: GET, path: /api/now/table/incident, query: {correlation_id: k1}}
-        response: {json: {result: [{sys_id: s0, number: INC001, correlation_id: ""}]}}
+        response: {json: {result: [{sys_id: eec18eac8d758b1eba52d3c10d39adca, number: INC0010001, correlation_id: ""}]}}
       - request: {method: POST, json: {correlation_id: k1, short_description: "INC-1: Ransomware", impact: "1", urgency: "1"}}
-        response: {status: 201, json: {result: {sys_id: s1, number: INC007}}}
-    output: {id: INC007, url: "https://api.example/incident.do?sys_id=s1"}
+        response: {status: 201, json: {result: {sys_id: ee8bc163c82eee18733288c7d4ac636a, number: INC0010007}}}
+    output: {id: INC0010007, url: "https://api.example/incident.do?sys_id=ee8bc163c82eee18733288c7d4ac636a"}
   a repeat finds the record:
     action: incident.open
     with: *incident
-    exchanges: [&found {request: {method: GET}, response: {json: {result: [{sys_id: s1, number: INC007, correlation_id: k1}]}}}]
-    output: {id: INC007}
+    exchanges: [&found {request: {method: GET}, response: {json: {result: [{sys_id: ee8bc163c82eee18733288c7d4ac636a, number: INC0010007, correlation_id: k1}]}}}]
+    output: {id: INC0010007}
   a record is resolved:
     action: incident.update
-    with: &closing {incident: INC007, note: Restored, status: closed}
+    with: &closing {incident: INC0010007, note: Restored, status: closed}
     exchanges:
       - *found
-      - {request: {method: PATCH, path: /api/now/table/incident/s1, json: {state: "6"}}, response: {json: {result: {state: "6"}}}}
+      - {request: {method: PATCH, path: /api/now/table/incident/ee8bc163c82eee18733288c7d4ac636a, json: {state: "6"}}, response: {json: {result: {state: "6"}}}}
   the state is silently kept:
     action: incident.update
     with: *closing

@@ -12,7 +12,16 @@ error_message: ${response.json.messages[0].text}
 preflight:
   steps:
     me: {method: GET, path: /services/authentication/current-context, query: {output_mode: json}}
-  output: {detail: "signed in as ${steps.me.entry[0].content.username}"}
+    search:
+      method: POST
+      path: /services/search/jobs
+      form:
+        search: search (${coalesce(settings.searches.authentication, settings.searches.detection_finding, "index=*")}) | head 1 | table _time
+        exec_mode: oneshot
+        earliest_time: -15m
+        output_mode: json
+      result: ${response.json.results}
+  output: {detail: 'signed in as ${steps.me.entry[0].content.username}; a search found ${size(steps.search) > 0 ? "events" : "no event"} of the last 15 minutes'}
 
 actions:
   events.search:
@@ -29,7 +38,7 @@ actions:
         fail: {code: unsupported, message: "events have no `${steps.unmapped[0]}`; compare another field, or extend the integration"}
       cim:
         result:
-          fields: {src_endpoint.ip: [src_ip, src], user.name: [user]}
+          fields: {src_endpoint.ip: [src_ip, src], user.name: [user], device.hostname: [dest]}
           severities: {low: 2, medium: 3, high: 4, critical: 5}
           actions: {success: 1, failure: 2}
       terms:  # Only plain values reach SPL. The coordinator applies the other conditions.
@@ -84,7 +93,8 @@ examples:
     action: events.search
     with: &search
       {class: authentication, class_uid: 3002, since_ms: 1000, until_ms: 2000, limit: 10,
-       filter: [{field: src_endpoint.ip, values: [192.0.2.66]}, {field: user.name, values: ['x" | delete']}, {field: status_id, values: [2]}]}
+       filter: [{field: src_endpoint.ip, values: [192.0.2.66]}, {field: user.name, values: ['x" | delete']}, {field: status_id, values: [2]},
+                {field: device.hostname, values: [db-1]}]}
     exchanges:
       - &job
         request:
@@ -92,13 +102,13 @@ examples:
           path: /services/search/jobs
           form:
             search: >-
-              search (index=* tag=authentication) (src_ip="192.0.2.66" OR src="192.0.2.66") action=failure | head 11
+              search (index=* tag=authentication) (src_ip="192.0.2.66" OR src="192.0.2.66") (dest="db-1") action=failure | head 11
               | eval ms=floor(_time*1000) | table ms action user src src_ip dest signature severity
-        response: {status: 201, json: {sid: j1}}
-      - {request: {method: GET, path: /services/search/jobs/j1}, response: {status: 204}}
+        response: {status: 201, json: {sid: "1767225600.48213"}}
+      - {request: {method: GET, path: /services/search/jobs/1767225600.48213}, response: {status: 204}}
       - request: {method: GET}
         response: {json: {entry: [{content: {isDone: true, isFailed: false, isFinalized: false, messages: [], resultCount: 1}}]}}
-      - request: {method: GET, path: /services/search/v2/jobs/j1/results}
+      - request: {method: GET, path: /services/search/v2/jobs/1767225600.48213/results}
         response: {json: {results: [{ms: "1500", action: failure, user: [alice, root], src: 192.0.2.66}]}}
     output: {events: [{time: 1500, status_id: 2, user: {name: alice}, src_endpoint: {ip: 192.0.2.66}}], truncated: false}
   a missing indexer is not an empty result:
@@ -109,7 +119,11 @@ examples:
       - request: {method: GET}
         response: {json: {entry: [{content: {isDone: true, isFailed: false, isFinalized: false, messages: [{type: WARN, text: peer down}]}}]}}
     error: {code: unavailable, message: peer down}
-  the token works: {action: preflight, exchanges: [{request: {method: GET}, response: {json: {entry: [{content: {username: cordon}}]}}}]}
+  the token may search:
+    action: preflight
+    exchanges:
+      - {request: {method: GET}, response: {json: {entry: [{content: {username: cordon}}]}}}
+      - {request: {method: POST, form: {exec_mode: oneshot}}, response: {json: {results: []}}}
   a field that is not mapped is not an empty result:
     action: events.search
     with: {class: authentication, class_uid: 3002, since_ms: 1, until_ms: 2, limit: 1, filter: [{field: src_endpoint.port, values: [22]}]}

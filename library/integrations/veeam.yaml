@@ -20,7 +20,10 @@ error_message: ${response.json.message}
 preflight:
   steps:
     points: {method: GET, path: /api/v1/objectRestorePoints, query: {limit: 1}}
-  output: {detail: "${steps.points.pagination.total} restore points can be read"}
+    objects: {method: GET, path: /api/v1/backupObjects, query: {limit: 1}, result: "${response.json.data}"}
+    sessions: {method: GET, path: /api/v1/sessions, query: {typeFilter: RestoreVm, limit: 1}, result: "${response.json.data}"}
+    none: {when: steps.points.pagination.total == 0, fail: {code: not_found, message: the account sees no restore point}}
+  output: {detail: "${steps.points.pagination.total} restore points, and the sessions, can be read; no restore was tried"}
 
 actions:
   backup.restore:
@@ -84,26 +87,26 @@ examples:
       - &login {request: {method: POST, path: /api/oauth2/token, form: {password: <password>}}, response: {json: {access_token: t0ken}}}
       - &objects
         request: {method: GET, path: /api/v1/backupObjects, headers: {Authorization: Bearer t0ken}}
-        response: {json: {data: [{id: o2, name: FILES-10}, {id: o1, name: FILES-1}]}}
+        response: {json: {data: [{id: 2d387ab9-8437-45f5-a8a8-7b031a086256, name: FILES-10}, {id: f1584b99-5a47-4098-aad7-5bb8d29e9734, name: FILES-1}]}}
       - &points
-        request: {method: GET, query: {backupObjectIdFilter: o1}}
+        request: {method: GET, query: {backupObjectIdFilter: f1584b99-5a47-4098-aad7-5bb8d29e9734}}
         response:
           json:
             data:
-              - {id: ruined, name: FILES-1, creationTime: "2025-12-31T23:00:00+01:00"}
-              - {id: good, name: FILES-1, creationTime: "2025-12-30T23:00:00+01:00"}
+              - {id: 2e659f21-ba3c-41b0-b4c2-760a9d4e798f, name: FILES-1, creationTime: "2025-12-31T23:00:00+01:00"}
+              - {id: 755f85c2-723b-4393-81c7-379a604160d8, name: FILES-1, creationTime: "2025-12-30T23:00:00+01:00"}
       - &idle {request: {method: GET, path: /api/v1/sessions}, response: {json: {data: []}}}
-      - &start {request: {method: POST, json: {objectRestorePointId: good}}, response: {status: 201, json: {id: s1}}}
-      - {request: {method: GET, path: /api/v1/sessions/s1}, response: {json: {state: Working}}}
+      - &start {request: {method: POST, json: {objectRestorePointId: 755f85c2-723b-4393-81c7-379a604160d8}}, response: {status: 201, json: {id: 8ddf8780-39b7-4767-84a5-bcf4f0c4f65e}}}
+      - {request: {method: GET, path: /api/v1/sessions/8ddf8780-39b7-4767-84a5-bcf4f0c4f65e}, response: {json: {state: Working}}}
       - {request: {method: GET}, response: {status: 401}}
       - *login
       - {request: {method: GET}, response: {json: {state: Stopped, result: {result: Success}}}}
-    output: {restored_from: "2025-12-30T22:00:00Z", job: s1}
+    output: {restored_from: "2025-12-30T22:00:00Z", job: 8ddf8780-39b7-4767-84a5-bcf4f0c4f65e}
   a repeat starts no second restore:
     action: backup.restore
     settings: *settings
     with: *restore
-    exchanges: [*login, *objects, *points, {request: {method: GET}, response: {json: {data: [{id: s1, name: FILES-1, state: Working}]}}}]
+    exchanges: [*login, *objects, *points, {request: {method: GET}, response: {json: {data: [{id: 8ddf8780-39b7-4767-84a5-bcf4f0c4f65e, name: FILES-1, state: Working}]}}}]
     error: {code: in_progress, unknown: true}
   a failed restore may have overwritten disks:
     action: backup.restore
@@ -114,4 +117,4 @@ examples:
   restore points can be read:
     action: preflight
     settings: *settings
-    exchanges: [*login, {request: {method: GET}, response: {json: {pagination: {total: 4}}}}]
+    exchanges: [*login, {request: {method: GET}, response: {json: {pagination: {total: 4200}}}}, {request: {method: GET}, response: {json: {data: []}}}, *idle]
