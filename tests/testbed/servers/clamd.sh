@@ -20,6 +20,7 @@ LocalSocket $DIR/clamd.sock
 TCPSocket 3310
 TCPAddr $ADDRESS
 StreamMaxLength 1M
+AlertExceedsMax yes
 MaxThreads 4
 SelfCheck 0
 ConcurrentDatabaseReload no

@@ -69,6 +69,16 @@ fn openldap_never_reports_a_lock_that_does_not_hold() {
         assert_eq!(disable(&reader, "bob").await, "unsupported");
         let reader = format!("{reader}default_policy = 'cn=default,{BASE}'");
         assert_eq!(disable(&reader, "bob").await, "denied");
+        let tested = connections(&reader).get("dir")?.preflight().await;
+        assert_eq!(tested.unwrap_err().code, "denied");
+        // Her address is now that of bob, so only her qualified name and her DN find her.
+        for name in ["alice@corp.example", "corp.example\\alice", ALICE] {
+            assert_eq!(
+                call(&manager, "account.enable", name, "key").await["user_id"],
+                ALICE
+            );
+        }
+        assert_eq!(disable(&manager, "alice@other.example").await, "not_found");
 
         replace(ALICE, "pwdAccountLockedTime", "20200101000000Z").await?;
         assert_eq!(
@@ -124,6 +134,53 @@ fn active_directory_disables_an_account_and_a_repeat_knows_its_own_work() {
             true
         );
         log_in(&server, "alice@corp.example", password).await?;
+        Ok(())
+    });
+}
+
+#[test]
+fn active_directory_finds_every_name_that_logs_in_and_tests_the_right_to_write() {
+    on_loopback(async |mut world| {
+        let server = Server::start(&mut world, Recipe::ActiveDirectory).await?;
+        let password = "Correct-Horse-1";
+        let keys_of = |user| {
+            let keys = keys(&world, &server, "active-directory", user, password);
+            keys.map(|keys| keys.replace("ldap://", "ldaps://"))
+        };
+        let admin = keys_of("Administrator@corp.example")?;
+        let apply = async |ldif: &str| {
+            let command = format!(
+                "echo '{ldif}' | LDAPTLS_CACERT=$DIR/ca.pem ldapmodify -x -H ldaps://$ADDRESS -D Administrator@corp.example -w {password}"
+            );
+            server.shell(&command).await
+        };
+        let add = async |name: &str, more: &str| {
+            apply(&format!("dn: CN={name},CN=Users,{BASE}\nchangetype: add\nobjectClass: user\nsAMAccountName: {name}\n{more}")).await
+        };
+        add("jdoe", "userPrincipalName: john.doe@example.com").await?;
+        apply(&format!("dn: CN=Partitions,CN=Configuration,{BASE}\nchangetype: modify\nadd: uPNSuffixes\nuPNSuffixes: example.com")).await?;
+        let dn = "CN=jdoe,CN=Users,DC=corp,DC=example";
+        let find = async |name| call(&admin, "account.disable", name, "key").await;
+        for name in [
+            "john.doe@example.com",
+            "jdoe@CORP.example",
+            "jdoe@example.com",
+            "jdoe@corp",
+            "CORP\\jdoe",
+            "corp.example\\jdoe",
+            dn,
+        ] {
+            assert_eq!(find(name).await["user_id"], dn, "{name}");
+        }
+        assert_eq!(find("jdoe@other.example").await, "not_found");
+        add("jane", "mail: jdoe@corp.example").await?;
+        assert_eq!(find("jdoe@corp.example").await, "refused");
+
+        let tested = connections(&keys_of("alice@corp.example")?)
+            .get("dir")?
+            .preflight()
+            .await;
+        assert_eq!(tested.unwrap_err().code, "denied");
         Ok(())
     });
 }

@@ -19,6 +19,9 @@ use crate::{Call, CallError, ConfigError, Connector, ModuleConfig, Setup, Transp
 const CLAMD_SCAN_MAX: Duration = Duration::from_secs(130);
 const CHUNK_BYTES: usize = 64 << 10;
 const REPLY_BYTES_MAX: u64 = 1_000;
+/// Deeper than any usual `MaxRecursion`, whose default is 17.
+const NESTED_ARCHIVES: usize = 101;
+const TAR_BLOCK_BYTES: usize = 512;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -75,7 +78,16 @@ impl Connector for Clamd {
 
     async fn preflight(&self) -> Result<String, CallError> {
         self.scan(b"A harmless text.\n").await?;
-        Ok("clamd scanned a short text".to_owned())
+        // An attacker can pack a file this deep. clamd must then say that it gave up.
+        let nested = (0..NESTED_ARCHIVES).fold(b"A harmless text.\n".to_vec(), |inner, _| tar(&inner));
+        match self.scan(&nested).await {
+            Ok(None) => Err(CallError::failed(
+                codes::REFUSED,
+                "clamd calls a file clean that it scans only in part: set `AlertExceedsMax yes` and `ScanArchive yes` in clamd.conf",
+            )),
+            Err(error) if error.code != codes::TOO_LARGE => Err(error),
+            _ => Ok("clamd scanned a short text, and reports a file that is beyond its limits".to_owned()),
+        }
     }
 }
 
@@ -122,6 +134,31 @@ async fn exchange(
         Ok(reply)
     })
     .await?
+}
+
+/// An archive in the format ustar with one file.
+fn tar(content: &[u8]) -> Vec<u8> {
+    let mut archive = vec![0; TAR_BLOCK_BYTES];
+    let size = format!("{:011o}", content.len());
+    // The name, the mode, the size, the checksum as blanks, the type "file", and the format with its version.
+    for (offset, field) in [
+        (0, "test"),
+        (100, "0000644"),
+        (124, &size),
+        (148, "        "),
+        (156, "0"),
+        (257, "ustar\x0000"),
+    ] {
+        archive[offset..offset + field.len()].copy_from_slice(field.as_bytes());
+    }
+    let checksum: u32 = archive.iter().copied().map(u32::from).sum();
+    archive[148..155].copy_from_slice(format!("{checksum:06o}\0").as_bytes());
+    archive.extend(content);
+    archive.resize(
+        archive.len().next_multiple_of(TAR_BLOCK_BYTES) + 2 * TAR_BLOCK_BYTES,
+        0,
+    );
+    archive
 }
 
 fn verdict(reply: &str) -> Result<Option<String>, CallError> {

@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
-use tokio_postgres::{Client, NoTls};
+use tokio_postgres::{Client, NoTls, Row};
 use url::Url;
 
 use crate::transport::is_loopback;
@@ -25,6 +25,8 @@ use crate::{
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f];
 /// The rows of one search. The connection itself ends at twice this.
 const ROWS_BYTES_MAX: usize = 16 << 20;
+/// The rows that the test of a connection looks at.
+const SAMPLE_ROWS: usize = 100;
 /// The server does not notice a closed connection while it searches, so it gets its own timeout.
 const BEGIN: &str = "begin read only; set local statement_timeout = '5min'";
 
@@ -144,7 +146,8 @@ impl Connector for Postgres {
     }
 
     async fn call(&self, call: &Call<'_>) -> Result<Value, CallError> {
-        self.search(&call.parse()?).await
+        let search: Search = call.parse()?;
+        self.query(|client| self.search(client, &search)).await
     }
 
     async fn preflight(&self) -> Result<String, CallError> {
@@ -152,11 +155,12 @@ impl Connector for Postgres {
             field: "status_id".to_owned(),
             values: vec![0.into()],
         }];
-        self.search(&Search {
+        let search = Search {
             filter,
             ..Search::default()
-        })
-        .await?;
+        };
+        self.query(|client| self.search(client, &search)).await?;
+        let rows = self.query(|client| self.sample(client)).await?;
         let Target {
             user,
             table,
@@ -164,14 +168,18 @@ impl Connector for Postgres {
             ..
         } = &self.target;
         Ok(format!(
-            "logged in as {user} {} TLS, and searched {table}",
+            "logged in as {user} {} TLS, and searched {table}{rows}",
             if *uses_tls { "with" } else { "without" }
         ))
     }
 }
 
 impl Postgres {
-    async fn search(&self, search: &Search) -> Result<Value, CallError> {
+    /// Connects, and does the work. The work closes the connection by dropping its client.
+    async fn query<T, F>(&self, work: impl FnOnce(Client) -> F) -> Result<T, CallError>
+    where
+        F: Future<Output = Result<T, CallError>>,
+    {
         let mut config = tokio_postgres::Config::new();
         config
             .user(&self.target.user)
@@ -184,7 +192,7 @@ impl Postgres {
         let stream = tokio::io::join(reader.take(2 * ROWS_BYTES_MAX as u64), writer);
         // The stream is already encrypted if it should be.
         let (client, connection) = config.connect_raw(stream, NoTls).await.map_err(failure)?;
-        let (found, ended) = tokio::join!(self.query(client, search), connection);
+        let (found, ended) = tokio::join!(work(client), connection);
         match (found, ended) {
             (Err(error), Err(cause)) if error.code == codes::UNREACHABLE => Err(failure(cause)),
             (found, _) => found,
@@ -208,8 +216,30 @@ impl Postgres {
         }
     }
 
-    /// Dropping the client at the end closes the connection.
-    async fn query(&self, client: Client, search: &Search) -> Result<Value, CallError> {
+    /// Checks that a search could find some of the first rows. Returns a remark if there is no row.
+    async fn sample(&self, client: Client) -> Result<&'static str, CallError> {
+        client.batch_execute(BEGIN).await.map_err(failure)?;
+        let table = &self.target.table;
+        let statement = format!("select class::text, jsonb_typeof(event) from {table} limit {SAMPLE_ROWS}");
+        let rows = client.query_typed(&statement, &[]).await.map_err(failure)?;
+        let is_findable = |row: &Row| {
+            let text = |column: usize| row.try_get::<_, &str>(column).unwrap_or_default();
+            expr::ocsf::CLASSES.iter().any(|(_, name)| *name == text(0)) && text(1) == "object"
+        };
+        if rows.is_empty() {
+            return Ok("; no row is visible, so check that events arrive, and any row-level security");
+        }
+        if !rows.iter().any(is_findable) {
+            let message = format!(
+                "no search would find the rows of {table}: `class` must be the name of an OCSF class, such as \
+                 `authentication`, and `event` a JSON object"
+            );
+            return Err(CallError::failed(codes::BAD_ANSWER, message));
+        }
+        Ok("")
+    }
+
+    async fn search(&self, client: Client, search: &Search) -> Result<Value, CallError> {
         client.batch_execute(BEGIN).await.map_err(failure)?;
         let (statement, parameters) = self.statement(search);
         let parameters: Vec<_> = parameters.into_iter().map(|text| (text, Type::TEXT)).collect();
@@ -219,20 +249,18 @@ impl Postgres {
                 .await
                 .map_err(failure)?
         );
-        let (mut events, mut bytes, mut truncated) = (Vec::new(), 0, false);
+        let (mut events, mut unread, mut bytes, mut truncated) = (Vec::new(), 0, 0, false);
         while let Some(row) = rows.try_next().await.map_err(failure)? {
             let text = row.try_get::<_, &str>(0).unwrap_or_default();
             bytes += text.len();
-            truncated = events.len() == search.limit as usize || bytes > ROWS_BYTES_MAX;
+            truncated = events.len() + unread == search.limit as usize || bytes > ROWS_BYTES_MAX;
             if truncated {
                 break;
             }
-            let mut event: Map<String, Value> = serde_json::from_str(text).map_err(|_| {
-                CallError::failed(
-                    codes::BAD_ANSWER,
-                    format!("an `event` in {} is not a JSON object", self.target.table),
-                )
-            })?;
+            let Ok(mut event) = serde_json::from_str::<Map<String, Value>>(text) else {
+                unread += 1;
+                continue;
+            };
             event.insert("class_uid".to_owned(), search.class_uid.into());
             event.insert(
                 "time".to_owned(),
@@ -240,7 +268,15 @@ impl Postgres {
             );
             events.push(event);
         }
-        Ok(json!({"events": events, "truncated": truncated}))
+        let mut output = json!({"events": events, "truncated": truncated});
+        if unread > 0 {
+            output["incomplete"] = format!(
+                "in {unread} rows of {}, `event` is not a JSON object",
+                self.target.table
+            )
+            .into();
+        }
+        Ok(output)
     }
 
     /// Every text from the search is a parameter. Comparisons use `@>`, which a GIN index serves.

@@ -30,6 +30,19 @@ impl Dialect {
         }
     }
 
+    /// The attribute with an account's name within its domain.
+    pub(super) fn login_attribute(self) -> &'static str {
+        self.user_attributes()[0]
+    }
+
+    /// The attribute by which a filter finds a DN.
+    pub(super) fn dn_attribute(self) -> &'static str {
+        match self {
+            Dialect::OpenLdap => "entryDN",
+            Dialect::ActiveDirectory => "distinguishedName",
+        }
+    }
+
     /// The attribute that disables an account.
     pub(super) fn attribute(self) -> &'static str {
         match self {

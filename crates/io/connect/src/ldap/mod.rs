@@ -4,12 +4,14 @@
 
 mod config;
 mod dialect;
+mod names;
+mod preflight;
 mod session;
 
 use std::collections::HashSet;
 
 use async_trait::async_trait;
-use ldap3::{Mod, Scope, ldap_escape};
+use ldap3::{Mod, Scope};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -69,21 +71,7 @@ impl Connector for Directory {
     }
 
     async fn preflight(&self) -> Result<String, CallError> {
-        let mut session = self.server.bind().await?;
-        let accounts = self.search_accounts(&mut session, "*").await?;
-        let Some(account) = accounts.first() else {
-            let message = format!(
-                "no account is visible under {}; check base, kind and the user's rights",
-                self.base
-            );
-            return Err(CallError::failed(codes::NOT_FOUND, message));
-        };
-        self.dialect.is_disabled(account)?;
-        self.check_lockable(&mut session, account).await?;
-        Ok(format!(
-            "logged in and read accounts under {}; the right to change them was not tried",
-            self.base
-        ))
+        self.test().await
     }
 }
 
@@ -189,48 +177,25 @@ impl Directory {
         Ok(())
     }
 
-    /// The one account with this name. The name may come from an attacker's log line.
-    async fn find(&self, session: &mut Session, user: &str) -> Result<Entry, CallError> {
-        let name = match (user.split_once('\\'), &self.domain) {
-            (Some((domain, name)), Some(own)) if domain.eq_ignore_ascii_case(own) => name,
-            _ => user,
-        };
-        let mut found = self
-            .search_accounts(session, &ldap_escape(name))
-            .await?
-            .into_iter();
-        match (found.next(), found.next()) {
-            (Some(account), None) => Ok(account),
-            (Some(one), Some(other)) => Err(CallError::failed(
-                codes::REFUSED,
-                format!(
-                    "{user:?} names both {} and {}; give a unique name",
-                    one.dn, other.dn
-                ),
-            )),
-            (None, _) => Err(CallError::failed(
-                codes::NOT_FOUND,
-                format!(
-                    "no account under {} has {user:?} as {}",
-                    self.base,
-                    self.user_attributes.join(" or ")
-                ),
-            )),
-        }
-    }
-
-    async fn search_accounts(&self, session: &mut Session, pattern: &str) -> Result<Vec<Entry>, CallError> {
-        let names: String = self
-            .user_attributes
-            .iter()
-            .map(|name| format!("({name}={pattern})"))
-            .collect();
-        let filter = format!("(&{}(|{names}))", self.dialect.account_filter());
+    /// The first accounts that match any of the filters in `alternatives`.
+    async fn search_accounts(
+        &self,
+        session: &mut Session,
+        alternatives: &str,
+        wanted: usize,
+    ) -> Result<Vec<Entry>, CallError> {
+        let filter = format!("(&{}(|{alternatives}))", self.dialect.account_filter());
         let mut attributes = vec![self.dialect.attribute(), "pwdPolicySubentry", "sAMAccountName"];
         attributes.extend(self.note_attribute.as_deref());
         session
-            .search(&self.base, Scope::Subtree, &filter, &attributes)
+            .search(&self.base, Scope::Subtree, &filter, &attributes, wanted)
             .await
+    }
+
+    /// A filter for each attribute that names accounts.
+    fn named(&self, pattern: &str) -> String {
+        let filter = |attribute| format!("({attribute}={pattern})");
+        self.user_attributes.iter().map(filter).collect()
     }
 }
 

@@ -13,12 +13,14 @@ use url::Url;
 
 use crate::{CONNECT_MAX, CallError, SecretFile, Tls, codes, error_chain};
 
-/// Two entries show that a name is not unique.
-const ENTRIES_WANTED: usize = 2;
 /// Asks whether an entry's password could be used now. OpenLDAP answers from version 2.5 on.
 const ACCOUNT_USABILITY: &str = "1.3.6.1.4.1.42.2.27.9.5.8";
 /// The tag of that control's choice `is_available`.
 const IS_AVAILABLE: u8 = 0x80;
+/// Valid as a time and as text.
+const ABSENT_VALUE: &str = "19700102030405Z";
+const NO_SUCH_ATTRIBUTE: u32 = 16;
+const INSUFFICIENT_ACCESS: u32 = 50;
 
 pub(super) struct Server {
     pub url: Url,
@@ -70,16 +72,17 @@ impl Server {
 }
 
 impl Session {
-    /// The first matches, up to [`ENTRIES_WANTED`].
+    /// The first matches, up to `wanted`.
     pub(super) async fn search(
         &mut self,
         base: &str,
         scope: Scope,
         filter: &str,
         attributes: &[&str],
+        wanted: usize,
     ) -> Result<Vec<Entry>, CallError> {
         self.ldap
-            .with_search_options(SearchOptions::new().sizelimit(ENTRIES_WANTED as i32));
+            .with_search_options(SearchOptions::new().sizelimit(wanted as i32));
         self.ldap.with_controls(RawControl {
             ctype: ACCOUNT_USABILITY.to_owned(),
             crit: false,
@@ -93,13 +96,13 @@ impl Session {
             .map_err(no_answer)?;
         let mut entries = Vec::new();
         while let Some(found) = stream.next().await.map_err(no_answer)? {
-            if !found.is_ref() && !found.is_intermediate() && entries.len() < ENTRIES_WANTED {
+            if !found.is_ref() && !found.is_intermediate() && entries.len() < wanted {
                 entries.push(Entry::new(found));
             }
         }
         let result = stream.finish().await;
         // With enough entries, the result only says that the size limit was reached.
-        if entries.len() < ENTRIES_WANTED {
+        if entries.len() < wanted {
             check(&format!("the search in {base}"), &result)?;
         }
         Ok(entries)
@@ -107,7 +110,7 @@ impl Session {
 
     pub(super) async fn read(&mut self, dn: &str, attributes: &[&str]) -> Result<Entry, CallError> {
         let found = self
-            .search(dn, Scope::Base, "(objectClass=*)", attributes)
+            .search(dn, Scope::Base, "(objectClass=*)", attributes, 2)
             .await?
             .pop();
         found.ok_or_else(|| {
@@ -123,6 +126,19 @@ impl Session {
             .await
             .map_err(|error| CallError::lost(error_chain(&error), false))?;
         check(&format!("the change of {dn}"), &result)
+    }
+
+    /// Whether the user may write these attributes. It asks to delete a value that no entry has, so nothing changes.
+    pub(super) async fn may_write(&mut self, dn: &str, attributes: &[&str]) -> Result<bool, CallError> {
+        let delete = |name: &&str| Mod::Delete((*name).to_owned(), [ABSENT_VALUE.to_owned()].into());
+        let changes: Vec<Mod<String>> = attributes.iter().map(delete).collect();
+        let result = self.ldap.modify(dn, changes).await.map_err(no_answer)?;
+        // The server checks the rights before it looks for the value.
+        match result.rc {
+            NO_SUCH_ATTRIBUTE => Ok(true),
+            INSUFFICIENT_ACCESS => Ok(false),
+            _ => check(&format!("a trial change of {dn}"), &result).map(|()| true),
+        }
     }
 
     /// The session's DN or `DOMAIN\name` (RFC 4532). None: the server does not say.
@@ -165,11 +181,14 @@ impl Entry {
 
     /// The first value of an attribute.
     pub(super) fn get(&self, name: &str) -> Option<&str> {
-        let (_, values) = self
-            .attributes
-            .iter()
-            .find(|(other, _)| other.eq_ignore_ascii_case(name))?;
-        Some(values.first()?)
+        Some(self.all(name).first()?)
+    }
+
+    /// All values of an attribute.
+    pub(super) fn all(&self, name: &str) -> &[String] {
+        let mut attributes = self.attributes.iter();
+        let found = attributes.find(|(other, _)| other.eq_ignore_ascii_case(name));
+        found.map(|(_, values)| values.as_slice()).unwrap_or_default()
     }
 }
 
@@ -186,7 +205,7 @@ fn check(operation: &str, result: &LdapResult) -> Result<(), CallError> {
         0 => return Ok(()),
         8 | 13 => (codes::UNAUTHORIZED, "; use ldaps:// or starttls = true"),
         34 | 48 | 49 => (codes::UNAUTHORIZED, "; check user and password_file"),
-        50 => (codes::DENIED, "; give the connection's user this right"),
+        INSUFFICIENT_ACCESS => (codes::DENIED, "; give the connection's user this right"),
         10 => (codes::REFUSED, "; check base, and use a server that takes writes"),
         // This must not read as "there is no such account".
         32 => (codes::REFUSED, "; the entry does not exist or is hidden"),
