@@ -112,6 +112,16 @@ pub async fn get(client: &mut Client) -> client::Result<view::Cluster> {
     Ok(view::Cluster::new(&reply))
 }
 
+/// A line for each connection that failed the leader's last test.
+pub fn connection_problems(cluster: &view::Cluster) -> impl Iterator<Item = String> {
+    cluster.failing_connections.iter().map(|failing| {
+        format!(
+            "the connection {0} fails its test ({1}): run `cordon connection test {0}`",
+            failing.name, failing.error_code
+        )
+    })
+}
+
 async fn status(out: Output, client: &mut Client) -> Result<()> {
     let cluster = get(client).await?;
     let head = out.fields(&[
@@ -138,6 +148,7 @@ async fn status(out: Output, client: &mut Client) -> Result<()> {
     });
     let mut text = format!("{head}\n{table}");
     let mut notes = problems(&cluster.members);
+    notes.extend(connection_problems(&cluster));
     notes.extend(unoptimised(&cluster.unoptimised).map(|who| format!("unoptimised (*): {who}")));
     text.extend(notes.iter().map(|line| clean(line) + "\n"));
     out.one(&text, &cluster)

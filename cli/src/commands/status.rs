@@ -13,7 +13,11 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
     let status = client.status().await?;
     // If this call fails, the status is still printed, with the failure as a problem.
     let (mut problems, unoptimised) = match cluster::get(client).await {
-        Ok(cluster) => (cluster::problems(&cluster.members), cluster.unoptimised),
+        Ok(cluster) => {
+            let mut problems = cluster::problems(&cluster.members);
+            problems.extend(cluster::connection_problems(&cluster));
+            (problems, cluster.unoptimised)
+        }
         Err(error) => (
             vec![format!("cannot list the members: {error}")],
             view::Unoptimised::default(),

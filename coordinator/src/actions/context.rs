@@ -15,6 +15,7 @@ use parking_lot::Mutex;
 use serde_json::Value;
 
 use super::Task;
+use super::connection_tests::ConnectionTests;
 use super::incident::tickets::Tickets;
 use super::outbox::Outbox;
 use crate::config::{Config, LiveConfig};
@@ -30,6 +31,7 @@ pub struct Context {
     pub(crate) events: Events,
     pub(crate) config: LiveConfig,
     pub(crate) outbox: Outbox,
+    pub(crate) connection_tests: ConnectionTests,
     pub(super) intel: Intel,
     pub(super) tickets: Tickets,
     connections: Arc<Mutex<Option<CachedConnections>>>,
@@ -52,6 +54,7 @@ impl Context {
             control,
             evidence,
             config,
+            connection_tests: ConnectionTests::default(),
             intel: Intel::default(),
             tickets: Tickets::default(),
             connections: Arc::default(),
@@ -116,7 +119,22 @@ impl Context {
             let failed = |problems| format!("this version cannot compile its integration: {problems}");
             (name, integration::compile(&text).map(Arc::new).map_err(failed))
         });
-        let connections = config.connections.with_published(compiled.collect());
+        // Examples run without a cluster, so an integration can name only a built-in mapping.
+        let mappings: Vec<Document> = self.control.local(|state| {
+            let replaces = |document: &&Document| mapping::library::text(&document.name).is_some();
+            state
+                .documents(DocumentKind::Mapping)
+                .filter(replaces)
+                .cloned()
+                .collect()
+        });
+        let texts = mappings
+            .iter()
+            .map(|document| (document.name.as_str(), &*document.text));
+        let connections = config
+            .connections
+            .with_published(compiled.collect())
+            .with_mappings(texts);
         cached
             .insert(CachedConnections {
                 config,

@@ -4,10 +4,10 @@ use connect::{CallError, codes};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Context, Task};
+use super::{Context, Task, pieces};
 
 /// The messages that an output names as not moved. More might not fit the log.
-const FAILED_NAMED_MAX: usize = 200;
+pub(super) const FAILED_NAMED_MAX: usize = 200;
 
 #[derive(Deserialize)]
 struct Moved {
@@ -56,9 +56,7 @@ pub(super) async fn move_messages(context: &Context, task: &Task<'_>) -> Result<
         }
     }
     let named = parameters["messages"].as_array().map_or(0, Vec::len);
-    let mut output = context
-        .call(&connection, &assignment.action, &parameters, task)
-        .await?;
+    let mut output = pieces::call(context, &connection, parameters, task).await?;
     let Moved { count, mut failed } = Moved::deserialize(&output)
         .map_err(|error| CallError::unknown(codes::BAD_ANSWER, error.to_string()))?;
     if let Some(listed) = output["failed"].as_array_mut() {
@@ -78,7 +76,8 @@ pub(super) async fn move_messages(context: &Context, task: &Task<'_>) -> Result<
         first.code
     );
     // A rollback skips a failed task, but must bring back what a partial purge removed.
-    let error = if is_purge && count > 0 {
+    let may_have_moved = count > 0 || failed.iter().any(|failed| failed.code == "answer_lost");
+    let error = if is_purge && may_have_moved {
         CallError::unknown("incomplete", message)
     } else {
         CallError::failed("incomplete", message)

@@ -5,6 +5,7 @@
 
 pub(crate) mod announcements;
 mod artifact;
+pub(crate) mod connection_tests;
 mod context;
 mod email;
 mod events;
@@ -17,6 +18,7 @@ pub(crate) mod mailbox;
 pub(crate) mod notify;
 pub(crate) mod outbox;
 mod outcome;
+mod pieces;
 pub(crate) mod plan;
 mod task;
 

@@ -10,6 +10,7 @@ use proto::v1::forward_reply::Result as Forwarded;
 use proto::v1::peer_service_server::PeerService;
 use tonic::{Request, Response, Status, Streaming};
 
+use crate::actions::connection_tests::ConnectionTests;
 use crate::actions::outbox::Outbox;
 use crate::api::auth::{self, Caller};
 use crate::control::{Control, SubmitError};
@@ -27,7 +28,23 @@ pub(crate) struct Peers {
     pub(super) control: Control,
     evidence: Evidence,
     outbox: Outbox,
+    connection_tests: ConnectionTests,
     size_bytes_max: u64,
+}
+
+/// What this node says about itself.
+pub(super) fn health(control: &Control, connection_tests: &ConnectionTests) -> v1::HealthReply {
+    let failing = connection_tests.failing().into_iter();
+    let failing = failing.map(|failing| v1::FailingConnection {
+        name: failing.name,
+        error_code: failing.code,
+        tested_at_ms: failing.tested_at.0,
+    });
+    v1::HealthReply {
+        problems: control.problems(),
+        version: env!("CORDON_VERSION").into(),
+        failing_connections: failing.collect(),
+    }
 }
 
 impl Peers {
@@ -37,6 +54,7 @@ impl Peers {
         control: Control,
         evidence: Evidence,
         outbox: Outbox,
+        connection_tests: ConnectionTests,
         size_bytes_max: u64,
     ) -> Peers {
         Peers {
@@ -44,6 +62,7 @@ impl Peers {
             control,
             evidence,
             outbox,
+            connection_tests,
             size_bytes_max,
         }
     }
@@ -164,11 +183,7 @@ impl PeerService for Peers {
 
     async fn health(&self, request: Request<v1::HealthRequest>) -> Result<Response<v1::HealthReply>, Status> {
         self.check(&request, &request.get_ref().cluster_id)?;
-        let problems = self.control.problems();
-        Ok(Response::new(v1::HealthReply {
-            problems,
-            version: env!("CORDON_VERSION").into(),
-        }))
+        Ok(Response::new(health(&self.control, &self.connection_tests)))
     }
 
     async fn get_delivery(

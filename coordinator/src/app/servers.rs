@@ -108,6 +108,7 @@ fn peer_routes(node: &Node, config: &Config, replication: RaftService) -> Routes
         node.control.clone(),
         node.evidence.clone(),
         node.actions.outbox.clone(),
+        node.actions.connection_tests.clone(),
         config.evidence.size_bytes_max,
     ));
     let events = EventStoreServiceServer::from_arc(peers.clone());

@@ -135,6 +135,8 @@ pub struct Leader {
     pub grace_ms: u64,
     /// After a node has been silent this long, the leader closes its sessions.
     pub node_lost_ms: u64,
+    /// How long a new leader waits before it tests its connections.
+    pub test_connections_after_ms: u64,
 }
 
 /// The reasons why a configuration is unusable.

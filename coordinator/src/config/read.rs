@@ -74,6 +74,12 @@ pub(super) fn config(top: &mut Table<'_>, folder: &Path) -> Config {
         leader: top.table("leader", |table| Leader {
             grace_ms: table.number("grace_ms", milliseconds, 0..=60_000, 200),
             node_lost_ms: table.number("node_lost_ms", milliseconds, 100..=HOUR_MS, 5_000),
+            test_connections_after_ms: table.number(
+                "test_connections_after_ms",
+                milliseconds,
+                0..=24 * HOUR_MS,
+                5_000,
+            ),
         }),
         approvals: top.table("approvals", approvals),
         connections: top.table("connections", |table| connections(table, &home)),

@@ -72,6 +72,7 @@ impl LeaderShell {
                 _over = self.serve() => {}
                 () = members::promote_learners(&self.control) => {}
                 () = actions::announcements::announce_approvals(&self.actions) => {}
+                () = Box::pin(actions::connection_tests::test_regularly(&self.actions)) => {}
                 () = actions::mailbox::poll_all(&self.actions) => {}
                 () = Box::pin(actions::incident::maintain(&self.actions)) => {}
                 _gone = role.wait_for(|role| !role.is_leader || role.term != term) => {}

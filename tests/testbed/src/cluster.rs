@@ -104,9 +104,16 @@ impl Cluster {
 
     /// Appends tables to the configuration of each prepared node. `{address}` stands for the node's IP address.
     pub fn configure(&self, toml: &str) -> Result<(), WorldError> {
-        self.nodes
-            .iter()
-            .try_for_each(|node| append(&node.config, &toml.replace("{address}", &node.member.host)))
+        for node in &self.nodes {
+            append(&node.config, &toml.replace("{address}", &node.member.host))?;
+            // Tests count the requests that a tool gets, so the leader must not add its own.
+            let is_open =
+                |text: String| text.contains("[connections") && !text.lines().any(|line| line == "[leader]");
+            if std::fs::read_to_string(&node.config).is_ok_and(is_open) {
+                append(&node.config, "[leader]\ntest_connections_after_ms = 86400000")?;
+            }
+        }
+        Ok(())
     }
 
     /// Prepares one more member, which joins as a learner once it is started and added.

@@ -14,7 +14,7 @@ use crate::WorldError;
 /// The size of a request, with its headers.
 const REQUEST_BYTES_MAX: u64 = 4 << 20;
 
-/// Gives the same answer to every request, until it is dropped.
+/// Answers requests until it is dropped.
 pub struct Receiver {
     address: SocketAddr,
     requests: Arc<Mutex<Vec<Received>>>,
@@ -35,21 +35,22 @@ pub struct Received {
 impl Receiver {
     /// Listens on a free port of `ip`, usually [`World::address`](crate::World::address).
     pub async fn start(ip: IpAddr, status: u16, body: &str) -> Result<Receiver, WorldError> {
+        let body = body.to_owned();
+        Receiver::answering(ip, move |_| (status, body.clone())).await
+    }
+
+    /// The same with a status and a body for each request.
+    pub async fn answering(
+        ip: IpAddr,
+        answer: impl Fn(&Received) -> (u16, String) + Send + Sync + 'static,
+    ) -> Result<Receiver, WorldError> {
         let failed = |error: io::Error| WorldError::Machine {
             machine: ip.to_string(),
             what: format!("cannot listen: {error}"),
         };
         let listener = TcpListener::bind((ip, 0)).await.map_err(failed)?;
         let address = listener.local_addr().map_err(failed)?;
-        let media_type = if body.starts_with(['{', '[']) {
-            "application/json"
-        } else {
-            "text/plain"
-        };
-        let answer = format!(
-            "HTTP/1.1 {status} \r\nContent-Type: {media_type}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
-            body.len()
-        );
+        let answer = Arc::new(answer);
         let requests = Arc::<Mutex<Vec<Received>>>::default();
         let recorded = requests.clone();
         let task = tokio::spawn(async move {
@@ -58,8 +59,9 @@ impl Receiver {
                 // A sender that is killed in the middle of a request has sent nothing.
                 tokio::spawn(async move {
                     let request = read_request(&mut stream).await?;
+                    let (status, body) = answer(&request);
                     recorded.lock().push(request);
-                    stream.write_all(answer.as_bytes()).await
+                    stream.write_all(response(status, &body).as_bytes()).await
                 });
             }
         });
@@ -85,6 +87,18 @@ impl Drop for Receiver {
     fn drop(&mut self) {
         self.task.abort();
     }
+}
+
+fn response(status: u16, body: &str) -> String {
+    let media_type = if body.starts_with(['{', '[']) {
+        "application/json"
+    } else {
+        "text/plain"
+    };
+    format!(
+        "HTTP/1.1 {status} \r\nContent-Type: {media_type}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
+        body.len()
+    )
 }
 
 async fn read_request(stream: &mut TcpStream) -> io::Result<Received> {

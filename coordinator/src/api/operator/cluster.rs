@@ -55,10 +55,7 @@ impl Operators {
         }
         let this = self.control.node().0;
         let mut health = self.peers.health(self.control.raft().peer_patience()).await;
-        let own = v1::HealthReply {
-            problems: self.control.problems(),
-            version: env!("CORDON_VERSION").into(),
-        };
+        let own = crate::api::peers::health(&self.control, &self.actions.connection_tests);
         health.insert(NodeId(this), own);
         let raft = self.control.raft().status();
         let leads = raft.leader == Some(this);
@@ -116,6 +113,11 @@ impl Operators {
             members,
             committed_index: raft.committed,
             agents_unoptimised: self.control.local(agents_unoptimised),
+            failing_connections: raft
+                .leader
+                .and_then(|leader| health.remove(&NodeId(leader)))
+                .map(|leader| leader.failing_connections)
+                .unwrap_or_default(),
         })
     }
 

@@ -1,15 +1,12 @@
 //! This coordinator's connections to other systems. No reply has a URL or a secret.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use connect::CallError;
 use proto::v1;
 
 use super::{Operators, not_found};
+use crate::actions::connection_tests;
 use crate::error::ApiError;
-
-/// How long the test of a connection may take.
-const PREFLIGHT_MAX: Duration = Duration::from_secs(25);
 
 impl Operators {
     pub(super) async fn list_connections(
@@ -52,17 +49,7 @@ impl Operators {
             return Err(not_found("connection", asked.name));
         }
         let began = Instant::now();
-        let preflight = async { connections.get(&asked.name)?.preflight().await };
-        let silent = |_| {
-            Err(CallError::lost(
-                format!("no answer within {PREFLIGHT_MAX:?}"),
-                true,
-            ))
-        };
-        let (error_code, message) = match tokio::time::timeout(PREFLIGHT_MAX, preflight)
-            .await
-            .unwrap_or_else(silent)
-        {
+        let (error_code, message) = match connection_tests::test(&self.actions, &asked.name).await {
             Ok(verified) => (String::new(), verified),
             Err(error) => (error.code, error.message),
         };

@@ -61,6 +61,54 @@ steps:
 }
 
 #[test]
+fn status_shows_a_connection_that_fails_the_test_of_any_leader() {
+    on_loopback(async |mut world| {
+        let tool = Receiver::answering(world.address(), |request| {
+            let is_valid = request.headers["authorization"] == "Bearer renewed";
+            (if is_valid { 200 } else { 401 }, String::new())
+        })
+        .await?;
+        let toml = format!(
+            "[leader]\ntest_connections_after_ms = 0\n[connections.tool]\nurl = '{}'\ntest_path = '/me'\ntoken_file = {:?}",
+            tool.url(),
+            world.write("token", "expired")?,
+        );
+        let cordon = Cordon::start_with(&mut world, 3, &toml).await?;
+        let all_report = async |expected: &[&str]| {
+            for node in &cordon.cluster.nodes {
+                let operator = cordon.cluster.operator_at(node)?;
+                let failing = operator.cluster_status().await?.failing_connections;
+                ensure!(
+                    failing
+                        .iter()
+                        .map(|failing| failing.error_code.as_str())
+                        .eq(expected.iter().copied())
+                );
+            }
+            Ok(())
+        };
+        eventually("the failure", async || all_report(&["unauthorized"]).await).await?;
+        let former = cordon.cluster.leader(None).await?;
+        former.kill().await?;
+        cordon.cluster.leader(Some(former.name())).await?;
+        former.start().await?;
+        eventually("the next leader's test", async || {
+            all_report(&["unauthorized"]).await
+        })
+        .await?;
+        let status = cordon.cli(&["status"])?;
+        assert!(
+            status.contains("the connection tool fails its test (unauthorized)"),
+            "{status}"
+        );
+
+        world.write("token", "renewed")?;
+        cordon.cli(&["connection", "test", "tool"])?;
+        eventually("the recovery", async || all_report(&[]).await).await
+    });
+}
+
+#[test]
 fn an_approval_request_is_announced_once_across_leaders() {
     on_loopback(async |mut world| {
         let chat = Receiver::start(world.address(), 200, "ok").await?;

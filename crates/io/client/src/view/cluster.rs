@@ -19,7 +19,10 @@ crate::view! {
     pub struct Cluster(reply: &v1::ClusterStatusReply) {
         cluster_id: String, committed_index: u64, members: Vec<Member>,
         unoptimised: Unoptimised = Unoptimised::new(reply),
+        failing_connections: Vec<FailingConnection>,
     }
+
+    pub struct FailingConnection(failing: &v1::FailingConnection) { name: String, error_code: String, tested_at_ms: u64 }
 
     /// The members, and the number of agents, that run an unoptimised build.
     #[derive(Default)]
