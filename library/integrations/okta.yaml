@@ -8,7 +8,7 @@ secrets:
 headers: {Authorization: "SSWS ${secrets.api_key}"}
 error_message: ${coalesce(response.json.errorCauses[0].errorSummary, response.json.errorSummary)}
 errors:
-  - {when: "response.status < 300 && (has(response.json.errorCode) || has(response.json.error))", code: refused}
+  - {when: "response.status < 300 && coalesce(response.json.errorCode, response.json.error) != null", code: refused}
   - when: response.status == 429
     code: rate_limited
     retry_after: ${timestamp(int(response.headers["x-rate-limit-reset"])) - timestamp(call.now)}

@@ -12,6 +12,8 @@ insert into ocsf select now() - n * interval '100 ms', 'authentication',
     from generate_series(1, 12000) n;
 insert into ocsf values (now() - interval '2 hours', 'authentication', '{"user": {"name": "o''brien-7"}}');
 create view encrypted as select * from ocsf where (select ssl from pg_stat_ssl where pid = pg_backend_pid());
+create view numbered as select time, '3002'::text as class, event from ocsf;
+create view damaged as select time, class, case when event->>'count' = '2' then '[]' else event end as event from ocsf;
 SQL"#;
 
 const ROTATE: &str = "echo >$DIR/rotate && grep -x 0 $DIR/rotated";
@@ -38,6 +40,8 @@ fn events_are_found_in_postgresql() {
             ("untrusted", &right, "tls = true".to_owned()),
             ("locked", &wrong, String::new()),
             ("empty", &right, "table = 'missing'".to_owned()),
+            ("numbered", &right, "table = 'numbered'".to_owned()),
+            ("damaged", &right, "table = 'damaged'".to_owned()),
         ];
         let url = format!("postgres://soc@{}/events", server.address());
         let toml = connections.map(|(name, password, rest)| format!("[connections.{name}]\nkind = 'postgres'\nurl = '{url}'\npassword_file = {password:?}\n{rest}\n"));
@@ -85,6 +89,17 @@ fn events_are_found_in_postgresql() {
                 .await?;
             assert_eq!(task.error_code, code, "{}", task.error_message);
         }
+        let tested = cordon.try_cli(&["connection", "test", "numbered"])?;
+        assert!(
+            String::from_utf8_lossy(&tested.stdout).contains("no search would find"),
+            "{tested:?}"
+        );
+        let output = cordon.action("events.search", with(&["damaged"], "true")).await?;
+        assert_eq!(output["events"].as_array().map(Vec::len), Some(4));
+        assert_eq!(
+            output["incomplete"],
+            "in 1 rows of \"damaged\", `event` is not a JSON object"
+        );
         Ok(())
     });
 }

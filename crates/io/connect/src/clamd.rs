@@ -183,7 +183,23 @@ fn verdict(reply: &str) -> Result<Option<String>, CallError> {
 
 #[cfg(test)]
 mod tests {
-    use super::verdict;
+    use super::*;
+
+    #[tokio::test]
+    async fn preflight_fails_if_clamd_calls_everything_clean() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("clamd");
+        let listener = tokio::net::UnixListener::bind(&path).unwrap();
+        tokio::spawn(async move {
+            loop {
+                let (mut stream, _) = listener.accept().await.unwrap();
+                stream.write_all(b"stream: OK\0").await.unwrap();
+                stream.read_to_end(&mut Vec::new()).await.unwrap();
+            }
+        });
+        let error = Clamd(Socket::Unix(path)).preflight().await.unwrap_err();
+        assert!(error.message.contains("AlertExceedsMax"), "{error}");
+    }
 
     #[test]
     fn only_a_whole_ok_is_clean() {
