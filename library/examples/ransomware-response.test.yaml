@@ -16,6 +16,7 @@ fakes:
   block_upstream: {output: {status: 200}}
   scan: {output: {matches: []}}
   collect: {output: {}}
+  backups: {output: {host: a1, snapshots: &snapshots [{id: 5f2c9a01, time: "2026-01-03T03:00:00Z", age: 1d}], skipped: []}}
   restore: {output: {host: a1, restored_from: "2026-01-04T00:00:00Z"}}
   report: {output: {reports: []}}
 people:
@@ -46,7 +47,7 @@ cases:
       asked:
         - {step: incident, with: {title: Ransomware on 1 host(s), severity: critical, finding: {device: {hostname: a1.corp.example}}}, times: 1}
         - {step: isolate, host: a1, with: {mode: network, allow: [coordinator, dns, "10.0.0.5:8000"]}, times: 1}
-        - {step: restore, host: a1, with: {paths: [/home, /srv], point: "2026-01-04T00:00:00Z"}, times: 1}
+        - {step: restore, host: a1, with: {paths: [/home, /srv], point: "2026-01-04T00:00:00Z", snapshots: *snapshots}, times: 1}
       notified:
         - {to: "pagerduty:soc", severity: critical, text: "Ransomware on 1 host(s): INC-9", times: 1}
         - {to: "slack:#incidents", times: 1}

@@ -45,6 +45,7 @@ pub fn supported() -> Vec<&'static str> {
 const SUPPORTED: &[&str] = &[
     "account.disable",
     "account.enable",
+    "backup.plan",
     "backup.restore",
     "file.collect",
     "file.find",
@@ -75,6 +76,7 @@ pub async fn run(action: &str, context: Context) -> Result<serde_json::Value, Ac
     match action {
         "account.disable" => account::disable(context).await,
         "account.enable" => account::enable(context).await,
+        "backup.plan" => backup_restore::plan(context).await,
         "backup.restore" => backup_restore::run(context).await,
         "file.collect" => file_collect::run(context).await,
         "file.find" => file_find::run(context).await,

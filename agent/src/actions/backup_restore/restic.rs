@@ -1,5 +1,6 @@
 //! Runs restic. Secrets reach it in its environment, and are removed from its messages.
 
+use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -16,6 +17,9 @@ use crate::backup::Repository;
 /// The time for listing snapshots. restic itself retries an unreachable server for much longer.
 const LIST_WITHIN: Duration = Duration::from_secs(120);
 
+/// Paths in one command line of `restic ls`.
+const LISTED_AT_ONCE: usize = 400;
+
 const LOCATION: &str = "RESTIC_REPOSITORY";
 
 pub(super) struct Restic<'a> {
@@ -29,6 +33,20 @@ pub(super) struct Snapshot {
     pub id: String,
     pub time: Timestamp,
     pub paths: Vec<PathBuf>,
+}
+
+/// A file or folder of a snapshot.
+#[derive(Deserialize)]
+pub(super) struct Entry {
+    pub path: PathBuf,
+    #[serde(rename = "type")]
+    kind: String,
+}
+
+impl Entry {
+    pub fn is_folder(&self) -> bool {
+        self.kind == "dir"
+    }
 }
 
 impl<'a> Restic<'a> {
@@ -58,6 +76,12 @@ impl<'a> Restic<'a> {
         })
     }
 
+    /// This host's name in the snapshots.
+    pub fn host(&self) -> String {
+        let own = || rustix::system::uname().nodename().to_string_lossy().into_owned();
+        self.repository.host.clone().unwrap_or_else(own)
+    }
+
     pub async fn snapshots(&self, host: &str) -> Result<Vec<Snapshot>, ActionError> {
         let mut command = self.command("snapshots");
         command.args(["--json", "--host", host]);
@@ -73,20 +97,51 @@ impl<'a> Restic<'a> {
         Ok(snapshots.unwrap_or_default())
     }
 
+    /// These paths as far as the snapshot has them, and the entries directly in them.
+    pub async fn list(&self, snapshot: &Snapshot, paths: &[&Path]) -> Result<Vec<Entry>, ActionError> {
+        let mut entries = Vec::new();
+        for paths in paths.chunks(LISTED_AT_ONCE) {
+            let mut command = self.command("ls");
+            command.args(["--json", "--", &snapshot.id]).args(paths);
+            let listing = self.run(command).await?;
+            // The first line describes the snapshot.
+            for line in listing.split_inclusive(|byte| *byte == b'\n').skip(1) {
+                let entry = serde_json::from_slice(line)
+                    .map_err(|error| ActionError::io("reading restic's list of files", &error.into()))?;
+                entries.push(entry);
+            }
+        }
+        Ok(entries)
+    }
+
+    /// Whether this restic can restore runs of zeros as holes.
+    pub async fn has_sparse(&self) -> Result<bool, ActionError> {
+        let mut command = self.command("restore");
+        command.arg("--help");
+        Ok(String::from_utf8_lossy(&self.run(command).await?).contains("--sparse"))
+    }
+
     /// Restores these paths beneath `target`, then reads the files again and compares them with the snapshot.
     pub async fn restore(
         &self,
         snapshot: &Snapshot,
-        paths: &[PathBuf],
+        paths: &BTreeSet<PathBuf>,
         target: &Path,
+        is_sparse: bool,
     ) -> Result<(), ActionError> {
         let mut command = self.command("restore");
         command.args(["--verify", "--target"]).arg(target);
+        command.args(is_sparse.then_some("--sparse"));
         for path in paths.iter().filter(|path| path.parent().is_some()) {
             command.arg("--include").arg(literal_pattern(path));
         }
         command.args(["--", &snapshot.id]);
-        self.run(command).await.map(drop)
+        self.run(command).await.map(drop).map_err(|mut error| {
+            if !is_sparse && error.message.contains("no space left") {
+                error.message += ". This restic writes the holes of sparse files out: install 0.15 or newer";
+            }
+            error
+        })
     }
 
     fn command(&self, verb: &str) -> Command {

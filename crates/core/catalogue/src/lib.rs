@@ -155,11 +155,12 @@ pub struct Action {
 }
 
 /// Sorted by name, for the binary search in `find`. A test checks the order.
-static ALL: [Action; 34] = [
+static ALL: [Action; 35] = [
     account::disable(),
     account::enable(),
     artifact::quarantine(),
     artifact::release(),
+    backup::plan(),
     backup::restore(),
     email::authenticate(),
     email::parse(),

@@ -41,7 +41,7 @@ impl Action {
     /// The rules for its parameters over a connection.
     pub fn over_connection(&self) -> Placement {
         let (required, refused): (&[_], &[_]) = match self.name {
-            "backup.restore" => (&[CONNECTION, "host"], &["repository"]),
+            "backup.restore" => (&[CONNECTION, "host"], &["repository", "outdated", "snapshots"]),
             "host.isolate" => (
                 &[CONNECTION, "device"],
                 &["ttl", "allow", "confirm_within", "dry_run"],

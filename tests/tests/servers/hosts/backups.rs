@@ -133,3 +133,94 @@ fn a_damaged_snapshot_does_not_give_way_to_an_older_one() {
         Ok(())
     });
 }
+
+const RESTIC: &str = "export TZ=UTC RESTIC_PASSWORD=swordfish RESTIC_REPOSITORY=/home/backup
+    backup() { restic --no-cache backup --time \"2026-$1 03:00:00\" \"${@:2}\"; }";
+
+async fn with_local_repository(world: &mut testbed::World) -> anyhow::Result<Host> {
+    let password = world.write("restic-password", "swordfish")?;
+    let config = format!("[backup.disk]\nrepository = \"/home/backup\"\npassword_file = {password:?}\n");
+    let host = Host::start(world, &config).await?;
+    host.shell(&format!("{RESTIC}; restic --no-cache init")).await?;
+    Ok(host)
+}
+
+#[test]
+fn each_path_comes_from_the_newest_snapshot_of_any_job() {
+    in_real_world(async |mut world| {
+        let host = with_local_repository(&mut world).await?;
+        let jobs = "mkdir -p /home/data/{www/shop,db,mail}; cd /home/data; chown alice mail
+            echo 1 | tee www/shop/{orders,deleted} www/index db/table mail/box
+            backup 03-01 $PWD/db; backup 03-02 $PWD --exclude $PWD/db
+            rm www/shop/deleted; echo 3 | tee www/shop/orders; truncate -s 8M www/shop/image; backup 03-03 $PWD/www/shop
+            echo 4 | backup 03-04 --stdin --stdin-filename $PWD/mail/dump
+            echo ruined | tee www/shop/{orders,image} www/index db/table; rm -r mail; backup 03-09 $PWD";
+        host.shell(&format!("{RESTIC}; {jobs}")).await?;
+
+        let mut with = json!({"point": "2026-03-05T00:00:00Z"});
+        let planned = host.output("backup.plan", with.clone()).await?["snapshots"].take();
+        let paths = Vec::from_iter(
+            planned
+                .as_array()
+                .into_iter()
+                .flatten()
+                .map(|one| &one["paths"][0]),
+        );
+        assert_eq!(
+            paths,
+            [
+                "/home/data/mail/dump",
+                "/home/data/www/shop",
+                "/home/data",
+                "/home/data/db"
+            ]
+        );
+        assert!(planned[0]["age"].to_string().contains('d'), "{planned}");
+
+        with["snapshots"] = json!([planned[0], planned[1]]);
+        host.fails("backup.restore", with.clone(), "changed").await?;
+        with["snapshots"] = planned;
+        let restored = host.output("backup.restore", with).await?;
+        assert_eq!(restored["restored_from"], "2026-03-04T03:00:00Z");
+        let look = "cd /home/data; cat www/shop/orders www/index db/table mail/{box,dump}; ls www/shop
+            stat -c %U mail; stat -c '%s %b' www/shop/image";
+        let seen = host.shell(look).await?.trim().replace('\n', " ");
+        assert_eq!(seen, "3 1 1 1 4 image orders alice 8388608 0");
+        Ok(())
+    });
+}
+
+#[test]
+fn a_restore_asks_about_a_stopped_job_and_fails_for_a_folder_without_backup() {
+    in_real_world(async |mut world| {
+        let host = with_local_repository(&mut world).await?;
+        let jobs = "mkdir -p /home/www/site-{1..9}; cd /home/www; echo old >.access
+            for site in site-*; do echo old >$site/index; done; backup 01-01 $PWD
+            echo new >.access; for site in site-*; do echo new >$site/index; done; backup 07-01 $PWD/*
+            echo ruined >site-1/index";
+        host.shell(&format!("{RESTIC}; {jobs}")).await?;
+        let with =
+            |path, outdated| json!({"point": "2026-08-01T00:00:00Z", "paths": [path], "outdated": outdated});
+        let look = "cat /home/www/{.access,site-1/index,site-2/index} | xargs";
+
+        let message = host
+            .fails("backup.restore", with("/home/www", "fail"), "outdated")
+            .await?;
+        assert!(message.contains("2026-01-01"), "{message}");
+        let restored = host.output("backup.restore", with("/home/www", "skip")).await?;
+        assert_eq!(restored["skipped"][0]["paths"], json!(["/home/www"]));
+        assert_eq!(host.shell(look).await?.trim(), "new new new");
+        host.output("backup.restore", with("/home/www", "restore"))
+            .await?;
+        assert_eq!(host.shell(look).await?.trim(), "old new new");
+
+        let message = host
+            .fails("backup.restore", with("/home", "skip"), "not_found")
+            .await?;
+        assert!(
+            message.contains("no snapshot up to `point` has /home/"),
+            "{message}"
+        );
+        Ok(())
+    });
+}

@@ -169,6 +169,14 @@ impl PlannedStep {
 "step {name} changes hosts over a connection: they are not in this plan, but scopes and the policy apply"
 ));
             }
+            if action.name == "backup.restore"
+                && self.runs_on == Some(RunsOn::Agent)
+                && self.parameters.get("snapshots").is_none()
+            {
+                to.push(format!(
+                    "step {name} does not name its snapshots, so approvers cannot see their age: pass `snapshots` from `backup.plan`"
+                ));
+            }
             if action.opt_in {
                 to.push(format!(
                     "step {name}: {} runs only on hosts whose own policy allows it",

@@ -265,6 +265,26 @@ fn the_examples_can_be_planned() {
 }
 
 #[test]
+fn a_plan_names_the_snapshots_of_a_restore_or_warns() {
+    let plan = |more: &str| {
+        let text = format!(
+            "playbook: p\nversion: 1\ntargets: {{host: {{hosts: [h1]}}}}\n\
+             steps:\n  back: {{targets: host, do: backup.restore, with: {{point: \"2026-01-04T00:00:00Z\"{more}}}}}\n"
+        );
+        planned(&text, &json!({}), &cluster_view()).expect("a plan")
+    };
+    let warns = |more| {
+        plan(more)
+            .warnings
+            .iter()
+            .any(|warning| warning.contains("`backup.plan`"))
+    };
+    let named = r#", snapshots: [{id: a1, time: "2026-01-03T00:00:00Z", age: 1d}]"#;
+    assert_eq!((warns(""), warns(named)), (true, false));
+    assert_eq!(plan(named).steps[0].parameters["snapshots"][0]["age"], "1d");
+}
+
+#[test]
 fn what_another_run_has_locked_is_left_out() {
     let text = include_str!("../../../../../library/examples/ransomware-response.yaml");
     let mut cluster_view = cluster_view();
