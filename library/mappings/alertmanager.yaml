@@ -1,23 +1,32 @@
 mapping: alertmanager
 summary: Notifications of Alertmanager's webhook receiver; one event for each alert
+relayed: true
 each: record.alerts
 rules:
   - when: has(item.labels) && has(item.startsAt)
     let:
-      resolved: item.status == 'resolved'
+      resolved: coalesce(item.status, record.status, '') == 'resolved'
       # `instance` is a host and a port. If it is a URL, the alert names no device.
+      # Some exporters report on others, so their `instance` is not the host.
+      is_relayed: coalesce(item.labels.job, '').matches('kube-state-metrics|pushgateway') || has(item.labels.exported_job)
       address: |-
-        coalesce(item.labels.hostname, item.labels.host, item.labels.instance, '').extract('^(\\[[^\\]]+\\]|[^:/]+)(?::\\d+)?$')
+        coalesce(item.labels.hostname, item.labels.host, item.labels.exported_instance, is_relayed ? coalesce(item.labels.node) : coalesce(item.labels.instance), '').extract('^(\\[[^\\]]+\\]|[^:/]+)(?::\\d+)?$')
       ip: "address == null ? null : canonical('ip', address.replace('[', '').replace(']', ''))"
       levels: "{'critical': 5, 'page': 5, 'error': 4, 'high': 4, 'warning': 3, 'medium': 3, 'low': 2, 'info': 1, 'none': 1}"
       severity: coalesce(item.labels.severity, '')
       level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
     techniques: coalesce(item.labels.technique, '').split(',')
+    evidences:
+      - src_endpoint: {ip: "${coalesce(item.labels.src_ip, item.labels.source_ip, item.labels.client_ip)}"}
+        dst_endpoint: {ip: "${coalesce(item.labels.dst_ip, item.labels.dest_ip, item.labels.destination_ip)}"}
+        user: {name: "${coalesce(item.labels.user, item.labels.username)}"}
+        process: {name: "${item.labels.process}", pid: "${item.labels.pid}"}
+        file: {path: "${item.labels.file}", hashes: ["${item.labels.sha256}", "${item.labels.sha1}", "${item.labels.md5}"]}
     event:
       activity_id: "${resolved ? 3 : 1}"
       status_id: "${resolved ? 4 : 1}"
-      time: "${unixMillis(resolved ? item.endsAt : item.startsAt)}"
+      time: "${resolved ? coalesce(item.endsAt) : item.startsAt}"
       # The end of an alert must not start a response to it.
       severity_id: "${resolved ? 1 : level}"
       severity: "${level == null && severity != '' ? severity : null}"
@@ -28,7 +37,9 @@ rules:
         desc: ${item.annotations.description}
         src_url: "${canonical('url', coalesce(item.generatorURL))}"
       device: {ip: "${ip}", hostname: "${ip == null ? address : null}"}
-      metadata: {product: {name: Alertmanager}}
+      metadata:
+        product: {name: Alertmanager}
+        debug: "${coalesce(record.truncatedAlerts, 0) != 0 ? ['Alertmanager left alerts of this group out: raise `max_alerts` of its receiver'] : null}"
       unmapped: {labels: "${item.labels}", annotations: "${item.annotations}"}
 
 examples:
@@ -43,3 +54,7 @@ examples:
         time: 1798199227018
         device: {hostname: web-1}
         finding_info: {uid: "ac9bda9d570629d8/2026-12-25T11:47:07.018473972Z", attacks: [{technique: {uid: T1486}}]}
+  - name: an exporter that reports on others is not the host
+    origin: model-written
+    input: {truncatedAlerts: 2, alerts: [{labels: {job: pushgateway, instance: "gateway:9091", src_ip: 203.0.113.9}, startsAt: "2026-03-02T09:00:00Z"}]}
+    events: [{device: null, evidences: [{src_endpoint: {ip: 203.0.113.9}}], metadata: {debug: ["Alertmanager left alerts of this group out: raise `max_alerts` of its receiver"]}}]

@@ -1,5 +1,6 @@
 mapping: defender
 summary: Alerts of Microsoft Defender, from Graph (alerts_v2) or the APIs of Defender for Endpoint and XDR; alone, in a page or in an incident
+relayed: true
 each: coalesce(record.value, [record]).map(entry, coalesce(entry.alerts, [entry])).flatten()
 rules:
   - when: has(item.title) && has(item.severity) && (has(item.createdDateTime) || has(item.alertCreationTime) || has(item.creationTime))
@@ -9,13 +10,28 @@ rules:
       levels: "{'high': 5, 'medium': 3, 'low': 2, 'informational': 1}"
       found: coalesce(item.devices, []) + coalesce(item.evidence, item.entities, [])
       hosts: "has(item.computerDnsName) ? [item.computerDnsName] : found.filter(e, has(e.deviceDnsName)).map(e, e.deviceDnsName).distinct()"
-      severity: item.severity
+      severity: string(item.severity)
       level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
     techniques: item.mitreTechniques
+    evidences:
+      - >-
+        ${found.map(e, {
+        'device': {'hostname': coalesce(e.deviceDnsName)},
+        'src_endpoint': {'ip': coalesce(e.ipAddress, e.senderIp)},
+        'url': {'url_string': coalesce(e.url)},
+        'user': {'name': coalesce(e.userAccount.userPrincipalName, e.userAccount.accountName, e.userPrincipalName, e.accountName, e.primaryAddress, e.mailboxAddress)},
+        'email': {'from': coalesce(e.p2Sender.emailAddress, e.sender), 'to': has(e.recipientEmailAddress) || has(e.recipient) ? [coalesce(e.recipientEmailAddress, e.recipient)] : null,
+        'subject': coalesce(e.subject), 'message_uid': coalesce(e.internetMessageId)},
+        'process': {'pid': coalesce(e.processId), 'cmd_line': coalesce(e.processCommandLine),
+        'parent_process': {'pid': coalesce(e.parentProcessId), 'name': coalesce(e.parentProcessImageFile.fileName, e.parentProcessFileName)}},
+        'file': [coalesce(e.fileDetails, e.imageFile, e)].map(f, {'name': coalesce(f.fileName), 'parent_folder': coalesce(f.filePath),
+        'hashes': [coalesce(f.sha256), coalesce(f.sha1), coalesce(f.md5)]})[0]})}
+      - url: {url_string: "${found.map(e, coalesce(e.urls, [])).flatten()}"}
+      - user: {name: "${item.relatedUser.userName}"}
     event:
       activity_id: "${resolved ? 3 : 1}"
-      time: "${unixMillis(coalesce(item.createdDateTime, item.alertCreationTime, item.creationTime))}"
+      time: "${coalesce(item.createdDateTime, item.alertCreationTime, item.creationTime)}"
       severity_id: "${resolved ? 1 : level}"
       severity: "${level == null && severity != '' ? severity : null}"
       finding_info:
@@ -26,17 +42,9 @@ rules:
         src_url: ${item.alertWebUrl}
       # Of several devices, one may be the target and another the source. They are all in `evidences`.
       device: {hostname: "${size(hosts) == 1 ? hosts[0] : null}"}
-      evidences: >-
-        ${found.map(e, {
-        'device': {'hostname': coalesce(e.deviceDnsName)},
-        'src_endpoint': {'ip': canonical('ip', coalesce(e.ipAddress))},
-        'url': {'url_string': coalesce(e.url)},
-        'user': {'name': coalesce(e.userAccount.userPrincipalName, e.userAccount.accountName, e.userPrincipalName, e.accountName)},
-        'process': {'pid': coalesce(e.processId), 'cmd_line': coalesce(e.processCommandLine)},
-        'file': [coalesce(e.fileDetails, e.imageFile, e)].map(f, {'name': coalesce(f.fileName), 'parent_folder': coalesce(f.filePath),
-        'hashes': has(f.sha256) ? [{'algorithm_id': 3, 'value': f.sha256}] : null})[0]})}
       metadata: {product: {name: Microsoft Defender}}
       unmapped:
+        evidence: ${found}
         incidentId: ${item.incidentId}
         serviceSource: ${item.serviceSource}
         threatFamilyName: ${item.threatFamilyName}
@@ -66,3 +74,14 @@ examples:
       {"value":[{"incidentId":7,"alerts":[{"alertId":"da3","title":"Ransomware","severity":"High","creationTime":"2026-03-02T09:00:00Z",
        "devices":[{"deviceDnsName":"files-1"}],"entities":[{"accountName":"admin","userPrincipalName":"admin@corp.example"}]}]}]}
     events: [{severity_id: 5, device: {hostname: files-1}, finding_info: {uid: da3}, evidences: [{}, {user: {name: admin@corp.example}}]}]
+  - name: a file with only a SHA-1, and a mail
+    origin: model-written
+    input:
+      {id: da4, title: Phish, severity: high, createdDateTime: "2026-03-02T09:00:00Z", evidence: [
+        {fileDetails: {fileName: a.exe, filePath: 'C:\Temp', sha1: 86f7e437faa5a7fce15d1ddcb9eaeaea377667b8}},
+        {senderIp: 203.0.113.9, p2Sender: {emailAddress: ceo@evil.example}, urls: ["https://evil.example/a"]}]}
+    events:
+      - evidences:
+          - file: {path: 'C:\Temp\a.exe', hashes: [{algorithm_id: 2}]}
+          - {src_endpoint: {ip: 203.0.113.9}, email: {from: ceo@evil.example}}
+          - url: {url_string: "https://evil.example/a"}

@@ -1,6 +1,7 @@
 mapping: elastic
 summary: Alerts of Elastic Security 8 and newer, as documents, as search hits or in a list named alerts
 expand_dots: true
+relayed: true
 each: coalesce(record.alerts, record.hits.hits, [record]).map(hit, coalesce(hit._source, hit))
 rules:
   - when: has(item.kibana.alert.rule)
@@ -10,15 +11,40 @@ rules:
       levels: "{'critical': 5, 'high': 4, 'medium': 3, 'low': 2}"
       # Any field can be a list. An alert about several hosts names no device.
       hosts: "[coalesce(item.host.name, item.host.hostname, [])].flatten()"
-      severity: coalesce(alert.severity, alert.rule.severity, '')
+      # For a sensor, a firewall or a cloud, `host` is often the machine that shipped the record.
+      is_relayed: >-
+        (has(item.observer.type) || has(item.observer.vendor) || [coalesce(item.event.module, item.event.dataset, '')].flatten().exists(m,
+        string(m).matches('^(suricata|zeek|snort|netflow|aws|azure|gcp|o365|okta|github|google_workspace)([.]|$)')))
+        && (!has(item.agent.name) || hosts.exists(h, string(h).lowerAscii() == string([item.agent.name].flatten()[0]).lowerAscii()))
+      severity: string(coalesce(alert.severity, alert.rule.severity, ''))
       level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
     techniques: >-
       coalesce(alert.rule.threat, []).map(threat, coalesce(threat.technique, [])).flatten()
       .map(t, size(coalesce(t.subtechnique, [])) > 0 ? t.subtechnique : [t]).flatten().map(t, coalesce(t.id))
+    evidences:
+      - src_endpoint: {ip: "${coalesce(item.source.ip, item.client.ip)}", port: "${item.source.port}"}
+        dst_endpoint: {ip: "${coalesce(item.destination.ip, item.server.ip)}", port: "${item.destination.port}"}
+        user: {name: "${item.user.name}"}
+        process:
+          name: ${item.process.name}
+          pid: ${item.process.pid}
+          cmd_line: ${item.process.command_line}
+          file: {path: "${item.process.executable}", hashes: ["${item.process.hash.sha256}", "${item.process.hash.sha1}", "${item.process.hash.md5}"]}
+          parent_process: {name: "${item.process.parent.name}", pid: "${item.process.parent.pid}"}
+        file: {path: "${item.file.path}", name: "${item.file.name}", hashes: ["${item.file.hash.sha256}", "${item.file.hash.sha1}", "${item.file.hash.md5}"]}
+        url: {url_string: "${item.url.full}"}
+        query: {hostname: "${item.dns.question.name}"}
+      - user: {name: "${item.user.target.name}"}
+      - file: {path: "${item.dll.path}", hashes: ["${item.dll.hash.sha256}", "${item.dll.hash.sha1}", "${item.dll.hash.md5}"]}
+      - device: {hostname: "${size(hosts) > 1 ? hosts : null}"}
+      # An alert of a threshold has only the values by which it counted.
+      - >-
+        ${coalesce(alert.threshold_result.terms, []).map(term, {'source.ip': {'src_endpoint': {'ip': term.value}},
+        'destination.ip': {'dst_endpoint': {'ip': term.value}}, 'user.name': {'user': {'name': term.value}}}.merge({'field': term.field})).map(by, coalesce(by[by.field]))}
     event:
       activity_id: "${closed ? 3 : 1}"
-      time: "${'@timestamp' in item ? unixMillis(item['@timestamp']) : null}"
+      time: ${item['@timestamp']}
       severity_id: "${closed ? 1 : level}"
       severity: "${level == null && severity != '' ? severity : null}"
       risk_score: ${alert.risk_score}
@@ -29,15 +55,7 @@ rules:
         desc: ${alert.rule.description}
         src_url: ${alert.url}
         analytic: {type_id: 1, uid: "${coalesce(alert.rule.rule_id, alert.rule.uuid)}"}
-      device: {hostname: "${size(hosts) == 1 ? hosts[0] : null}"}
-      evidences:
-        - src_endpoint: {ip: "${canonical('ip', coalesce(item.source.ip))}"}
-          dst_endpoint: {ip: "${canonical('ip', coalesce(item.destination.ip))}"}
-          user: {name: "${item.user.name}"}
-          process: {name: "${item.process.name}", pid: "${item.process.pid}", cmd_line: "${item.process.command_line}"}
-          file:
-            path: ${item.file.path}
-            hashes: "${has(item.file.hash.sha256) ? [{'algorithm_id': 3, 'value': item.file.hash.sha256}] : null}"
+      device: {hostname: "${size(hosts) == 1 && !is_relayed ? hosts[0] : null}"}
       metadata: {product: {name: Elastic Security}}
       unmapped: {host: "${item.host}", event: "${item.event}", tags: "${alert.rule.tags}", threshold_result: "${alert.threshold_result}"}
 
@@ -58,3 +76,21 @@ examples:
     origin: *origin
     input: {alerts: [{kibana: {alert: {severity: high, workflow_status: closed, rule: {name: Sweep}}}, host: {name: [web-1, web-2]}}]}
     events: [{activity_id: 3, severity_id: 1, device: null}]
+  - name: lists of values, the hash of a program, and a sensor
+    origin: *origin
+    input:
+      kibana.alert.rule.name: Many failures
+      host.name: sensor-1
+      agent.name: sensor-1
+      event.module: suricata
+      source.ip: [203.0.113.9]
+      user.name: [zoe, root]
+      process.hash.md5: 0cc175b9c0f1b6a831c399e269772661
+      kibana.alert.threshold_result.terms: [{field: destination.ip, value: 192.0.2.7}, {field: other, value: x}]
+    events:
+      - device: null
+        evidences:
+          - {src_endpoint: {ip: 203.0.113.9}, user: null, process: {file: {hashes: [{algorithm_id: 1}]}}}
+          - dst_endpoint: {ip: 192.0.2.7}
+          - user: {name: zoe}
+          - user: {name: root}

@@ -5,13 +5,36 @@ rules:
     let:
       fields: record.output_fields
       levels: "{'emergency': 6, 'alert': 5, 'critical': 5, 'error': 4, 'warning': 3, 'notice': 2, 'informational': 1, 'info': 1, 'debug': 1}"
-      severity: record.priority
+      severity: string(record.priority)
       level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
     techniques: record.tags
+    evidences:
+      - process:
+          name: ${fields['proc.name']}
+          pid: ${fields['proc.pid']}
+          cmd_line: ${fields['proc.cmdline']}
+          file: {path: "${fields['proc.exepath']}"}
+          parent_process: {name: "${fields['proc.pname']}", pid: "${fields['proc.ppid']}"}
+        user:
+          name: "${coalesce(fields['user.name'], fields['ka.user.name'], fields['ct.user'], fields['okta.actor.alternateid'], fields['gcp.user'], fields['github.user'])}"
+          uid: ${fields['user.uid']}
+        file: {path: "${coalesce(coalesce(fields['fd.name'], '').extract('^/.*'), fields['fs.path.name'])}"}
+        container:
+          uid: "${coalesce(fields['container.id'], 'host') == 'host' ? null : fields['container.id']}"
+          image: {name: "${fields['container.image.repository']}"}
+        # For a socket, `fd.name` is CLIENT:PORT->SERVER:PORT.
+        src_endpoint:
+          ip: >-
+            ${coalesce(fields['fd.cip'], coalesce(fields['fd.name'], '').extract('^([0-9a-f.:]+):[0-9]+->'),
+            fields['ka.sourceips'], fields['ct.srcip'], fields['okta.client.ip'], fields['gcp.callerIP'])}
+          port: "${coalesce(fields['fd.cport'], coalesce(fields['fd.name'], '').extract('^[0-9a-f.:]+:([0-9]+)->'))}"
+        dst_endpoint:
+          ip: "${coalesce(fields['fd.sip'], coalesce(fields['fd.name'], '').extract('^[0-9a-f.:]+->([0-9a-f.:]+):[0-9]+$'), fields['fd.rip'])}"
+          port: "${coalesce(fields['fd.sport'], coalesce(fields['fd.name'], '').extract('^[0-9a-f.:]+->[0-9a-f.:]+:([0-9]+)$'))}"
     event:
       activity_id: 1
-      time: "${has(record.time) ? unixMillis(record.time) : null}"
+      time: ${record.time}
       severity_id: ${level}
       severity: "${level == null && severity != '' ? severity : null}"
       message: ${record.output}
@@ -22,20 +45,6 @@ rules:
         analytic: {type_id: 1, name: "${record.rule}"}
       # Other sources, such as audit logs of a cloud, are not about the host on which Falco runs.
       device: {hostname: "${coalesce(record.source, 'syscall') == 'syscall' ? coalesce(record.hostname) : null}"}
-      evidences:
-        - process:
-            name: ${fields['proc.name']}
-            pid: ${fields['proc.pid']}
-            cmd_line: ${fields['proc.cmdline']}
-            file: {path: "${fields['proc.exepath']}"}
-            parent_process: {name: "${fields['proc.pname']}"}
-          user: {name: "${fields['user.name']}"}
-          file: {path: "${coalesce(fields['fd.name'], '').extract('^/.*')}"}
-          container:
-            uid: "${coalesce(fields['container.id'], 'host') == 'host' ? null : fields['container.id']}"
-            image: {name: "${fields['container.image.repository']}"}
-          src_endpoint: {ip: "${canonical('ip', coalesce(fields['fd.cip']))}"}
-          dst_endpoint: {ip: "${canonical('ip', coalesce(fields['fd.sip']))}"}
       metadata: {product: {name: Falco}}
       unmapped: {source: "${record.source}", output_fields: "${fields}"}
 
@@ -60,3 +69,11 @@ examples:
     events:
       - {severity_id: 3, severity: null, evidences: [{process: {pid: 4242}}], unmapped: {output_fields: {proc.pid: "4242"}}}
       - {severity_id: 0, severity: Severe}
+  - name: a connection that only its name describes, and a user of Kubernetes
+    origin: model-written
+    input: |
+      {"rule":"r","priority":"Critical","output_fields":{"fd.name":"10.0.4.17:50112->203.0.113.9:4444","user.name":"<NA>"}}
+      {"rule":"r","priority":"Critical","source":"k8s_audit","hostname":"node-3","output_fields":{"ka.user.name":"zoe"}}
+    events:
+      - evidences: [{src_endpoint: {ip: 10.0.4.17}, dst_endpoint: {ip: 203.0.113.9, port: 4444}, user: null, file: null}]
+      - {device: null, evidences: [{user: {name: zoe}}]}

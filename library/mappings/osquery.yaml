@@ -12,7 +12,23 @@ rules:
       uuid: identifier.extract('^[0-9A-Fa-f]{8}-[0-9A-Fa-f-]{27}$')
       # Log shippers may have turned the seconds into milliseconds.
       time: int(coalesce(record.unixTime, 0))
+      row: item.columns
+      # In tables of processes and their sockets, `path` and the hashes are those of the program.
+      is_process: (has(row.cmdline) || has(row.pid)) && !has(row.target_path)
+      file: "{'path': coalesce(row.target_path, row.path), 'hashes': [coalesce(row.sha256), coalesce(row.sha1), coalesce(row.md5)]}"
     class: detection_finding
+    evidences:
+      # A row does not say who began a connection. `host` is where a login came from, and may be a name or a display.
+      - src_endpoint: {ip: "${coalesce(row.local_address, canonical('ip', coalesce(row.host)))}", port: "${row.local_port}"}
+        dst_endpoint: {ip: "${row.remote_address}", port: "${row.remote_port}"}
+        user: {name: "${coalesce(row.username, row.user)}", uid: "${row.uid}"}
+        process:
+          pid: ${row.pid}
+          name: "${is_process ? coalesce(row.name) : null}"
+          cmd_line: "${coalesce(row.cmdline, row.command)}"
+          file: "${is_process ? file : null}"
+          parent_process: {pid: "${is_process ? coalesce(row.parent) : null}"}
+        file: "${is_process ? null : file}"
     event:
       activity_id: "${item.action == 'removed' ? 3 : 1}"
       time: "${time == 0 ? null : time < 100000000000 ? time * 1000 : time}"
@@ -49,3 +65,11 @@ examples:
     origin: model-written
     input: {name: users, unixTime: 1772442000250, action: added, columns: {uid: "0"}}
     events: [{time: 1772442000250}]
+  - name: a process with its socket, and a changed file
+    origin: model-written
+    input: |
+      {"name":"sockets","action":"added","columns":{"pid":"4242","path":"/tmp/x","remote_address":"203.0.113.9","local_address":"0.0.0.0"}}
+      {"name":"files","action":"added","columns":{"target_path":"/etc/passwd","sha256":"","md5":"0cc175b9c0f1b6a831c399e269772661"}}
+    events:
+      - evidences: [{process: {pid: 4242, file: {path: /tmp/x}}, dst_endpoint: {ip: 203.0.113.9}, src_endpoint: null, file: null}]
+      - evidences: [{file: {path: /etc/passwd, hashes: [{algorithm_id: 1}]}, process: null}]

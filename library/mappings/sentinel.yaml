@@ -1,5 +1,6 @@
 mapping: sentinel
 summary: Incidents and alerts of Microsoft Sentinel, from a Logic App, its API or the table SecurityAlert
+relayed: true
 each: coalesce(record.value, record.records, [coalesce(record.object, record)])
 let:
   # `High` is the top of Microsoft's scale, and ransomware has it.
@@ -7,40 +8,52 @@ let:
   about: coalesce(item.properties, item)
   closed: coalesce(about.status, about.Status, '') in ['Closed', 'Resolved', 'Dismissed']
 rules:
-  - when: has(about.incidentNumber) || has(about.systemAlertId) || has(about.SystemAlertId)
+  - when: has(about.incidentNumber) || has(about.IncidentNumber) || has(about.systemAlertId) || has(about.SystemAlertId)
     let:
       # The table holds lists as JSON in a text.
+      given: coalesce(about.relatedEntities, about.Entities, [])
       lists: >-
-        [coalesce(about.relatedEntities, about.Entities, []), coalesce(about.additionalData.techniques, about.Techniques, [])]
-        .map(v, toJson(v).startsWith('[') ? v : v.startsWith('[') ? fromJson(v) : [])
-      entities: lists[0].map(e, coalesce(e.properties, e))
+        [given, coalesce(about.additionalData.techniques, about.Techniques, [])]
+        .map(v, toJson(v).startsWith('[') ? v : toJson(v).startsWith('"[') ? fromJson(v) : [])
+      # An alert describes each entity once, perhaps within another, and refers to it elsewhere by `$ref`.
+      entities: >-
+        lists[0].map(e, [coalesce(e.properties, e), coalesce(e.Host), coalesce(e.Account), coalesce(e.ImageFile), coalesce(e.ParentProcess)]
+        + coalesce(e.FileHashes, e.ImageFile.FileHashes, [])).flatten().filter(e, e != null && coalesce(e['$ref']) == null)
+      is_unread: size(lists[0]) == 0 && !(toJson(given) in ['[]', '"[]"', '""'])
       hosts: >-
         entities.filter(e, has(e.hostName) || has(e.HostName))
         .map(e, [coalesce(e.hostName, e.HostName), coalesce(e.dnsDomain, e.DnsDomain, '')].filter(part, part != '').join('.').lowerAscii()).distinct()
-      created: canonical('timestamp', coalesce(about.createdTimeUtc, about.timeGenerated, about.TimeGenerated))
-      severity: coalesce(about.severity, about.AlertSeverity, about.Severity, '')
+      severity: string(coalesce(about.severity, about.AlertSeverity, about.Severity, ''))
       level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
     techniques: lists[1]
+    evidences:
+      - "${hosts.map(name, {'device': {'hostname': name}})}"
+      - >-
+        ${entities.map(e, {
+        'src_endpoint': {'ip': coalesce(e.address, e.Address, e.senderIP, e.SenderIP)},
+        'url': {'url_string': coalesce(e.url, e.Url)},
+        'query': {'hostname': coalesce(e.domainName, e.DomainName)},
+        'user': {'name': coalesce(e.Type) == 'account' ? coalesce(e.Name) : coalesce(e.accountName, e.mailboxPrimaryAddress, e.MailboxPrimaryAddress),
+        'domain': coalesce(e.upnSuffix, e.UPNSuffix)},
+        'process': {'pid': coalesce(e.processId, e.ProcessId), 'cmd_line': coalesce(e.commandLine, e.CommandLine)},
+        'file': {'name': coalesce(e.Type) == 'file' ? coalesce(e.Name) : coalesce(e.fileName), 'parent_folder': coalesce(e.directory, e.Directory),
+        'hashes': coalesce(e.Type) == 'filehash' ? coalesce(e.Value) : coalesce(e.hashValue, coalesce(e.FileHashes, []).map(hash,
+        coalesce(hash.Value, entities.filter(other, coalesce(other['$id'], '') == coalesce(hash['$ref'])).map(other, coalesce(other.Value)))))}})}
     event:
       activity_id: "${closed ? 3 : 1}"
-      time: "${created == null ? null : unixMillis(created)}"
+      time: "${coalesce(about.createdTimeUtc, about.timeGenerated, about.TimeGenerated)}"
       severity_id: "${closed ? 1 : level}"
       severity: "${level == null && severity != '' ? severity : null}"
       finding_info:
-        uid: "${coalesce(about.systemAlertId, about.SystemAlertId, item.name)}"
-        title: "${coalesce(about.title, about.alertDisplayName, about.AlertDisplayName, about.DisplayName, about.AlertName)}"
+        uid: "${coalesce(about.systemAlertId, about.SystemAlertId, about.IncidentName, item.name)}"
+        title: "${coalesce(about.title, about.Title, about.alertDisplayName, about.AlertDisplayName, about.DisplayName, about.AlertName)}"
         desc: "${coalesce(about.description, about.Description)}"
-        src_url: "${coalesce(about.incidentUrl, about.alertLink, about.AlertLink)}"
+        src_url: "${coalesce(about.incidentUrl, about.IncidentUrl, about.alertLink, about.AlertLink)}"
       # Of several hosts, one may be the target and another the source. They are all in `evidences`.
       device: {hostname: "${size(hosts) == 1 ? hosts[0] : null}"}
-      evidences: >-
-        ${hosts.map(name, {'device': {'hostname': name}}) + entities.map(e, {
-        'src_endpoint': {'ip': canonical('ip', coalesce(e.address, e.Address))},
-        'url': {'url_string': coalesce(e.url, e.Url)},
-        'user': {'name': coalesce(e.Type) == 'account' ? coalesce(e.Name) : coalesce(e.accountName)}})}
-      metadata: {product: {name: Microsoft Sentinel}}
-      unmapped: {incidentNumber: "${about.incidentNumber}", entities: "${lists[0]}"}
+      metadata: {product: {name: Microsoft Sentinel}, debug: "${is_unread ? ['the entities are not a list, so they are only in `unmapped`'] : null}"}
+      unmapped: {incidentNumber: "${coalesce(about.incidentNumber, about.IncidentNumber)}", entities: "${is_unread ? given : lists[0]}"}
 
 examples:
   - name: the body of a Logic App's incident trigger
@@ -59,3 +72,16 @@ examples:
     origin: model-written after a published row
     input: {SystemAlertId: a7, AlertName: Password spray, AlertSeverity: Medium, Techniques: "", Entities: '[{"Type":"account","Name":"admin"}]'}
     events: [{severity_id: 3, device: null, finding_info: {title: Password spray}, evidences: [{user: {name: admin}}]}]
+  - name: entities within others, and references to them
+    origin: model-written
+    input:
+      SystemAlertId: a8
+      Entities:
+        - {$id: "3", Type: filehash, Value: 0cc175b9c0f1b6a831c399e269772661}
+        - {$id: "4", Type: process, ProcessId: "0x10", ImageFile: {$id: "5", Type: file, Directory: /tmp, Name: miner, FileHashes: [{$ref: "3"}]}}
+        - {$ref: "5"}
+    events: [{evidences: [{file: {hashes: [{algorithm_id: 1}]}}, {process: {pid: 16}}, {file: {path: /tmp/miner, hashes: [{algorithm_id: 1}]}}]}]
+  - name: entities in another form are named
+    origin: model-written
+    input: {SystemAlertId: a9, Entities: web-1}
+    events: [{unmapped: {entities: web-1}, metadata: {debug: ["the entities are not a list, so they are only in `unmapped`"]}}]

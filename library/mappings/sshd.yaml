@@ -13,6 +13,7 @@ rules:
       # After a few failures, OpenSSH 9.8 and newer turn further attempts away before a user is named.
       - '^drop connection #\d+ from \[(?P<ip>\S+)\]:(?P<port>\d{1,5}) on \S+ (?P<penalty>penalty: failed authentication)$'
     class: authentication
+    remember: &connection "[record.host, record.pid, match.ip, match.port]"
     event:
       activity_id: 1
       time: ${record.time}
@@ -22,6 +23,25 @@ rules:
       auth_protocol: ${match.method}
       is_remote: true
       user: {name: "${coalesce(match.user, '')}"}
+      src_endpoint: {ip: "${canonical('ip', match.ip.split('%')[0])}", port: "${int(match.port)}"}
+      dst_endpoint: {hostname: "${record.host}"}
+      device: {hostname: "${record.host}"}
+      actor: {process: {name: "${record.program}", pid: "${record.pid}"}}
+      service: {name: sshd}
+      message: ${record.message}
+      metadata: {product: {name: OpenSSH}}
+  # A server that takes only keys writes no failure. There, a connection that ends after it named a user counts once.
+  - match: '^(?:Connection (?:closed|reset) by|Disconnected from|Disconnecting|ssh_dispatch_run_fatal: Connection from) (?:(?P<unknown>invalid)|authenticating) user (?P<user>[^:]*) (?P<ip>[0-9A-Fa-f.:]+(?:%\S+)?) port (?P<port>\d{1,5})(?::.*)? \[preauth\]$'
+    class: authentication
+    unless_remembered: *connection
+    event:
+      activity_id: 1
+      time: ${record.time}
+      status_id: 2
+      severity_id: 2
+      status_detail: "${has(match.unknown) ? 'invalid user' : 'closed before authentication'}"
+      is_remote: true
+      user: {name: "${match.user}"}
       src_endpoint: {ip: "${canonical('ip', match.ip.split('%')[0])}", port: "${int(match.port)}"}
       dst_endpoint: {hostname: "${record.host}"}
       device: {hostname: "${record.host}"}
@@ -107,6 +127,19 @@ examples:
       Dec 25 11:46:52 vm auth.info sshd.pam[7]: Failed password for b from 192.0.2.1 port 9 ssh2
       Dec 25 11:46:52 sshd[7]: Failed password for c from 192.0.2.1 port 9 ssh2#015
     events: [{time: 1798199212000}, {device: {hostname: vm}}, {user: {name: c}}]
+  - name: guesses against a server that takes only keys
+    origin: model-written
+    input: |
+      Dec 25 11:46:52 vm sshd[7]: Invalid user oracle from 192.0.2.1 port 9
+      Dec 25 11:46:52 vm sshd[7]: Connection closed by invalid user oracle 192.0.2.1 port 9 [preauth]
+      Dec 25 11:46:53 vm sshd[8]: Received disconnect from 2001:db8::1 port 10:11: Bye Bye [preauth]
+      Dec 25 11:46:53 vm sshd[8]: Disconnected from authenticating user root 2001:db8::1 port 10 [preauth]
+      Dec 25 11:46:54 vm sshd[9]: Disconnecting invalid user a 203.0.113.9 port 1 192.0.2.1 port 11: Change of username or service not allowed: (a,b) -> (c 203.0.113.9 port 1,b) [preauth]
+      Dec 25 11:46:55 vm sshd[10]: Connection closed by 192.0.2.1 port 12 [preauth]
+    events:
+      - {status_id: 2, status_detail: invalid user, user: {name: oracle}, src_endpoint: {ip: 192.0.2.1}}
+      - {status_id: 2, user: {name: root}, src_endpoint: {ip: "2001:db8::1"}}
+      - {user: {name: a 203.0.113.9 port 1}, src_endpoint: {ip: 192.0.2.1, port: 11}}
   - name: IPv6
     origin: model-written
     input: "Dec 25 11:46:52 vm sshd[7]: Accepted keyboard-interactive/pam for root from fe80::1%eth0 port 9 ssh2"

@@ -2,6 +2,7 @@ mapping: suricata
 summary: The alerts in Suricata's eve.json; its other records are ignored
 # Tools that enrich eve.json can write a name twice.
 repeated_names: true
+relayed: true
 rules:
   - {when: "has(record.event_type) && record.event_type != 'alert'", ignore: true}
   - when: has(record.alert.signature_id)
@@ -14,9 +15,20 @@ rules:
       priority: coalesce(record.alert.severity, 3)
     class: detection_finding
     techniques: record.alert.metadata.mitre_technique_id
+    evidences:
+      - src_endpoint: "${reply ? receiver : sender}"
+        dst_endpoint: "${reply ? sender : receiver}"
+        connection_info: {protocol_name: "${has(record.proto) ? record.proto.lowerAscii() : null}"}
+        url: {hostname: "${record.http.hostname}", path: "${record.http.url}"}
+        tls: {sni: "${record.tls.sni}"}
+        query: {hostname: "${coalesce(record.dns.query, record.dns.queries, []).map(query, coalesce(query.rrname))}"}
+        user: {name: "${coalesce(record.smb.ntlmssp.user, record.krb5.cname)}"}
+      - >-
+        ${(coalesce(record.files, []) + (has(record.fileinfo) ? [record.fileinfo] : []))
+        .map(f, {'file': {'name': coalesce(f.filename), 'hashes': [coalesce(f.sha256), coalesce(f.sha1), coalesce(f.md5)]}})}
     event:
       activity_id: 1
-      time: ${unixMillis(record.timestamp)}
+      time: ${record.timestamp}
       severity_id: "${coalesce(record.alert.metadata.signature_severity[0]) == 'Critical' ? 5 : priority <= 1 ? 4 : priority <= 3 ? 5 - priority : 1}"
       action_id: "${coalesce(record.alert.action) == 'blocked' ? 2 : 1}"
       finding_info:
@@ -24,12 +36,6 @@ rules:
         title: ${record.alert.signature}
         types: ["${record.alert.category}"]
         analytic: {type_id: 1, uid: "${string(record.alert.signature_id)}"}
-      evidences:
-        - src_endpoint: "${reply ? receiver : sender}"
-          dst_endpoint: "${reply ? sender : receiver}"
-          connection_info: {protocol_name: "${has(record.proto) ? record.proto.lowerAscii() : null}"}
-          url: {hostname: "${record.http.hostname}", path: "${record.http.url}"}
-          tls: {sni: "${record.tls.sni}"}
       metadata: {product: {name: Suricata}}
       # The sensor is not the affected host, so the event has no `device`.
       unmapped: {sensor: "${record.host}", direction: "${record.direction}", alert: "${record.alert}", http: "${record.http}", dns: "${record.dns}", files: "${record.files}"}
@@ -45,7 +51,7 @@ examples:
         finding_info: {title: Many SSH connections from one address, attacks: [{technique: {uid: T1110}}]}
         evidences: [{src_endpoint: {ip: 192.0.2.66}, dst_endpoint: {ip: 192.0.2.80, port: 22}}]
       - severity_id: 5
-        evidences: [{src_endpoint: {ip: 192.0.2.66}, dst_endpoint: {ip: 192.0.2.80, port: 80}, url: {path: /invoice.exe}}]
+        evidences: [{src_endpoint: {ip: 192.0.2.66}, dst_endpoint: {ip: 192.0.2.80, port: 80}, url: {path: /invoice.exe}}, {file: {name: /invoice.exe}}]
   - name: other records are ignored
     origin: *origin
     input: |
@@ -55,3 +61,7 @@ examples:
     origin: model-written
     input: '{"timestamp":"2026-03-02T09:00:00+0000","event_type":"alert","alert":{"signature_id":7,"severity":2},"asset":{"id":"a","id":"b"}}'
     events: [{severity_id: 3}]
+  - name: a time without a zone, and the hash of a file
+    origin: model-written
+    input: {timestamp: "2026-03-02T09:00:00.250000", event_type: alert, alert: {signature_id: 7}, files: [{md5: 0cc175b9c0f1b6a831c399e269772661}]}
+    events: [{time: 1772442000250, evidences: [{file: {hashes: [{algorithm_id: 1}]}}]}]

@@ -1,18 +1,72 @@
 mapping: wazuh
 summary: Alerts of Wazuh 4, as in alerts.json and as its integrator passes them on
+relayed: true
 rules:
   - when: has(record.rule.level)
     let:
       level: int(record.rule.level)
-      # An alert is not about the manager (agent 000) that got it by syslog, nor about the agent that fetched it from a cloud.
+      location: coalesce(record.location, '')
+      is_manager: coalesce(record.agent.id) == '000'
+      # The host that a syslog line names, if it is not the agent.
+      writer: >-
+        has(record.predecoder.hostname)
+        && record.predecoder.hostname.split('.')[0].lowerAscii() != coalesce(record.agent.name, '').split('.')[0].lowerAscii()
+        ? record.predecoder.hostname : null
+      # An alert is not about the manager or the agent that collected it, fetched it from a cloud, or saw it on the network.
+      # Agents often have another name than their host, so the name in the host's own logs of logins does not count.
       relayed: >-
-        coalesce(record.agent.id) == '000' && canonical('ip', coalesce(record.location)) != null || coalesce(record.location) == 'Azure'
+        writer != null && (is_manager || !(location in ['journald', '/var/log/auth.log', '/var/log/secure']))
+        || is_manager && canonical('ip', location) != null || has(record.agentless) || location == 'Azure'
         || coalesce(record.data.integration) in ['aws', 'gcp', 'github', 'ms-graph', 'office365']
+        || has(record.data.alert.signature_id) || coalesce(record.rule.groups, []).exists(g, g in ['ids', 'suricata', 'snort', 'zeek'])
+      # Wazuh doubles the backslashes of Windows.
+      win: |-
+        has(record.data.win.eventdata) ? fromJson(toJson(record.data.win.eventdata).replace('\\\\\\\\', '\\\\')) : null
     class: detection_finding
     techniques: record.rule.mitre.id
+    evidences:
+      # The first one has who acted. `flow` has the side that began a connection.
+      - src_endpoint:
+          ip: >-
+            ${coalesce(record.data.srcip, record.data.flow.src_ip, record.data.src_ip, win.ipAddress, win.sourceIp, record.data.aws.sourceIPAddress,
+            record.data.office365.ClientIP, record.data.github.actor_ip, record.data.gcp.protoPayload.requestMetadata.callerIp)}
+          port: "${coalesce(record.data.srcport, record.data.flow.src_port, record.data.src_port, win.ipPort, win.sourcePort)}"
+        dst_endpoint:
+          ip: "${coalesce(record.data.dstip, record.data.flow.dest_ip, record.data.dest_ip, win.destinationIp)}"
+          port: "${coalesce(record.data.dstport, record.data.flow.dest_port, record.data.dest_port, win.destinationPort)}"
+        user:
+          name: >-
+            ${coalesce(record.data.srcuser, record.data.dstuser, win.targetUserName, win.user, win.subjectUserName, record.data.audit.acct,
+            record.syscheck.audit.login_user.name, record.data.aws.userIdentity.userName, record.data.office365.UserId, record.data.github.actor,
+            record.data.gcp.protoPayload.authenticationInfo.principalEmail, record.data.osquery.columns.username)}
+          uid: "${coalesce(record.data.audit.auid) == '4294967295' ? coalesce(record.data.audit.uid) : coalesce(record.data.audit.auid)}"
+        process:
+          pid: "${coalesce(record.data.audit.pid, win.newProcessId, win.processId, record.syscheck.audit.process.id, record.data.osquery.columns.pid)}"
+          name: ${record.data.audit.command}
+          cmd_line: >-
+            ${has(record.data.audit.execve) ? ['a0', 'a1', 'a2', 'a3', 'a4', 'a5', 'a6', 'a7'].map(a, coalesce(record.data.audit.execve[a])).filter(a, a != null).join(' ')
+            : coalesce(win.commandLine, record.data.command, record.data.osquery.columns.cmdline)}
+          file:
+            path: "${coalesce(record.data.audit.exe, win.image, win.newProcessName, win.processName, record.syscheck.audit.process.name)}"
+            hashes: "${has(win.hashes) && !has(win.imageLoaded) ? win.hashes.split(',').map(h, h.extract('^(?:SHA256|SHA1|MD5)=(.*)')) : null}"
+          parent_process:
+            pid: "${coalesce(record.data.audit.ppid, win.parentProcessId, has(win.newProcessId) ? coalesce(win.processId) : null)}"
+            file: {path: "${coalesce(win.parentImage, win.parentProcessName)}"}
+        file:
+          path: >-
+            ${coalesce(record.syscheck.path, record.data.virustotal.source.file, record.data.audit.file.name, win.targetFilename, win.imageLoaded,
+            record.data.file, record.data.osquery.columns.path)}
+          hashes:
+            - "${coalesce(record.syscheck.sha256_after, record.data.osquery.columns.sha256)}"
+            - "${coalesce(record.syscheck.sha1_after, record.data.virustotal.source.sha1)}"
+            - "${coalesce(record.syscheck.md5_after, record.data.virustotal.source.md5)}"
+            - "${has(win.imageLoaded) || has(win.hash) ? coalesce(win.hashes, win.hash, '').split(',').map(h, h.extract('^(?:SHA256|SHA1|MD5)=(.*)')) : null}"
+        url: {path: "${coalesce(record.data.url, record.data.http.url)}", hostname: "${coalesce(record.data.http.hostname, win.queryName)}"}
+      - user: {name: "${has(record.data.srcuser) ? coalesce(record.data.dstuser) : has(win.targetUserName) ? coalesce(win.subjectUserName) : null}"}
+      - device: {hostname: "${relayed ? coalesce(writer, record.agentless.host) : null}"}
     event:
       activity_id: 1
-      time: "${has(record.timestamp) ? unixMillis(record.timestamp) : null}"
+      time: ${record.timestamp}
       severity_id: "${level >= 12 ? 5 : level >= 10 ? 4 : level >= 7 ? 3 : level >= 4 ? 2 : 1}"
       message: ${record.full_log}
       finding_info:
@@ -21,14 +75,6 @@ rules:
         types: ${record.rule.groups}
         analytic: {type_id: 1, uid: "${has(record.rule.id) ? string(record.rule.id) : null}"}
       device: {hostname: "${relayed ? null : coalesce(record.agent.name)}"}
-      evidences:
-        - src_endpoint: {ip: "${canonical('ip', coalesce(record.data.srcip, record.data.win.eventdata.ipAddress))}"}
-          dst_endpoint: {ip: "${canonical('ip', coalesce(record.data.dstip))}"}
-          user: {name: "${coalesce(record.data.dstuser, record.data.srcuser, record.data.win.eventdata.targetUserName)}"}
-          process: {cmd_line: "${record.data.win.eventdata.commandLine}"}
-          file:
-            path: ${record.syscheck.path}
-            hashes: "${has(record.syscheck.sha256_after) ? [{'algorithm_id': 3, 'value': record.syscheck.sha256_after}] : null}"
       metadata: {product: {name: Wazuh}}
       unmapped: {agent: "${record.agent}", level: "${level}", location: "${record.location}", data: "${record.data}", syscheck: "${record.syscheck}"}
 
@@ -61,3 +107,33 @@ examples:
     origin: *origin
     input: {rule: {level: 12, description: Files encrypted}, agent: {id: "001", name: collector}, data: {integration: office365}}
     events: [{severity_id: 5, device: null}]
+  - name: a sensor and a collector are not the host
+    origin: *origin
+    input: |
+      {"rule":{"level":12,"groups":["ids"]},"agent":{"id":"004","name":"gateway"},"data":{"src_ip":"10.0.4.17","dest_ip":"203.0.113.9","dest_port":"443"}}
+      {"rule":{"level":12},"agent":{"id":"004","name":"logs"},"predecoder":{"hostname":"db-2"},"location":"/var/log/remote/db-2.log"}
+      {"rule":{"level":12},"agent":{"id":"000","name":"manager"},"predecoder":{"hostname":"db-2"},"location":"/var/log/auth.log"}
+      {"rule":{"level":12},"agent":{"id":"004","name":"web-1.corp.example"},"predecoder":{"hostname":"WEB-1"},"location":"/var/log/syslog"}
+    events:
+      - {device: null, evidences: [{src_endpoint: {ip: 10.0.4.17}, dst_endpoint: {ip: 203.0.113.9, port: 443}}]}
+      - {device: null, evidences: [{device: {hostname: db-2}}]}
+      - {device: null}
+      - {device: {hostname: web-1.corp.example}}
+  - name: sudo, the audit daemon, Sysmon and VirusTotal
+    origin: *origin
+    input: |
+      {"rule":{"level":10},"data":{"srcuser":"zoe","dstuser":"root","command":"/usr/bin/id"}}
+      {"rule":{"level":12},"data":{"audit":{"pid":"4242","auid":"1000","exe":"/usr/bin/nc","execve":{"a0":"nc","a1":"-l"}}}}
+      {"rule":{"level":12},"data":{"win":{"eventdata":{"processId":"0x10","image":"C:\\\\run.exe","hashes":"MD5=0CC175B9C0F1B6A831C399E269772661,IMPHASH=00"}}}}
+      {"rule":{"level":12},"data":{"virustotal":{"source":{"file":"/srv/a.bin","sha1":"86f7e437faa5a7fce15d1ddcb9eaeaea377667b8"}}}}
+    events:
+      - evidences: [{user: {name: zoe}, process: {cmd_line: /usr/bin/id}}, {user: {name: root}}]
+      - evidences: [{user: {uid: "1000"}, process: {pid: 4242, cmd_line: nc -l, file: {path: /usr/bin/nc}}}]
+      - evidences: [{process: {pid: 16, file: {path: 'C:\run.exe', hashes: [{algorithm_id: 1, value: 0cc175b9c0f1b6a831c399e269772661}]}}}]
+      - evidences: [{file: {path: /srv/a.bin, hashes: [{algorithm_id: 2}]}}]
+  - name: fields that cannot be read are named, and cost nothing else
+    origin: model-written
+    input: {timestamp: yesterday, rule: {level: 12}, data: {srcip: gate.example, dstip: "-", srcuser: zoe}}
+    events:
+      - evidences: [{user: {name: zoe}, src_endpoint: null, dst_endpoint: null}]
+        metadata: {debug: ['"gate.example" is not a valid `src_endpoint.ip`', 'the time of receipt replaces "yesterday", which is not a valid time']}

@@ -7,7 +7,7 @@ use engine::command::HookFormat;
 use engine::events::{Event, EventProblem, Source, from_value, read, read_any};
 use expr::eval::steps_taken;
 use mapping::records::{self, Framing};
-use mapping::{Mapping, Received};
+use mapping::{Mapping, Received, Recent};
 
 use super::Intake;
 use crate::error::ApiError;
@@ -57,6 +57,7 @@ impl Format {
         &self,
         mut body: &[u8],
         received: Received,
+        recent: &mut Recent,
         entries_max: usize,
     ) -> Result<Vec<Line>, String> {
         let (mut lines, mut size_bytes, mut exceeded) = (Vec::new(), 0, None);
@@ -92,7 +93,7 @@ impl Format {
                     add(line, read_any(&text, Source::Webhook(name.clone())).into())
                 }
                 (Ok(text), Format::Mapping(mapping)) => {
-                    mapping.for_each(&text, received, &mut |mapped| match mapped {
+                    mapping.for_each_after(recent, &text, received, &mut |mapped| match mapped {
                         Ok(Some(event)) => add(line, from_value(event).into()),
                         Ok(None) => add(line, Entry::Ignored),
                         Err(problem) => add(line, Entry::Refused(problem.to_string())),

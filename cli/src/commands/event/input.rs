@@ -7,7 +7,7 @@ use std::os::fd::AsFd as _;
 use std::path::Path;
 
 use mapping::records::{self, Framing, ParsedRecord};
-use mapping::{Mapping, Received};
+use mapping::{Mapping, Received, Recent};
 
 use crate::error::{CliError, Result};
 use crate::output::print_stderr;
@@ -35,7 +35,7 @@ pub(crate) fn read(
     if input.fill_buf().is_ok_and(records::is_utf16) {
         print_stderr("note: the input was read as UTF-16");
     }
-    let mut ignored = 0;
+    let (mut ignored, mut recent) = (0, Recent::default());
     let framing = mapping.map_or(Framing::Json, Mapping::framing);
     records::read(
         &mut input,
@@ -43,7 +43,7 @@ pub(crate) fn read(
         is_live,
         &mut |(line, record)| match (mapping, record) {
             (Some(mapping), Ok(text)) => {
-                mapping.for_each(&text, received_now(), &mut |mapped| match mapped {
+                mapping.for_each_after(&mut recent, &text, received_now(), &mut |mapped| match mapped {
                     Ok(Some(event)) => found((line, Ok(event.to_string()))),
                     Ok(None) => {
                         ignored += 1;

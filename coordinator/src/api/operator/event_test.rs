@@ -52,7 +52,12 @@ impl Operators {
         };
         let test = move || {
             let lines = format
-                .read(&asked.body, received, TESTED_EVENTS_MAX)
+                .read(
+                    &asked.body,
+                    received,
+                    &mut mapping::Recent::default(),
+                    TESTED_EVENTS_MAX,
+                )
                 .map_err(|limit| invalid("the input", limit))?;
             let mut preview = Preview {
                 state: control.local(State::clone),

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use expr::eval::{EvalError, Scope, Shared};
 use serde_json::{Map, Value, json};
 
-use crate::{Bindings, Format, Mapping, Output, Received, Rule, event, syslog};
+use crate::{Bindings, Format, Mapping, Output, Received, Recent, Rule, event, evidence, repair, syslog};
 
 /// The most events that one line of a log becomes.
 pub const LINE_EVENTS_MAX: usize = 500;
@@ -54,8 +54,21 @@ impl Mapping {
     /// # Errors
     /// The first problem of the line or of one of its items.
     pub fn apply(&self, record: &str, received: Received) -> Result<Vec<Value>, MapError> {
+        self.apply_after(&mut Recent::default(), record, received)
+    }
+
+    /// As [`Mapping::apply`], for a line that follows others of its log.
+    ///
+    /// # Errors
+    /// The first problem of the line or of one of its items.
+    pub fn apply_after(
+        &self,
+        recent: &mut Recent,
+        record: &str,
+        received: Received,
+    ) -> Result<Vec<Value>, MapError> {
         let mut events = Vec::new();
-        let flow = self.for_each(record, received, &mut |mapped| {
+        let flow = self.for_each_after(recent, record, received, &mut |mapped| {
             events.extend(mapped.transpose());
             match events.len() > LINE_EVENTS_MAX {
                 true => ControlFlow::Break(()),
@@ -71,6 +84,17 @@ impl Mapping {
     /// Gives each result of a record to `take`, at least one. A bad item does not cost the others.
     pub fn for_each(
         &self,
+        record: &str,
+        received: Received,
+        take: &mut dyn FnMut(Mapped) -> ControlFlow<()>,
+    ) -> ControlFlow<()> {
+        self.for_each_after(&mut Recent::default(), record, received, take)
+    }
+
+    /// As [`Mapping::for_each`], for a record that follows others of its log.
+    pub fn for_each_after(
+        &self,
+        recent: &mut Recent,
         record: &str,
         received: Received,
         take: &mut dyn FnMut(Mapped) -> ControlFlow<()>,
@@ -92,7 +116,7 @@ impl Mapping {
         for item in items {
             let mut scope = scope.child();
             scope.bind("item", &item);
-            let mapped = self.map_item(scope, message, received);
+            let mapped = self.map_item(scope, message, received, recent);
             let copies = if matches!(mapped, Ok(Some(_))) { repeats } else { 1 };
             std::iter::repeat_n(mapped, copies).try_for_each(&mut *take)?;
         }
@@ -121,10 +145,11 @@ impl Mapping {
                 Ok((json!(entry), repeats))
             }
             Format::Json => {
-                let parsed = match self.allows_repeated_names {
+                let parse = |text: &str| match self.allows_repeated_names {
                     true => serde_json::from_str(text),
                     false => values::json::parse(text),
                 };
+                let parsed = parse(text).or_else(|_| parse(&repair::strings(text.as_bytes())));
                 let mut record = parsed.map_err(|error| MapError::NotJson(error.to_string()))?;
                 expr::ocsf::normalize(&mut record);
                 if self.expands_dots {
@@ -135,15 +160,18 @@ impl Mapping {
         }
     }
 
-    fn map_item(&self, mut scope: Scope<'_>, message: &str, received: Received) -> Mapped {
+    fn map_item(
+        &self,
+        mut scope: Scope<'_>,
+        message: &str,
+        received: Received,
+        recent: &mut Recent,
+    ) -> Mapped {
         bind(&mut scope, &self.bindings)?;
         for rule in &self.rules {
             if rule.fits(&mut scope, message)? {
-                return Ok(rule
-                    .output
-                    .as_ref()
-                    .map(|output| output.render(scope, received))
-                    .transpose()?);
+                let output = rule.output.as_ref();
+                return output.map_or(Ok(None), |output| output.render(scope, received, recent));
             }
         }
         // Most lines of a log are of no interest. JSON that fits no rule was sent to the wrong mapping.
@@ -177,15 +205,33 @@ impl Rule {
 }
 
 impl Output {
-    fn render(&self, mut scope: Scope<'_>, received: Received) -> Result<Value, EvalError> {
+    fn render(&self, mut scope: Scope<'_>, received: Received, recent: &mut Recent) -> Mapped {
         bind(&mut scope, &self.bindings)?;
-        let techniques = self.techniques.as_ref().map(|ids| scope.eval(ids)).transpose()?;
-        Ok(event::complete(
-            scope.render(&self.event)?,
+        if let Some(key) = &self.unless_remembered
+            && recent.has(&scope.eval(key)?)
+        {
+            return Ok(None);
+        }
+        let (mut event, mut unread) = (scope.render(&self.event)?, Vec::new());
+        let techniques = self.techniques.as_ref().map(|ids| {
+            scope.eval(ids).unwrap_or_else(|error| {
+                unread.push(format!("the techniques cannot be read: {error}"));
+                Value::Null
+            })
+        });
+        if let Some(template) = &self.evidences {
+            event["evidences"] = evidence::render(&scope, template, &mut unread);
+        }
+        if let Some(key) = &self.remember {
+            recent.add(&scope.eval(key)?);
+        }
+        Ok(Some(event::complete(
+            event,
             self.class_uid,
             techniques,
-            received.at_ms,
-        ))
+            unread,
+            received,
+        )))
     }
 }
 

@@ -17,12 +17,24 @@ const MAPPING_FIELDS: &[&str] = &[
     "format",
     "expand_dots",
     "repeated_names",
+    "relayed",
     "each",
     "let",
     "rules",
     "examples",
 ];
-const RULE_FIELDS: &[&str] = &["when", "match", "ignore", "let", "class", "techniques", "event"];
+const RULE_FIELDS: &[&str] = &[
+    "when",
+    "match",
+    "ignore",
+    "let",
+    "class",
+    "techniques",
+    "evidences",
+    "remember",
+    "unless_remembered",
+    "event",
+];
 const EXAMPLE_FIELDS: &[&str] = &["name", "origin", "input", "events", "refused"];
 
 impl Mapping {
@@ -69,6 +81,9 @@ fn mapping(reader: &mut Reader, root: &Node) -> Option<Mapping> {
         allows_repeated_names: fields
             .get("repeated_names")
             .is_some_and(|node| reader.flag(node, "`repeated_names`")),
+        is_relayed: fields
+            .get("relayed")
+            .is_some_and(|node| reader.flag(node, "`relayed`")),
         expands_dots: fields
             .get("expand_dots")
             .is_some_and(|node| reader.flag(node, "`expand_dots`")),
@@ -147,9 +162,12 @@ fn output(reader: &mut Reader, fields: &Fields<'_>, mut variables: Variables) ->
     let class_uid = reader
         .required(fields, "class")
         .and_then(|node| class(reader, node));
-    let techniques = fields
-        .get("techniques")
-        .and_then(|node| reader.expression(node, &variables));
+    let [techniques, remember, unless_remembered] = ["techniques", "remember", "unless_remembered"]
+        .map(|name| Some(optional(&reader.expression(fields.get(name)?, &variables)?)));
+    let mut evidences = fields
+        .get("evidences")
+        .and_then(|node| reader.template(node, &variables));
+    evidences.iter_mut().for_each(make_fields_optional);
     let node = reader.required(fields, "event")?;
     reader.entries(node, "`event`");
     let mut event = reader.template(node, &variables)?;
@@ -157,7 +175,10 @@ fn output(reader: &mut Reader, fields: &Fields<'_>, mut variables: Variables) ->
     Some(Output {
         bindings,
         class_uid: class_uid?,
-        techniques: techniques.as_ref().map(optional),
+        techniques,
+        evidences,
+        remember,
+        unless_remembered,
         event,
     })
 }

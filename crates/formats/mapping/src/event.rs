@@ -2,12 +2,18 @@
 
 use serde_json::{Value, json};
 
+use crate::{Received, syslog};
+
 /// The version of OCSF that mappings write.
 const OCSF_VERSION: &str = "1.6.0";
 /// A longer event is shortened. The margin to the limit of events is for canonical spellings.
 const MAPPED_BYTES_MAX: usize = 56 << 10;
 /// Deeper values are cut off. This is below the limit of events.
 pub(crate) const DEPTH_MAX: usize = 24;
+
+/// The issues that an event names.
+const UNREAD_MAX: usize = 10;
+const UNREAD_BYTES_MAX: usize = 500;
 
 /// Integer fields of OCSF that products write as text.
 const NUMBERS: [&str; 4] = ["pid", "port", "risk_score", "tid"];
@@ -17,15 +23,27 @@ pub(crate) fn complete(
     mut event: Value,
     class_uid: u64,
     techniques: Option<Value>,
-    received_ms: i64,
+    mut unread: Vec<String>,
+    received: Received,
 ) -> Value {
     prune(&mut event);
     restore_numbers(&mut event);
+    if !event["time"].is_null() && event["time"].as_i64().is_none() {
+        let given = event["time"].take();
+        let time = given
+            .as_str()
+            .and_then(|text| syslog::parse_time(text.trim(), received));
+        unread.extend(
+            time.is_none()
+                .then(|| format!("the time of receipt replaces {given}, which is not a valid time")),
+        );
+        event["time"] = time.into();
+    }
     if let Some(ids) = techniques {
         set_default(&mut event, "finding_info", "attacks", attacks(&ids));
     }
     set_default(&mut event, "metadata", "version", OCSF_VERSION.into());
-    for (name, default) in [("activity_id", 0), ("severity_id", 0), ("time", received_ms)] {
+    for (name, default) in [("activity_id", 0), ("severity_id", 0), ("time", received.at_ms)] {
         if event[name].is_null() {
             event[name] = default.into();
         }
@@ -35,8 +53,19 @@ pub(crate) fn complete(
     event["type_uid"] = (class_uid * 100)
         .saturating_add(event["activity_id"].as_u64().unwrap_or(0))
         .into();
+    unread.iter().for_each(|issue| note_unread(&mut event, issue));
     fit(&mut event);
     event
+}
+
+/// Says in `metadata.debug` that a part of the event's record was not understood.
+pub fn note_unread(event: &mut Value, issue: &str) {
+    set_default(event, "metadata", "debug", json!([]));
+    if let Some(Value::Array(issues)) = event.pointer_mut("/metadata/debug")
+        && issues.len() < UNREAD_MAX
+    {
+        issues.push(values::first_bytes(issue, UNREAD_BYTES_MAX).into());
+    }
 }
 
 fn set_default(event: &mut Value, object: &str, name: &str, value: Value) {
@@ -47,7 +76,7 @@ fn set_default(event: &mut Value, object: &str, name: &str, value: Value) {
 }
 
 /// Removes nulls, and the objects that are empty then. Returns whether the value itself stays.
-fn prune(value: &mut Value) -> bool {
+pub(crate) fn prune(value: &mut Value) -> bool {
     match value {
         Value::Object(fields) => {
             fields.retain(|_, field| prune(field));

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 use serde_json::Value;
 
-use crate::{Mapping, Received, records};
+use crate::{Mapping, Received, Recent, records};
 
 /// Examples are received at 2027-01-01T00:00:00Z, so that their results never change.
 const RECEIVED: Received = Received {
@@ -60,10 +60,10 @@ impl Mapping {
             found.push(record);
             ControlFlow::Continue(())
         });
-        let mut events = Vec::new();
+        let (mut events, mut recent) = (Vec::new(), Recent::default());
         for record in found {
             events.extend(
-                self.apply(&record?, RECEIVED)
+                self.apply_after(&mut recent, &record?, RECEIVED)
                     .map_err(|problem| problem.to_string())?,
             );
         }

@@ -3,10 +3,13 @@
 //! | module | job |
 //! |---|---|
 //! | [`records`] | splits a stream or a request into records |
+//! | `repair` | mends the strings of JSON that a strict parser refuses |
 //! | `compile` | reads a mapping's text |
 //! | `apply` | applies the rules to a record |
 //! | `syslog` | reads the headers of log lines |
 //! | `event` | adds the attributes that every event has, and bounds its size |
+//! | `evidence` | gives `evidences` one form, and notes what cannot be read |
+//! | `recent` | what a mapping remembers of earlier lines |
 //! | `examples` | runs a mapping's tests |
 //! | [`library`] | the built-in mappings |
 //!
@@ -15,16 +18,21 @@
 mod apply;
 mod compile;
 mod event;
+mod evidence;
 mod examples;
 pub mod library;
+mod recent;
 pub mod records;
+mod repair;
 mod syslog;
 
 use expr::{Expression, Template};
 use regex::Regex;
 
 pub use apply::{LINE_EVENTS_MAX, MapError, Mapped};
+pub use event::note_unread;
 pub use examples::{Admit, ExampleResult};
+pub use recent::Recent;
 
 /// A compiled mapping.
 #[derive(Debug)]
@@ -33,6 +41,8 @@ pub struct Mapping {
     pub name: String,
     /// What it reads, in one line.
     pub summary: String,
+    /// Its records can be about other hosts than the one that writes them, as those of a sensor or a manager are.
+    pub is_relayed: bool,
     format: Format,
     expands_dots: bool,
     /// Of two fields with one name the last counts. Otherwise the record is refused.
@@ -78,6 +88,11 @@ struct Output {
     bindings: Bindings,
     class_uid: u64,
     techniques: Option<Expression>,
+    evidences: Option<Template>,
+    /// The key under which the event is remembered.
+    remember: Option<Expression>,
+    /// There is no event if this key is remembered.
+    unless_remembered: Option<Expression>,
     event: Template,
 }
 

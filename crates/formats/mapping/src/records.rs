@@ -8,6 +8,8 @@ use std::ops::ControlFlow;
 
 use serde::de::IgnoredAny;
 
+use crate::repair;
+
 /// The size limit for input that is read whole: a list, a UTF-16 file, or one record.
 const WHOLE_BYTES_MAX: usize = 256 << 20;
 /// The capacity of a pipe.
@@ -75,7 +77,7 @@ struct Reader<'a> {
 impl Reader<'_> {
     fn read(&mut self, framing: Framing) -> io::Result<()> {
         if is_utf16(self.input.fill_buf()?) {
-            let text = self.rest()?;
+            let text = values::text::decode_lossy(&self.rest()?).into_owned();
             self.input = BufReader::new(Box::new(Cursor::new(text)));
             self.is_live = false;
         }
@@ -106,13 +108,33 @@ impl Reader<'_> {
         Ok(())
     }
 
+    /// An item with a repeated name, or one that is nested too deeply, does not cost the others.
     fn list(&mut self) -> io::Result<()> {
-        match serde_json::from_str::<Vec<values::json::Strict>>(&self.rest()?) {
-            Ok(events) => (1..)
-                .zip(events)
-                .try_for_each(|(number, event)| self.send(number, Ok(event.0.to_string()))),
-            Err(error) => self.send(1, Err(format!("not a list of events: {error}"))),
+        let bytes = self.rest()?;
+        let text = repair::strings(&bytes);
+        let count = match serde_json::from_str::<Vec<IgnoredAny>>(&text) {
+            Ok(items) => items.len() as u64,
+            Err(error) => {
+                // The slower parser names causes better, such as a trailing comma.
+                let error = serde_json::from_str::<serde_json::Value>(&text)
+                    .err()
+                    .unwrap_or(error);
+                return self.send(1, Err(format!("not a list of events: {error}")));
+            }
+        };
+        let mut rest = &*text;
+        for number in 1..=count {
+            // This skips the bracket or the comma before the item.
+            rest = &rest.trim_ascii_start()[1..];
+            let mut items = serde_json::Deserializer::from_str(rest).into_iter::<IgnoredAny>();
+            items.next().transpose()?;
+            let item;
+            (item, rest) = rest.split_at(items.byte_offset());
+            let compact =
+                values::json::parse(item).map_or_else(|_| item.to_owned(), |value| value.to_string());
+            self.send(number, Ok(compact))?;
         }
+        Ok(())
     }
 
     /// Sends the events of the next record, or refuses it.
@@ -220,16 +242,14 @@ impl Reader<'_> {
         Ok(&self.next[start..])
     }
 
-    fn rest(&mut self) -> io::Result<String> {
+    fn rest(&mut self) -> io::Result<Vec<u8>> {
         let mut bytes = std::mem::take(&mut self.next);
         self.input
             .by_ref()
             .take(WHOLE_BYTES_MAX as u64 + 1)
             .read_to_end(&mut bytes)?;
         check_size(&bytes)?;
-        values::text::decode(&bytes)
-            .map(String::from)
-            .map_err(io::Error::other)
+        Ok(bytes)
     }
 
     fn send(&mut self, line: u64, event: Result<String, String>) -> io::Result<()> {
@@ -294,6 +314,8 @@ impl Record {
 
 /// The values of a record, or none of them.
 fn split(text: &[u8], first_line: u64) -> Result<Vec<ParsedRecord>, String> {
+    let repaired = repair::strings(text);
+    let text = repaired.as_bytes();
     let mut values = serde_json::Deserializer::from_slice(text).into_iter::<IgnoredAny>();
     let (mut events, mut start, mut line) = (Vec::new(), 0, first_line);
     while let Some(value) = values.next() {
@@ -307,9 +329,10 @@ fn split(text: &[u8], first_line: u64) -> Result<Vec<ParsedRecord>, String> {
         }
         let value = &text[start..values.byte_offset()];
         let (blank, event) = value.split_at(blank_bytes(value));
-        let event = String::from_utf8(event.to_vec())
-            .map_err(|_| "it is not UTF-8 text: save the file as UTF-8".to_owned());
-        events.push((line + newlines(blank), event));
+        events.push((
+            line + newlines(blank),
+            Ok(String::from_utf8_lossy(event).into_owned()),
+        ));
         line += newlines(value);
         start += value.len();
     }

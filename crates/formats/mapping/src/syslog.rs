@@ -124,7 +124,7 @@ fn from_journal(entry: JournalEntry, received: Received) -> Option<Entry> {
     })
 }
 
-fn parse_time(text: &str, received: Received) -> Option<i64> {
+pub(crate) fn parse_time(text: &str, received: Received) -> Option<i64> {
     if let Ok(time) = text.parse::<Timestamp>() {
         return Some(time.as_millisecond());
     }

@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use mapping::{LINE_EVENTS_MAX, Mapping, Received, library};
+use mapping::{LINE_EVENTS_MAX, Mapping, Received, library, records};
 use serde_json::json;
 
 fn built_in(name: &str) -> Mapping {
@@ -117,4 +117,74 @@ fn a_failing_example_names_the_field() {
 fn a_followed_line_in_utf_16_is_refused_by_name() {
     let refused = built_in("sshd").apply("\0D\0e\0c\0 \0", Received::default());
     assert!(refused.unwrap_err().to_string().contains("UTF-16"));
+}
+
+#[test]
+fn no_byte_in_a_string_costs_an_alert_or_its_neighbours() {
+    let alert = |path: &[u8]| {
+        [
+            &br#"{"rule": {"level": 12}, "syscheck": {"path": ""#[..],
+            path,
+            b"\"}}",
+        ]
+        .concat()
+    };
+    let odd = [
+        &b"men\xfc"[..],
+        br"men\udcfc",
+        b"a\tb\x01",
+        br"\ud83d\ude00\\ud800",
+    ]
+    .map(alert);
+    let repeated = br#"{"rule": {"level": 1, "level": 2}}"#.to_vec();
+    let all = [&[repeated][..], &odd[..]].concat();
+    let wazuh = built_in("wazuh");
+    for body in [
+        all.join(&b'\n'),
+        [&b"[ "[..], &all.join(&b" , "[..]), b"]"].concat(),
+    ] {
+        let mut paths = Vec::new();
+        records::read(&mut &body[..], wazuh.framing(), false, &mut |(_, record)| {
+            let events = wazuh.apply(&record.unwrap(), Received::default());
+            paths.push(
+                events
+                    .ok()
+                    .map(|events| events[0]["evidences"][0]["file"]["path"].clone()),
+            );
+            ControlFlow::Continue(())
+        });
+        assert_eq!(
+            json!(paths),
+            json!([null, "men\u{fffd}", "men\u{fffd}", "a\tb\u{1}", "😀\\ud800"])
+        );
+    }
+    let followed = String::from_utf8(odd[1].clone()).unwrap();
+    assert!(wazuh.apply(&followed, Received::default()).is_ok());
+}
+
+#[test]
+fn a_field_of_any_type_costs_no_alert() {
+    for odd in [json!(7), json!(true), json!("x"), json!([[]]), json!({"a": 1})] {
+        let data = json!({"srcip": odd, "srcuser": odd, "audit": {"execve": {"a0": odd}, "pid": odd}, "win": {"eventdata": {"hashes": odd}}});
+        let elastic = json!({"kibana.alert.rule.threat": odd, "source.ip": odd, "process.hash.md5": odd});
+        for (name, alert) in [
+            ("wazuh", json!({"rule": {"level": 12}, "data": data})),
+            (
+                "falco",
+                json!({"rule": "r", "priority": "Critical", "output_fields": {"fd.name": odd, "proc.pid": odd}}),
+            ),
+            (
+                "osquery",
+                json!({"name": "q", "action": "added", "columns": {"pid": odd, "sha256": odd, "host": odd}}),
+            ),
+            ("elastic", elastic),
+        ] {
+            let events = built_in(name).apply(&alert.to_string(), Received::default());
+            let event = &events.unwrap_or_else(|error| panic!("{name}: {alert}: {error}"))[0];
+            assert!(
+                odd.is_array() || event["metadata"]["debug"].is_array(),
+                "{name}: {event}"
+            );
+        }
+    }
 }

@@ -152,7 +152,9 @@ fn finish(
     let refanged = values::summarize_refanged(&respelled.refanged)
         .map(|summary| format!("defanged values were {summary}"));
     Ok(Event {
-        remarks: refanged.into_iter().chain(unknown_severity(&value)).collect(),
+        remarks: (refanged.into_iter().chain(unknown_severity(&value)))
+            .chain(unread_parts(&value, &text))
+            .collect(),
         source,
         sha256: Digest(sha2::Sha256::digest(sent.unwrap_or(&text)).into()),
         text,
@@ -167,6 +169,23 @@ fn unknown_severity(event: &Value) -> Option<String> {
         .filter(|word| !word.eq_ignore_ascii_case("unknown"))?;
     let word = first_chars(word, 60);
     (event["severity_id"] == 0).then(|| format!("the severity {word:?} is not known, so `severity_id` is 0"))
+}
+
+/// Remarks on what the event lacks of its original. OCSF lists such issues in `metadata.debug`.
+fn unread_parts(event: &Value, text: &str) -> Vec<String> {
+    let metadata = &event["metadata"];
+    let issues = metadata["debug"].as_array().into_iter().flatten();
+    let shortened = (metadata["is_truncated"] == true).then_some("the event was too long, and is shortened");
+    let replaced = text
+        .contains(char::REPLACEMENT_CHARACTER)
+        .then_some("bytes that are not UTF-8 are replaced by U+FFFD");
+    (issues
+        .filter_map(Value::as_str)
+        .take(5)
+        .chain(shortened)
+        .chain(replaced))
+    .map(|remark| first_chars(remark, 200).to_owned())
+    .collect()
 }
 
 fn object(text: &str) -> Result<Map<String, Value>, EventProblem> {
