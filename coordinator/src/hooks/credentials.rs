@@ -8,7 +8,7 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use engine::command::HookCredential;
 use engine::id::Digest;
 use engine::time::Timestamp;
-use http::HeaderMap;
+use http::{HeaderMap, HeaderValue};
 use rustls::RootCertStore;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
@@ -134,9 +134,11 @@ impl Hook {
         let require = |holds: bool, problem: &str| if holds { Ok(()) } else { Err(problem.to_owned()) };
         match credential {
             HookCredential::Token(hash) => {
-                let token =
-                    token(proof.headers).ok_or("the header `Authorization: Bearer TOKEN` is missing")?;
-                require(sha256(&token) == *hash, "the token is wrong")
+                let mut tokens = proof.headers.values().flat_map(tokens);
+                require(
+                    tokens.any(|token| sha256(&token) == *hash),
+                    "the token is wrong or missing: send `Authorization: Bearer TOKEN`, or the token in any header",
+                )
             }
             HookCredential::SealedKey(sealed) => {
                 let key = sealer
@@ -161,25 +163,17 @@ impl Hook {
     }
 }
 
-/// A bearer token, or the password of basic authentication, which is all that some senders offer.
-fn token(headers: &HeaderMap) -> Option<Vec<u8>> {
-    let (scheme, value) = headers
-        .get(http::header::AUTHORIZATION)?
-        .to_str()
-        .ok()?
-        .split_once(' ')?;
-    match scheme.to_ascii_lowercase().as_str() {
-        "bearer" => Some(value.trim().into()),
-        "basic" => Some(
-            BASE64_STANDARD
-                .decode(value.trim())
-                .ok()?
-                .splitn(2, |byte| *byte == b':')
-                .nth(1)?
-                .to_vec(),
-        ),
-        _ => None,
-    }
+/// What may be a token in a header: its last word, as in `Bearer TOKEN`, or the password of basic authentication.
+///
+/// Each product has its own header for a secret. Trying all of them helps no guesser: a token has at least 16 bytes.
+fn tokens(header: &HeaderValue) -> Vec<Vec<u8>> {
+    let value = header.to_str().unwrap_or_default().trim();
+    let (scheme, word) = value.rsplit_once(' ').unwrap_or(("", value));
+    let login = BASE64_STANDARD.decode(word).ok();
+    let password = login
+        .filter(|_| scheme.trim().eq_ignore_ascii_case("basic"))
+        .and_then(|login| Some(login.splitn(2, |byte| *byte == b':').nth(1)?.to_vec()));
+    password.into_iter().chain([word.into()]).collect()
 }
 
 fn verify_chain(

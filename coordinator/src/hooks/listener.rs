@@ -3,8 +3,9 @@
 //! Only an authenticated request extends a connection's life. When all places are taken, an old connection makes
 //! room for the new one, so slow or silent clients cannot lock the senders out.
 
+use std::collections::HashMap;
 use std::convert::Infallible;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 use std::pin::{Pin, pin};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -53,6 +54,14 @@ pub(super) struct Client {
 impl Client {
     pub(super) fn chain(&self) -> &[CertificateDer<'static>] {
         self.chain.get().map_or(&[], Vec::as_slice)
+    }
+
+    /// What one party can be assumed to have: an IPv4 address, or a /64 of IPv6.
+    pub(super) fn network(&self) -> IpAddr {
+        match self.address {
+            IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
+            address => address,
+        }
     }
 
     pub(super) fn mark_authenticated(&self) {
@@ -148,7 +157,7 @@ impl Hooks {
 }
 
 /// Closes one connection if all places are taken. Unauthenticated and authenticated connections are each sure of half
-/// the places, and the larger group loses the one that would time out first.
+/// the places, and the larger group loses one: of the network that has the most, the one that would time out first.
 fn make_room(open: &mut Vec<(Arc<Client>, AbortHandle)>) {
     open.retain(|(_, task)| !task.is_finished());
     if open.len() < HOOK_CONNECTIONS_MAX {
@@ -161,7 +170,12 @@ fn make_room(open: &mut Vec<(Arc<Client>, AbortHandle)>) {
     } else {
         unknown
     };
-    if let Some(at) = larger.into_iter().min_by_key(|at| open[*at].0.deadline()) {
+    let mut counts = HashMap::<IpAddr, usize>::new();
+    for at in &larger {
+        *counts.entry(open[*at].0.network()).or_default() += 1;
+    }
+    let rank = |client: &Client| (std::cmp::Reverse(counts[&client.network()]), client.deadline());
+    if let Some(at) = larger.into_iter().min_by_key(|at| rank(&open[*at].0)) {
         open.swap_remove(at).1.abort();
     }
 }

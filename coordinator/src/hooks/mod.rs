@@ -8,6 +8,7 @@
 //! | `credentials` | makes and checks tokens, keys and certificates |
 //! | `signature` | verifies an HMAC and its time |
 //! | `quota` | the rate and the memory of each sender |
+//! | `unverified` | holds bodies until their signatures are checked |
 //! | `delivery` | commits the events of a request once, and reports on each |
 //!
 //! Hooks and the receipts of their requests are replicated, so a sender may retry at any coordinator.
@@ -19,6 +20,7 @@ mod quota;
 mod request;
 pub(crate) mod signature;
 pub(crate) mod tls;
+mod unverified;
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -3,8 +3,11 @@
 use std::time::{Duration, Instant};
 
 use engine::time::Timestamp;
+use mapping::Recent;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
+
+use super::unverified::Unverified;
 
 /// A sender may be ahead of its rate by this long.
 const HOOK_BURST: Duration = Duration::from_secs(10);
@@ -16,6 +19,9 @@ pub(super) struct Allowance {
     paid_at: Mutex<Instant>,
     /// One permit for each byte.
     pub(super) memory: Semaphore,
+    pub(super) unverified: Unverified,
+    /// What the hook's mapping remembers of earlier requests.
+    pub(super) recent: Mutex<Recent>,
     pub(super) last_problem: Mutex<Option<(Timestamp, String)>>,
 }
 
@@ -24,6 +30,8 @@ impl Default for Allowance {
         Allowance {
             paid_at: Mutex::new(Instant::now()),
             memory: Semaphore::new(HOOK_IN_FLIGHT_BYTES_MAX),
+            unverified: Unverified::default(),
+            recent: Mutex::default(),
             last_problem: Mutex::default(),
         }
     }

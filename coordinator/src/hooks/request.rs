@@ -15,8 +15,7 @@ use http_body_util::{BodyExt as _, Full};
 use hyper::body::{Body as _, Incoming};
 use mapping::Received;
 use serde_json::json;
-use tokio::sync::SemaphorePermit;
-use tokio::time::timeout;
+use tokio::time::{timeout, timeout_at};
 
 use super::credentials::{Proof, sha256};
 use super::delivery::Report;
@@ -33,9 +32,12 @@ const HOOK_EVENTS_MAX: usize = 10_000;
 /// The time for receiving a body.
 const HOOK_BODY_TIMEOUT: Duration = Duration::from_secs(20);
 /// The memory that a request is charged beside its body.
-const REQUEST_OVERHEAD_BYTES: u32 = 32 << 10;
+const REQUEST_OVERHEAD_BYTES: usize = 32 << 10;
 /// How long the rest of a refused body is read. Closing earlier could reset the connection before the answer is read.
 const DRAIN: Duration = Duration::from_millis(250);
+
+/// The status of every request that should be sent again. Some senders, such as Alertmanager, give up at 408 and 429.
+const AGAIN: StatusCode = StatusCode::SERVICE_UNAVAILABLE;
 
 /// Why a request fails as a whole.
 #[derive(Debug, thiserror::Error)]
@@ -81,6 +83,10 @@ impl Failure {
         ))
     }
 
+    fn crowded() -> Failure {
+        Failure::Throttled("requests at once", Duration::ZERO)
+    }
+
     fn response(&self) -> Response<Full<Bytes>> {
         let head = Response::builder();
         let (status, code, head) = match self {
@@ -97,19 +103,15 @@ impl Failure {
             ),
             Failure::Unreadable(_) => (StatusCode::BAD_REQUEST, "unreadable", head),
             Failure::Encoding => (StatusCode::UNSUPPORTED_MEDIA_TYPE, "encoding", head),
-            Failure::Timeout => (StatusCode::REQUEST_TIMEOUT, "timeout", head),
+            Failure::Timeout => (AGAIN, "timeout", head.header(RETRY_AFTER, 1)),
             Failure::TooLarge(_) => (StatusCode::PAYLOAD_TOO_LARGE, "too_large", head),
             Failure::NoTrigger(_) => (StatusCode::CONFLICT, "no_trigger", head),
             Failure::Throttled(_, wait) => (
-                StatusCode::TOO_MANY_REQUESTS,
+                AGAIN,
                 "rate_limited",
                 head.header(RETRY_AFTER, wait.as_secs() + 1),
             ),
-            Failure::Unavailable(_) => (
-                StatusCode::SERVICE_UNAVAILABLE,
-                "unavailable",
-                head.header(RETRY_AFTER, 1),
-            ),
+            Failure::Unavailable(_) => (AGAIN, "unavailable", head.header(RETRY_AFTER, 1)),
         };
         respond(
             head.status(status),
@@ -210,12 +212,32 @@ impl Hooks {
                 .map(drop),
         };
         checked.map_err(Failure::Unauthorized)?;
-        let (body, _memory) = timeout(HOOK_BODY_TIMEOUT, receive(body, allowance))
-            .await
-            .map_err(|_| Failure::Timeout)??;
-        if scheme.is_some() {
+        let reserve = |bytes: usize| {
+            allowance
+                .memory
+                .try_acquire_many(bytes as u32)
+                .map_err(|_| Failure::crowded())
+        };
+        let mut memory = reserve(0)?;
+        let body = if scheme.is_some() {
+            // Until its signature is checked, anybody may have sent the body, so it takes none of the sender's share.
+            let upload = allowance.unverified.begin(client.network());
+            receive(body, |data| upload.append(data).ok_or_else(Failure::crowded)).await?;
+            let body = upload.finish().ok_or_else(Failure::crowded)?;
             authenticate(&body).map_err(Failure::Unauthorized)?;
-        }
+            memory.merge(reserve(body.len())?);
+            body
+        } else {
+            let mut bytes = Vec::new();
+            let append = |data: &[u8]| {
+                memory.merge(reserve(data.len())?);
+                bytes.extend_from_slice(data);
+                Ok(())
+            };
+            receive(body, append).await?;
+            bytes
+        };
+        memory.merge(reserve(REQUEST_OVERHEAD_BYTES)?);
         // A sender that is over its rate is turned away before the work.
         charge(0)?;
         self.check_listened_to(hook)?;
@@ -230,19 +252,21 @@ impl Hooks {
             at_ms: hook.now.0 as i64,
             utc_offset_seconds: 0,
         };
+        let mut recent = allowance.recent.lock().clone();
         let read = move || {
             let body = if is_gzip { gunzip(&body)? } else { body };
             if body.trim_ascii().is_empty() {
                 return Err(Failure::Unreadable("it is empty"));
             }
             let lines = format
-                .read(&body, received, HOOK_EVENTS_MAX)
+                .read(&body, received, &mut recent, HOOK_EVENTS_MAX)
                 .map_err(Failure::TooLarge)?;
-            Ok((retry_key(&body, &sender_key.unwrap_or_default()), lines))
+            Ok((retry_key(&body, &sender_key.unwrap_or_default()), lines, recent))
         };
         let read = self.intake.compute(read).await?;
-        charge(read.as_ref().map_or(1, |(_, lines)| lines.len()))?;
-        let (key, lines) = read?;
+        charge(read.as_ref().map_or(1, |(_, lines, _)| lines.len()))?;
+        let (key, lines, recent) = read?;
+        *allowance.recent.lock() = recent;
         Ok(self.deliver(&hook.name, key, lines).await?)
     }
 
@@ -264,34 +288,30 @@ impl Hooks {
     }
 }
 
-/// Reads a body, and charges the sender's memory as the bytes arrive.
-async fn receive<'a>(
+/// Gives a body to `append` as it arrives.
+async fn receive(
     body: &mut Incoming,
-    allowance: &'a Allowance,
-) -> Result<(Vec<u8>, SemaphorePermit<'a>), Failure> {
-    let reserve = |bytes| {
-        allowance
-            .memory
-            .try_acquire_many(bytes)
-            .map_err(|_| Failure::Throttled("requests at once", Duration::ZERO))
-    };
+    mut append: impl FnMut(&[u8]) -> Result<(), Failure>,
+) -> Result<(), Failure> {
     if body.size_hint().lower() > HOOK_BODY_BYTES_MAX as u64 {
         return Err(Failure::too_large());
     }
-    let (mut bytes, mut memory) = (Vec::new(), reserve(0)?);
-    while let Some(frame) = body.frame().await {
+    let (deadline, mut size_bytes) = (tokio::time::Instant::now() + HOOK_BODY_TIMEOUT, 0);
+    while let Some(frame) = timeout_at(deadline, body.frame())
+        .await
+        .map_err(|_| Failure::Timeout)?
+    {
         let data = frame
             .map_err(|_| Failure::Unreadable("it was cut off"))?
             .into_data()
             .unwrap_or_default();
-        if bytes.len() + data.len() > HOOK_BODY_BYTES_MAX {
+        size_bytes += data.len();
+        if size_bytes > HOOK_BODY_BYTES_MAX {
             return Err(Failure::too_large());
         }
-        memory.merge(reserve(data.len() as u32)?);
-        bytes.extend_from_slice(&data);
+        append(&data)?;
     }
-    memory.merge(reserve(REQUEST_OVERHEAD_BYTES)?);
-    Ok((bytes, memory))
+    Ok(())
 }
 
 fn is_gzip(headers: &HeaderMap) -> Result<bool, Failure> {

@@ -22,6 +22,9 @@ steps:
 "#;
 /// Senders of batches, spread over the coordinators.
 const BATCH_SENDERS: usize = 6;
+/// The limits of a request to a hook.
+const LARGEST_EVENTS: usize = 10_000;
+const LARGEST_BYTES: usize = 4 << 20;
 
 /// Writes the event with this id.
 type Sample = fn(&str) -> String;
@@ -63,8 +66,38 @@ pub async fn run(batch: usize, seconds: u64) -> anyhow::Result<()> {
             });
             println!("{line}");
         }
+        send_largest(&deployment, format, mapping, sample).await?;
     }
     deployment.stop().await
+}
+
+/// Prints the time of one request that is just under a hook's limits.
+async fn send_largest(
+    deployment: &Deployment,
+    format: &str,
+    mapping: &str,
+    sample: Sample,
+) -> anyhow::Result<()> {
+    let events = LARGEST_EVENTS.min(LARGEST_BYTES / (sample("00000").len() + 1));
+    let body: String = (0..events)
+        .map(|number| sample(&format!("{number:05}")) + "\n")
+        .collect();
+    let (bytes, clients) = (
+        body.len(),
+        hook(deployment, &format!("{format}-largest"), mapping).await?,
+    );
+    let began = Instant::now();
+    let (status, answer) = clients[0].post(body).await?;
+    ensure!(
+        status == 200 && answer["accepted"] == events,
+        "{status}: {answer}"
+    );
+    let took_ms = began.elapsed().as_millis();
+    println!(
+        "{}",
+        json!({"bench": "door", "format": format, "bytes": bytes, "batch": events, "took_ms": took_ms})
+    );
+    Ok(())
 }
 
 /// Posts to the coordinators in turn, and returns the time of each request.

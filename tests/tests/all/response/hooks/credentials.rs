@@ -22,6 +22,10 @@ fn a_token_is_valid_for_its_hook_until_its_overlap_ends() {
                 "{protocol}"
             );
         }
+        for header in ["X-Api-Key:", "Authorization: Splunk", "Authorization:"] {
+            let statuses = [&first, &other].map(|token| status(&format!("-H '{header} {token}'")));
+            assert_eq!(statuses, [200, 401], "{header}");
+        }
         assert_eq!(
             [
                 status(&format!("-u any:{first}")),
@@ -134,6 +138,29 @@ fn silent_clients_do_not_lock_a_sender_out() {
         assert_eq!(site.post("edr", EVENT, &bearer(&token))?.status, 200);
         silent[0].set_read_timeout(Some(Duration::from_secs(60)))?;
         assert_eq!((&silent[0]).read(&mut [0])?, 0, "the oldest is closed");
+        Ok(())
+    });
+}
+
+#[test]
+fn unfinished_uploads_do_not_crowd_out_a_signed_sender() {
+    on_loopback(async |world| {
+        let site = Site::start(world, 1).await?;
+        let key = site.secret("hook create edr --hmac X-Signature")?;
+        let host = &site.cordon.cluster.nodes[0].member.host;
+        // Each of these sends all but the last byte of the largest body, and then waits.
+        let script = format!(
+            r#"for n in 1 2 3 4 5; do
+                 {{ printf 'POST /hooks/edr HTTP/1.1\r\nHost: x\r\nX-Signature: 00\r\nContent-Length: 4194304\r\n\r\n'
+                   head -c 4194303 /dev/zero; touch sent-$n; }} 2>/dev/null | openssl s_client -quiet -connect {host}:7443 >/dev/null 2>&1 &
+               done
+               for n in 1 2 3 4 5; do timeout 15 bash -c "until [ -e sent-$n ]; do sleep 0.1; done" || true; done
+               printf '%s%200000s' '{EVENT}' '' >signed
+               curl -sS --noproxy '*' --cacert server-ca.pem -o /dev/null -w '%{{http_code}}' --data-binary @signed \
+                 -H "X-Signature: $(openssl dgst -sha256 -hmac {key} -r <signed | cut -d' ' -f1)" https://{host}:7443/hooks/edr
+               ls sent-* >/dev/null"#
+        );
+        assert_eq!(shell(&site.world, &script)?, "200");
         Ok(())
     });
 }

@@ -104,7 +104,9 @@ fn each_bad_request_has_its_status_and_one_sender_does_not_throttle_another() {
         assert_eq!(site.post("slow", EVENT.repeat(300), &slow)?.status, 200);
         let throttled = site.post("slow", EVENT, &slow)?;
         assert!(
-            throttled.status == 429 && throttled.retry_after.parse::<u32>()? > 100,
+            throttled.status == 503
+                && throttled.body["code"] == "rate_limited"
+                && throttled.retry_after.parse::<u32>()? > 100,
             "{throttled:?}"
         );
 
@@ -146,6 +148,11 @@ fn each_bad_request_has_its_status_and_one_sender_does_not_throttle_another() {
             let answer = site.post("edr", body, &format!("{token} {options}"))?;
             assert_eq!(answer.status, status, "{options}: {answer:?}");
         }
+        let latin1 = site.post("edr", b"{\"class_uid\": 2004, \"message\": \"men\xfc\"}", &token)?;
+        assert!(
+            latin1.body["accepted"] == 1 && latin1.body["notes"][0].to_string().contains("not UTF-8"),
+            "{latin1:?}"
+        );
         let ticket = bearer(&site.secret("hook create ticket --webhook ticket")?);
         assert_eq!(
             site.post("ticket", "{}", &ticket)?.status,
