@@ -1,6 +1,7 @@
 //! `[sources]` in `agent.toml`: which logs the host may send.
 
 use std::num::NonZeroU32;
+use std::path::Path;
 
 use globset::{GlobBuilder, GlobMatcher};
 use proto::v1::host_source::Log;
@@ -40,14 +41,14 @@ impl SourcePolicy {
         self.files.is_empty() && self.journal.is_empty()
     }
 
-    /// Checks only names. Opening a file refuses `..` and symbolic links, so a name cannot lead elsewhere.
+    pub(crate) fn allows_file(&self, path: &Path) -> bool {
+        self.files.iter().any(|pattern| pattern.0.is_match(path))
+    }
+
+    /// Checks only names. The target of a symbolic link needs a check of its own.
     pub(crate) fn check(&self, log: &Log) -> Result<(), String> {
         let denied = match log {
-            Log::File(path) => self
-                .files
-                .iter()
-                .all(|pattern| !pattern.0.is_match(path))
-                .then_some(("files", path.as_str())),
+            Log::File(path) => (!self.allows_file(Path::new(path))).then_some(("files", path.as_str())),
             Log::Journal(_) if self.journal.iter().any(|allowed| allowed == "*") => None,
             Log::Journal(journal) if journal.identifiers.is_empty() => Some(("journal", "*")),
             Log::Journal(journal) => journal

@@ -25,3 +25,5 @@ pub fn oversized(status: &Status) -> Option<(usize, usize)> {
 pub const SOURCE_BATCH_LINES_MAX: usize = 500;
 /// The bytes of those lines. A batch is small, because it shares a connection with the agent's reports.
 pub const SOURCE_BATCH_BYTES_MAX: usize = 64 << 10;
+/// A longer line is shortened. A line over [`SOURCE_BATCH_BYTES_MAX`] is a batch of its own.
+pub const SOURCE_LINE_BYTES_MAX: usize = 192 << 10;

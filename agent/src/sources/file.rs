@@ -1,400 +1,532 @@
-//! Follows a file across rotation.
+//! Follows the files of a source across rotation and rewriting.
 //!
-//! A cursor names its file by content, because rotation renames, copies and compresses files, and inodes are reused.
+//! Each read lists the files, finds the file of each open position, and reads on there. A file without a position is
+//! new, unless its time says that it was dealt with, or its content shows that it is a copy or a rewrite.
 
-use std::io;
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, ErrorKind};
+use std::time::{Duration, Instant};
 
 use crc32c::crc32c;
-use host::confined::Fence;
-use proto::limits::SOURCE_BATCH_BYTES_MAX;
-use serde::{Deserialize, Serialize};
 
-use super::rotation::{LogFile, rotated_files};
-use super::{Batch, Log, long_line_loss};
+use super::cursor::Cursor;
+use super::finder::{Finder, Found, Listing, Role};
+use super::log_file::LogFile;
+use super::position::{Position, State, head_of};
+use super::{Batch, Log};
 
-/// The bytes at a file's beginning, and before the cursor, by which the file is recognised.
-const FINGERPRINT_BYTES: u64 = 256;
+/// Files that one source follows at once.
+const FOLLOWED_FILES_MAX: usize = 100;
+/// Positions in the cursor of one path, unless more are open. Older coordinators take no more.
+const PATH_POSITIONS: usize = 4;
+/// Positions in the cursor of a path with wildcards.
+const PATTERN_POSITIONS: usize = 150;
 /// A rotated file is left only after this long without a write: its writer may not have reopened the log yet.
-const QUIET_NS: i128 = 500_000_000;
-/// Reads of one batch while they yield no line.
-const READS_MAX: usize = 1_024;
-/// Earlier files that a cursor remembers. More would not fit its size limit.
-const EARLIER_FILES: usize = 2;
+const QUIET_NS: i64 = 500_000_000;
+/// How long a rotated or deleted file stays open while no newer file has a line.
+const LINGER: Duration = Duration::from_secs(60);
+/// A file that was not written for this long may be forgotten, to make room for another.
+const IDLE_NS: i64 = 3_600_000_000_000;
 
 pub(super) struct FileLog {
-    roots: Vec<PathBuf>,
-    fence: Fence,
-    path: PathBuf,
+    finder: Finder,
     from_beginning: bool,
-    /// The file of the last cursor. While it is open, its rest can be read even if it is moved away or deleted.
-    held: Option<LogFile>,
-    /// The last position whose file was looked for in vain. Looking again would decompress every rotated file.
-    vanished: Option<Position>,
+    /// The files of the open positions, by id. Their rest can be read even if they are moved away or deleted.
+    held: BTreeMap<u64, LogFile>,
+    /// Since when a held file has been rotated and read to its end.
+    left_at: BTreeMap<u64, Instant>,
 }
 
-#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
-struct Cursor {
-    /// The checksum of the log's path.
-    log: u32,
-    /// None: no file has been read yet.
-    position: Option<Position>,
-    /// Rotated files that were modified after this time are still to be read.
-    modified_ns: i64,
-    /// The file was rotated and read to its end, or its loss was reported.
-    is_finished: bool,
-    /// Where earlier files were left, the newest first. Compression or a late write can make them look new.
-    #[serde(default)]
-    earlier: Vec<Position>,
-}
-
-#[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
-struct Position {
-    inode: u64,
-    offset: u64,
-    /// The length and checksum of the file's first two lines. The first alone may be a header that all files have.
-    head: (usize, u32),
-    /// The checksum of the bytes before `offset`.
-    tail: u32,
-    /// `offset` is within a line that is too long.
-    is_skipping: bool,
+/// One read.
+struct Pass<'a> {
+    log: &'a mut FileLog,
+    listing: &'a Listing,
+    cursor: Cursor,
+    batch: Batch,
+    now_ns: i64,
+    /// The positions that this pass found in no file. A new file may still turn out to continue them.
+    vanished: Vec<Position>,
+    has_entered_live: bool,
+    /// The files whose last whole line was reached.
+    at_end: BTreeSet<u64>,
+    /// The time of the oldest file without a position that is still to be read.
+    pending_ns: Option<i64>,
+    /// Rotated files without a line that can be read.
+    skipped: Vec<&'a Found>,
 }
 
 impl Log for FileLog {
     fn read(&mut self, cursor: &str, lines_max: usize) -> Result<Batch, String> {
-        self.read_batch(cursor, lines_max).map_err(|error| {
-            // A fence remembers that a network share did not answer.
-            self.fence = Fence::new(&self.roots);
-            format!("cannot read {}: {error}", self.path.display())
-        })
+        let mut batch = match self.read_batch(cursor, lines_max) {
+            Ok(batch) => batch,
+            Err(error) => Batch {
+                cursor: cursor.to_owned(),
+                // A rotation came in between. The next read sees its result.
+                problem: (error.kind() != ErrorKind::Interrupted).then(|| error.to_string()),
+                ..Batch::default()
+            },
+        };
+        if let Some(problem) = batch.problem.take() {
+            self.finder.forget_mounts();
+            let problem = format!("cannot read {}: {problem}", self.finder.path);
+            if batch.cursor == cursor {
+                return Err(problem);
+            }
+            batch.problem = Some(problem);
+        }
+        Ok(batch)
     }
 }
 
 impl FileLog {
-    pub fn new(roots: &[PathBuf], path: PathBuf, from_beginning: bool) -> FileLog {
+    pub fn new(finder: Finder, from_beginning: bool) -> FileLog {
         FileLog {
-            roots: roots.to_vec(),
-            fence: Fence::new(roots),
-            path,
+            finder,
             from_beginning,
-            held: None,
-            vanished: None,
+            held: BTreeMap::new(),
+            left_at: BTreeMap::new(),
         }
     }
 
-    fn read_batch(&mut self, cursor: &str, lines_max: usize) -> io::Result<Batch> {
-        let log = crc32c(self.path.as_os_str().as_encoded_bytes());
-        let mut batch = Batch::default();
-        let cursor = match serde_json::from_str::<Cursor>(cursor) {
-            Ok(mut cursor) if cursor.log == log => {
-                let before = cursor.clone();
-                self.advance(&mut cursor, lines_max, &mut batch)?;
-                if cursor == before && !self.path.try_exists()? {
-                    return Err(io::Error::other("it does not exist"));
-                }
-                cursor
-            }
-            _ => self.first_cursor(log)?,
+    fn read_batch(&mut self, text: &str, lines_max: usize) -> io::Result<Batch> {
+        let log = crc32c(self.finder.path.as_bytes());
+        let listing = self.finder.list()?;
+        let before = Cursor::parse(text, log);
+        let (cursor, mut batch) = match &before {
+            Some(before) => Pass::new(self, &listing, before.clone(), lines_max).run()?,
+            None => (self.first_cursor(log, &listing)?, Batch::default()),
         };
+        // A listing that was made during a rotation can lack a file.
+        let is_settled = before.as_ref().is_some_and(|before| cursor.has_files_of(before));
+        if !is_settled && !self.finder.list()?.has_files_of(&listing) {
+            return Err(ErrorKind::Interrupted.into());
+        }
+        let is_missing = !listing.has_match && before.as_ref() == Some(&cursor);
+        batch.problem = (batch.problem.or(listing.problem)).or(is_missing.then(|| self.finder.why_none()));
         batch.cursor = serde_json::to_string(&cursor)?;
         Ok(batch)
     }
 
-    fn open_live(&self) -> io::Result<Option<LogFile>> {
-        LogFile::open(&self.fence, &self.path)
-    }
-
-    fn first_cursor(&mut self, log: u32) -> io::Result<Cursor> {
-        self.held = self.open_live()?;
-        let modified_ns = rotated_files(&self.path)?
-            .last()
-            .map_or(0, |newest| newest.modified_ns);
+    fn first_cursor(&mut self, log: u32, listing: &Listing) -> io::Result<Cursor> {
+        let newest_first = |role| listing.files.iter().rev().filter(move |file| file.role == role);
         let mut cursor = Cursor {
             log,
-            modified_ns,
+            rotated_ns: newest_first(Role::Rotated)
+                .next()
+                .map_or(0, |file| file.modified_ns),
             ..Cursor::default()
         };
-        if let Some(file) = self.held.as_mut().filter(|_| !self.from_beginning) {
-            let start = file.size_bytes()?.saturating_sub(SOURCE_BATCH_BYTES_MAX as u64);
-            let newline = file
-                .read(start, SOURCE_BATCH_BYTES_MAX)?
-                .iter()
-                .rposition(|byte| *byte == b'\n');
-            let offset = start + newline.map_or(0, |at| at as u64 + 1);
-            let known = offset.min(FINGERPRINT_BYTES);
-            let position = Position {
-                inode: file.inode,
-                offset,
-                head: head_of(&file.read(0, known as usize)?),
-                tail: crc32c(&file.read(offset - known, known as usize)?),
-                is_skipping: newline.is_none(),
-            };
-            cursor.position = (offset > 0).then_some(position);
+        self.held.clear();
+        if self.from_beginning {
+            return Ok(cursor);
         }
+        // Without its end, a file would later be sent from its beginning.
+        if let Some(problem) = listing.problem.as_ref().filter(|_| !listing.has_match) {
+            return Err(io::Error::other(problem.clone()));
+        }
+        let mut live = newest_first(Role::Live);
+        for found in live.by_ref().take(FOLLOWED_FILES_MAX) {
+            let mut file = match self.finder.open(found) {
+                // The next read names it.
+                Err(error) if error.kind() != ErrorKind::Interrupted && self.finder.has_wildcards() => {
+                    continue;
+                }
+                opened => opened?,
+            };
+            let end = Position::at_end(&mut file)?;
+            if end.offset > 0 {
+                cursor.positions.insert(
+                    0,
+                    Position {
+                        file: found.id,
+                        ..end
+                    },
+                );
+                self.held.insert(found.id, file);
+            }
+        }
+        cursor.forgotten_ns = live.next().map_or(0, |file| file.modified_ns);
         Ok(cursor)
     }
+}
 
-    fn advance(&mut self, cursor: &mut Cursor, lines_max: usize, batch: &mut Batch) -> io::Result<()> {
-        let Some(position) = cursor.position else {
-            return self.enter_next_file(cursor, lines_max, batch);
-        };
-        let live_inode = self.open_live()?.map(|live| live.inode);
-        self.held = self.find(position)?;
-        let Some(file) = &mut self.held else {
-            if !std::mem::replace(&mut cursor.is_finished, true) {
-                batch.loss = Some(format!(
-                    "the file was truncated or removed, and no copy of it was found: any lines after byte {} are lost",
-                    position.offset
-                ));
-            }
-            return self.enter_next_file(cursor, lines_max, batch);
-        };
-        let modified_ns = file.modified_ns()?;
-        let is_quiet = (jiff::Timestamp::now().as_nanosecond() - i128::from(modified_ns)).abs() >= QUIET_NS;
-        let is_live = live_inode == Some(file.inode);
-        // A late write or compression can make a rotated file newer than its successors, which are still to be read.
-        let limit_ns = match is_live {
-            true => i64::MAX,
-            false => rotated_files(&self.path)?
-                .iter()
-                .find(|other| other.modified_ns > cursor.modified_ns && other.inode != file.inode)
-                .map_or(i64::MAX, |next| next.modified_ns - 1),
-        };
-        let has_moved = take_lines(file, position, cursor, lines_max, batch)?;
-        cursor.modified_ns = cursor.modified_ns.min(limit_ns);
-        if has_moved || is_live || !is_quiet {
-            return Ok(());
+impl<'a> Pass<'a> {
+    fn new(log: &'a mut FileLog, listing: &'a Listing, cursor: Cursor, lines_max: usize) -> Pass<'a> {
+        log.held.retain(|id, _| cursor.open_in(*id).is_some());
+        log.left_at.retain(|id, _| log.held.contains_key(id));
+        Pass {
+            log,
+            listing,
+            cursor,
+            batch: Batch::new(lines_max),
+            now_ns: jiff::Timestamp::now().as_nanosecond() as i64,
+            vanished: Vec::new(),
+            has_entered_live: false,
+            at_end: BTreeSet::new(),
+            pending_ns: None,
+            skipped: Vec::new(),
         }
-        // Half a line can mean something else than the whole one, so it is never sent.
-        let has_rest = position
-            .read_after(file, 1)?
-            .is_some_and(|bytes| bytes.len() > position.known());
-        if !cursor.is_finished && (has_rest || file.is_damaged) {
-            batch.loss =
-                Some("the end of a rotated file is half a line or damaged, and was skipped".to_owned());
-        }
-        (cursor.is_finished, cursor.modified_ns) = (true, cursor.modified_ns.max(modified_ns).min(limit_ns));
-        self.enter_next_file(cursor, lines_max, batch)
     }
 
-    /// Finds the file of a position. Among files with the same content, the same inode wins.
-    fn find(&mut self, position: Position) -> io::Result<Option<LogFile>> {
-        if let Some(mut held) = self.held.take()
-            && position.read_after(&mut held, 0)?.is_some()
-        {
-            return Ok(Some(held));
-        }
-        if self.vanished == Some(position) {
-            return Ok(None);
-        }
-        let mut files = Vec::from_iter(self.open_live()?);
-        for rotated in rotated_files(&self.path)?
-            .iter()
-            .rev()
-            .filter(|rotated| rotated.is_readable)
-        {
-            files.push(rotated.open(&self.fence)?);
-        }
-        files.sort_by_key(|file| file.inode != position.inode);
-        for mut file in files {
-            if position.is_in(&mut file)? {
-                return Ok(Some(file));
+    fn run(mut self) -> io::Result<(Cursor, Batch)> {
+        self.locate()?;
+        // A late write can make a rotated file newer than its successors, so known ones come first.
+        for at in self.cursor.with_state(State::Open) {
+            if !self.is_live(self.cursor.positions[at].file) {
+                self.read_on(at)?;
             }
         }
-        self.vanished = Some(position);
+        let has_wildcards = self.log.finder.has_wildcards();
+        let mut files = Vec::from_iter(&self.listing.files);
+        files.sort_by_key(|file| file.role == Role::Live && !has_wildcards);
+        for found in files {
+            match self.cursor.open_in(found.id) {
+                Some(at) if found.role == Role::Live => self.read_on(at)?,
+                None if self.is_new(found) && !self.enter(found)? => {
+                    let oldest = self.pending_ns.get_or_insert(found.modified_ns);
+                    *oldest = found.modified_ns.min(*oldest);
+                }
+                _ => {}
+            }
+        }
+        self.pass_rotated_files();
+        self.finish()?;
+        self.report_vanished();
+        self.cursor.trim(match has_wildcards {
+            true => PATTERN_POSITIONS,
+            false => PATH_POSITIONS,
+        });
+        Ok((self.cursor, self.batch))
+    }
+
+    fn is_live(&self, id: u64) -> bool {
+        self.listing.get(id).is_some_and(|file| file.role == Role::Live)
+    }
+
+    fn is_new(&self, found: &Found) -> bool {
+        match found.role {
+            Role::Live => self.cursor.forgotten_ns == 0 || found.modified_ns > self.cursor.forgotten_ns,
+            Role::Rotated => found.modified_ns > self.cursor.rotated_ns,
+            Role::Sibling => false,
+        }
+    }
+
+    /// None: the file cannot be opened. That is a problem, but does not hold back the other files.
+    fn open(&mut self, found: &Found) -> io::Result<Option<LogFile>> {
+        match self.log.finder.open(found) {
+            Err(error) if error.kind() != ErrorKind::Interrupted => {
+                self.batch.problem = Some(format!("{}: {error}", found.path.display()));
+                Ok(None)
+            }
+            opened => opened.map(Some),
+        }
+    }
+
+    /// Finds the file of each open position. Among files with the same content, the same id wins.
+    fn locate(&mut self) -> io::Result<()> {
+        let mut moved = Vec::new();
+        for at in self.cursor.with_state(State::Open) {
+            let position = self.cursor.positions[at];
+            let listed = self.listing.get(position.file);
+            let file = match (self.log.held.remove(&position.file), listed) {
+                (Some(file), _) => Some(file),
+                (None, Some(found)) => match self.open(found)? {
+                    None => continue,
+                    file => file,
+                },
+                (None, None) => None,
+            };
+            if let Some(mut file) = file
+                && position.is_in(&mut file)?
+            {
+                self.log.held.insert(position.file, file);
+                moved.extend(listed.is_none().then_some((at, true)));
+            } else {
+                self.cursor.positions[at].state = State::Lost;
+                moved.push((at, false));
+            }
+        }
+        for (at, is_held) in moved {
+            let position = self.cursor.positions[at];
+            // A deleted file that is still open has all that a copy has. But its archive must not pass for a new file.
+            match self.find(position, |found| !is_held || found.compression().is_some())? {
+                Some((id, file)) => {
+                    self.log.held.insert(id, file);
+                    (self.cursor.positions[at].file, self.cursor.positions[at].state) = (id, State::Open);
+                }
+                None if is_held => {}
+                None => self.vanished.push(self.cursor.positions[at]),
+            }
+        }
+        Ok(())
+    }
+
+    /// The file without a position that holds this one. A header alone fits many files, so the next unread one wins.
+    fn find(
+        &mut self,
+        position: Position,
+        fits: impl Fn(&Found) -> bool,
+    ) -> io::Result<Option<(u64, LogFile)>> {
+        let (new, old): (Vec<_>, Vec<_>) = self.listing.files.iter().partition(|found| self.is_new(found));
+        for found in new.into_iter().chain(old.into_iter().rev()) {
+            if fits(found)
+                && self.cursor.open_in(found.id).is_none()
+                && let Some(mut file) = self.open(found)?
+                && position.is_in(&mut file)?
+            {
+                return Ok(Some((found.id, file)));
+            }
+        }
         Ok(None)
     }
 
-    /// Moves to the oldest newer file that has a whole line. Until there is one, the cursor stays in its file.
-    fn enter_next_file(
-        &mut self,
-        cursor: &mut Cursor,
-        lines_max: usize,
-        batch: &mut Batch,
-    ) -> io::Result<()> {
-        // The live file is opened first, so a rotation between these two steps hides no file.
-        let live = self.open_live()?;
-        let after_ns = cursor.modified_ns;
-        for rotated in rotated_files(&self.path)?
-            .iter()
-            .filter(|rotated| rotated.modified_ns > after_ns)
+    fn read_on(&mut self, at: usize) -> io::Result<()> {
+        let position = &mut self.cursor.positions[at];
+        if let Some(file) = self.log.held.get_mut(&position.file)
+            && position.take_lines(file, &mut self.batch)?
         {
-            let mut file = rotated.open(&self.fence)?;
-            let start = find_position(&mut file, &cursor.earlier)?;
-            let has_more = !file.read(start.offset, 1)?.is_empty() || file.is_damaged;
-            if has_more && !is_known_content(&mut file, cursor.position)? {
-                if rotated.is_readable && self.enter(file, start, cursor, lines_max, batch)? {
-                    return Ok(());
-                }
-                batch.loss = Some(format!(
-                    "{} has no line that can be read, and was skipped",
-                    rotated.path.display()
-                ));
-            }
-            cursor.modified_ns = rotated.modified_ns;
+            self.at_end.insert(position.file);
         }
-        let Some(mut live) = live else { return Ok(()) };
-        let is_cr_only = has_only_cr_line_ends(&live.read(0, SOURCE_BATCH_BYTES_MAX)?);
-        let has_moved = self.enter(live, Position::default(), cursor, lines_max, batch)?;
-        // No line of such a file ever ends, so it would pass for a quiet log.
-        if is_cr_only && !has_moved && batch.loss.is_none() {
-            return Err(io::Error::other(
-                "its lines end in CR alone: let the program write LF or CRLF",
+        Ok(())
+    }
+
+    /// Begins to read a file that has no open position. Returns false if it must be looked at again.
+    fn enter(&mut self, found: &'a Found) -> io::Result<bool> {
+        if found.compression().is_some_and(|compression| compression != "gz") {
+            self.skipped.push(found);
+            return Ok(true);
+        }
+        if self.batch.is_full() {
+            return Ok(false);
+        }
+        let Some(mut file) = self.open(found)? else {
+            return Ok(false);
+        };
+        if let Some(original) = self.original_of(found, &mut file)? {
+            // After the truncation, the original's position is found in this copy.
+            return Ok(self.cursor.open_in(original).is_some());
+        }
+        if !self.make_room(found) {
+            return Ok(false);
+        }
+        let known = self.find_start(found, &mut file)?;
+        let mut position = known.unwrap_or_default();
+        let is_at_end = position.take_lines(&mut file, &mut self.batch)?;
+        if position.offset == 0 {
+            if found.role == Role::Rotated && is_at_end {
+                self.skipped.push(found);
+            } else if has_only_cr_line_ends(&file.start()?) {
+                // No line of such a file ever ends, so it would pass for a quiet log.
+                let advice = "end in CR alone: let the program write LF or CRLF";
+                self.batch.problem = Some(format!("the lines of {} {advice}", found.path.display()));
+            }
+            return Ok(is_at_end);
+        }
+        if known.is_none() && found.role == Role::Live {
+            self.note_repeats(found, &mut file)?;
+        }
+        self.has_entered_live |= found.role == Role::Live;
+        self.cursor
+            .positions
+            .retain(|earlier| earlier.state == State::Open || Some(*earlier) != known);
+        (position.file, position.state) = (found.id, State::Open);
+        self.cursor.positions.push(position);
+        self.log.held.insert(found.id, file);
+        self.at_end.extend(is_at_end.then_some(found.id));
+        Ok(true)
+    }
+
+    /// The id of the log that has all lines of this file, as it has between the copy and the truncation.
+    fn original_of(&mut self, found: &Found, file: &mut LogFile) -> io::Result<Option<u64>> {
+        let is_origin = |other: &&Found| Some(&other.path) == found.origin.as_ref();
+        if found.compression().is_none()
+            && let Some(origin) = self.listing.files.iter().find(is_origin)
+            && let Some(mut original) = self.open(origin)?
+            && file.is_prefix_of(&mut original)?
+        {
+            return Ok(Some(origin.id));
+        }
+        Ok(None)
+    }
+
+    /// Where a file continues one that was read before. None: all its lines are new.
+    fn find_start(&mut self, found: &Found, file: &mut LogFile) -> io::Result<Option<Position>> {
+        let mut closed = self.cursor.positions.clone();
+        closed.retain(|position| position.state != State::Open);
+        closed.sort_by_key(|position| std::cmp::Reverse(position.offset));
+        for position in &closed {
+            // Two live files may have the same lines.
+            if (found.role == Role::Rotated || position.file == found.id) && position.is_in(file)? {
+                return Ok(Some(*position));
+            }
+        }
+        for position in closed.iter().filter(|position| position.state == State::Lost) {
+            if (found.role == Role::Rotated || found.origin.is_some()) && position.is_beyond(file)? {
+                let path = found.path.display();
+                self.batch.note_loss(&format!(
+                    "{path} looks like a copy of lines that were sent, and was skipped"
+                ));
+                return Position::after_all_lines(file).map(Some);
+            }
+        }
+        match found.role {
+            Role::Live => self.find_rewritten(found, file),
+            _ => Ok(None),
+        }
+    }
+
+    /// Looks for the last lines of a file that is gone, in case this one is the same after trimming or editing.
+    fn find_rewritten(&mut self, found: &Found, file: &mut LogFile) -> io::Result<Option<Position>> {
+        for at in (0..self.cursor.positions.len()).rev() {
+            let position = self.cursor.positions[at];
+            if (position.state == State::Lost || self.is_unlisted(&position))
+                && let Some(sighting) = position.search(file)?
+            {
+                self.cursor.positions[at].state = State::Finished;
+                if !sighting.is_certain {
+                    self.batch.note_loss(&format!(
+                        "{} was rewritten: reading continues at byte {}, after a line like the last one sent",
+                        found.path.display(),
+                        sighting.offset
+                    ));
+                }
+                return Position::at(file, sighting.offset).map(Some);
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether the position is in a file that was deleted or moved away, and is still open.
+    fn is_unlisted(&self, position: &Position) -> bool {
+        position.state == State::Open && self.listing.get(position.file).is_none()
+    }
+
+    /// Shows that a file which is read from its beginning may have lines that were sent.
+    fn note_repeats(&mut self, found: &Found, file: &mut LogFile) -> io::Result<()> {
+        let forgotten_ns = self.cursor.forgotten_ns;
+        let mut may_repeat = forgotten_ns != 0 && found.created_ns <= forgotten_ns;
+        let first_lines = head_of(&file.start()?).0;
+        let probe = Position::at(file, first_lines as u64)?;
+        for replaced in self.log.held.values_mut() {
+            may_repeat |= replaced.is_deleted()? && probe.search(replaced)?.is_some();
+        }
+        if may_repeat {
+            let path = found.path.display();
+            self.batch.note_loss(&format!(
+                "{path} is read from its beginning, so lines may count twice"
             ));
         }
         Ok(())
     }
 
-    fn enter(
-        &mut self,
-        mut file: LogFile,
-        start: Position,
-        cursor: &mut Cursor,
-        lines_max: usize,
-        batch: &mut Batch,
-    ) -> io::Result<bool> {
-        // Between the copy and the truncation, two files have the lines that were already sent.
-        let (position, left) = match cursor.position {
-            Some(position) if position.is_in(&mut file)? => (position, None),
-            left => (start, left),
-        };
-        let has_moved = take_lines(&mut file, position, cursor, lines_max, batch)?;
-        if has_moved {
-            cursor.earlier.retain(|earlier| *earlier != start);
-            cursor.earlier.splice(..0, left);
-            cursor.earlier.truncate(EARLIER_FILES);
-            (self.held, self.vanished) = (Some(file), None);
+    /// Forgets the file that has been idle longest, if the source follows as many as it may.
+    fn make_room(&mut self, found: &Found) -> bool {
+        let open = self.cursor.with_state(State::Open);
+        if open.len() < FOLLOWED_FILES_MAX {
+            return true;
         }
-        Ok(has_moved)
+        // Rotated files make room by themselves.
+        if open
+            .iter()
+            .any(|at| !self.is_live(self.cursor.positions[*at].file))
+        {
+            return false;
+        }
+        let before_ns = (self.now_ns - IDLE_NS).min(self.pending_ns.unwrap_or(found.modified_ns));
+        let idle = self.listing.files.iter().find_map(|file| {
+            let is_idle = file.modified_ns < before_ns && self.at_end.contains(&file.id);
+            Some((
+                self.cursor.open_in(file.id).filter(|_| is_idle)?,
+                file.modified_ns,
+            ))
+        });
+        let Some((at, modified_ns)) = idle else {
+            self.batch.problem = Some(format!(
+                "more than {FOLLOWED_FILES_MAX} files are being written, and new ones wait: narrow the path"
+            ));
+            return false;
+        };
+        self.log.held.remove(&self.cursor.positions[at].file);
+        self.cursor.positions[at].state = State::Finished;
+        self.cursor.forgotten_ns = self.cursor.forgotten_ns.max(modified_ns);
+        true
+    }
+
+    /// Moves `rotated_ns` past the rotated files that were dealt with, so that they are not opened again.
+    fn pass_rotated_files(&mut self) {
+        let before_ns = (self.now_ns - QUIET_NS).min(self.pending_ns.unwrap_or(i64::MAX));
+        let passed = self.listing.files.iter().rev();
+        let mut passed = passed.filter(|file| file.role == Role::Rotated && file.modified_ns < before_ns);
+        let newest_ns = passed.next().map_or(0, |file| file.modified_ns);
+        self.cursor.rotated_ns = self.cursor.rotated_ns.max(newest_ns);
+        for file in self.skipped.iter().filter(|file| file.modified_ns <= newest_ns) {
+            let path = file.path.display();
+            self.batch
+                .note_loss(&format!("{path} has no line that can be read, and was skipped"));
+        }
+    }
+
+    /// Leaves the files that were rotated and read to their ends.
+    fn finish(&mut self) -> io::Result<()> {
+        let open = self.cursor.with_state(State::Open);
+        let needs_room = open.len() >= FOLLOWED_FILES_MAX;
+        for at in open {
+            let position = self.cursor.positions[at];
+            let may_leave = match self.listing.get(position.file) {
+                // A file that is still to be read may be a rewrite of this one.
+                None => self.pending_ns.is_none() || needs_room,
+                Some(found) => found.role != Role::Live && !self.is_new(found),
+            };
+            let Some(file) = self.log.held.get_mut(&position.file) else {
+                continue;
+            };
+            let modified_ns = file.modified_ns()?;
+            if !may_leave
+                || !self.at_end.contains(&position.file)
+                || (self.now_ns - modified_ns).abs() < QUIET_NS
+            {
+                continue;
+            }
+            let is_successor = |other: &Found| other.id != position.file && other.modified_ns >= modified_ns;
+            let left_at = self.log.left_at.entry(position.file).or_insert_with(Instant::now);
+            if !self.listing.files.iter().any(is_successor) && left_at.elapsed() < LINGER {
+                continue;
+            }
+            // Half a line can mean something else than the whole one, so it is never sent.
+            if position.has_rest(file)? || file.is_damaged {
+                self.batch
+                    .note_loss("the end of a rotated file is half a line or damaged, and was skipped");
+            }
+            self.cursor.positions[at].state = State::Finished;
+        }
+        Ok(())
+    }
+
+    fn report_vanished(&mut self) {
+        for at in self.cursor.with_state(State::Lost) {
+            let position = self.cursor.positions[at];
+            if self.vanished.contains(&position) {
+                // A file that is still to be read may continue it.
+                if self.pending_ns.is_some()
+                    && !self.batch.lines.is_empty()
+                    && self.cursor.open_in(position.file).is_none()
+                {
+                    self.cursor.positions[at].state = State::Open;
+                    continue;
+                }
+                self.batch.note_loss(&format!(
+                    "a file was truncated or removed, and no copy of it was found: any lines after byte {} are lost",
+                    position.offset
+                ));
+            }
+            if self.has_entered_live {
+                self.cursor.positions[at].state = State::Finished;
+            }
+        }
     }
 }
 
 fn has_only_cr_line_ends(start: &[u8]) -> bool {
     // A CR at the very end may still get its LF.
     !start.contains(&b'\n') && start.trim_ascii_end().contains(&b'\r')
-}
-
-/// The first of `positions` that is in the file, or else its beginning.
-fn find_position(file: &mut LogFile, positions: &[Position]) -> io::Result<Position> {
-    for position in positions {
-        if position.is_in(file)? {
-            return Ok(*position);
-        }
-    }
-    Ok(Position::default())
-}
-
-/// Whether the file is a copy of the position's file that ends at the position or before it.
-fn is_known_content(file: &mut LogFile, position: Option<Position>) -> io::Result<bool> {
-    let Some(position) = position else {
-        return Ok(false);
-    };
-    let is_shorter = file.read(position.offset.saturating_sub(1), 1)?.is_empty();
-    let ends_there = position
-        .read_after(file, 1)?
-        .is_some_and(|bytes| bytes.len() == position.known());
-    Ok((is_shorter || ends_there) && position.has_head_of(file)?)
-}
-
-/// Adds the whole lines after `position` to the batch. Returns whether the cursor moved.
-fn take_lines(
-    file: &mut LogFile,
-    mut position: Position,
-    cursor: &mut Cursor,
-    lines_max: usize,
-    batch: &mut Batch,
-) -> io::Result<bool> {
-    let (start, modified_ns) = (position.offset, file.modified_ns()?);
-    for _ in 0..READS_MAX {
-        let Some(bytes) = position.read_after(file, SOURCE_BATCH_BYTES_MAX)? else {
-            break;
-        };
-        let used = split_lines(
-            &bytes[position.known()..],
-            &mut position.is_skipping,
-            lines_max,
-            batch,
-        );
-        let end = position.known() + used;
-        if position.offset <= FINGERPRINT_BYTES {
-            position.head = head_of(&bytes[..end]);
-        }
-        position.offset += used as u64;
-        position.tail = crc32c(&bytes[end - position.known()..end]);
-        if used == 0 || !batch.lines.is_empty() {
-            break;
-        }
-    }
-    if position.offset > start {
-        let position = Some(Position {
-            inode: file.inode,
-            ..position
-        });
-        *cursor = Cursor {
-            log: cursor.log,
-            position,
-            modified_ns,
-            is_finished: false,
-            earlier: std::mem::take(&mut cursor.earlier),
-        };
-    }
-    Ok(position.offset > start)
-}
-
-/// Returns the number of bytes that were used.
-fn split_lines(bytes: &[u8], is_skipping: &mut bool, lines_max: usize, batch: &mut Batch) -> usize {
-    // A writer that does not append leaves a hole of zeros after a truncation.
-    let mut used = bytes.iter().take_while(|byte| **byte == 0).count();
-    for line in bytes[used..]
-        .split_inclusive(|byte| *byte == b'\n')
-        .take(lines_max)
-    {
-        match line.strip_suffix(b"\n") {
-            Some(_) if *is_skipping => *is_skipping = false,
-            Some(line) => {
-                let line = String::from_utf8_lossy(line);
-                let line = line.trim_start_matches(['\0', '\u{feff}']).trim_end_matches('\r');
-                batch.lines.extend((!line.is_empty()).then(|| line.to_owned()));
-            }
-            None if *is_skipping => {}
-            None if line.len() == SOURCE_BATCH_BYTES_MAX => {
-                (*is_skipping, batch.loss) = (true, long_line_loss());
-            }
-            None => break,
-        }
-        used += line.len();
-    }
-    used
-}
-
-fn head_of(bytes: &[u8]) -> (usize, u32) {
-    let start = &bytes[..bytes.len().min(FINGERPRINT_BYTES as usize)];
-    let length = start
-        .split_inclusive(|byte| *byte == b'\n')
-        .take(2)
-        .map(<[u8]>::len)
-        .sum();
-    (length, crc32c(&bytes[..length]))
-}
-
-impl Position {
-    /// The number of bytes that `tail` covers.
-    fn known(&self) -> usize {
-        self.offset.min(FINGERPRINT_BYTES) as usize
-    }
-
-    /// The known bytes and up to `length` more, or None if the file has other content there. One read does both, so a
-    /// truncation cannot come between the check and the lines.
-    fn read_after(&self, file: &mut LogFile, length: usize) -> io::Result<Option<Vec<u8>>> {
-        let bytes = file.read(self.offset - self.known() as u64, self.known() + length)?;
-        Ok((bytes.get(..self.known()).map(crc32c) == Some(self.tail)).then_some(bytes))
-    }
-
-    fn has_head_of(&self, file: &mut LogFile) -> io::Result<bool> {
-        Ok(head_of(&file.read(0, self.head.0.min(self.known()))?) == self.head)
-    }
-
-    fn is_in(&self, file: &mut LogFile) -> io::Result<bool> {
-        Ok(self.has_head_of(file)? && self.read_after(file, 0)?.is_some())
-    }
 }

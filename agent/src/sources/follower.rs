@@ -13,6 +13,7 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::file::FileLog;
+use super::finder::Finder;
 use super::journald::JournalLog;
 use super::{Batch, Log, RETRY_PAUSE};
 use crate::guard::Policy;
@@ -20,6 +21,8 @@ use crate::session::shared_connection::Current;
 
 /// How often an idle log is read.
 const POLL_EVERY: Duration = Duration::from_millis(100);
+/// An idle source rests this many times as long as its last read took, so that many files cost little CPU.
+const REST_FACTOR: u32 = 50;
 /// Lines gather for this long between two batches, because each batch is an entry in the cluster's log.
 const BATCH_PAUSE_MIN: Duration = Duration::from_millis(50);
 const PROBLEM_PAUSE: Duration = Duration::from_secs(1);
@@ -73,19 +76,20 @@ impl Follower {
             .log
             .as_ref()
             .ok_or("this agent does not know that kind of log: upgrade it")?;
-        self.policy.sources.check(wanted)?;
         let (roots, from_beginning) = (&self.policy.roots, self.source.from_beginning);
         match wanted {
-            WantedLog::File(path) => Ok(Box::new(FileLog::new(roots, path.into(), from_beginning))),
-            WantedLog::Journal(journal)
-                if journal.directory.is_empty() || Fence::new(roots).holds(Path::new(&journal.directory)) =>
-            {
+            WantedLog::File(path) => {
+                let finder = Finder::new(path, roots, self.policy.sources.clone())?;
+                Ok(Box::new(FileLog::new(finder, from_beginning)))
+            }
+            WantedLog::Journal(journal) => {
+                self.policy.sources.check(wanted)?;
+                let directory = &journal.directory;
+                if !directory.is_empty() && !Fence::new(roots).holds(Path::new(directory)) {
+                    return Err(format!("{directory} is outside `policy.roots` in agent.toml"));
+                }
                 Ok(Box::new(JournalLog::new(journal.clone(), from_beginning)))
             }
-            WantedLog::Journal(journal) => Err(format!(
-                "{} is outside `policy.roots` in agent.toml",
-                journal.directory
-            )),
         }
     }
 
@@ -107,22 +111,17 @@ impl Follower {
                 Ok(log) => log.read(&committed.cursor, SOURCE_BATCH_LINES_MAX.min(lines_max as usize)),
                 Err(problem) => Err(problem.clone()),
             };
-            let (batch, problem) = match read {
-                Ok(batch) => (batch, String::new()),
-                Err(problem) => (
-                    Batch {
-                        cursor: committed.cursor.clone(),
-                        ..Batch::default()
-                    },
-                    problem,
-                ),
-            };
+            let batch = read.unwrap_or_else(|problem| Batch {
+                cursor: committed.cursor.clone(),
+                problem: Some(problem),
+                ..Batch::default()
+            });
+            let problem = batch.problem.unwrap_or_default();
             if batch.cursor == committed.cursor && batch.loss.is_none() && reported.as_ref() == Some(&problem)
             {
-                std::thread::sleep(if problem.is_empty() {
-                    POLL_EVERY
-                } else {
-                    PROBLEM_PAUSE
+                std::thread::sleep(match problem.is_empty() {
+                    true => (began.elapsed() * REST_FACTOR).clamp(POLL_EVERY, PROBLEM_PAUSE),
+                    false => PROBLEM_PAUSE,
                 });
                 continue;
             }

@@ -4,14 +4,12 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use proto::limits::SOURCE_BATCH_BYTES_MAX;
 use proto::v1;
 use serde::{Deserialize, Serialize};
 
-use super::{Batch, Log, long_line_loss};
+use super::batch::READ_LINE_BYTES_MAX;
+use super::{Batch, Log};
 
-/// An entry as JSON. Escapes make it longer than its line.
-const ENTRY_BYTES_MAX: usize = 8 * SOURCE_BATCH_BYTES_MAX;
 /// The pause before a `journalctl` that ended is started again.
 const RESTART_PAUSE: Duration = Duration::from_secs(5);
 
@@ -111,6 +109,7 @@ impl JournalLog {
 
     fn start(&self, cursor: Option<Cursor>) -> io::Result<Reader> {
         let matches = crc32c::crc32c(self.matches().concat().as_bytes());
+        self.check_readable()?;
         let last_entry = self.last_entry()?;
         let cursor = cursor.unwrap_or_else(|| Cursor {
             matches,
@@ -140,16 +139,32 @@ impl JournalLog {
         Ok(reader)
     }
 
-    /// The cursor of the newest matching entry, or nothing. It also shows why the journal cannot be read.
+    /// journalctl succeeds when there is no journal, and when it may read only a part of it. It then prints a notice,
+    /// but not with `--output=json`.
+    fn check_readable(&self) -> io::Result<()> {
+        let output = self.journalctl().arg("--lines=0").output()?;
+        let notices = String::from_utf8_lossy(&output.stderr);
+        if notices.contains("No journal files were found") {
+            return Err(io::Error::other(
+                "this host has no journal files: set `Storage=` in journald.conf, or follow a `file`",
+            ));
+        }
+        let is_blind =
+            |line: &&str| line.contains("not seeing messages") || line.contains("No journal files");
+        notices
+            .lines()
+            .find(is_blind)
+            .map_or(Ok(()), |notice| Err(io::Error::other(notice.to_owned())))
+    }
+
+    /// The cursor of the newest matching entry, or nothing.
     fn last_entry(&self) -> io::Result<String> {
         let output = self.command(&["--lines=1"]).output()?;
         if let Ok(entry) = serde_json::from_slice::<Entry>(&output.stdout) {
             return Ok(entry.cursor);
         }
         let complaint = String::from_utf8_lossy(&output.stderr);
-        // journalctl succeeds when there is no journal, and when it may read only a part of it.
-        let is_blind = complaint.contains("No journal files") || complaint.contains("not seeing messages");
-        match output.status.success() && !is_blind {
+        match output.status.success() {
             true => Ok(String::new()),
             false => Err(io::Error::other(
                 complaint.lines().next().unwrap_or("it failed").to_owned(),
@@ -157,19 +172,24 @@ impl JournalLog {
         }
     }
 
-    fn command(&self, options: &[&str]) -> Command {
+    fn journalctl(&self) -> Command {
         let mut command = Command::new("journalctl");
         command
             .env_clear()
             .env("PATH", "/usr/bin:/bin")
             .stdin(Stdio::null());
+        if !self.wanted.directory.is_empty() {
+            command.arg(format!("--directory={}", self.wanted.directory));
+        }
+        command
+    }
+
+    fn command(&self, options: &[&str]) -> Command {
+        let mut command = self.journalctl();
         command.args([
             "--output=json",
             "--output-fields=MESSAGE,SYSLOG_IDENTIFIER,_PID,_HOSTNAME",
         ]);
-        if !self.wanted.directory.is_empty() {
-            command.arg(format!("--directory={}", self.wanted.directory));
-        }
         command.args(options).args(self.matches());
         command
     }
@@ -188,27 +208,20 @@ impl JournalLog {
 
 impl Reader {
     fn read(&mut self, lines_max: usize) -> io::Result<Batch> {
-        let (mut batch, mut bytes) = (Batch::default(), 0);
-        while batch.lines.len() < lines_max && batch.loss.is_none() && self.fill()? {
+        let mut batch = Batch::new(lines_max);
+        while !batch.is_full() && batch.loss.is_none() && self.fill()? {
             let is_first = std::mem::take(&mut self.is_at_start);
             match serde_json::from_slice::<Entry>(&self.pending) {
-                Err(_) => batch.loss = Some("an entry that is too long or damaged was skipped".to_owned()),
+                Err(_) => batch.note_loss("an entry that is too long or damaged was skipped"),
                 Ok(entry) if entry.cursor == self.cursor.entry => {}
                 Ok(entry) => {
                     if is_first && self.cursor.matches == self.matches {
-                        batch.loss = Some(
-                            "the journal has dropped the last entry that was sent, and perhaps later ones"
-                                .to_owned(),
+                        batch.note_loss(
+                            "the journal has dropped the last entry that was sent, and perhaps later ones",
                         );
                     }
-                    let line = entry.line();
-                    bytes += line.len();
-                    if line.len() > SOURCE_BATCH_BYTES_MAX {
-                        batch.loss = long_line_loss();
-                    } else if bytes > SOURCE_BATCH_BYTES_MAX {
+                    if !batch.push(&entry.line()) {
                         break;
-                    } else {
-                        batch.lines.push(line);
                     }
                     self.cursor = Cursor {
                         matches: self.matches,
@@ -225,14 +238,14 @@ impl Reader {
     /// Reads on without waiting. Returns whether `pending` reaches the end of an entry.
     fn fill(&mut self) -> io::Result<bool> {
         while !self.pending.ends_with(b"\n") {
-            if self.pending.len() >= ENTRY_BYTES_MAX {
+            if self.pending.len() >= READ_LINE_BYTES_MAX {
                 // The rest of the entry must not parse.
                 self.pending = b"!".to_vec();
             }
             match self
                 .output
                 .by_ref()
-                .take(ENTRY_BYTES_MAX as u64)
+                .take(READ_LINE_BYTES_MAX as u64)
                 .read_until(b'\n', &mut self.pending)
             {
                 Ok(0) => return Err(io::Error::other(format!("it ended with {}", self.child.wait()?))),

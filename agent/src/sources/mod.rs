@@ -2,11 +2,25 @@
 //!
 //! The agent stores nothing. The cluster commits each batch together with the cursor after it, and the agent always
 //! reads on from the committed cursor. Each source has its own thread, so a hung disk delays no action.
+//!
+//! | file | job |
+//! |---|---|
+//! | `follower` | the thread of a source |
+//! | `batch` | the lines of one call, and their limits |
+//! | `journald` | reads the journal |
+//! | `finder` | lists the files of a source: matches, targets of links, and rotated copies |
+//! | `file` | decides which of these files to read, and from where |
+//! | `cursor`, `position` | how far each file was read, and how it is recognised |
+//! | `log_file` | one open file |
 
+mod batch;
+mod cursor;
 mod file;
+mod finder;
 mod follower;
 mod journald;
-mod rotation;
+mod log_file;
+mod position;
 #[cfg(test)]
 mod tests;
 
@@ -17,6 +31,7 @@ use proto::v1::source_service_client::SourceServiceClient;
 use tokio_util::sync::DropGuard;
 use tokio_util::task::AbortOnDropHandle;
 
+use self::batch::Batch;
 use crate::guard::Policy;
 use crate::session::shared_connection::Current;
 
@@ -32,15 +47,6 @@ const UNSUPPORTED_PAUSE: Duration = Duration::from_secs(60);
 trait Log {
     /// Reads whole lines after `cursor`, without waiting for more. The cursor is empty at the first start.
     fn read(&mut self, cursor: &str, lines_max: usize) -> Result<Batch, String>;
-}
-
-#[derive(Debug, Default)]
-struct Batch {
-    lines: Vec<String>,
-    /// The position after the lines.
-    cursor: String,
-    /// Describes lines that may be lost.
-    loss: Option<String>,
 }
 
 /// Follows the sources that the cluster chooses for this host, until the handle is dropped.
@@ -95,11 +101,4 @@ fn update(
             }
         }
     }
-}
-
-fn long_line_loss() -> Option<String> {
-    Some(format!(
-        "a line over {} bytes was skipped",
-        proto::limits::SOURCE_BATCH_BYTES_MAX
-    ))
 }

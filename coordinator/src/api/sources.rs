@@ -16,9 +16,10 @@ use crate::error::{ApiError, invalid};
 use crate::sources::definition::{Log, Start};
 use crate::sources::{Lines, Published, Sources};
 
-/// A request with lines. A byte that is not UTF-8 arrives as three.
+/// A request with the longest line and the longest cursor. Older agents send three bytes for one that is not UTF-8.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 4 * SOURCE_BATCH_BYTES_MAX;
-const CURSOR_BYTES_MAX: usize = 512;
+/// A path with wildcards has a position for each file.
+const CURSOR_BYTES_MAX: usize = 16 << 10;
 /// How often a host's labels are compared with the sources.
 const LABELS_EVERY: Duration = Duration::from_secs(5);
 

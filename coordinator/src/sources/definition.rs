@@ -11,7 +11,7 @@ use expr::yaml::{self, Data};
 use serde::Deserialize;
 use serde_json::{Value, from_value};
 
-const KEYS: [&str; 7] = [
+const KEYS: [&str; 8] = [
     "source",
     "hosts",
     "file",
@@ -19,6 +19,7 @@ const KEYS: [&str; 7] = [
     "mapping",
     "start",
     "lines_per_second",
+    "relay",
 ];
 const LINES_PER_SECOND_DEFAULT: u32 = 1_000;
 const LINES_PER_SECOND_MAX: u32 = 10_000;
@@ -36,6 +37,8 @@ pub(crate) struct Definition {
     pub start: Start,
     /// For each host.
     pub lines_per_second: u32,
+    /// The hosts are trusted to name other hosts in their lines.
+    pub is_relay: bool,
 }
 
 #[derive(Debug, Deserialize)]
@@ -77,7 +80,7 @@ impl Definition {
     pub fn parse(text: &str) -> Result<Definition, String> {
         let mut keys = Keys::of(text)?;
         let missing = |example: &str| format!("a key is missing: add a line such as `{example}`");
-        let file = keys.take("file", |path: &String| check_path(path))?;
+        let file = keys.take("file", |path: &String| check_file(path))?;
         let log = match (file, keys.take("journal", Journal::check)?) {
             (Some(path), None) => Log::File(path),
             (None, Some(journal)) => Log::Journal(journal),
@@ -109,6 +112,7 @@ impl Definition {
             lines_per_second: keys
                 .take("lines_per_second", check_rate)?
                 .unwrap_or(LINES_PER_SECOND_DEFAULT),
+            is_relay: keys.take("relay", |_| Ok(()))?.unwrap_or(false),
         })
     }
 
@@ -189,7 +193,13 @@ impl Journal {
             are_bounded,
             &format!("give 1 to {MATCHES_MAX} `identifiers` and `uids`"),
         )?;
-        self.directory.as_deref().map_or(Ok(()), check_path)
+        self.directory.as_deref().map_or(Ok(()), |directory| {
+            require(
+                !directory.contains(['*', '?']),
+                "`directory` cannot have wildcards",
+            )?;
+            check_path(directory)
+        })
     }
 }
 
@@ -202,14 +212,22 @@ impl fmt::Display for Log {
     }
 }
 
+fn check_file(path: &str) -> Result<(), String> {
+    require(
+        !path.contains("**"),
+        "`**` is not supported: write one `*` for each level of folders",
+    )?;
+    check_path(path)
+}
+
 fn check_path(path: &str) -> Result<(), String> {
     let is_plain = Path::new(path)
         .components()
         .all(|part| part != Component::ParentDir)
-        && !path.contains(['*', '?', '\0']);
+        && !path.contains('\0');
     require(
         path.starts_with('/') && is_plain && path.len() <= PATH_BYTES_MAX,
-        "give one absolute path, without `..` or wildcards",
+        "give one absolute path, without `..`",
     )
 }
 
@@ -232,7 +250,11 @@ mod tests {
                 "hosts: all\nfile: auth.log",
                 "line 4: `file`: give one absolute path",
             ),
-            ("hosts: all\nfile: /var/log/*.log", "wildcards"),
+            ("hosts: all\nfile: /var/log/**/*.log", "one `*` for each level"),
+            (
+                "hosts: all\njournal: {identifiers: [a], directory: /a/*}",
+                "wildcards",
+            ),
             ("hosts: all\nfiel: /a", "line 4: a source has no `fiel`"),
             ("hosts: [web-1]\nfile: /a", "`{ids: [web-1]}`"),
             ("hosts: {labels: {}}\nfile: /a", "name a label"),

@@ -1,5 +1,6 @@
 //! Turns a host's lines into events, and commits them together with its cursor.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use engine::Refusal;
@@ -7,8 +8,10 @@ use engine::command::SourceProgress;
 use engine::events::Event;
 use engine::id::AgentId;
 use engine::limits::EVENTS_MAX;
-use mapping::{Mapping, Received};
-use serde_json::json;
+use engine::names::{HostNames, Names};
+use engine::state::Agent;
+use mapping::{Mapping, Received, Recent};
+use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::{Published, Sources};
@@ -43,6 +46,15 @@ struct Mapped {
     unreadable: Option<(u32, String)>,
 }
 
+/// What is needed to map the lines of one host.
+struct Mapper {
+    mapping: Arc<Mapping>,
+    received: Received,
+    recent: Recent,
+    host: Agent,
+    is_relay: bool,
+}
+
 impl Sources {
     /// Commits a batch, unless it does not continue the host's cursor. If the batch is too large, this commits nothing
     /// and returns how many lines the host should send instead.
@@ -60,15 +72,20 @@ impl Sources {
             at_ms: self.control.raft().now().0 as i64,
             utc_offset_seconds: batch.utc_offset_seconds,
         };
-        let (core, device) = (
-            self.mapping.clone().acquire_owned().await.map_err(internal)?,
-            host.clone(),
-        );
+        let agent = self.control.local(|state| state.agent(host).cloned());
+        let mut mapper = Mapper {
+            mapping,
+            received,
+            recent: source.recent.lock().get(host).cloned().unwrap_or_default(),
+            host: agent.ok_or_else(|| Refusal::State(format!("there is no host {host}")))?,
+            is_relay: source.definition.is_relay,
+        };
+        let core = self.mapping.clone().acquire_owned().await.map_err(internal)?;
         let mapped = tokio::task::spawn_blocking(move || {
             let _core = core;
-            map_lines(&mapping, &batch.lines, received, &device)
+            (mapper.map_lines(&batch.lines), mapper.recent)
         });
-        let mapped = mapped.await.map_err(internal)?;
+        let (mapped, recent) = mapped.await.map_err(internal)?;
         if mapped.lines < count {
             return Ok(Some(mapped.lines));
         }
@@ -95,6 +112,7 @@ impl Sources {
             }
             result => result?,
         }
+        source.recent.lock().insert(host.clone(), recent);
         Ok(None)
     }
 
@@ -128,40 +146,65 @@ impl Published {
     }
 }
 
-/// Maps as many lines as fit in one log entry, and at least one.
-fn map_lines(mapping: &Mapping, lines: &[String], received: Received, host: &AgentId) -> Mapped {
-    let (mut mapped, mut bytes) = (Mapped::default(), 0);
-    for line in lines {
-        match map_line(mapping, line, received, host) {
-            Ok(events) => {
-                bytes += events.iter().map(|event| event.text.len()).sum::<usize>();
-                if mapped.lines > 0
-                    && (bytes > BATCH_EVENT_BYTES_MAX || mapped.events.len() + events.len() > EVENTS_MAX)
-                {
-                    break;
-                }
-                mapped.events.extend(events);
+impl Mapper {
+    /// Maps as many lines as fit in one log entry, and at least one.
+    fn map_lines(&mut self, lines: &[String]) -> Mapped {
+        let (mut mapped, mut bytes) = (Mapped::default(), 0);
+        for line in lines {
+            let (events, mut unread) = match self.map_line(line) {
+                Ok(events) => (events, None),
+                Err(reason) => (Vec::new(), Some(reason)),
+            };
+            bytes += events.iter().map(|event| event.text.len()).sum::<usize>();
+            if mapped.lines > 0
+                && (bytes > BATCH_EVENT_BYTES_MAX || mapped.events.len() + events.len() > EVENTS_MAX)
+            {
+                break;
             }
-            Err(reason) => {
+            let issue = |event: &Event| event.value["metadata"]["debug"][0].as_str().map(str::to_owned);
+            unread = unread.or_else(|| events.iter().find_map(issue));
+            if let Some(reason) = unread {
                 let (count, last) = mapped.unreadable.get_or_insert_default();
                 (*count, *last) = (*count + 1, note(&reason).unwrap_or_default());
             }
+            mapped.events.extend(events);
+            mapped.lines += 1;
         }
-        mapped.lines += 1;
+        mapped
     }
-    mapped
-}
 
-fn map_line(mapping: &Mapping, line: &str, received: Received, host: &AgentId) -> Result<Vec<Event>, String> {
-    let events = mapping.apply(line, received).map_err(|error| error.to_string())?;
-    let events = events.into_iter().map(|mut event| {
-        // Playbooks contain the device of an event, so a host must not be able to name another one.
-        if let Some(fields) = event.as_object_mut() {
-            fields.insert("device".to_owned(), json!({"uid": host, "hostname": host}));
+    fn map_line(&mut self, line: &str) -> Result<Vec<Event>, String> {
+        let events = self.mapping.apply_after(&mut self.recent, line, self.received);
+        let events = events
+            .map_err(|error| error.to_string())?
+            .into_iter()
+            .map(|mut event| {
+                self.set_device(&mut event);
+                engine::events::from_value(event).map_err(|problem| problem.to_string())
+            });
+        events.collect()
+    }
+
+    /// Playbooks contain the device of an event, so a host can name another one only if the source trusts it. But a
+    /// sensor or a manager is not the device of what it reports.
+    fn set_device(&self, event: &mut Value) {
+        let own = json!({"uid": self.host.id, "hostname": self.host.id});
+        let is_own = |device| Names::new([HostNames::of(&self.host)]).find_value(device).is_ok();
+        if !(self.is_relay || self.mapping.is_relayed) || is_own(&event["device"]) {
+            event["device"] = own;
+            return;
         }
-        engine::events::from_value(event).map_err(|problem| problem.to_string())
-    });
-    events.collect()
+        if event["metadata"].is_object() {
+            event["metadata"]["loggers"] = json!([{"device": own}]);
+        }
+        let named = event.as_object_mut().filter(|_| !self.is_relay);
+        if let Some(device) = named.and_then(|fields| fields.shift_remove("device")) {
+            let issue = format!(
+                "the line is about {device}, but only a source with `relay: true` may name other hosts"
+            );
+            mapping::note_unread(event, &issue);
+        }
+    }
 }
 
 fn note(text: &str) -> Option<String> {

@@ -178,3 +178,23 @@ fn the_journal_is_followed_across_a_restart_and_a_vacuum() {
         expect(&["alice", "bob", "carol"], 1).await
     });
 }
+
+#[test]
+fn a_journal_without_files_is_a_problem() {
+    on_loopback(async |mut world| {
+        let cordon = Cordon::start(&mut world, "").await?;
+        let agent = cordon
+            .agent(&mut world, "web-1", "[sources]\njournal = ['sshd']\n")
+            .await?;
+        let journal = json!({"identifiers": ["sshd"], "directory": agent.disk});
+        let source = json!({"source": "logins", "hosts": "all", "journal": journal, "mapping": "sshd"});
+        let file = world.write("logins.yaml", &source.to_string())?;
+        cordon.cli(&["source", "publish", &file.to_string_lossy()])?;
+        eventually("the problem", async || {
+            let shown = cordon.cli(&["source", "show", "logins"])?;
+            ensure!(shown.contains("has no journal files"), "{shown}");
+            Ok(())
+        })
+        .await
+    });
+}

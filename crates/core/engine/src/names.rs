@@ -179,7 +179,8 @@ fn agents_called<'a>(state: &'a State, name: &str) -> Vec<&'a Agent> {
 }
 
 impl HostNames<'_> {
-    pub(crate) fn of(agent: &Agent) -> HostNames<'_> {
+    /// The names of an enrolled host.
+    pub fn of(agent: &Agent) -> HostNames<'_> {
         HostNames {
             id: &agent.id,
             enrolled_as: &agent.enrolled_as,

@@ -167,6 +167,76 @@ fn a_source_sends_each_line_once_while_agents_and_leaders_die() {
 }
 
 #[test]
+fn a_source_names_another_host_only_as_a_relay_and_never_its_sensor() {
+    on_loopback(async |mut world| {
+        let cordon = Cordon::start(&mut world, "").await?;
+        let agent = cordon
+            .agent(&mut world, "manager", "[sources]\nfiles = ['/**/*.json']\n")
+            .await?;
+        let alert = |host: &str| {
+            let alert =
+                json!({"rule": {"level": 12}, "agent": {"name": host}, "full_log": "x".repeat(300_000)});
+            format!("{alert}\n")
+        };
+        for (name, relay, devices, unreadable) in [
+            ("plain", false, json!(["manager", null]), 1),
+            ("relay", true, json!(["manager", "web-7", "manager", null]), 0),
+        ] {
+            fs::write(
+                agent.disk.join(format!("{name}-1.json")),
+                alert("web-7") + &alert("manager"),
+            )?;
+            let file = agent.disk.join(format!("{name}-*.json"));
+            let source = json!({"source": "logins", "hosts": "all", "file": file, "mapping": "wazuh", "start": "beginning", "relay": relay});
+            let source = world.write("source.yaml", &source.to_string())?;
+            cordon.cli(&["source", "publish", &source.to_string_lossy()])?;
+            let hosts = wait_for(&cordon, "both alerts", |hosts| hosts[0]["events"] == 2).await?;
+            assert_eq!(
+                json!([hosts[0]["unreadable"], hosts[0]["losses"]]),
+                json!([unreadable, 2])
+            );
+            let found = cordon.json(&["event", "search", "detection_finding"])?;
+            let events = found["events"].as_array().context("events")?;
+            let named = Vec::from_iter(events.iter().map(|event| &event["device"]["hostname"]));
+            assert_eq!(json!(named), devices);
+            cordon.cli(&["source", "remove", "logins"])?;
+        }
+        Ok(())
+    });
+}
+
+#[test]
+fn a_source_counts_a_connection_once_also_across_batches() {
+    on_loopback(async |mut world| {
+        let cordon = Cordon::start(&mut world, "").await?;
+        let agent = cordon
+            .agent(&mut world, "web-1", "[sources]\nfiles = ['/**/auth.log']\n")
+            .await?;
+        let log = agent.disk.join("auth.log");
+        append(&log, 1..2)?;
+        let source = format!("source: logins\nhosts: all\nfile: {log:?}\nmapping: sshd\nstart: beginning\n");
+        cordon.cli(&[
+            "source",
+            "publish",
+            &world.write("logins.yaml", &source)?.to_string_lossy(),
+        ])?;
+        wait_for(&cordon, "the password", |hosts| hosts[0]["lines"] == 1).await?;
+        let closed = |port| {
+            line(&format!(
+                "Connection closed by authenticating user alice 192.0.2.66 port {port} [preauth]"
+            ))
+        };
+        fs::File::options()
+            .append(true)
+            .open(&log)?
+            .write_all((closed(1) + &closed(2)).as_bytes())?;
+        let hosts = wait_for(&cordon, "both ends", |hosts| hosts[0]["lines"] == 3).await?;
+        assert_eq!(hosts[0]["events"], 2);
+        Ok(())
+    });
+}
+
+#[test]
 fn a_lost_segment_comes_back_from_a_peer_or_is_reported() {
     on_loopback(async |mut world| {
         let cordon = Cordon::start_with(&mut world, 3, "").await?;
