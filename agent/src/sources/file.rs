@@ -313,9 +313,11 @@ impl<'a> Pass<'a> {
         let mut position = known.unwrap_or_default();
         let is_at_end = position.take_lines(&mut file, &mut self.batch)?;
         if position.offset == 0 {
-            if found.role == Role::Rotated && is_at_end {
+            let start = file.start()?;
+            // An archive of an empty log is no loss.
+            if found.role == Role::Rotated && is_at_end && (!start.is_empty() || file.is_damaged) {
                 self.skipped.push(found);
-            } else if has_only_cr_line_ends(&file.start()?) {
+            } else if has_only_cr_line_ends(&start) {
                 // No line of such a file ever ends, so it would pass for a quiet log.
                 let advice = "end in CR alone: let the program write LF or CRLF";
                 self.batch.problem = Some(format!("the lines of {} {advice}", found.path.display()));
