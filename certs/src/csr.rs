@@ -1,5 +1,7 @@
 //! Certificate requests. A request proves that its sender has a key. Everything else in it is ignored.
 
+use std::path::Path;
+
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_ASN1, UnparsedPublicKey};
 use rcgen::{CertificateParams, DistinguishedName, PKCS_ECDSA_P256_SHA256, SubjectPublicKeyInfo};
 use sha2::{Digest, Sha256};
@@ -10,30 +12,53 @@ use x509_parser::{
 };
 use zeroize::Zeroizing;
 
+use crate::{
+    files::FileError,
+    passphrase::{self, Passphrase},
+};
+
 /// Longest request that is read, in bytes. Our own have about 250.
 pub(crate) const CSR_LENGTH_MAX: usize = 4096;
 
 /// A private key as PKCS#8 DER. It is wiped when dropped, and has no Debug.
-pub struct PrivateKey(Zeroizing<Vec<u8>>);
+#[derive(Clone)]
+pub struct PrivateKey {
+    der: Zeroizing<Vec<u8>>,
+    /// Encrypts the key on disk.
+    passphrase: Option<Passphrase>,
+}
 
 impl PrivateKey {
     pub fn from_der(der: Vec<u8>) -> PrivateKey {
-        PrivateKey(Zeroizing::new(der))
+        PrivateKey {
+            der: Zeroizing::new(der),
+            passphrase: None,
+        }
+    }
+
+    /// The same key, to be saved with this passphrase or without one.
+    pub fn with_passphrase(self, passphrase: Option<Passphrase>) -> PrivateKey {
+        PrivateKey { passphrase, ..self }
+    }
+
+    pub fn passphrase(&self) -> Option<&Passphrase> {
+        self.passphrase.as_ref()
     }
 
     /// The PKCS#8 DER. It is secret.
     pub fn secret_der(&self) -> &[u8] {
-        &self.0
+        &self.der
     }
 
-    pub(crate) fn to_pem(&self) -> Zeroizing<String> {
-        Zeroizing::new(pem::encode(&pem::Pem::new("PRIVATE KEY", self.0.to_vec())))
-    }
-}
-
-impl Clone for PrivateKey {
-    fn clone(&self) -> PrivateKey {
-        PrivateKey(self.0.clone())
+    /// The contents of the key's file at `path`.
+    pub(crate) fn to_pem(&self, path: &Path) -> Result<Zeroizing<String>, FileError> {
+        let block = match &self.passphrase {
+            None => pem::Pem::new("PRIVATE KEY", self.der.to_vec()),
+            Some(secret) => passphrase::encrypt(&self.der, secret)
+                .map(|der| pem::Pem::new(passphrase::LABEL, der))
+                .ok_or_else(|| FileError::content(path, "was not written: the key could not be encrypted"))?,
+        };
+        Ok(Zeroizing::new(pem::encode(&block)))
     }
 }
 

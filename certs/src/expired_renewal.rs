@@ -43,15 +43,16 @@ pub struct LapsedVerifier {
 }
 
 impl LapsedVerifier {
-    /// For agents of a trust domain with a certificate of one of these CAs.
+    /// For holders of this role in a trust domain, with a certificate of one of these CAs.
     ///
     /// # Errors
     /// When the roots cannot be used.
     pub fn new(
         roots: &Roots,
+        role: Role,
         trust_domain: &str,
     ) -> Result<LapsedVerifier, rustls::server::VerifierBuilderError> {
-        let chain = ClientVerifier::new(roots, Role::Agent, trust_domain.to_owned(), None)?;
+        let chain = ClientVerifier::new(roots, role, trust_domain.to_owned(), None)?;
         Ok(LapsedVerifier { chain })
     }
 
@@ -147,7 +148,7 @@ mod tests {
     #[test]
     fn the_old_key_vouches_for_the_new_one_within_the_grace_time() {
         let ca = ca();
-        let verifier = LapsedVerifier::new(&ca.roots().unwrap(), "cordon.test").unwrap();
+        let verifier = LapsedVerifier::new(&ca.roots().unwrap(), Role::Agent, "cordon.test").unwrap();
         let (_, csr) = new_key_and_csr().unwrap();
         let check = |identity: &Identity, csr: &[u8], signature: &[u8]| {
             let certificate = identity.chain_der().next().unwrap().to_vec();

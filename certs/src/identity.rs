@@ -9,6 +9,7 @@ use crate::{
     csr::PrivateKey,
     files::{self, FileError},
     leaf::{Leaf, LeafError, Serial},
+    passphrase::{self, Ask, Passphrase},
     roots::{self, certificates_from_pem},
     spiffe::SpiffeId,
     tls::provider,
@@ -57,26 +58,37 @@ impl Identity {
     /// # Errors
     /// When a file is missing, loose or malformed, or the two do not belong together.
     pub fn load(folder: &Path) -> Result<Identity, IdentityError> {
+        Identity::unlock(folder, &passphrase::none)
+    }
+
+    /// As [`Identity::load`], for a key that may have a passphrase.
+    ///
+    /// # Errors
+    /// As there, and when the passphrase is missing or wrong.
+    pub fn unlock(folder: &Path, ask: Ask<'_>) -> Result<Identity, IdentityError> {
         // A renewal in progress looks like one that was interrupted, so only a reader with the lock may finish it.
-        Identity::read(folder, &folder.join(KEY_FILE)).or_else(|refusal| match files::lock_folder(folder) {
-            Ok(_lock) => Identity::recover(folder),
-            Err(_) => Err(refusal),
+        Identity::read(folder, &folder.join(KEY_FILE), ask).or_else(|refusal| {
+            match files::lock_folder(folder) {
+                Ok(_lock) => Identity::recover(folder, ask),
+                Err(_) => Err(refusal),
+            }
         })
     }
 
-    fn read(folder: &Path, key_path: &Path) -> Result<Identity, IdentityError> {
+    fn read(folder: &Path, key_path: &Path, ask: Ask<'_>) -> Result<Identity, IdentityError> {
         let chain_path = folder.join(CHAIN_FILE);
         let chain = certificates_from_pem(&files::read_public(&chain_path)?, &chain_path)?;
-        let key = private_key_from_pem(&files::read_secret(key_path)?, key_path)?;
+        let key = private_key_from_pem(&files::read_secret(key_path)?, key_path, ask)?;
         Identity::new(key, chain.into_iter().map(|der| der.to_vec()).collect())
     }
 
     /// `save` replaces the chain before the key. If the chain belongs to the key that still waits beside the old one,
     /// a renewal was interrupted.
-    fn recover(folder: &Path) -> Result<Identity, IdentityError> {
+    fn recover(folder: &Path, ask: Ask<'_>) -> Result<Identity, IdentityError> {
         let key_path = folder.join(KEY_FILE);
-        Identity::read(folder, &key_path).or_else(|refusal| {
-            let identity = Identity::read(folder, &files::temporary_path(&key_path)).map_err(|_| refusal)?;
+        Identity::read(folder, &key_path, ask).or_else(|refusal| {
+            let identity =
+                Identity::read(folder, &files::temporary_path(&key_path), ask).map_err(|_| refusal)?;
             files::move_aside_into_place(&key_path)?;
             Ok(identity)
         })
@@ -91,10 +103,30 @@ impl Identity {
         files::make_private_folder(folder)?;
         let _lock = files::lock_folder(folder)?;
         let key_path = folder.join(KEY_FILE);
-        files::write_aside(&key_path, self.inner.key.to_pem().as_bytes(), files::SECRET_MODE)?;
+        files::write_aside(
+            &key_path,
+            self.inner.key.to_pem(&key_path)?.as_bytes(),
+            files::SECRET_MODE,
+        )?;
         let chain = roots::to_pem(&self.inner.certified.cert);
         files::replace(&folder.join(CHAIN_FILE), chain.as_bytes(), files::PUBLIC_MODE)?;
         files::move_aside_into_place(&key_path)
+    }
+
+    /// The passphrase with which the key is saved.
+    pub fn passphrase(&self) -> Option<&Passphrase> {
+        self.inner.key.passphrase()
+    }
+
+    /// The same identity, to be saved with this passphrase or without one.
+    pub fn with_passphrase(&self, passphrase: Option<Passphrase>) -> Identity {
+        Identity {
+            inner: Arc::new(Inner {
+                key: self.inner.key.clone().with_passphrase(passphrase),
+                leaf: self.inner.leaf.clone(),
+                certified: self.inner.certified.clone(),
+            }),
+        }
     }
 
     /// The contents of its certificate.
@@ -138,7 +170,7 @@ impl Identity {
     }
 }
 
-pub(crate) fn private_key_from_pem(text: &[u8], path: &Path) -> Result<PrivateKey, FileError> {
+pub(crate) fn private_key_from_pem(text: &[u8], path: &Path, ask: Ask<'_>) -> Result<PrivateKey, FileError> {
     let block = pem::parse(crate::text::pem_text(text).as_bytes()).map_err(|error| match error {
         pem::PemError::MalformedFraming => FileError::content(
             path,
@@ -146,6 +178,9 @@ pub(crate) fn private_key_from_pem(text: &[u8], path: &Path) -> Result<PrivateKe
         ),
         error => FileError::content(path, format!("is not PEM: {error}")),
     })?;
+    if block.tag() == passphrase::LABEL {
+        return passphrase::decrypt(block.contents(), path, ask);
+    }
     if block.tag() != "PRIVATE KEY" {
         let problem = format!(
             "holds a `{}`, not a PKCS#8 `PRIVATE KEY`",

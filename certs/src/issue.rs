@@ -19,14 +19,21 @@ use crate::{
     files::{self, FileError},
     identity::private_key_from_pem,
     leaf::parse_x509,
+    passphrase,
     roots::{Roots, RootsError, certificates_from_pem, to_pem},
     spiffe::{self, Role, SpiffeError, SpiffeId},
 };
 
 /// How long an agent's certificate is valid. The agent renews it in its session after 50 to 66 % of that time.
 pub const AGENT_VALIDITY: Duration = Duration::from_secs(24 * 3600);
-/// How long an operator's certificate is valid: a working day.
-pub const OPERATOR_VALIDITY: Duration = Duration::from_secs(12 * 3600);
+/// How long an operator's certificate is valid, unless its signer says otherwise.
+pub const OPERATOR_VALIDITY: Duration = Duration::from_secs(90 * 24 * 3600);
+/// The longest time that the signer may give an operator's certificate.
+pub const OPERATOR_VALIDITY_MAX: Duration = Duration::from_secs(365 * 24 * 3600);
+/// How long the certificate of a login is valid: a working day.
+pub const LOGIN_VALIDITY: Duration = Duration::from_secs(12 * 3600);
+/// How long a program's certificate is valid. The program renews it after half of that time.
+pub const PROGRAM_VALIDITY: Duration = Duration::from_secs(7 * 24 * 3600);
 /// How long a coordinator's certificate is valid.
 pub const COORDINATOR_VALIDITY: Duration = Duration::from_secs(7 * 24 * 3600);
 /// How long a CA is valid: 10 years of 365.25 days.
@@ -35,10 +42,12 @@ pub const CA_VALIDITY: Duration = Duration::from_secs(3652 * 24 * 3600 + 12 * 36
 pub const BACK_DATED: Duration = Duration::from_secs(5 * 60);
 
 impl Role {
-    /// How long a certificate of this role is valid, unless its issuer sets less.
+    /// How long a certificate of this role is valid, unless its issuer says otherwise.
     pub fn validity(self) -> Duration {
         match self {
             Role::Operator => OPERATOR_VALIDITY,
+            Role::Login => LOGIN_VALIDITY,
+            Role::Program => PROGRAM_VALIDITY,
             Role::Agent => AGENT_VALIDITY,
             Role::Coordinator => COORDINATOR_VALIDITY,
         }
@@ -94,7 +103,34 @@ impl IssuingCa {
     ) -> Result<IssuingCa, IssueError> {
         spiffe::check_trust_domain(trust_domain)?;
         let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(IssueError::Make)?;
-        let mut params = params_for(validity.into())?;
+        IssuingCa::self_signed(role, trust_domain, key, validity.into())
+    }
+
+    /// Derives the CA of another role. Every holder of this CA gets the same key and name, so no further key must be
+    /// handed out. The new CA is a root of its own: nothing that it issues chains to this one.
+    ///
+    /// # Errors
+    /// When the certificate cannot be created.
+    pub fn derive(&self, role: Role) -> Result<IssuingCa, IssueError> {
+        use aws_lc_rs::{agreement, encoding::AsDer, encoding::Pkcs8V1Der};
+        let mut scalar = self.derive_key(&format!("cordon: the key of the {role} CA"));
+        // Without its highest bit, the number is always below the order of the curve.
+        scalar[0] &= 0x7f;
+        // Only this type of the library computes a public key from a bare scalar.
+        let key = agreement::PrivateKey::from_private_key(&agreement::ECDH_P256, &scalar)
+            .map_err(|_| IssueError::Derive)?;
+        let der: Pkcs8V1Der<'static> = key.as_der().map_err(|_| IssueError::Derive)?;
+        let key = KeyPair::try_from(der.as_ref()).map_err(IssueError::Make)?;
+        IssuingCa::self_signed(role, &self.trust_domain, key, CA_VALIDITY.into())
+    }
+
+    fn self_signed(
+        role: Role,
+        trust_domain: &str,
+        key: KeyPair,
+        validity: Validity,
+    ) -> Result<IssuingCa, IssueError> {
+        let mut params = params_for(validity)?;
         params
             .distinguished_name
             .push(DnType::OrganizationName, trust_domain);
@@ -116,7 +152,7 @@ impl IssuingCa {
     pub fn load(folder: &Path, role: Role) -> Result<IssuingCa, IssueError> {
         let key_path = folder.join(format!("{role}.key"));
         let certificate_path = folder.join(format!("{role}.crt"));
-        let key = private_key_from_pem(&files::read_secret(&key_path)?, &key_path)?;
+        let key = private_key_from_pem(&files::read_secret(&key_path)?, &key_path, &passphrase::none)?;
         let key = KeyPair::from_pkcs8_der_and_sign_algo(
             &PrivatePkcs8KeyDer::from(key.secret_der()),
             &PKCS_ECDSA_P256_SHA256,
@@ -236,7 +272,9 @@ impl IssuingCa {
         params.is_ca = IsCa::ExplicitNoCa;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = match self.role {
-            Role::Operator | Role::Agent => vec![ExtendedKeyUsagePurpose::ClientAuth],
+            Role::Operator | Role::Login | Role::Program | Role::Agent => {
+                vec![ExtendedKeyUsagePurpose::ClientAuth]
+            }
             // A coordinator is a server, and a client of its peers.
             Role::Coordinator => vec![
                 ExtendedKeyUsagePurpose::ServerAuth,
@@ -327,6 +365,8 @@ pub enum IssueError {
     ForeignName { name: SpiffeId, ca: String },
     #[error("the certificate could not be made")]
     Make(#[source] rcgen::Error),
+    #[error("the key of a CA could not be derived")]
+    Derive,
     #[error("the system's random source failed")]
     Random,
 }

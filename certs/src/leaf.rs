@@ -172,7 +172,9 @@ fn only_name(certificate: &X509Certificate<'_>) -> Result<SpiffeId, LeafError> {
             let name: SpiffeId = uri.parse()?;
             match name.role() {
                 Role::Coordinator => Ok(name),
-                Role::Operator | Role::Agent => Err(LeafError::Names(1 + hosts.len())),
+                Role::Operator | Role::Login | Role::Program | Role::Agent => {
+                    Err(LeafError::Names(1 + hosts.len()))
+                }
             }
         }
         many => Err(LeafError::Names(many.len())),

@@ -8,6 +8,7 @@
 //! | `expired_renewal` | renewal of an expired certificate, proved by its key |
 //! | `issue` | [`IssuingCa`]: one for each role; it sets everything in a certificate except the key |
 //! | `identity` | [`Identity`]: a key and its chain, in memory and in a folder |
+//! | `passphrase` | private keys that are encrypted on disk |
 //! | `roots` | [`Roots`]: the CAs that somebody trusts |
 //! | `document` | signatures of documents by foreign keys |
 //! | `files` | key files with mode 0600 in folders with mode 0700, replaced in one step |
@@ -21,7 +22,7 @@
 //!
 //! Deliberately absent: CRLs and OCSP (the cluster replicates a list of revoked identities, checked through
 //! [`tls::DenialHook`]); session resumption; other key types; an RPC or a default that
-//! creates an operator.
+//! creates an operator's certificate. Coordinators issue for logins and programs under other roles and other roots.
 
 mod compat;
 pub mod csr;
@@ -32,6 +33,7 @@ pub mod identity;
 pub mod init;
 pub mod issue;
 pub mod leaf;
+pub mod passphrase;
 pub mod person;
 pub mod policy_change;
 pub mod roots;
@@ -44,9 +46,11 @@ pub use self::{
     files::FileError,
     identity::{Identity, IdentityError},
     issue::{
-        AGENT_VALIDITY, CA_VALIDITY, COORDINATOR_VALIDITY, IssueError, IssuingCa, OPERATOR_VALIDITY, Validity,
+        AGENT_VALIDITY, CA_VALIDITY, COORDINATOR_VALIDITY, IssueError, IssuingCa, OPERATOR_VALIDITY,
+        OPERATOR_VALIDITY_MAX, Validity,
     },
     leaf::{Leaf, LeafError, Serial},
+    passphrase::Passphrase,
     roots::{Roots, RootsError},
     spiffe::{Role, SpiffeError, SpiffeId},
 };

@@ -1,6 +1,6 @@
 //! SPIFFE names: whom a certificate identifies.
 //!
-//! The only form is `spiffe://<trust-domain>/(agent|coordinator|operator)/<id>`. Every [`SpiffeId`] has passed the
+//! The only form is `spiffe://<trust-domain>/<role>/<id>`. Every [`SpiffeId`] has passed the
 //! grammar, so no other code checks it again. The grammar is narrower than SPIFFE's own: no percent escapes, no upper
 //! case, no second path segment, no query.
 
@@ -12,11 +12,15 @@ pub(crate) const ID_LENGTH_MAX: usize = 63;
 /// Longest trust domain, in bytes.
 pub(crate) const TRUST_DOMAIN_LENGTH_MAX: usize = 253;
 
-/// What a certificate may be used for. Each role has its own issuing CA and its own listener.
+/// What a certificate may be used for. Each role has its own issuing CA.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Role {
-    /// A person at the `cordon` command.
+    /// A person whose key the offline CA has signed.
     Operator,
+    /// A person who signed in through the identity provider. Coordinators issue it, for the operators' listener.
+    Login,
+    /// A program that calls the cluster. Coordinators issue it, for the operators' listener.
+    Program,
     /// The program on a host.
     Agent,
     /// A member of the cluster, as a server and as a client of its peers.
@@ -24,13 +28,22 @@ pub enum Role {
 }
 
 impl Role {
-    /// Every role.
-    pub const ALL: [Role; 3] = [Role::Operator, Role::Agent, Role::Coordinator];
+    /// The roles whose CAs `cordon init` makes. Each has its own listener.
+    pub const OFFLINE: [Role; 3] = [Role::Operator, Role::Agent, Role::Coordinator];
+    /// The roles whose CAs the coordinators [derive](crate::IssuingCa::derive).
+    pub const DERIVED: [Role; 2] = [Role::Login, Role::Program];
+
+    /// Whether the operators' listener serves this role.
+    pub fn calls_as_operator(self) -> bool {
+        matches!(self, Role::Operator | Role::Login | Role::Program)
+    }
 
     /// The word in the name's path, which is also the name of the CA's files.
     pub fn as_str(self) -> &'static str {
         match self {
             Role::Operator => "operator",
+            Role::Login => "login",
+            Role::Program => "program",
             Role::Agent => "agent",
             Role::Coordinator => "coordinator",
         }
@@ -47,8 +60,9 @@ impl FromStr for Role {
     type Err = SpiffeError;
 
     fn from_str(text: &str) -> Result<Role, SpiffeError> {
-        Role::ALL
+        Role::OFFLINE
             .into_iter()
+            .chain(Role::DERIVED)
             .find(|role| role.as_str() == text)
             .ok_or_else(|| SpiffeError::Role(escaped(text)))
     }
@@ -124,7 +138,7 @@ pub enum SpiffeError {
     Scheme(String),
     #[error("`{0}` must have the form `spiffe://<trust-domain>/<role>/<id>`")]
     Shape(String),
-    #[error("`{0}` is not a role: use `operator`, `agent` or `coordinator`")]
+    #[error("`{0}` is not a role: use `operator`, `login`, `program`, `agent` or `coordinator`")]
     Role(String),
     #[error("`{0}` is not an id: use 1 to 63 of a-z, 0-9 and `-`")]
     Id(String),

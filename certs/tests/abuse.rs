@@ -84,7 +84,7 @@ impl House {
     }
 
     fn ca(&self, role: Role) -> &Foundry {
-        &self.cas[Role::ALL.iter().position(|known| *known == role).unwrap()]
+        &self.cas[Role::OFFLINE.iter().position(|known| *known == role).unwrap()]
     }
 
     fn server_tls(&self, role: Role) -> ServerTls {
@@ -102,7 +102,7 @@ async fn admitted(server: &Server, client: &RudeClient) -> bool {
 #[tokio::test]
 async fn the_right_client_is_admitted_and_known() {
     let house = House::new();
-    for role in Role::ALL {
+    for role in Role::OFFLINE {
         let mut server = Server::for_role(&house, role);
         let identity = house.ca(role).identity(&Recipe::of(role, "it-1"));
         let client = RudeClient::showing(&identity);
@@ -224,9 +224,9 @@ async fn a_certificate_that_breaks_any_rule_is_refused() {
 #[tokio::test]
 async fn a_certificate_of_one_role_opens_no_other_port() {
     let house = House::new();
-    for port in Role::ALL {
+    for port in Role::OFFLINE {
         let server = Server::for_role(&house, port);
-        for role in Role::ALL {
+        for role in Role::OFFLINE {
             let client = RudeClient::showing(&house.ca(role).identity(&Recipe::of(role, "it-1")));
             assert_eq!(
                 admitted(&server, &client).await,
@@ -241,6 +241,28 @@ async fn a_certificate_of_one_role_opens_no_other_port() {
                     "{role} CA's {port} at the port for {port}"
                 );
             }
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_listener_of_several_roles_trusts_each_ca_for_its_own_role() {
+    let house = House::new();
+    let cas = [Role::Operator, Role::Login, Role::Program].map(|role| (role, Foundry::new()));
+    let identity = house
+        .ca(Role::Coordinator)
+        .identity(&Recipe::of(Role::Coordinator, "c1"));
+    let clients: Vec<_> = cas.iter().map(|(role, ca)| (*role, ca.roots())).collect();
+    let tls = ServerTls::for_roles(&identity, &clients, DOMAIN, std::sync::Arc::new(|_| false)).unwrap();
+    let server = Server::start(tls, Limits::default());
+    for (own, ca) in &cas {
+        for role in Role::OFFLINE.into_iter().chain(Role::DERIVED) {
+            let client = RudeClient::with(ca.sign(&Recipe::of(role, "it-1")));
+            assert_eq!(
+                admitted(&server, &client).await,
+                role == *own,
+                "{role} of the {own} CA"
+            );
         }
     }
 }

@@ -229,3 +229,19 @@ fn a_reader_does_not_disturb_a_renewal() {
         }
     });
 }
+
+#[test]
+fn derived_cas_depend_on_their_source_and_role_only() {
+    let create = || IssuingCa::create(Role::Coordinator, "cordon.test", certs::CA_VALIDITY).unwrap();
+    let pin = |source: &IssuingCa, role| source.derive(role).unwrap().roots().unwrap().pin();
+    let source = create();
+    let login = pin(&source, Role::Login);
+    assert_eq!(login, pin(&source, Role::Login));
+    for other in [
+        pin(&source, Role::Program),
+        pin(&create(), Role::Login),
+        source.roots().unwrap().pin(),
+    ] {
+        assert_ne!(login, other);
+    }
+}

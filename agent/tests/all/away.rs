@@ -48,7 +48,7 @@ impl EnrollService for Renewing {
     ) -> Result<Response<v1::EnrollReply>, Status> {
         let request = request.into_inner();
         let roots = self.authorities.agents.roots().unwrap();
-        LapsedVerifier::new(&roots, TRUST_DOMAIN)
+        LapsedVerifier::new(&roots, certs::Role::Agent, TRUST_DOMAIN)
             .unwrap()
             .verify(
                 &request.chain_der[0],

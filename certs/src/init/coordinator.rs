@@ -10,7 +10,7 @@ use super::{Cluster, FIRST_START_FILE, InitError, Member, check_members, issue, 
 use crate::{
     files::{self, FileError, PUBLIC_MODE},
     identity::Identity,
-    issue::IssuingCa,
+    issue::{COORDINATOR_VALIDITY, IssuingCa},
     spiffe::Role,
 };
 
@@ -29,7 +29,13 @@ pub fn renew_coordinator(
         });
     }
     let home = coordinator_home(folder, name);
-    let identity = issue(folder, &cluster.trust_domain, Role::Coordinator, name)?;
+    let identity = issue(
+        folder,
+        &cluster.trust_domain,
+        Role::Coordinator,
+        name,
+        COORDINATOR_VALIDITY,
+    )?;
     identity.save(&home.join("identity"))?;
     Ok((home, identity))
 }
@@ -159,11 +165,18 @@ pub(super) fn make_coordinator_folder(
     for part in ["roots", "issuers", "data"] {
         files::make_private_folder(&home.join(part))?;
     }
-    issue(folder, &cluster.trust_domain, Role::Coordinator, &member.name)?.save(&home.join("identity"))?;
-    for role in Role::ALL {
+    issue(
+        folder,
+        &cluster.trust_domain,
+        Role::Coordinator,
+        &member.name,
+        COORDINATOR_VALIDITY,
+    )?
+    .save(&home.join("identity"))?;
+    for role in Role::OFFLINE {
         load_roots(folder, role)?.save(&home.join("roots").join(format!("{role}.pem")))?;
     }
-    // No coordinator gets the operator CA's key, so a stolen coordinator cannot create an operator.
+    // No coordinator gets the operator CA's key, so a stolen coordinator cannot make a certificate that hosts trust.
     for role in [Role::Agent, Role::Coordinator] {
         IssuingCa::load(&folder.join("ca"), role)?.save_new(&home.join("issuers"))?;
     }

@@ -22,6 +22,8 @@ pub enum InitError {
     Member { text: String, problem: String },
     #[error("{0} members were given; a cluster has 1 to {MEMBERS_MAX}, and needs 3 or 5 to survive a loss")]
     MemberCount(usize),
+    #[error("an operator's certificate lasts from 1 second to 365 days: give `--valid` a time such as 90d")]
+    Validity,
     #[error("the {what} `{value}` is given twice; each must be its own")]
     Twice { what: &'static str, value: String },
     #[error(

@@ -17,7 +17,7 @@ mod error;
 mod member;
 mod operator;
 
-use std::{fs, io, path::Path};
+use std::{fs, io, path::Path, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
@@ -29,13 +29,13 @@ pub use self::{
     coordinator::{Replacement, add_coordinator, renew_coordinator, replace_coordinator},
     error::InitError,
     member::Member,
-    operator::{issue_operator, sign_operator},
+    operator::{issue_operator, issue_operator_for, sign_operator},
 };
 use crate::{
     csr,
     files::{self, FileError, PUBLIC_MODE},
     identity::Identity,
-    issue::{CA_VALIDITY, IssuingCa, Validity},
+    issue::{CA_VALIDITY, IssuingCa},
     roots::Roots,
     spiffe::{Role, SpiffeId, check_id, check_trust_domain},
 };
@@ -100,7 +100,7 @@ pub fn create_with_approvers(
     };
 
     files::make_private_folder(folder)?;
-    for role in Role::ALL {
+    for role in Role::OFFLINE {
         IssuingCa::create(role, trust_domain, CA_VALIDITY)?.save_new(&folder.join("ca"))?;
     }
     for member in &cluster.members {
@@ -133,11 +133,17 @@ pub fn load(folder: &Path) -> Result<Cluster, InitError> {
         .map_err(|error| FileError::content(&path, format!("is not understood: {error}")).into())
 }
 
-fn issue(folder: &Path, trust_domain: &str, role: Role, name: &str) -> Result<Identity, InitError> {
+fn issue(
+    folder: &Path,
+    trust_domain: &str,
+    role: Role,
+    name: &str,
+    valid: Duration,
+) -> Result<Identity, InitError> {
     let ca = IssuingCa::load(&folder.join("ca"), role)?;
     let (key, csr) = csr::new_key_and_csr()?;
     let name = SpiffeId::new(trust_domain, role, name)?;
-    let chain = ca.issue_from_csr(&csr, &name, Validity::lasting(role.validity()))?;
+    let chain = ca.issue_from_csr(&csr, &name, valid)?;
     Ok(Identity::new(key, chain)?)
 }
 

@@ -1,44 +1,53 @@
 //! The certificates of operators.
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use super::{Cluster, InitError, issue, load_roots};
 use crate::{
     files::{self, SECRET_MODE},
     identity::{Identity, IdentityError},
-    issue::{IssuingCa, OPERATOR_VALIDITY},
+    issue::{IssuingCa, OPERATOR_VALIDITY, OPERATOR_VALIDITY_MAX},
     person::{Request, Signed},
     spiffe::{Role, SpiffeId},
 };
 
-/// Issues a certificate (12 h) for a key that stays with its owner. The signer states the name. Nothing is written.
+/// Issues a certificate for a key that stays with its owner. The signer states the name and the time. Nothing is written.
 ///
 /// # Errors
-/// When the name is not valid, or the CA cannot be read.
+/// When the name or the time is not valid, or the CA cannot be read.
 pub fn sign_operator(
     folder: &Path,
     cluster: &Cluster,
     name: &str,
     request: &Request,
+    valid: Duration,
 ) -> Result<Signed, InitError> {
     let name = SpiffeId::new(&cluster.trust_domain, Role::Operator, name)?;
     let ca = IssuingCa::load(&folder.join("ca"), Role::Operator)?;
-    let chain = ca.issue_from_csr(request.der(), &name, OPERATOR_VALIDITY)?;
+    let chain = ca.issue_from_csr(request.der(), &name, checked(valid)?)?;
     let certificate = chain.into_iter().next().ok_or(IdentityError::NoCertificate)?;
     let endpoints = cluster
         .members
         .iter()
         .map(|member| member.endpoint(member.operator_port));
+    let enroll = cluster
+        .members
+        .iter()
+        .map(|member| member.endpoint(member.enroll_port));
     let roots = load_roots(folder, Role::Coordinator)?;
     Ok(Signed::new(
         certificate.into(),
         ca.roots()?,
         roots,
         endpoints.collect(),
+        enroll.collect(),
     )?)
 }
 
-/// Issues an operator's identity (12 h) with a new key, and returns the folder to use or copy. This is also the
+/// Issues an operator's identity (90 days) with a new key, and returns the folder to use or copy. This is also the
 /// renewal: an existing folder keeps its configuration.
 ///
 /// # Errors
@@ -48,8 +57,27 @@ pub fn issue_operator(
     cluster: &Cluster,
     name: &str,
 ) -> Result<(PathBuf, Identity), InitError> {
+    issue_operator_for(folder, cluster, name, OPERATOR_VALIDITY)
+}
+
+/// As [`issue_operator`], for this time.
+///
+/// # Errors
+/// As there, and when the time is not valid.
+pub fn issue_operator_for(
+    folder: &Path,
+    cluster: &Cluster,
+    name: &str,
+    valid: Duration,
+) -> Result<(PathBuf, Identity), InitError> {
     let home = folder.join("operators").join(name);
-    let identity = issue(folder, &cluster.trust_domain, Role::Operator, name)?;
+    let identity = issue(
+        folder,
+        &cluster.trust_domain,
+        Role::Operator,
+        name,
+        checked(valid)?,
+    )?;
     files::make_private_folder(&home)?;
     identity.save(&home.join("identity"))?;
     files::make_private_folder(&home.join("roots"))?;
@@ -59,6 +87,13 @@ pub fn issue_operator(
         files::create_new(&config, operator_config(cluster).as_bytes(), SECRET_MODE)?;
     }
     Ok((home, identity))
+}
+
+fn checked(valid: Duration) -> Result<Duration, InitError> {
+    match (Duration::from_secs(1)..=OPERATOR_VALIDITY_MAX).contains(&valid) {
+        true => Ok(valid),
+        false => Err(InitError::Validity),
+    }
 }
 
 fn operator_config(cluster: &Cluster) -> String {

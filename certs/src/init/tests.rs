@@ -17,7 +17,7 @@ fn a_cluster_is_born_complete_and_only_once() {
         identity.spiffe().to_string(),
         "spiffe://cordon.internal/coordinator/c2"
     );
-    for role in Role::ALL {
+    for role in Role::OFFLINE {
         Roots::load(&home.join(format!("roots/{role}.pem"))).unwrap();
     }
     IssuingCa::load(&home.join("issuers"), Role::Agent).unwrap();

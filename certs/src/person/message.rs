@@ -6,13 +6,14 @@ use pem::{EncodeConfig, LineEnding, Pem};
 use rustls_pki_types::CertificateDer;
 
 use super::PersonError;
-use crate::{Leaf, Role, Roots, csr, leaf::parse_x509};
+use crate::{Leaf, Roots, csr, leaf::parse_x509};
 
 const REQUEST: &str = "CERTIFICATE REQUEST";
 const CERTIFICATE: &str = "CERTIFICATE";
 const ISSUER: &str = "CORDON OPERATOR CA";
 const ROOT: &str = "CORDON COORDINATOR CA";
 const ENDPOINTS: &str = "CORDON ENDPOINTS";
+const ENROLL_ENDPOINTS: &str = "CORDON ENROLL ENDPOINTS";
 
 /// A signing request (PKCS#10) whose proof of possession was checked.
 pub struct Request {
@@ -38,7 +39,7 @@ impl Request {
         encode(REQUEST, &self.der)
     }
 
-    pub(crate) fn der(&self) -> &[u8] {
+    pub fn der(&self) -> &[u8] {
         &self.der
     }
 
@@ -55,6 +56,8 @@ pub struct Signed {
     pub roots: Roots,
     /// `host:port` of the operators' listeners; at least one.
     pub endpoints: Vec<String>,
+    /// `host:port` of the enrolment listeners, for logins and renewals. Empty if the signer does not say.
+    pub enroll_endpoints: Vec<String>,
     pub(super) certificate: CertificateDer<'static>,
     /// Only used to notice a damaged certificate before it replaces a working one.
     issuer: Roots,
@@ -68,15 +71,20 @@ impl Signed {
     pub fn parse(file: &[u8]) -> Result<Signed, PersonError> {
         let blocks = blocks(file)?;
         let certificate = only(&blocks, CERTIFICATE)?.into();
-        let endpoints = only(&blocks, ENDPOINTS)?;
+        let lines = |block: &[u8]| {
+            String::from_utf8_lossy(block)
+                .lines()
+                .map(str::to_owned)
+                .collect()
+        };
+        let endpoints = lines(&only(&blocks, ENDPOINTS)?);
+        let enroll = all(&blocks, ENROLL_ENDPOINTS).pop().unwrap_or_default();
         Signed::new(
             certificate,
             Roots::from_der(all(&blocks, ISSUER))?,
             Roots::from_der(all(&blocks, ROOT))?,
-            String::from_utf8_lossy(&endpoints)
-                .lines()
-                .map(str::to_owned)
-                .collect(),
+            endpoints,
+            lines(&enroll),
         )
     }
 
@@ -84,24 +92,38 @@ impl Signed {
         let mut text = encode(CERTIFICATE, &self.certificate);
         text.extend(self.issuer.der().map(|der| encode(ISSUER, der)));
         text.extend(self.roots.der().map(|der| encode(ROOT, der)));
-        text + &encode(ENDPOINTS, self.endpoints.join("\n").as_bytes())
+        text += &encode(ENDPOINTS, self.endpoints.join("\n").as_bytes());
+        if !self.enroll_endpoints.is_empty() {
+            text += &encode(ENROLL_ENDPOINTS, self.enroll_endpoints.join("\n").as_bytes());
+        }
+        text
     }
 
-    pub(crate) fn new(
+    /// Puts an answer together.
+    ///
+    /// # Errors
+    /// When `issuer` did not sign the certificate, or an endpoint is not `host:port`.
+    pub fn new(
         certificate: CertificateDer<'static>,
         issuer: Roots,
         roots: Roots,
         endpoints: Vec<String>,
+        enroll_endpoints: Vec<String>,
     ) -> Result<Signed, PersonError> {
         let leaf = Leaf::parse(&certificate)?;
-        if leaf.spiffe.role() != Role::Operator
+        if !leaf.spiffe.role().calls_as_operator()
             || !issuer.der().any(|ca| is_signed_by(&certificate, &ca.into()))
         {
             return Err(PersonError::Damaged(
                 "the operators' CA did not sign this certificate".to_owned(),
             ));
         }
-        if endpoints.is_empty() || !endpoints.iter().all(|endpoint| is_endpoint(endpoint)) {
+        if endpoints.is_empty()
+            || !endpoints
+                .iter()
+                .chain(&enroll_endpoints)
+                .all(|endpoint| is_endpoint(endpoint))
+        {
             return Err(PersonError::Damaged(
                 "its endpoints are not `host:port`".to_owned(),
             ));
@@ -110,6 +132,7 @@ impl Signed {
             leaf,
             roots,
             endpoints,
+            enroll_endpoints,
             certificate,
             issuer,
         })

@@ -1,8 +1,8 @@
 //! TLS 1.3 with one verified SPIFFE name on each side that has a certificate.
 //!
 //! Every connection has TLS 1.3, ALPN `h2` and ECDSA P-256 signatures. There are no tickets, no session store and no
-//! early data, so every connection's certificate is verified again. No server name is sent. A listener trusts exactly
-//! one role's CA.
+//! early data, so every connection's certificate is verified again. No server name is sent. A listener trusts each CA
+//! for exactly one role.
 //!
 //! | file | noun |
 //! |---|---|

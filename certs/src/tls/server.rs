@@ -67,15 +67,47 @@ impl ServerTls {
         trust_domain: &str,
         denies: Option<DenialHook>,
     ) -> Result<ServerTls, ServerTlsError> {
+        let clients = match (client_roots, role) {
+            (Some(roots), Some(role)) => vec![(role, roots)],
+            (None, None) => Vec::new(),
+            _ => return Err(ServerTlsError::HalfTrust),
+        };
+        ServerTls::build(&identity, &clients, trust_domain, denies)
+    }
+
+    /// As [`ServerTls::with_denial`], for a listener of several roles. Each role has its own CAs.
+    ///
+    /// # Errors
+    /// When no role is given, or the configuration is not valid.
+    pub fn for_roles(
+        identity: &Identity,
+        clients: &[(Role, Roots)],
+        trust_domain: &str,
+        denies: DenialHook,
+    ) -> Result<ServerTls, ServerTlsError> {
+        match clients {
+            [] => Err(ServerTlsError::HalfTrust),
+            _ => ServerTls::build(identity, clients, trust_domain, Some(denies)),
+        }
+    }
+
+    fn build(
+        identity: &Identity,
+        clients: &[(Role, Roots)],
+        trust_domain: &str,
+        denies: Option<DenialHook>,
+    ) -> Result<ServerTls, ServerTlsError> {
         let builder = ServerConfig::builder_with_provider(provider()).with_protocol_versions(&[&TLS13])?;
-        let builder =
-            match (client_roots, role) {
-                (Some(roots), Some(role)) => builder.with_client_cert_verifier(Arc::new(
-                    ClientVerifier::new(&roots, role, trust_domain.to_owned(), denies)?,
-                )),
-                (None, None) => builder.with_no_client_auth(),
-                _ => return Err(ServerTlsError::HalfTrust),
-            };
+        let builder = match clients {
+            [] => builder.with_no_client_auth(),
+            [(role, roots), further @ ..] => {
+                let mut verifier = ClientVerifier::new(roots, *role, trust_domain.to_owned(), denies)?;
+                for (role, roots) in further {
+                    verifier.add_role(*role, roots)?;
+                }
+                builder.with_client_cert_verifier(Arc::new(verifier))
+            }
+        };
         let certificates = Arc::new(ServerCertificates {
             plain: CertificateCell::new(Some(identity.certified().clone())),
             with_hosts: CertificateCell::new(None),

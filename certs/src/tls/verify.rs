@@ -51,6 +51,8 @@ pub(crate) enum RefusedPeer {
 pub(crate) struct ClientVerifier {
     chain: Arc<dyn ClientCertVerifier>,
     role: Role,
+    /// Further roles of the listener. The CAs of one role never vouch for another.
+    further: Vec<(Role, Arc<dyn ClientCertVerifier>)>,
     trust_domain: String,
     provider: Arc<CryptoProvider>,
     denies: Option<DenialHook>,
@@ -63,17 +65,40 @@ impl ClientVerifier {
         trust_domain: String,
         denies: Option<DenialHook>,
     ) -> Result<ClientVerifier, rustls::server::VerifierBuilderError> {
-        let provider = provider();
-        let chain =
-            WebPkiClientVerifier::builder_with_provider(Arc::new(roots.store()), provider.clone()).build()?;
         Ok(ClientVerifier {
-            chain,
+            chain: chain_verifier(roots)?,
             role,
+            further: Vec::new(),
             trust_domain,
-            provider,
+            provider: provider(),
             denies,
         })
     }
+
+    /// Also accepts this role, from these CAs only.
+    pub(super) fn add_role(
+        &mut self,
+        role: Role,
+        roots: &Roots,
+    ) -> Result<(), rustls::server::VerifierBuilderError> {
+        self.further.push((role, chain_verifier(roots)?));
+        Ok(())
+    }
+
+    /// The role that a certificate must have, and the CAs for it. The unverified name only chooses among them.
+    fn expected_for(&self, certificate: &CertificateDer<'_>) -> (Role, &dyn ClientCertVerifier) {
+        let claims = |role: Role| Leaf::parse(certificate).is_ok_and(|leaf| leaf.spiffe.role() == role);
+        match self.further.iter().find(|(role, _)| claims(*role)) {
+            Some((role, chain)) => (*role, chain.as_ref()),
+            None => (self.role, self.chain.as_ref()),
+        }
+    }
+}
+
+fn chain_verifier(
+    roots: &Roots,
+) -> Result<Arc<dyn ClientCertVerifier>, rustls::server::VerifierBuilderError> {
+    WebPkiClientVerifier::builder_with_provider(Arc::new(roots.store()), provider()).build()
 }
 
 impl ClientCertVerifier for ClientVerifier {
@@ -89,8 +114,9 @@ impl ClientCertVerifier for ClientVerifier {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         check_length(intermediates)?;
-        self.chain.verify_client_cert(end_entity, intermediates, now)?;
-        let leaf = check_leaf(end_entity, Purpose::Client, self.role, Some(&self.trust_domain))?;
+        let (role, chain) = self.expected_for(end_entity);
+        chain.verify_client_cert(end_entity, intermediates, now)?;
+        let leaf = check_leaf(end_entity, Purpose::Client, role, Some(&self.trust_domain))?;
         if self.denies.as_ref().is_some_and(|denies| denies(&leaf)) {
             return Err(CertificateError::Revoked.into());
         }

@@ -166,10 +166,18 @@ impl Cluster {
         let home = self.init_folder.with_file_name("people").join(name);
         let (identity, roots) = (home.join("identity"), home.join("roots/coordinator.pem"));
         let say = |error: &dyn std::fmt::Display| WorldError::Certificates(error.to_string());
-        let request = certs::person::request(&identity).map_err(|error| say(&error))?;
-        let signed = certs::init::sign_operator(&self.init_folder, &self.info, name, &request)
+        let request =
+            certs::person::request(&identity, None, &certs::passphrase::none).map_err(|error| say(&error))?;
+        let signed = certs::init::sign_operator(
+            &self.init_folder,
+            &self.info,
+            name,
+            &request,
+            certs::OPERATOR_VALIDITY,
+        )
+        .map_err(|error| say(&error))?;
+        certs::person::install(&signed, &identity, &roots, None, &certs::passphrase::none)
             .map_err(|error| say(&error))?;
-        certs::person::install(&signed, &identity, &roots, None).map_err(|error| say(&error))?;
         OperatorClient::new(&home, &self.info.trust_domain, signed.endpoints)
     }
 
