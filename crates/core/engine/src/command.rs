@@ -27,7 +27,7 @@ mod report;
 mod start;
 
 pub use crate::compat::LabelRule;
-pub use access::{AccessCommand, RefusedCall, SignedPolicyChange};
+pub use access::{AccessCommand, CredentialCommand, RefusedCall, SignedPolicyChange};
 pub use decision::{Decision, Gated, InitialOutcome, NewTask, NewTasks, NewUndo, Verdict};
 pub use documents::{DocumentKind, SetDocument};
 pub use event_log::{EventBlock, SourceProgress};

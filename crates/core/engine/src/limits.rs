@@ -83,6 +83,10 @@ pub(crate) const ROLE_BINDINGS_MAX: usize = 10_000;
 pub(crate) const PEOPLE_MAX: usize = 10_000;
 /// Certificates that are remembered of one person.
 pub(crate) const CERTIFICATES_REMEMBERED_MAX: usize = 16;
+/// The subject of an account at a provider (OpenID Connect Core, 2).
+pub(crate) const SUBJECT_BYTES_MAX: usize = 255;
+/// Logins of one person that are valid at once.
+pub(crate) const LOGINS_MAX: usize = 16;
 /// Entries of the denylist for operators and coordinators.
 pub(crate) const REVOCATIONS_MAX: usize = 10_000;
 /// Roles that the policy names as approvers.

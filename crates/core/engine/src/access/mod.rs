@@ -4,6 +4,7 @@
 //! every call against the same rules.
 
 mod guards;
+mod identity;
 mod permission;
 mod policy;
 mod revocation;
@@ -11,6 +12,7 @@ mod scope;
 
 pub(crate) use guards::normal;
 pub use guards::{Caps, ConnectionRule, Guards, GuardsChange};
+pub use identity::{Account, Program};
 pub use permission::{ADMIN, Denial, Permission};
 pub(crate) use permission::{APPROVER, BUILT_IN_ROLES, RESPONDER, VIEWER};
 pub use policy::{APPROVERS_DEFAULT, Policy, PolicyChange};

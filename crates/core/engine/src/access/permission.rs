@@ -25,6 +25,8 @@ pub enum Permission {
     Answer,
     /// Start and control runs, and read evidence.
     Respond,
+    /// Store a file that starts nothing. Admins store only YARA rules, to publish them.
+    Store,
     /// Publish playbooks and feed triggers. Their runs may reach any host.
     Automate,
     /// Halt the cluster. A scope does not limit this, because an emergency cannot wait for somebody else.
@@ -42,7 +44,7 @@ impl Permission {
             Permission::Connect | Permission::View => true,
             Permission::Answer => role != VIEWER,
             Permission::Respond | Permission::Automate => role == RESPONDER,
-            Permission::Stop | Permission::Lift => role == RESPONDER || role == ADMIN,
+            Permission::Store | Permission::Stop | Permission::Lift => role == RESPONDER || role == ADMIN,
             Permission::Administer => role == ADMIN,
         }
     }
@@ -55,6 +57,7 @@ impl Permission {
             | Permission::View
             | Permission::Answer
             | Permission::Respond
+            | Permission::Store
             | Permission::Stop => false,
         }
     }
@@ -66,7 +69,7 @@ impl Permission {
             Permission::View => "a role, at least viewer",
             Permission::Answer => "a role that the request names, such as approver",
             Permission::Respond | Permission::Automate => "the role responder",
-            Permission::Stop | Permission::Lift => "the role responder or admin",
+            Permission::Store | Permission::Stop | Permission::Lift => "the role responder or admin",
             Permission::Administer => "the role admin",
         }
     }
@@ -79,6 +82,9 @@ pub enum Denial {
     /// The certificate of this operator or coordinator is on the denylist.
     #[error("the certificate of {0} was revoked")]
     Revoked(String),
+    /// Only people answer requests.
+    #[error("{0} is a program, and programs cannot approve or answer")]
+    Program(String),
     /// No role of the person gives the permission.
     #[error("this needs {}, and {operator} has {held}", .needed.requirement())]
     Role {

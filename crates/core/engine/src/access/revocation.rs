@@ -65,6 +65,9 @@ pub struct Certificate {
     pub serial: String,
     /// When it was issued, in Unix milliseconds.
     pub issued_at_ms: u64,
+    /// When it ends, in Unix milliseconds. None: an earlier version recorded it, when each lasted 12 hours.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_at_ms: Option<u64>,
 }
 
 impl Revocation {

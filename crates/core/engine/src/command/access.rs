@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::Command;
-use crate::access::{Certificate, Permission, PolicyChange, Revocation, Scope};
+use crate::access::{Account, Certificate, Permission, PolicyChange, Revocation, Scope};
 use crate::id::{AgentId, ApprovalId, Digest};
 use crate::time::Timestamp;
 
@@ -40,6 +40,8 @@ pub enum AccessCommand {
         /// The new scope.
         scope: Scope,
     },
+    /// A command about logins and programs.
+    Credential(CredentialCommand),
     /// Changes the policy, or asks approvers to.
     SetPolicy {
         /// The new values.
@@ -97,6 +99,63 @@ pub struct SignedPolicyChange {
     pub reason: String,
 }
 
+/// A command about the certificates that the cluster issues. A coordinator issues one only after the commit.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CredentialCommand {
+    /// Lets an account sign in as a person, or asks approvers to.
+    Link {
+        /// The person's id.
+        operator: String,
+        /// The account at the provider.
+        account: Account,
+        /// Accepts a person who is not known.
+        is_new: bool,
+    },
+    /// Ends a person's logins.
+    Unlink {
+        /// The person's id.
+        operator: String,
+    },
+    /// The provider has told a coordinator that the holder of a key signed in.
+    Login {
+        /// The person to whom the account must be linked.
+        operator: String,
+        /// The account that signed in.
+        account: Account,
+        /// SHA-256 of the key.
+        key: Digest,
+    },
+    /// Makes a program's identity.
+    AddProgram {
+        /// The program's id.
+        program: String,
+        /// SHA-256 of its key.
+        key: Digest,
+        /// The program exists, and gets this key in the place of its own.
+        replaces: bool,
+    },
+    /// A program has proved the key of a certificate to a coordinator, and asks for its next one.
+    RenewProgram {
+        /// The certificate whose key was proved.
+        current: Certificate,
+        /// SHA-256 of the next key.
+        next: Digest,
+    },
+}
+
+impl CredentialCommand {
+    fn name_and_subject(&self) -> (&'static str, String) {
+        match self {
+            CredentialCommand::Link { operator, .. } => ("user.link", operator.clone()),
+            CredentialCommand::Unlink { operator } => ("user.unlink", operator.clone()),
+            CredentialCommand::Login { operator, .. } => ("user.login", operator.clone()),
+            CredentialCommand::AddProgram { program, .. } => ("user.program", program.clone()),
+            CredentialCommand::RenewProgram { current, .. } => ("user.renew", current.id.clone()),
+        }
+    }
+}
+
 /// Calls of one kind that a coordinator refused.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RefusedCall {
@@ -120,6 +179,7 @@ impl AccessCommand {
             AccessCommand::Grant { operator, .. } => ("role.grant", operator.clone()),
             AccessCommand::Withdraw { operator, .. } => ("role.revoke", operator.clone()),
             AccessCommand::SetScope { operator, .. } => ("user.scope", operator.clone()),
+            AccessCommand::Credential(command) => command.name_and_subject(),
             AccessCommand::SetPolicy { .. } => ("policy.set", "policy".to_owned()),
             AccessCommand::SetSignedPolicy(_) => ("policy.override", "policy".to_owned()),
             AccessCommand::WithdrawRequest { approval, .. } => ("approval.withdraw", approval.to_string()),

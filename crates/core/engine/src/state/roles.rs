@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use values::first_chars;
 
-use crate::access::ADMIN;
+use crate::access::{ADMIN, Program};
 use crate::command::Actor;
 use crate::effect::Reply;
 use crate::error::Refusal;
@@ -18,9 +18,17 @@ use crate::state::{ApplyContext, State};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roles {
     by_operator: BTreeMap<String, BTreeSet<String>>,
+    /// The operators that are programs.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) programs: BTreeMap<String, Program>,
 }
 
 impl Roles {
+    /// The program with this id. None: the id is a person's, or unknown.
+    pub fn program(&self, id: &str) -> Option<&Program> {
+        self.programs.get(id)
+    }
+
     /// An operator's roles, sorted.
     pub fn of(&self, operator: &str) -> impl Iterator<Item = &str> {
         self.by_operator
@@ -50,11 +58,12 @@ impl Roles {
         roles.iter().find(|role| held.contains(*role)).map(String::as_str)
     }
 
-    /// The holders of any of these roles, sorted, without `except`.
+    /// The people who hold any of these roles, sorted, without `except`.
     pub fn holders(&self, roles: &[String], except: Option<&str>) -> Vec<String> {
         self.by_operator
             .keys()
             .filter(|operator| except != Some(operator.as_str()))
+            .filter(|operator| self.program(operator).is_none())
             .filter(|operator| self.first_held(operator, roles).is_some())
             .cloned()
             .collect()
@@ -87,6 +96,7 @@ impl State {
             ROLE_BINDINGS_MAX,
         )?;
         self.check_may_hold(operator, role, self.scope_of(operator))?;
+        self.check_program_role(operator, role, ctx)?;
         self.add_role(operator, role, ctx);
         Ok(Reply::Done)
     }

@@ -84,6 +84,11 @@ fn roles_scopes_and_revocations_hold() {
 }
 
 #[test]
+fn logins_and_programs_hold() {
+    assert!(check(include_str!("../access/credentials.txt")) > 0);
+}
+
+#[test]
 fn a_connection_is_no_way_around_the_rules() {
     assert!(check(include_str!("../access/connections.txt")) > 0);
 }
@@ -355,6 +360,9 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
             state.hosts_changed(state.now()).len(),
             state.hosts_isolated(state.now()).len()
         ),
+        ["login-key", person, key] => state.is_login_key(person, &digest(key)).to_string(),
+        ["program-key", program, key] => state.is_program_key(program, &digest(key)).to_string(),
+        ["holders", role] => state.roles().holders(&[(*role).to_owned()], None).join(" "),
         ["people"] => joined(state.people(), " "),
         ["roles"] => joined(state.roles().of(person), " "),
         ["permissions"] => {
@@ -409,6 +417,7 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
                 key: digest(key),
                 serial: serial.into(),
                 issued_at_ms: issued.parse().expect("ms"),
+                expires_at_ms: None,
             };
             state.is_revoked(&certificate).to_string()
         }

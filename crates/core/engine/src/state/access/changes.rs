@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{acting_person, check_reason};
-use crate::access::{APPROVERS_DEFAULT, Policy, PolicyChange, VIEWER};
+use crate::access::{APPROVERS_DEFAULT, Account, Policy, PolicyChange, VIEWER};
 use crate::command::SetDocument;
 use crate::effect::Reply;
 use crate::error::Refusal;
@@ -48,6 +48,8 @@ pub enum Change {
     Document(SetDocument),
     /// Nothing: it was done without approvers, and waits for a review. It names the run, if the glass was broken.
     Review(Option<RunId>),
+    /// A person, and the account that is to sign in as that person.
+    Link(String, Account),
 }
 
 impl ChangeRequest {
@@ -55,7 +57,7 @@ impl ChangeRequest {
     pub fn host(&self) -> Option<&AgentId> {
         match &self.change {
             Change::Labels(host, _) => Some(host),
-            Change::Policy(_) | Change::Document(_) | Change::Review(_) => None,
+            Change::Policy(_) | Change::Document(_) | Change::Review(_) | Change::Link(..) => None,
         }
     }
 
@@ -71,7 +73,7 @@ impl ChangeRequest {
     pub fn document_text(&self) -> Option<&str> {
         match &self.change {
             Change::Document(set) => set.text.as_deref(),
-            Change::Labels(..) | Change::Policy(_) | Change::Review(_) => None,
+            Change::Labels(..) | Change::Policy(_) | Change::Review(_) | Change::Link(..) => None,
         }
     }
 
@@ -82,6 +84,7 @@ impl ChangeRequest {
             Change::Policy(_) | Change::Review(None) => "policy".to_owned(),
             Change::Review(Some(run)) => run.to_string(),
             Change::Document(set) => set.name_and_subject().1,
+            Change::Link(operator, _) => operator.clone(),
         }
     }
 }
@@ -156,6 +159,7 @@ impl State {
             Change::Labels(host, labels) => self.relabel(&host, &labels, ctx),
             Change::Document(set) => self.store_document(&set, requester, ctx),
             Change::Policy(policy) => self.replace_policy(policy, reason, ctx),
+            Change::Link(operator, account) => self.link(&operator, &account, ctx),
             Change::Review(_) => {}
         }
     }

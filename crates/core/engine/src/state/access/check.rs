@@ -19,6 +19,9 @@ impl State {
         if self.is_revoked_for_good(Party::Operator, operator) {
             return Err(Denial::Revoked(operator.to_owned()));
         }
+        if needed == Permission::Answer && self.roles.program(operator).is_some() {
+            return Err(Denial::Program(operator.to_owned()));
+        }
         if !self.access.rules().checks_permissions || needed == Permission::Connect {
             return Ok(());
         }

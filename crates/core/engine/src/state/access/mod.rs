@@ -5,6 +5,8 @@
 //! | `check` | answers whether a person may do something, and what a person may see |
 //! | `reach` | applies scopes and the rules of connections to all that a run touches besides its targets |
 //! | `people` | grants, withdrawals and scopes |
+//! | `logins` | the accounts that sign in as people |
+//! | `programs` | the identities of programs |
 //! | `revocations` | the denylist |
 //! | `two_person_hold` | holds tasks back for two people, where the policy says so |
 //! | `devices` | finds the hosts that calls change through other systems |
@@ -19,7 +21,9 @@ mod assets;
 mod changes;
 mod check;
 mod devices;
+mod logins;
 mod people;
+mod programs;
 mod reach;
 mod reviews;
 mod revocations;
@@ -35,7 +39,7 @@ use serde_json::json;
 use values::first_chars;
 
 use crate::access::{Certificate, Policy, Scope};
-use crate::command::{AccessCommand, Actor, Command, RefusedCall};
+use crate::command::{AccessCommand, Actor, Command, CredentialCommand, RefusedCall};
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::id::{Digest, RunId};
@@ -61,6 +65,9 @@ pub struct Access {
     people: BTreeMap<String, Scope>,
     /// The certificates that each person has used last, oldest first.
     certificates: BTreeMap<String, Vec<Certificate>>,
+    /// The account of each person who may sign in.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    logins: BTreeMap<String, logins::Link>,
     /// The denylist, oldest first. It only grows.
     revoked: Vec<Revoked>,
     stop: Option<EmergencyStop>,
@@ -123,6 +130,7 @@ impl State {
             } => self.grant(operator, roles, scope.as_ref(), *is_new, ctx)?,
             AccessCommand::Withdraw { operator, roles } => self.withdraw(operator, roles, ctx)?,
             AccessCommand::SetScope { operator, scope } => self.set_scope(operator, scope, ctx)?,
+            AccessCommand::Credential(command) => return self.apply_credential(command, ctx),
             AccessCommand::SetPolicy { change, reason } => return self.set_policy(change, reason, ctx),
             AccessCommand::SetSignedPolicy(signed) => self.set_signed_policy(signed, ctx)?,
             AccessCommand::WithdrawRequest { approval, reason } => {
@@ -133,6 +141,37 @@ impl State {
             AccessCommand::LiftStop { reason } => self.lift_stop(reason, ctx)?,
             AccessCommand::ReadEvidence { sha256 } => self.record_read(sha256, ctx)?,
             AccessCommand::Refused(calls) => self.record_refused(calls, ctx),
+        }
+        Ok(Reply::Done)
+    }
+
+    fn apply_credential(
+        &mut self,
+        command: &CredentialCommand,
+        ctx: &mut ApplyContext<'_>,
+    ) -> Result<Reply, Refusal> {
+        match command {
+            CredentialCommand::Link {
+                operator,
+                account,
+                is_new,
+            } => {
+                return self.ask_to_link(operator, account, *is_new, ctx);
+            }
+            CredentialCommand::Unlink { operator } => self.unlink(operator, ctx)?,
+            CredentialCommand::Login {
+                operator,
+                account,
+                key,
+            } => self.log_in(operator, account, *key, ctx)?,
+            CredentialCommand::AddProgram {
+                program,
+                key,
+                replaces,
+            } => {
+                self.add_program(program, *key, *replaces, ctx)?;
+            }
+            CredentialCommand::RenewProgram { current, next } => self.renew_program(current, *next, ctx)?,
         }
         Ok(Reply::Done)
     }
@@ -191,6 +230,14 @@ fn acting_person(ctx: &ApplyContext<'_>) -> Result<String, Refusal> {
     ctx.actor
         .person()
         .ok_or_else(|| Refusal::Invalid("only people give this command".into()))
+}
+
+/// Only a coordinator can have checked a proof.
+fn check_not_person(ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
+    match ctx.actor.person() {
+        None => Ok(()),
+        Some(_) => Err(Refusal::Invalid("only coordinators give this command".into())),
+    }
 }
 
 fn check_reason(reason: &str) -> Result<(), Refusal> {

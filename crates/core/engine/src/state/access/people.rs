@@ -78,6 +78,7 @@ impl State {
                 return Err(Refusal::Own(role.clone()));
             }
             self.check_may_hold(operator, role, scope.unwrap_or(self.scope_of(operator)))?;
+            self.check_program_role(operator, role, ctx)?;
         }
         if let Some(scope) = scope {
             check_scope(operator, scope, is_self || self.roles.holds(operator, ADMIN))?;
@@ -169,12 +170,17 @@ impl State {
         role: &str,
         scope: &Scope,
     ) -> Result<(), Refusal> {
+        self.check_not_revoked(operator)?;
+        check_scope(operator, scope, role == ADMIN)
+    }
+
+    pub(super) fn check_not_revoked(&self, operator: &str) -> Result<(), Refusal> {
         if self.is_revoked_for_good(Party::Operator, operator) {
             return Err(Refusal::State(format!(
                 "{operator} was revoked for good: sign a certificate for another id"
             )));
         }
-        check_scope(operator, scope, role == ADMIN)
+        Ok(())
     }
 
     pub(in crate::state) fn check_may_lose(&self, operator: &str, role: &str) -> Result<(), Refusal> {

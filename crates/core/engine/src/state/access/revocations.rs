@@ -138,7 +138,6 @@ impl State {
         }
     }
 
-    /// The certificate may have been stolen, so the person's pending approvals and change requests are voided.
     fn revoke_operator(
         &mut self,
         id: &str,
@@ -149,10 +148,16 @@ impl State {
             self.withdraw(id, &[], ctx)?;
         }
         self.introduce(id);
-        self.void_answers_of(id, "a certificate was revoked", ctx);
+        self.distrust(id, "a certificate was revoked", ctx);
+        Ok(())
+    }
+
+    /// A credential may have been stolen, so the person's pending approvals and change requests are voided.
+    pub(super) fn distrust(&mut self, id: &str, why: &str, ctx: &mut ApplyContext<'_>) {
+        self.void_answers_of(id, why, ctx);
         self.void_agreements_of(id, ctx);
         self.cancel_changes(|change| change.requester == id, ctx);
-        Ok(())
+        self.cancel_links_to(id, ctx);
     }
 
     /// A revoked member cannot vote, but counts towards the cluster's size until it is removed.

@@ -1,6 +1,6 @@
 //! Checks an answer: who gives it, and whether it fits the request.
 
-use crate::access::Permission;
+use crate::access::{Denial, Permission};
 use crate::command::{Actor, AnswerContent, GiveAnswer};
 use crate::effect::Reply;
 use crate::error::{AnswerRefusal, Refusal};
@@ -54,6 +54,9 @@ impl State {
     /// # Errors
     /// Why the person may not answer.
     pub fn may_answer(&self, operator: &str, id: ApprovalId) -> Result<(String, Vec<String>), Refusal> {
+        if self.roles.program(operator).is_some() {
+            return Err(Denial::Program(operator.to_owned()).into());
+        }
         let approval = self.open_approval(operator, id)?;
         let (id, operator) = (id.0, operator.to_owned());
         let mut held = approval.roles.clone();
@@ -62,12 +65,17 @@ impl State {
             let roles = approval.roles.join(" or ");
             return Err(AnswerRefusal::Foreign { id, operator, roles }.into());
         };
-        if [&approval.barred, &approval.retried_by].contains(&&Some(operator.clone())) {
+        if approval
+            .barred
+            .iter()
+            .chain(&approval.retried_by)
+            .any(|id| self.acts_as(&operator, id))
+        {
             return Err(AnswerRefusal::Requester { id, operator }.into());
         }
         if approval
             .barred_publishers()
-            .any(|publisher| *publisher == operator)
+            .any(|publisher| self.acts_as(&operator, publisher))
         {
             return Err(AnswerRefusal::Publisher { id, operator }.into());
         }

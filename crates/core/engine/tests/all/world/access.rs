@@ -25,6 +25,7 @@ impl World {
                 key: digest(plain[1]),
                 serial: plain[2].to_owned(),
                 issued_at_ms: 0,
+                expires_at_ms: None,
             }),
             // user-grant PERSON ROLE... [site=SITE] [new=1]
             "user-grant" => AccessCommand::Grant {
@@ -98,7 +99,7 @@ impl World {
                 );
                 return true;
             }
-            _ => return false,
+            _ => return self.credentials(words),
         };
         self.ask(self.actor.clone(), Command::Access(Box::new(command)));
         true

@@ -3,6 +3,7 @@
 #![allow(dead_code, reason = "each test uses its own part")]
 
 mod access;
+mod credentials;
 mod explain;
 mod fleet;
 mod incidents;
