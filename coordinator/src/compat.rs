@@ -40,3 +40,6 @@ pub(crate) fn refuse_moved_evidence_key(table: &mut Table<'_>) {
 pub(crate) fn next_mark(mark: String, describes_machine: bool) -> String {
     if describes_machine { mark } else { String::new() }
 }
+
+/// How long every operator's certificate lasted before the state recorded its end.
+pub(crate) const OPERATOR_VALIDITY_MS: u64 = 12 * 60 * 60 * 1000;

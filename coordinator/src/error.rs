@@ -27,6 +27,18 @@ pub enum ApiError {
     /// The certificate has expired since the handshake.
     #[error("your certificate has expired")]
     CertificateExpired,
+    /// The cluster does not accept the key of a login or a program (any more).
+    #[error("this key of {0} is no longer accepted: it was replaced, or the account was unlinked")]
+    KeyReplaced(String),
+    /// The coordinator's configuration names no provider.
+    #[error("this coordinator has no identity provider")]
+    NoProvider,
+    /// The identity provider cannot be reached, or refuses.
+    #[error("the identity provider failed: {0}")]
+    Provider(connect::CallError),
+    /// The provider knows the account with this subject, and the cluster does not.
+    #[error("you signed in with the account {0:?}, which is linked to nobody")]
+    NotLinked(String),
     /// The change is not made until approvers agree.
     #[error("nothing has changed yet: it waits for approval {id}; {who} can answer")]
     ApprovalNeeded {
@@ -170,7 +182,23 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
         ApiError::CertificateExpired => (
             Code::PermissionDenied,
             "certificate_expired",
-            "get a new one: `cordon auth request`",
+            "get a new one: `cordon auth request`, `cordon auth login`, or for a program `cordon auth renew`",
+        ),
+        ApiError::KeyReplaced(_) => (
+            Code::PermissionDenied,
+            "key_replaced",
+            "a person runs `cordon auth login` again; a program reads its identity folder again",
+        ),
+        ApiError::NoProvider => (
+            Code::FailedPrecondition,
+            "no_provider",
+            "add [login] to the configuration of every coordinator: see docs/guides/credentials.md",
+        ),
+        ApiError::Provider(error) => describe_provider(error),
+        ApiError::NotLinked(_) => (
+            Code::PermissionDenied,
+            "not_linked",
+            "tell an admin that account, for `cordon user link YOUR-NAME ACCOUNT`",
         ),
         ApiError::ApprovalNeeded { .. } => (
             Code::FailedPrecondition,
@@ -221,7 +249,7 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
         ApiError::TooMany => (
             Code::ResourceExhausted,
             "too_many",
-            "wait a minute, then try with a valid token",
+            "wait a minute, then try with a valid token or login",
         ),
         ApiError::TooCostly { .. } => (
             Code::ResourceExhausted,
@@ -278,6 +306,22 @@ const HALTED: (Code, &str, &str) = (
     "halted",
     "ask another node, and look at this one's log",
 );
+
+fn describe_provider(error: &connect::CallError) -> (Code, &'static str, &'static str) {
+    use connect::codes::{TIMEOUT, UNAVAILABLE, UNREACHABLE};
+    match error.code.as_str() {
+        TIMEOUT | UNAVAILABLE | UNREACHABLE => (
+            Code::Unavailable,
+            "provider_unreachable",
+            "every coordinator must reach the provider; certificates of the offline CA work without it",
+        ),
+        _ => (
+            Code::PermissionDenied,
+            "provider_refused",
+            "sign in again; if that fails too, an admin compares [login] with the client at the provider",
+        ),
+    }
+}
 
 fn describe_submit(error: &SubmitError) -> (Code, &'static str, &'static str) {
     match error {
@@ -398,6 +442,10 @@ fn describe_refusal(refusal: &Refusal) -> (Code, &'static str, &'static str) {
 fn describe_denial(denial: &Denial) -> (Code, &'static str, &'static str) {
     let (stable, hint) = match denial {
         Denial::Revoked(_) => ("revoked", "ask an admin for a new certificate"),
+        Denial::Program(_) => (
+            "not_allowed",
+            "a person must answer: `cordon approval show` says who may",
+        ),
         Denial::Role { .. } => (
             "not_allowed",
             "an admin gives roles with `cordon user grant`; `cordon auth whoami` names the admins",

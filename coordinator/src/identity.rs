@@ -34,6 +34,10 @@ pub struct Credentials {
     /// The CA that issues agent certificates at enrolment and renewal.
     pub agent_issuer: Arc<IssuingCa>,
     coordinator_issuer: IssuingCa,
+    /// The CA for people who sign in. Only the operators' listener trusts it.
+    pub login_issuer: Arc<IssuingCa>,
+    /// The CA for programs. Only the operators' listener trusts it.
+    pub program_issuer: Arc<IssuingCa>,
     /// The trusted roots for agent certificates.
     pub agent_roots: Roots,
     /// The roots with which agents and operators verify coordinators.
@@ -138,14 +142,30 @@ impl Credentials {
         };
         let (coordinator_roots, agent_roots) = (roots("coordinator")?, roots("agent")?);
         let denies = Arc::new(OnceLock::<DenialHook>::new());
-        let server = |roots: Option<Roots>, role: Option<Role>| {
+        let hook: DenialHook = {
             let denies = denies.clone();
-            let hook: DenialHook = Arc::new(move |leaf| denies.get().is_none_or(|denies| denies(leaf)));
-            ServerTls::with_denial(identity.clone(), roots, role, &config.trust_domain, Some(hook))
-                .map_err(|error| CredentialsError::Tls(error.to_string()))
+            Arc::new(move |leaf| denies.get().is_none_or(|denies| denies(leaf)))
+        };
+        let (login_issuer, login_roots) = derive(&coordinator_issuer, Role::Login)?;
+        let (program_issuer, program_roots) = derive(&coordinator_issuer, Role::Program)?;
+        let operators = [
+            (Role::Operator, roots("operator")?),
+            (Role::Login, login_roots),
+            (Role::Program, program_roots),
+        ];
+        let server = |roots: Option<Roots>, role: Option<Role>| {
+            ServerTls::with_denial(
+                identity.clone(),
+                roots,
+                role,
+                &config.trust_domain,
+                Some(hook.clone()),
+            )
+            .map_err(|error| CredentialsError::Tls(error.to_string()))
         };
         let mut credentials = Credentials {
-            operator: server(Some(roots("operator")?), Some(Role::Operator))?,
+            operator: ServerTls::for_roles(&identity, &operators, &config.trust_domain, hook.clone())
+                .map_err(|error| CredentialsError::Tls(error.to_string()))?,
             agent: server(Some(agent_roots.clone()), Some(Role::Agent))?,
             peer: server(Some(coordinator_roots.clone()), Some(Role::Coordinator))?,
             enroll: server(None, None)?,
@@ -153,6 +173,8 @@ impl Credentials {
                 .map_err(|error| CredentialsError::Tls(error.to_string()))?,
             agent_issuer: Arc::new(issuer(Role::Agent)?),
             coordinator_issuer,
+            login_issuer,
+            program_issuer,
             agent_roots,
             offline_roots: roots("operator")?,
             coordinator_roots,
@@ -256,6 +278,17 @@ pub(crate) async fn keep_renewed(credentials: Arc<Mutex<Credentials>>, raft: Raf
     }
 }
 
+/// The CA that every coordinator derives for a role, and its roots.
+fn derive(source: &IssuingCa, role: Role) -> Result<(Arc<IssuingCa>, Roots), CredentialsError> {
+    let issuer = source
+        .derive(role)
+        .map_err(|error| CredentialsError::Tls(error.to_string()))?;
+    let roots = issuer
+        .roots()
+        .map_err(|error| CredentialsError::Tls(error.to_string()))?;
+    Ok((Arc::new(issuer), roots))
+}
+
 /// Issues and saves a new key and certificate, replacing the old ones.
 fn reissue(
     issuer: &IssuingCa,
@@ -298,7 +331,7 @@ fn own_hosts(config: &Config) -> Vec<String> {
 pub(crate) fn for_denylist(leaf: &Leaf) -> Option<Certificate> {
     Some(Certificate {
         party: match leaf.spiffe.role() {
-            Role::Operator => Party::Operator,
+            Role::Operator | Role::Login | Role::Program => Party::Operator,
             Role::Coordinator => Party::Coordinator,
             Role::Agent => return None,
         },
@@ -306,6 +339,7 @@ pub(crate) fn for_denylist(leaf: &Leaf) -> Option<Certificate> {
         key: Digest(leaf.key_sha256),
         serial: leaf.serial.to_string(),
         issued_at_ms: program::unix_ms(leaf.not_before + BACK_DATED),
+        expires_at_ms: Some(program::unix_ms(leaf.not_after)),
     })
 }
 

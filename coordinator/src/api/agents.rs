@@ -1,5 +1,7 @@
 //! The agent API: sessions, evidence uploads, and downloads of evidence that a task names.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use engine::id::{AgentId, Digest};
 use futures::stream::BoxStream;
@@ -8,7 +10,7 @@ use proto::v1;
 use proto::v1::agent_service_server::AgentService;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::auth;
+use super::auth::{self, Share};
 use crate::control::Control;
 use crate::error::{ApiError, invalid};
 use crate::evidence::Evidence;
@@ -59,7 +61,8 @@ impl AgentService for Agents {
             .get::<certs::tls::Peer>()
             .cloned()
             .ok_or(ApiError::NotAllowed)?;
-        let inbound = request.into_inner().boxed();
+        let share = request.extensions().get::<Arc<Share>>().cloned();
+        let inbound = paced(request.into_inner(), share.ok_or(ApiError::NotAllowed)?);
         Ok(Response::new(self.hub.serve(agent, key, &peer, inbound).boxed()))
     }
 
@@ -148,6 +151,34 @@ impl AgentService for Agents {
             copies: receipt.nodes.len() as u32,
         }))
     }
+}
+
+/// What a session's message costs in units of a [`Share`], unless it has reports. Each may become a log entry.
+const MESSAGE_UNITS: usize = 20;
+/// A message costs a further unit for so many bytes.
+const UNIT_BYTES: usize = 4 << 10;
+
+/// Reads a session no faster than its agent's share allows. Flow control then makes the agent wait.
+fn paced(
+    messages: Streaming<v1::AgentMessage>,
+    share: Arc<Share>,
+) -> BoxStream<'static, Result<v1::AgentMessage, Status>> {
+    let pay = move |message: v1::AgentMessage| {
+        let share = share.clone();
+        async move {
+            share.pay(units(&message)).await;
+            Ok(message)
+        }
+    };
+    messages.and_then(pay).boxed()
+}
+
+fn units(message: &v1::AgentMessage) -> u32 {
+    let work = match &message.body {
+        Some(v1::agent_message::Body::Reports(reports)) => reports.reports.len().max(1),
+        _ => MESSAGE_UNITS,
+    };
+    u32::try_from(work + prost::Message::encoded_len(message) / UNIT_BYTES).unwrap_or(u32::MAX)
 }
 
 /// The longest path that Linux allows.

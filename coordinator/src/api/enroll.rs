@@ -51,8 +51,12 @@ impl Enroll {
         grace: Duration,
     ) -> Result<Enroll, CredentialsError> {
         let issuer = credentials.agent_issuer.clone();
-        let lapsed = LapsedVerifier::new(&credentials.agent_roots, issuer.trust_domain())
-            .map_err(|error| CredentialsError::Tls(error.to_string()))?;
+        let lapsed = LapsedVerifier::new(
+            &credentials.agent_roots,
+            certs::Role::Agent,
+            issuer.trust_domain(),
+        )
+        .map_err(|error| CredentialsError::Tls(error.to_string()))?;
         Ok(Enroll {
             control,
             issuer,
@@ -230,7 +234,7 @@ pub(crate) fn token_hash(secret: &str) -> Digest {
     Digest(Sha256::digest(secret.as_bytes()).into())
 }
 
-fn source<T>(request: &Request<T>) -> Result<SocketAddr, ApiError> {
+pub(super) fn source<T>(request: &Request<T>) -> Result<SocketAddr, ApiError> {
     match auth::caller(request)? {
         Caller::Nobody { addr } => Ok(addr),
         _ => Err(ApiError::NotAllowed),

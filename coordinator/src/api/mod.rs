@@ -4,6 +4,7 @@
 pub mod agents;
 pub mod auth;
 pub mod convert;
+pub(crate) mod credentials;
 pub mod enroll;
 mod event_store;
 pub mod limits;

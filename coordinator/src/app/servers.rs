@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::TryStreamExt;
 use proto::v1::agent_service_server::AgentServiceServer;
+use proto::v1::credential_service_server::CredentialServiceServer;
 use proto::v1::enroll_service_server::EnrollServiceServer;
 use proto::v1::event_store_service_server::EventStoreServiceServer;
 use proto::v1::operator_service_server::OperatorServiceServer;
@@ -17,6 +18,7 @@ use tonic::service::Routes;
 use super::node::Node;
 use super::{Listeners, StartError, Tasks};
 use crate::api::agents::Agents;
+use crate::api::credentials::{Certifier, Issuer};
 use crate::api::enroll::Enroll;
 use crate::api::limits::{self, Party};
 use crate::api::operator::{NodeMetadata, Operators};
@@ -77,6 +79,10 @@ fn operator_routes(
         node_name: config.name.clone(),
         ca_sha256: credentials.coordinator_roots.pin(),
         offline_roots: credentials.offline_roots.clone(),
+        programs: Issuer {
+            ca: credentials.program_issuer.clone(),
+            coordinator_roots: credentials.coordinator_roots.clone(),
+        },
     };
     let operators = Operators::new(
         node.control.clone(),
@@ -124,7 +130,15 @@ fn peer_routes(node: &Node, config: &Config, replication: RaftService) -> Routes
 fn enroll_routes(node: &Node, config: &Config, credentials: &Credentials) -> Result<Routes, StartError> {
     let grace = Duration::from_secs(config.agents.renewal_grace_days * 86_400);
     let enroll = EnrollServiceServer::new(Enroll::new(node.control.clone(), credentials, grace)?);
-    Ok(Routes::new(NamedLimit(
-        enroll.max_decoding_message_size(64 << 10),
-    )))
+    let certifier = Certifier::new(
+        node.control.clone(),
+        node.authorizer.clone(),
+        node.config.subscribe(),
+        credentials,
+    )?;
+    let certifier = CredentialServiceServer::new(certifier).max_decoding_message_size(64 << 10);
+    Ok(
+        Routes::new(NamedLimit(enroll.max_decoding_message_size(64 << 10)))
+            .add_service(NamedLimit(certifier)),
+    )
 }

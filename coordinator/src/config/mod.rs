@@ -5,8 +5,10 @@
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use connect::Connections;
+use connect::http::oidc::Provider;
 use engine::command::NodeInfo;
 use engine::id::NodeId;
 use program::config::Problem;
@@ -49,6 +51,8 @@ pub struct Config {
     pub listen: Listen,
     /// The HTTPS listener for other products, if there is one.
     pub hooks: Option<HookListener>,
+    /// The identity provider at which people sign in, if there is one.
+    pub login: Option<Arc<Provider>>,
     /// Raft timing.
     pub raft: Raft,
     /// Timing of agent sessions and certificate renewal.

@@ -5,7 +5,9 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
+use connect::http::oidc::{self, Provider};
 use connect::{Connection, Connections};
 use engine::access::APPROVERS_DEFAULT;
 use engine::command::NodeInfo;
@@ -58,6 +60,7 @@ pub(super) fn config(top: &mut Table<'_>, folder: &Path) -> Config {
         hooks: top
             .optional_table("hooks", |table| super::hooks::read(table, &home))
             .flatten(),
+        login: top.optional_table("login", |table| login(table, &home)).flatten(),
         raft: top.table("raft", raft),
         agents: top.table("agents", agents),
         evidence: top.table("evidence", |table| {
@@ -222,6 +225,23 @@ fn approvals(table: &mut Table<'_>) -> Approvals {
         table.refuse_key("notify", &format!("{to:?} is listed twice"));
     }
     Approvals { notify }
+}
+
+fn login(table: &mut Table<'_>, home: &Path) -> Option<Arc<Provider>> {
+    let config = oidc::Config {
+        issuer: table.required("issuer"),
+        client_id: table.required("client_id"),
+        client_secret_file: table.optional("client_secret_file"),
+        // Many providers compare the whole redirect URI, so the port is fixed.
+        redirect_port: table.optional("redirect_port").unwrap_or(7404),
+        ca_file: table.optional("ca_file"),
+        proxy: table.optional("proxy"),
+    };
+    let opened = Provider::open(home, config);
+    opened
+        .map_err(|error| table.refuse_key(&error.key, &error.problem))
+        .ok()
+        .map(Arc::new)
 }
 
 fn connections(all: &mut Table<'_>, home: &Path) -> Connections {

@@ -26,6 +26,7 @@ impl Config {
             members,
             listen,
             mut hooks,
+            login,
             raft,
             agents,
             evidence,
@@ -66,6 +67,7 @@ impl Config {
             .filter_map(|(key, is_changed)| is_changed.then_some(key));
         let config = Config {
             hooks,
+            login,
             events,
             approvals,
             connections: connections.keeping_unchanged(&self.connections),

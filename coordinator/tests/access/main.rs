@@ -9,6 +9,7 @@ mod matrix;
 mod objects;
 mod raw;
 mod revocation;
+mod shares;
 
 use std::time::{Duration, Instant};
 

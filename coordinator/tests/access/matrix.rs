@@ -23,7 +23,8 @@ const STANDARD: [&str; 4] = [
 fn expected(path: &str) -> (&'static str, &'static str) {
     let (service, method) = path.rsplit_once('/').unwrap();
     let people = match (service.rsplit('.').next().unwrap(), method) {
-        ("EnrollService", "Enroll" | "Renew") => return ("enroll", "*"),
+        ("EnrollService", "Enroll" | "Renew")
+        | ("CredentialService", "BeginLogin" | "FinishLogin" | "RenewProgram") => return ("enroll", "*"),
         ("AgentService", "Session" | "EvidenceOffset" | "PutEvidence" | "GetNamedEvidence") => {
             return ("agent", "agent-itself");
         }
@@ -67,7 +68,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             | "RevokeAgent" | "SplitAgent" | "CreateEnrollToken" | "ListEnrollTokens" | "RevokeEnrollToken"
             | "GrantRole" | "RevokeRole" | "SetConstant" | "SetAllowed" | "PublishDocument"
             | "RemoveDocument" | "TestConnection" | "GrantUser" | "RevokeUser" | "SetUserScope" | "SetPolicy"
-            | "RevokeCertificates",
+            | "LinkAccount" | "UnlinkAccount" | "AddProgram" | "RevokeCertificates",
         ) => "admin",
         _ => panic!("say here who may call {path}"),
     };

@@ -12,7 +12,7 @@ use crate::error::ApiError;
 /// The caller's identity. It comes from the verified certificate, never from the request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Caller {
-    /// A person.
+    /// A person or a program.
     Operator {
         /// The id in the certificate.
         id: String,
@@ -43,7 +43,7 @@ impl Caller {
         };
         let id = spiffe.id().to_owned();
         Some(match spiffe.role() {
-            certs::Role::Operator => Caller::Operator { id },
+            certs::Role::Operator | certs::Role::Login | certs::Role::Program => Caller::Operator { id },
             certs::Role::Coordinator => Caller::Coordinator { name: id },
             certs::Role::Agent => Caller::Agent {
                 id: id.parse().ok()?,

@@ -1,4 +1,4 @@
-//! Closes the connections of certificates that have expired or were revoked.
+//! Closes the connections of certificates that have expired or were revoked, and those beyond a certificate's share.
 //!
 //! This ends all their streams in both directions, also those that the client has stalled. A client with a newer
 //! certificate connects again.
@@ -15,9 +15,11 @@ use certs::tls::{Peer, TlsStream};
 use futures::task::AtomicWaker;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::sync::OwnedSemaphorePermit;
 use tonic::transport::server::Connected;
 
 use super::Authorizer;
+use super::shares::{CERTIFICATE_CONNECTIONS_MAX, Share};
 
 /// How often all connections are checked. One that fails is closed a round later, so that its streams can say why.
 const CHECK_EVERY: Duration = Duration::from_millis(250);
@@ -60,13 +62,25 @@ impl Connections {
 impl Authorizer {
     /// Keeps a new connection open only while its certificate is good.
     pub(crate) fn supervise(&self, stream: TlsStream) -> Supervised {
+        let leaf = stream.peer().leaf.clone();
+        let share = leaf.as_deref().and_then(|leaf| self.share_of(leaf));
+        let place = share.as_ref().and_then(|share| share.connect());
+        let is_beyond_share = share.is_some() && place.is_none();
+        if let Some(leaf) = leaf.as_deref().filter(|_| is_beyond_share) {
+            let why = format!("the certificate has {CERTIFICATE_CONNECTIONS_MAX} connections already");
+            self.audit_refusal(leaf, "connect", &why);
+        }
         let switch = Arc::new(Switch {
-            leaf: stream.peer().leaf.clone(),
-            is_closed: AtomicBool::new(false),
+            leaf,
+            is_closed: AtomicBool::new(is_beyond_share),
             task: AtomicWaker::new(),
         });
         self.connections.0.lock().push(Arc::downgrade(&switch));
-        Supervised { stream, switch }
+        Supervised {
+            stream,
+            switch,
+            _place: share.zip(place),
+        }
     }
 }
 
@@ -74,13 +88,16 @@ impl Authorizer {
 pub(crate) struct Supervised {
     stream: TlsStream,
     switch: Arc<Switch>,
+    _place: Option<(Arc<Share>, OwnedSemaphorePermit)>,
 }
 
 impl Supervised {
     fn open_stream(&mut self, cx: &Context<'_>) -> io::Result<Pin<&mut TlsStream>> {
         self.switch.task.register(cx.waker());
         match self.switch.is_closed.load(Ordering::Acquire) {
-            true => Err(io::Error::other("the certificate has expired or was revoked")),
+            true => Err(io::Error::other(
+                "the certificate has expired, was revoked, or has too many connections",
+            )),
             false => Ok(Pin::new(&mut self.stream)),
         }
     }

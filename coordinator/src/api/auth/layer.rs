@@ -4,10 +4,11 @@ use std::task::{Context, Poll};
 
 use certs::tls::Peer;
 use futures::future::BoxFuture;
+use http_body_util::BodyExt as _;
 use tonic::body::Body;
 use tower::{Layer, Service};
 
-use super::Authorizer;
+use super::{Authorizer, table};
 use crate::error::ApiError;
 
 impl<S> Layer<S> for Authorizer {
@@ -50,17 +51,33 @@ where
         } = std::mem::replace(self, clone);
         Box::pin(async move {
             let (mut head, body) = request.into_parts();
-            let admitted = match head.extensions.get::<Peer>() {
-                Some(peer) => authorizer.admit(head.uri.path(), peer).await,
-                None => Err(ApiError::NotAllowed),
+            let Some(peer) = head.extensions.get::<Peer>() else {
+                return Ok(tonic::Status::from(ApiError::NotAllowed).into_http());
             };
-            match admitted {
-                Ok(caller) => {
-                    head.extensions.insert(caller);
-                    inner.call(http::Request::from_parts(head, body)).await
-                }
-                Err(error) => Ok(tonic::Status::from(error).into_http()),
+            let path = head.uri.path();
+            let share = peer.leaf.as_deref().and_then(|leaf| authorizer.share_of(leaf));
+            // Calls that will be refused count too. All unknown paths count as one RPC.
+            let method = table::row(path).and(path.rsplit('/').next()).unwrap_or_default();
+            let place = match &share {
+                Some(share) => Some(share.enter(method).await),
+                None => None,
+            };
+            match authorizer.admit(path, peer).await {
+                Ok(caller) => head.extensions.insert(caller),
+                Err(error) => return Ok(tonic::Status::from(error).into_http()),
+            };
+            if let Some(share) = share {
+                head.extensions.insert(share);
             }
+            let response = inner.call(http::Request::from_parts(head, body)).await?;
+            let Some(place) = place else { return Ok(response) };
+            // A stream keeps its place until its body is dropped.
+            Ok(response.map(|body| {
+                Body::new(body.map_frame(move |frame| {
+                    let _held = &place;
+                    frame
+                }))
+            }))
         })
     }
 }

@@ -6,6 +6,7 @@
 //! | `layer` | puts [`Authorizer::admit`] in front of a server |
 //! | `caller` | who calls, for handlers |
 //! | `connections` | closes the connections of certificates that expire or are revoked |
+//! | `shares` | limits what one certificate may use |
 //! | `refusals` | brings refusals into the audit |
 //!
 //! The object of a call is known only once its request is decoded. `api::operator::scope` checks it.
@@ -14,14 +15,16 @@ mod caller;
 mod connections;
 mod layer;
 mod refusals;
+mod shares;
 mod table;
 
 use std::sync::Arc;
 
-use certs::Leaf;
 use certs::tls::{DenialHook, Peer};
+use certs::{Leaf, Role};
 use engine::access::{Denial, Permission};
 use engine::command::AccessCommand;
+use engine::id::Digest;
 use engine::{Actor, Command, Envelope, State};
 
 use crate::control::Control;
@@ -30,6 +33,7 @@ use crate::identity::for_denylist;
 use table::Allowed;
 
 pub use caller::{Caller, agent, caller, certificate, operator};
+pub(crate) use shares::Share;
 pub(crate) use table::permission_of;
 
 /// This call must work without a leader, because it shows why there is none.
@@ -41,6 +45,7 @@ pub(crate) struct Authorizer {
     control: Control,
     connections: Arc<connections::Connections>,
     refusals: Arc<refusals::Refusals>,
+    shares: Arc<shares::Shares>,
 }
 
 impl Authorizer {
@@ -50,6 +55,7 @@ impl Authorizer {
             control,
             connections: Arc::default(),
             refusals: Arc::default(),
+            shares: Arc::default(),
         }
     }
 
@@ -59,6 +65,7 @@ impl Authorizer {
             self.connections
                 .close_when(|leaf| self.check_certificate(leaf).is_err()),
             self.refusals.record(&self.control),
+            self.shares.forget_absent(),
         );
     }
 
@@ -71,6 +78,18 @@ impl Authorizer {
                 .inspect_err(|error| this.audit(&audit_name(leaf), "connect", error))
                 .is_err()
         })
+    }
+
+    /// What a certificate may use of this node. None: it is not limited.
+    pub(crate) fn share_of(&self, leaf: &Leaf) -> Option<Arc<Share>> {
+        let is_current = |state: &State| match leaf.spiffe.role() {
+            Role::Agent => {
+                let agent = leaf.spiffe.id().parse().ok().and_then(|id| state.agent(&id));
+                agent.is_some_and(|agent| agent.accepts_key(&Digest(leaf.key_sha256)))
+            }
+            _ => is_key_accepted(state, leaf),
+        };
+        self.shares.of(leaf, self.control.local(is_current))
     }
 
     /// The caller, if the call is allowed.
@@ -88,7 +107,8 @@ impl Authorizer {
             }
             (Allowed::Person(permission), Caller::Operator { .. }, Some(leaf)) => {
                 // A node that is behind or cut off must not decide by old roles or an old denylist.
-                if permission != Permission::Connect && method != CLUSTER_STATUS {
+                let needs_leader = permission != Permission::Connect && method != CLUSTER_STATUS;
+                if needs_leader || !self.control.local(|state| is_key_accepted(state, leaf)) {
                     self.catch_up(leaf).await?;
                 }
                 (leaf, self.check_person(leaf, permission))
@@ -111,18 +131,25 @@ impl Authorizer {
     pub(crate) fn audit(&self, caller: &str, call: &str, error: &ApiError) {
         let host = match error {
             ApiError::Denied(Denial::Scope { host, .. }) => host.as_ref(),
-            ApiError::Denied(_) | ApiError::CertificateExpired => None,
+            ApiError::Denied(_) | ApiError::CertificateExpired | ApiError::KeyReplaced(_) => None,
             _ => return,
         };
         self.refusals.add(caller, call, &error.to_string(), host);
+    }
+
+    /// Queues a refusal of a certificate's holder for the audit.
+    pub(crate) fn audit_refusal(&self, leaf: &Leaf, call: &str, why: &str) {
+        self.refusals.add(&audit_name(leaf), call, why, None);
     }
 
     /// Brings this node's state up to date, and records a certificate that is used for the first time. So admins can
     /// name its holder, and see what a revocation hits.
     pub(crate) async fn catch_up(&self, leaf: &Leaf) -> Result<(), ApiError> {
         let certificate = for_denylist(leaf).ok_or(ApiError::NotAllowed)?;
-        let is_known = |state: &State| state.certificates_of(&certificate.id).contains(&certificate);
-        if !self.control.query(is_known).await? {
+        let is_new = |state: &State| {
+            is_key_accepted(state, leaf) && !state.certificates_of(&certificate.id).contains(&certificate)
+        };
+        if self.control.query(is_new).await? {
             let command = Command::Access(Box::new(AccessCommand::Introduce(certificate)));
             let envelope = Envelope {
                 request: None,
@@ -142,6 +169,9 @@ impl Authorizer {
         if leaf.not_after <= self.control.raft().date() {
             return Err(ApiError::CertificateExpired);
         }
+        if !self.control.local(|state| is_key_accepted(state, leaf)) {
+            return Err(ApiError::KeyReplaced(leaf.spiffe.id().to_owned()));
+        }
         self.check_denylist(leaf)
     }
 
@@ -155,6 +185,23 @@ impl Authorizer {
     }
 }
 
+/// The cluster records a key before it issues for a login or a program. So a certificate that somebody makes with a
+/// copy of a coordinator's folder opens nothing.
+fn is_key_accepted(state: &State, leaf: &Leaf) -> bool {
+    let (id, key) = (leaf.spiffe.id(), Digest(leaf.key_sha256));
+    match leaf.spiffe.role() {
+        Role::Login => state.is_login_key(id, &key),
+        Role::Program => state.is_program_key(id, &key),
+        Role::Operator | Role::Agent | Role::Coordinator => true,
+    }
+}
+
 fn audit_name(leaf: &Leaf) -> String {
-    format!("{}/{}", leaf.spiffe.role(), leaf.spiffe.id())
+    let role = leaf.spiffe.role();
+    let party = if role.calls_as_operator() {
+        Role::Operator
+    } else {
+        role
+    };
+    format!("{party}/{}", leaf.spiffe.id())
 }

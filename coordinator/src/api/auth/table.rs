@@ -1,6 +1,8 @@
 //! Who may call which RPC. A path without a row is denied, and an RPC without a row fails the build.
 
-use engine::access::Permission::{self, Administer, Answer, Automate, Connect, Lift, Respond, Stop, View};
+use engine::access::Permission::{
+    self, Administer, Answer, Automate, Connect, Lift, Respond, Stop, Store, View,
+};
 
 use Allowed::{Agent, Anyone, Coordinator, Person};
 
@@ -55,8 +57,8 @@ const TABLE: &[(&str, Allowed)] = &[
     // Like evidence, events hold content from hosts.
     ("/cordon.v1.OperatorService/SearchEvents", Person(Respond)),
     ("/cordon.v1.OperatorService/ListSources", Person(View)),
-    // A file that is to start something also needs `Automate`.
-    ("/cordon.v1.OperatorService/Submit", Person(Respond)),
+    // The handler asks for more, by what the file is for.
+    ("/cordon.v1.OperatorService/Submit", Person(Store)),
     ("/cordon.v1.OperatorService/ListTriggers", Person(View)),
     ("/cordon.v1.OperatorService/SetTrigger", Person(Automate)),
     ("/cordon.v1.OperatorService/CreateHook", Person(Administer)),
@@ -96,6 +98,9 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/GrantUser", Person(Administer)),
     ("/cordon.v1.OperatorService/RevokeUser", Person(Administer)),
     ("/cordon.v1.OperatorService/SetUserScope", Person(Administer)),
+    ("/cordon.v1.OperatorService/LinkAccount", Person(Administer)),
+    ("/cordon.v1.OperatorService/UnlinkAccount", Person(Administer)),
+    ("/cordon.v1.OperatorService/AddProgram", Person(Administer)),
     ("/cordon.v1.OperatorService/GetPolicy", Person(View)),
     ("/cordon.v1.OperatorService/SetPolicy", Person(Administer)),
     ("/cordon.v1.OperatorService/TestPolicy", Person(View)),
@@ -111,6 +116,9 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.SourceService/SendLines", Agent),
     ("/cordon.v1.EnrollService/Enroll", Anyone),
     ("/cordon.v1.EnrollService/Renew", Anyone),
+    ("/cordon.v1.CredentialService/BeginLogin", Anyone),
+    ("/cordon.v1.CredentialService/FinishLogin", Anyone),
+    ("/cordon.v1.CredentialService/RenewProgram", Anyone),
     ("/cordon.v1.RaftService/Messages", Coordinator),
     ("/cordon.v1.RaftService/Snapshot", Coordinator),
     ("/cordon.v1.PeerService/Forward", Coordinator),

@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use connect::codes;
-use engine::Refusal;
+use engine::access::Denial;
+use engine::{Refusal, State};
 use proto::v1;
 
 use super::Operators;
@@ -14,6 +15,15 @@ use crate::events::Search;
 /// Client timeouts are longer.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// A scope cannot be applied to the events of another system.
+pub(super) fn check_may_search_elsewhere(state: &State, operator: &str) -> Result<(), Denial> {
+    let view = state.view_of(operator);
+    match view.is_whole_fleet() {
+        true => Ok(()),
+        false => Err(view.deny("a search in another system".to_owned(), None)),
+    }
+}
+
 impl Operators {
     pub(super) async fn search_events(
         &self,
@@ -21,11 +31,10 @@ impl Operators {
         asked: v1::SearchEventsRequest,
     ) -> Result<v1::SearchEventsReply, ApiError> {
         let search = self.control.query(|state| {
-            let view = state.view_of(&operator);
-            if !asked.connections.is_empty() && !view.is_whole_fleet() {
-                return Err(view.deny("a search in another system".to_owned(), None));
+            if !asked.connections.is_empty() {
+                check_may_search_elsewhere(state, &operator)?;
             }
-            Ok(Search {
+            Ok::<_, Denial>(Search {
                 class: asked.class,
                 condition: Some(asked.condition).filter(|condition| !condition.is_empty()),
                 inputs: Arc::default(),

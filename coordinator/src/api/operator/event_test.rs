@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use engine::State;
+use engine::access::Denial;
 use engine::events::Source;
 use engine::id::TriggerId;
 use http::{HeaderMap, HeaderName};
@@ -28,20 +29,24 @@ const HOSTS_LISTED_MAX: usize = 100;
 /// Headers in one test.
 const HEADERS_MAX: usize = 100;
 
+/// Triggered runs may reach any host, and the answer to a test names them.
+pub(super) fn check_may_test(state: &State, operator: &str) -> Result<(), Denial> {
+    let view = state.view_of(operator);
+    match view.is_whole_fleet() {
+        true => Ok(()),
+        false => Err(view.deny("a test of triggers".to_owned(), None)),
+    }
+}
+
 impl Operators {
     pub(super) async fn test_events(
         &self,
         operator: String,
         asked: v1::TestEventsRequest,
     ) -> Result<v1::TestEventsReply, ApiError> {
-        // Triggered runs may reach any host, and the answer names them.
-        let denial = |state: &State| {
-            let view = state.view_of(&operator);
-            (!view.is_whole_fleet()).then(|| view.deny("a test of triggers".to_owned(), None))
-        };
-        if let Some(denial) = self.control.query(denial).await? {
-            return Err(denial.into());
-        }
+        self.control
+            .query(|state| check_may_test(state, &operator))
+            .await??;
         let format = self.tested_format(&asked).await?;
         // Like a replay, a test takes a core and a second copy of the state.
         let permit = CpuPermit::acquire(&self.replaying).await?;

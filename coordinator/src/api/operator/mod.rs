@@ -7,6 +7,7 @@ mod audit;
 mod cluster;
 mod connections;
 mod constants;
+mod credentials;
 mod documents;
 mod event_search;
 mod event_test;
@@ -48,6 +49,7 @@ use engine::{Actor, Command, Envelope, Reply};
 use tokio::sync::Semaphore;
 
 use super::auth::Authorizer;
+use super::credentials::Issuer;
 use crate::actions;
 use crate::control::Control;
 use crate::error::{ApiError, invalid};
@@ -104,6 +106,8 @@ pub(crate) struct NodeMetadata {
     pub ca_sha256: [u8; 32],
     /// The CAs that may sign a change of the policy.
     pub offline_roots: certs::Roots,
+    /// Issues the certificates of programs.
+    pub programs: Issuer,
 }
 
 impl Operators {

@@ -6,7 +6,10 @@ use engine::id::ApprovalId;
 use engine::{Refusal, State};
 use proto::v1;
 
+use super::event_search::check_may_search_elsewhere;
+use super::event_test::check_may_test;
 use super::scope::Object;
+use super::submissions::permission_to_store;
 use super::users::{name, names};
 use super::{Operators, guards, not_found};
 use crate::api::auth::permission_of;
@@ -106,7 +109,8 @@ impl Operators {
                 notes,
             ),
             Err(
-                refusal @ (ApiError::Denied(_) | ApiError::Refused(Refusal::Denied(_) | Refusal::Answer(_))),
+                refusal @ (ApiError::Denied(_)
+                | ApiError::Refused(Refusal::Denied(_) | Refusal::Answer(_) | Refusal::Own(_))),
             ) => (false, refusal.to_string(), Vec::new()),
             Err(other) => return Err(other),
         };
@@ -121,6 +125,8 @@ impl Operators {
         asked: v1::TestPolicyRequest,
     ) -> Result<Vec<String>, ApiError> {
         self.control.local(|state| state.permits(person, needed))?;
+        self.control
+            .local(|state| check_particulars(state, person, &asked))?;
         let approval = Some(asked.approval_id).filter(|id| *id != 0);
         let mut objects = vec![Object::Run(asked.run_id), Object::Evidence(asked.evidence_sha256)];
         objects.extend(asked.hosts.into_iter().map(Object::Host));
@@ -160,6 +166,26 @@ impl Operators {
     }
 }
 
+/// The checks that handlers make beyond the RPC's permission and the scope of its objects.
+fn check_particulars(state: &State, person: &str, asked: &v1::TestPolicyRequest) -> Result<(), ApiError> {
+    for submission in &asked.stores {
+        state.permits(person, permission_to_store(submission))?;
+    }
+    if !asked.incident_id.is_empty() {
+        state.incident_for(Some(person), asked.incident_id.parse()?)?;
+    }
+    let about = name(&asked.person);
+    match asked.rpc.as_str() {
+        "SearchEvents" if asked.names_connections => Ok(check_may_search_elsewhere(state, person)?),
+        "TestEvents" => Ok(check_may_test(state, person)?),
+        "TestPolicy" if !about.is_empty() => check_may_ask(state, person, &about),
+        // The first grant turns roles on, and may name its giver.
+        "GrantUser" if state.policy().is_none() => Ok(()),
+        "GrantUser" | "GrantRole" if about == person => Err(Refusal::Own("a role".to_owned()).into()),
+        _ => Ok(()),
+    }
+}
+
 /// Restricts queries about other people, which could reveal hosts outside the caller's scope.
 fn check_may_ask(state: &State, asker: &str, person: &str) -> Result<(), ApiError> {
     let view = state.view_of(asker);
@@ -195,6 +221,7 @@ fn general_note(state: &State, rpc: &str) -> Option<String> {
             under_policy("only for other people: nobody can grant a role to themselves")
         }
         "SetAgentLabels" => under_policy("removing the critical label waits for two approvers"),
+        "LinkAccount" => under_policy("a link waits for the policy's approvers"),
         "SetPolicy" => under_policy("every change but a lower cap waits for two approvers"),
         _ => None,
     }

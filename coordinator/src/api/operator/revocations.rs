@@ -5,7 +5,7 @@ use std::time::Duration;
 use certs::Serial;
 use certs::text::hex_digits;
 use engine::State;
-use engine::access::{Certificates, Party, Revocation};
+use engine::access::{Certificate, Certificates, Party, Revocation};
 use engine::command::AccessCommand;
 use engine::state::access::Revoked;
 use proto::v1;
@@ -82,7 +82,7 @@ fn warnings(state: &State, revocation: &Revocation) -> Vec<String> {
         Party::Operator => [left_valid(state, revocation), left_running(state, id)].concat(),
         Party::Coordinator => vec![format!(
             "whoever has the whole folder of {id} also has the keys that issue certificates of coordinators and agents, \
-             and this does not revoke those: see docs/guides/access.md"
+             and this does not revoke those: see docs/guides/credentials.md"
         )],
     };
     match (&revocation.certificates, state.nodes().find(|node| node.name == *id)) {
@@ -97,24 +97,39 @@ fn warnings(state: &State, revocation: &Revocation) -> Vec<String> {
     warnings
 }
 
-/// The certificates with which a person still gets in after a revocation.
+/// The ways in which a person still gets in after a revocation.
 fn left_valid(state: &State, revocation: &Revocation) -> Vec<String> {
-    let issued_after = state
-        .now()
-        .0
-        .saturating_sub(certs::OPERATOR_VALIDITY.as_millis() as u64);
-    let used = state.certificates_of(&revocation.id).iter();
-    let valid = used.filter(|used| {
-        used.issued_at_ms > issued_after && !revocation.covers(used) && !state.is_revoked(used)
-    });
-    valid
+    let id = &revocation.id;
+    let is_valid = |used: &&Certificate| {
+        let expires_at_ms = used
+            .expires_at_ms
+            .unwrap_or(used.issued_at_ms + crate::compat::OPERATOR_VALIDITY_MS);
+        expires_at_ms > state.now().0 && !revocation.covers(used) && !state.is_revoked(used)
+    };
+    let valid = state.certificates_of(id).iter().filter(is_valid);
+    let mut warnings: Vec<String> = valid
         .map(|used| {
             format!(
-                "{} can still connect with the certificate {}: `--issued-before now` revokes all",
-                used.id, used.serial
+                "{id} can still connect with the certificate {}: `--issued-before now` revokes all",
+                used.serial
             )
         })
-        .collect()
+        .collect();
+    if state.account_of(id).is_some() && revocation.certificates != Certificates::All {
+        warnings.push(format!(
+            "whoever has the account of {id} can sign in again: `cordon user unlink {id}` ends that"
+        ));
+    }
+    let mut programs = Vec::from_iter(state.people());
+    programs.retain(|program| program != id && state.acts_as(id, program));
+    programs.retain(|program| !state.is_revoked_for_good(Party::Operator, program));
+    if !programs.is_empty() {
+        warnings.push(format!(
+            "{id} may hold the keys of programs ({}): `cordon program add --replace` gives them new ones",
+            programs.join(", ")
+        ));
+    }
+    warnings
 }
 
 fn from_wire(wire: v1::Revocation, now_ms: u64) -> Result<Revocation, ApiError> {

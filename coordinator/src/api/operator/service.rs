@@ -157,6 +157,9 @@ service! {
     grant_user(GrantUserRequest) -> ChangeUserReply, [];
     revoke_user(RevokeUserRequest) -> ChangeUserReply, [];
     set_user_scope(SetUserScopeRequest) -> ChangeUserReply, [];
+    link_account(LinkAccountRequest) -> ChangeUserReply, [];
+    unlink_account(UnlinkAccountRequest) -> ChangeUserReply, [];
+    add_program(AddProgramRequest) -> IssuedCertificate, [];
     get_policy(GetPolicyRequest) -> GetPolicyReply, [];
     set_policy(SetPolicyRequest) -> GetPolicyReply, [];
     test_policy(TestPolicyRequest) -> TestPolicyReply, [];

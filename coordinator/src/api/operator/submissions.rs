@@ -7,6 +7,7 @@ use engine::access::Permission;
 use engine::command::SubmittedEvidence;
 use engine::events::{Event, Source, read_any};
 use engine::id::{Digest, RequestId};
+use playbook::YaraRules;
 use proto::limits::{SUBMISSION_BYTES_MAX, SUBMISSION_CHUNK_BYTES_MAX};
 use proto::v1;
 use serde_json::{Map, Value, json};
@@ -21,6 +22,14 @@ use crate::evidence::submitted::{PendingSubmission, ReceivedFile};
 /// The media type of a file about which nothing is known.
 const UNKNOWN_MEDIA: &str = "application/octet-stream";
 
+/// What it takes to store a file that starts nothing. Admins publish rule sets, so they may store rules.
+pub(super) fn permission_to_store(submission: &str) -> Permission {
+    match submission == YaraRules::SUBMISSION {
+        true => Permission::Store,
+        false => Permission::Respond,
+    }
+}
+
 impl Operators {
     pub(super) async fn take_submission(
         &self,
@@ -32,10 +41,9 @@ impl Operators {
         let mut header = first
             .header
             .ok_or_else(|| invalid("header", "the first message has no header"))?;
-        let needed = if header.keep_only {
-            Permission::Respond
-        } else {
-            Permission::Automate
+        let needed = match header.keep_only {
+            true => permission_to_store(&header.submission),
+            false => Permission::Automate,
         };
         let check_role = || {
             let checked = self.control.local(|state| state.permits(&operator, needed));

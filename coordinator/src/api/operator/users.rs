@@ -23,6 +23,7 @@ impl Operators {
             key_sha256: hex::encode(leaf.key_sha256),
             serial: leaf.serial.to_string(),
             expires_at_ms: program::unix_ms(leaf.not_after),
+            ca_sha256: hex::encode(self.about.ca_sha256),
         }))
     }
 
@@ -102,7 +103,7 @@ impl Operators {
         self.changed_user(&id).await
     }
 
-    async fn changed_user(&self, id: &str) -> Result<v1::ChangeUserReply, ApiError> {
+    pub(super) async fn changed_user(&self, id: &str) -> Result<v1::ChangeUserReply, ApiError> {
         let reply = |state: &State| v1::ChangeUserReply {
             user: Some(user(state, id)),
             warnings: warnings(state, id),
@@ -117,6 +118,15 @@ fn user(state: &State, id: &str) -> v1::User {
         roles: state.roles().of(id).map(str::to_owned).collect(),
         scope: state.scope_of(id).0.clone().into_iter().collect(),
         revoked: state.is_revoked_for_good(Party::Operator, id),
+        account: state
+            .account_of(id)
+            .map(|account| account.subject.clone())
+            .unwrap_or_default(),
+        program_added_by: state
+            .roles()
+            .program(id)
+            .map(|program| program.added_by.clone())
+            .unwrap_or_default(),
     }
 }
 

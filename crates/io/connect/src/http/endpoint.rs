@@ -192,7 +192,7 @@ impl Session<'_> {
     }
 }
 
-fn client(
+pub(super) fn client(
     setup: &Setup<'_>,
     proxy: Option<&Url>,
     proxy_login: Option<&(String, String)>,

@@ -6,6 +6,7 @@ mod config;
 mod driver;
 mod endpoint;
 mod oauth;
+pub mod oidc;
 mod path;
 mod rate;
 mod response;
