@@ -144,7 +144,7 @@ impl From<ContextError> for CliError {
             ContextError::Identity(_) => invalid
                 .with_hint("`cordon auth request` begins a new identity, and `cordon auth install` completes it"),
             ContextError::Expired(_) => CliError::new(exit_codes::DENIED, invalid.what)
-                .with_hint("an operator's certificate lasts 12 hours; renew it with `cordon auth request`"),
+                .with_hint("get a new one with `cordon auth request`, `cordon auth login` or `cordon up`"),
             ContextError::Tls(_) => CliError::new(exit_codes::INTERNAL, invalid.what),
             ContextError::Name(_) | ContextError::File(_) => invalid,
         }

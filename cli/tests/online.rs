@@ -306,7 +306,7 @@ macro_rules! unasked {
 
             async fn grant_user(&self, request: Request<GrantUserRequest>) -> Result<Response<ChangeUserReply>, Status> {
                 let GrantUserRequest { id, roles, scope, .. } = request.into_inner();
-                Ok(Response::new(ChangeUserReply { user: Some(User { id, roles, scope, revoked: false }), warnings: Vec::new() }))
+                Ok(Response::new(ChangeUserReply { user: Some(User { id, roles, scope, ..User::default() }), warnings: Vec::new() }))
             }
 
             async fn stop_all(&self, request: Request<StopAllRequest>) -> Result<Response<StopAllReply>, Status> {
@@ -364,6 +364,9 @@ unasked! {
     list_users(ListUsersRequest) -> ListUsersReply;
     revoke_user(RevokeUserRequest) -> ChangeUserReply;
     set_user_scope(SetUserScopeRequest) -> ChangeUserReply;
+    link_account(LinkAccountRequest) -> ChangeUserReply;
+    unlink_account(UnlinkAccountRequest) -> ChangeUserReply;
+    add_program(AddProgramRequest) -> IssuedCertificate;
     get_policy(GetPolicyRequest) -> GetPolicyReply;
     revoke_certificates(RevokeCertificatesRequest) -> RevokeCertificatesReply;
     list_revocations(ListRevocationsRequest) -> ListRevocationsReply;

@@ -1,6 +1,6 @@
-//! The arguments of `init`, `auth`, `operator` and `coordinator`.
+//! The arguments of `init`, `auth`, `operator`, `program` and `coordinator`.
 
-use std::path::PathBuf;
+use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Subcommand};
 
@@ -29,7 +29,7 @@ pub(crate) struct Init {
 
 #[derive(Debug, Subcommand)]
 pub enum Operator {
-    /// Sign the request of `cordon auth request` for 12 hours, offline.
+    /// Sign the request of `cordon auth request`, offline.
     ///
     /// Only the key is taken from the request: PKCS#10 for an ECDSA P-256 key, as PEM or DER. Mail text around the
     /// PEM, `>` before its lines, CRLF and byte order marks are ignored.
@@ -39,13 +39,13 @@ pub enum Operator {
     /// the answer. --to replaces an earlier request or answer, and no other file.
     #[command(after_help = example("cordon operator sign /secure/cordon bob request.pem --to signed.pem"))]
     Sign(Sign),
-    /// Revoke a person's certificates and close that person's streams.
+    /// Revoke the certificates of a person or program, and close their streams.
     ///
     /// Without --key, --serial or --issued-before, the name is refused for good, also in certificates that are signed
     /// later.
     #[command(after_help = example(r#"cordon operator revoke bob --issued-before now --reason "laptop was stolen""#))]
     Revoke(Revoke),
-    /// Issue a certificate for 12 hours, with a new key. Prefer `sign`, with which the key stays with its owner.
+    /// Issue a certificate with a new key. Prefer `sign`, with which the key stays with its owner.
     ///
     /// Works offline, and writes DIR/operators/NAME. Run it again to renew. Whoever reads DIR can act as that person.
     #[command(after_help = example("cordon operator issue /secure/cordon alice"))]
@@ -53,7 +53,38 @@ pub enum Operator {
         /// The folder of `cordon init`.
         dir: PathBuf,
         name: String,
+        /// How long the certificate lasts, at most 365d.
+        #[arg(long, value_name = "DURATION", default_value = VALID_DEFAULT, value_parser = duration)]
+        valid: Duration,
     },
+}
+
+#[derive(Debug, Subcommand)]
+pub enum Program {
+    /// Answer a program's `cordon auth request` with its first certificate.
+    ///
+    /// The program takes the answer with `cordon auth install`, and has no role until `cordon user grant`. It can be
+    /// viewer or responder. You cannot approve its runs, because you may hold its key. `cordon operator revoke` ends
+    /// it. See docs/guides/credentials.md#programs.
+    #[command(after_help = example("cordon program add monitoring request.pem --to signed.pem"))]
+    Add(AddProgram),
+}
+
+#[derive(Debug, Args)]
+pub struct AddProgram {
+    /// The program's name. No person may have it.
+    pub name: String,
+    /// The request; `-` is standard input.
+    pub request: PathBuf,
+    /// Add it only if the key has this fingerprint.
+    #[arg(long, value_name = "SHA256", value_parser = fingerprint)]
+    pub key: Option<String>,
+    /// Give a program that exists this key. Its present keys stop working, and its roles stay.
+    #[arg(long)]
+    pub replace: bool,
+    /// A file for the answer [default: standard output]
+    #[arg(long, value_name = "FILE")]
+    pub to: Option<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -85,6 +116,13 @@ pub enum Coordinator {
 
 #[derive(Debug, Subcommand)]
 pub enum Auth {
+    /// Sign in through the company's identity provider, and get a certificate for 12 hours.
+    ///
+    /// Opens a browser, or the program in $BROWSER. The first time, give --endpoint and --ca-sha256, which an admin
+    /// tells you. A certificate of the offline CA that is still valid is never replaced. See
+    /// docs/guides/credentials.md#sign-in-through-a-provider.
+    #[command(after_help = example("cordon auth login\ncordon auth login --device-code"))]
+    Login(Login),
     /// Create a key on this machine and a signing request. Your current certificate stays valid.
     ///
     /// Prints the key's fingerprint. Works offline, and needs no configuration. Renew in the same way: the new key
@@ -95,8 +133,11 @@ pub enum Auth {
         /// A file for the request [default: standard output]
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
+        /// Encrypt the key with a new passphrase. Without this, it gets the passphrase of the key in use, if any.
+        #[arg(long)]
+        passphrase: bool,
     },
-    /// Use the certificate that `cordon operator sign` made, and write the configuration if there is none.
+    /// Use the certificate that `cordon operator sign` or `cordon program add` made, and write the configuration if there is none.
     ///
     /// Works offline. An existing context keeps its endpoints and roots. The first answer decides which cluster you
     /// trust, so compare the printed `cluster CA` with the signer. An answer that is damaged, has expired, or is for
@@ -110,6 +151,26 @@ pub enum Auth {
         #[arg(long, value_name = "FILE")]
         key_file: Option<PathBuf>,
     },
+    /// Set, change or remove the passphrase of your key.
+    ///
+    /// Works offline. Commands ask for the passphrase on the terminal, unless $CORDON_PASSPHRASE_FILE or
+    /// $CORDON_PASSPHRASE is set. See docs/guides/credentials.md#passphrases.
+    Passphrase {
+        /// A file whose first line is the new passphrase.
+        #[arg(long, value_name = "FILE")]
+        new_file: Option<PathBuf>,
+        /// Store the key without a passphrase.
+        #[arg(long, conflicts_with = "new_file")]
+        remove: bool,
+    },
+    /// Renew a program's key and certificate, if half of their time is over.
+    ///
+    /// Every command that calls the cluster does this too. Run it daily for a program that has its own gRPC client.
+    Renew {
+        /// Renew now.
+        #[arg(long)]
+        force: bool,
+    },
     /// Show your name, roles, scope and certificate.
     ///
     /// Also names the admins. It needs no role, and makes you known to the cluster.
@@ -119,6 +180,22 @@ pub enum Auth {
 }
 
 #[derive(Debug, Args)]
+pub struct Login {
+    /// Show a code to enter on any device, for a machine without a browser.
+    #[arg(long)]
+    pub device_code: bool,
+    /// A coordinator's enrolment listener, usually on port 7403 [default: those of the context]
+    #[arg(long = "endpoint", value_name = "HOST:PORT")]
+    pub endpoints: Vec<String>,
+    /// The fingerprint of the cluster's CA, which an admin's `cordon auth whoami` shows.
+    #[arg(long, value_name = "SHA256", value_parser = fingerprint, requires = "endpoints")]
+    pub ca_sha256: Option<String>,
+}
+
+/// As [`certs::OPERATOR_VALIDITY`].
+const VALID_DEFAULT: &str = "90d";
+
+#[derive(Debug, Args)]
 pub struct Sign {
     /// The folder of `cordon init`.
     pub dir: PathBuf,
@@ -126,6 +203,9 @@ pub struct Sign {
     pub name: String,
     /// The request; `-` is standard input.
     pub request: PathBuf,
+    /// How long the certificate lasts, at most 365d.
+    #[arg(long, value_name = "DURATION", default_value = VALID_DEFAULT, value_parser = duration)]
+    pub valid: Duration,
     /// Sign only if the key has this fingerprint, which the person told you.
     #[arg(long, value_name = "SHA256", value_parser = fingerprint)]
     pub key: Option<String>,
@@ -153,6 +233,10 @@ pub struct Revoke {
     /// Accept a name, key or serial number that the cluster has not seen yet.
     #[arg(long)]
     pub new: bool,
+}
+
+fn duration(text: &str) -> Result<Duration, values::ValueError> {
+    values::parse_duration(text).map(Duration::from_millis)
 }
 
 fn fingerprint(text: &str) -> Result<String, String> {

@@ -81,9 +81,12 @@ pub enum Command {
     /// Issue or renew a coordinator's certificate, offline, or revoke it.
     #[command(subcommand)]
     Coordinator(Coordinator),
-    /// Get a certificate for your own key, and see who you are.
+    /// Sign in or get a certificate for your own key, and see who you are.
     #[command(subcommand)]
     Auth(Auth),
+    /// Give a program an identity of its own, which renews itself and never approves.
+    #[command(subcommand)]
+    Program(Program),
     /// See and change people's roles and scopes.
     #[command(subcommand)]
     User(User),

@@ -6,7 +6,7 @@ use super::example;
 
 #[derive(Debug, Subcommand)]
 pub enum User {
-    /// List the known people with their roles and scopes.
+    /// List the known people and programs with their roles and scopes.
     List,
     /// Grant roles to a person. If roles are off, the first grant turns them on.
     ///
@@ -33,6 +33,23 @@ pub enum User {
         #[arg(value_name = "ROLE", value_delimiter = ',')]
         roles: Vec<String>,
     },
+    /// Let an account at the identity provider sign in as a person.
+    ///
+    /// The link waits for the policy's approvers, because whoever has the account gets the person's roles. See
+    /// docs/guides/credentials.md#sign-in-through-a-provider.
+    #[command(after_help = example("cordon user link bob 00u1a2b3c4d5e6f7g8h9 --new"))]
+    Link {
+        person: String,
+        /// The provider's id of the account. The person's first `cordon auth login` shows it.
+        #[arg(allow_hyphen_values = true)]
+        account: String,
+        /// Accept a person whom the cluster has not seen yet.
+        #[arg(long)]
+        new: bool,
+    },
+    /// End a person's logins, now and in future. Roles and certificates of the offline CA stay.
+    #[command(after_help = example("cordon user unlink bob"))]
+    Unlink { person: String },
     /// Limit a person to the hosts that have all of these labels.
     #[command(after_help = example("cordon user scope bob site=berlin env=prod"))]
     Scope {

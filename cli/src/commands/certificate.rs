@@ -2,7 +2,7 @@
 
 use certs::Role;
 
-use super::{keys, offline, revocation, user, with_client};
+use super::{identity, keys, login, offline, passphrase, revocation, user, with_client};
 use crate::{
     args::{Auth, Coordinator, Global, Operator},
     error::Result,
@@ -11,7 +11,7 @@ use crate::{
 
 pub fn operator(out: Output, global: &Global, command: Operator) -> Result<u8> {
     match command {
-        Operator::Issue { dir, name } => offline::operator(out, &dir, &name),
+        Operator::Issue { dir, name, valid } => offline::operator(out, &dir, &name, valid),
         Operator::Sign(args) => keys::sign(out, &args),
         Operator::Revoke(args) => with_client(global, async |client| {
             revocation::revoke(out, client, Role::Operator, args).await
@@ -35,7 +35,10 @@ pub fn coordinator(out: Output, global: &Global, command: Coordinator) -> Result
 
 pub fn auth(out: Output, global: &Global, command: Auth) -> Result<u8> {
     match command {
-        Auth::Request { to } => keys::request(out, global, to.as_deref()),
+        Auth::Login(args) => login::run(out, global, &args),
+        Auth::Request { to, passphrase } => keys::request(out, global, to.as_deref(), passphrase),
+        Auth::Passphrase { new_file, remove } => passphrase::change(out, global, new_file.as_deref(), remove),
+        Auth::Renew { force } => identity::renew(out, global, force),
         Auth::Install { file, key_file } => keys::install(out, global, &file, key_file.as_deref()),
         Auth::Whoami => with_client(global, async |client| user::whoami(out, client).await),
         Auth::Revocations => with_client(global, async |client| revocation::list(out, client).await),

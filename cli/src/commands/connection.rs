@@ -87,7 +87,7 @@ async fn test_on(context: &Context, name: &str) -> Result<TestConnectionReply> {
     let request = TestConnectionRequest {
         name: name.to_owned(),
     };
-    Ok(Client::new(context)?
+    Ok(super::identity::client(context)?
         .call_within(TEST_TIMEOUT, Api::test_connection, &request)
         .await?)
 }

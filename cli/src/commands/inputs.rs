@@ -135,6 +135,18 @@ impl Inputs {
         Ok(json)
     }
 
+    /// The submissions under which a run with these inputs stores files.
+    pub(super) fn into_submissions(mut self, manifest: &Manifest) -> Result<Vec<String>> {
+        for name in YaraRules::inputs(manifest) {
+            self.move_long_rules(name)?;
+        }
+        Ok(self
+            .uploads
+            .iter()
+            .map(|upload| upload.submission.to_owned())
+            .collect())
+    }
+
     /// Stores the evidence that the inputs name.
     pub(super) async fn upload(self, client: &mut Client) -> Result<()> {
         for upload in self.uploads {

@@ -1,4 +1,4 @@
-//! `auth request`, `operator sign` and `auth install`: a certificate for a key that stays with its owner. All are offline.
+//! `auth request`, `operator sign`, `program add` and `auth install`: a certificate for a key that stays with its owner.
 
 use std::{borrow::Cow, fs::File, io, path::Path};
 
@@ -6,12 +6,13 @@ use certs::{
     files, init,
     person::{self, Request, Signed},
 };
-use client::context::IdentityLocation;
+use client::{Api, Client, context::IdentityLocation, credentials, request_id};
+use proto::v1::AddProgramRequest;
 use serde::Serialize;
 
-use super::submission::bounded;
+use super::{passphrase, submission::bounded};
 use crate::{
-    args::{Global, Sign},
+    args::{Global, Program, Sign},
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, moment, print_stderr},
@@ -30,7 +31,7 @@ client::view! {
         key_sha256: String = key, identity: String = folder.display().to_string(),
     }
 
-    struct Certificate(signed: &Signed) {
+    pub(super) struct Certificate(signed: &Signed) {
         name: String = signed.leaf.spiffe.to_string(),
         not_after_ms: u64 = program::unix_ms(signed.leaf.not_after),
         key_sha256: String = hex::encode(signed.leaf.key_sha256),
@@ -39,20 +40,22 @@ client::view! {
         endpoints: Vec<String>,
     }
 
-    struct Installed(certificate: Certificate, config: &Path) {
+    pub(super) struct Installed(certificate: Certificate, config: &Path) {
         #[serde(flatten)] certificate: Certificate = certificate,
         config: String = config.display().to_string(),
     }
 }
 
-pub fn request(out: Output, global: &Global, to: Option<&Path>) -> Result<u8> {
+pub fn request(out: Output, global: &Global, to: Option<&Path>, with_passphrase: bool) -> Result<u8> {
     let home = IdentityLocation::find(global.config.as_deref(), global.context.as_deref())?;
-    let request = person::request(&home.identity)?;
+    let new = with_passphrase.then(passphrase::first).transpose()?;
+    let request = person::request(&home.identity, new, &passphrase::ask)?;
     let key = hex::encode(request.key_sha256);
     let text = format!(
         "Your new key stays in {}. Its fingerprint is\n  {key}\nNext:\n\
          1. Send the request to the person who keeps the CA, and tell the fingerprint in another way, such as by phone.\n\
-         2. That person answers with `cordon operator sign DIR YOUR-NAME REQUEST --to signed.pem`.\n\
+         2. That person answers with `cordon operator sign DIR YOUR-NAME REQUEST --to signed.pem`.\n   \
+            For a program, an admin answers with `cordon program add NAME REQUEST --to signed.pem`.\n\
          3. Run `cordon auth install signed.pem` here.\n",
         home.identity.display()
     );
@@ -62,14 +65,8 @@ pub fn request(out: Output, global: &Global, to: Option<&Path>) -> Result<u8> {
 
 pub fn sign(out: Output, args: &Sign) -> Result<u8> {
     let cluster = init::load(&args.dir)?;
-    let request = Request::parse(&read(&args.request)?)?;
-    let key = hex::encode(request.key_sha256);
-    if let Some(expected) = args.key.as_ref().filter(|expected| **expected != key) {
-        let what = format!("the request is for the key {key}, not for {expected}");
-        return Err(CliError::new(exit_codes::REFUSED, what)
-            .with_hint("nothing was signed; ask the person for the request again"));
-    }
-    let signed = init::sign_operator(&args.dir, &cluster, &args.name, &request)?;
+    let request = read_request(&args.request, args.key.as_deref())?;
+    let signed = init::sign_operator(&args.dir, &cluster, &args.name, &request, args.valid)?;
     let (fields, value) = describe(out, &signed);
     let name = &args.name;
     let text = format!(
@@ -79,11 +76,45 @@ pub fn sign(out: Output, args: &Sign) -> Result<u8> {
     deliver(out, args.to.as_deref(), &signed.to_pem(), &text, value)
 }
 
+pub async fn program(out: Output, client: &mut Client, Program::Add(args): Program) -> Result<u8> {
+    let request = AddProgramRequest {
+        id: args.name,
+        csr_der: read_request(&args.request, args.key.as_deref())?
+            .der()
+            .to_vec()
+            .into(),
+        replace: args.replace,
+        request_id: request_id(),
+    };
+    let signed = credentials::read(&client.call(Api::add_program, &request).await?)?;
+    let (fields, value) = describe(out, &signed);
+    let text = format!(
+        "Issued {fields}The answer holds no secret; `cordon auth install` takes it where the program runs.\n\
+         A new program also needs a role: `cordon user grant {} viewer`.\n",
+        signed.leaf.spiffe.id()
+    );
+    deliver(out, args.to.as_deref(), &signed.to_pem(), &text, value)
+}
+
+fn read_request(file: &Path, expected_key: Option<&str>) -> Result<Request> {
+    let request = Request::parse(&read(file)?)?;
+    let key = hex::encode(request.key_sha256);
+    if let Some(expected) = expected_key.filter(|expected| *expected != key) {
+        let what = format!("the request is for the key {key}, not for {expected}");
+        return Err(CliError::new(exit_codes::REFUSED, what)
+            .with_hint("nothing was signed; ask the person for the request again"));
+    }
+    Ok(request)
+}
+
 pub fn install(out: Output, global: &Global, file: &Path, key_file: Option<&Path>) -> Result<u8> {
     let signed = Signed::parse(&read(file)?)?;
     let mut home = IdentityLocation::find(global.config.as_deref(), global.context.as_deref())?;
-    let identity = person::install(&signed, &home.identity, &home.roots, key_file)?;
-    home.complete(&signed.endpoints, identity.spiffe().trust_domain())?;
+    let key = key_file
+        .map(|path| person::foreign_key(path, &passphrase::ask))
+        .transpose()?;
+    person::install(&signed, &home.identity, &home.roots, key, &passphrase::ask)?;
+    home.complete_from(&signed)?;
     let (fields, certificate) = describe(out, &signed);
 
     let config = home.config.display();

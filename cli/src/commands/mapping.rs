@@ -89,7 +89,7 @@ pub(super) fn compile(text: &str) -> Result<Mapping> {
 }
 
 /// The names of mappings have neither character.
-fn is_path(name: &str) -> bool {
+pub(super) fn is_path(name: &str) -> bool {
     name.contains(['/', '.'])
 }
 

@@ -19,15 +19,18 @@ mod explain;
 mod guards;
 mod hook;
 mod hunt;
+mod identity;
 mod incident;
 mod inputs;
 mod installer;
 mod integration;
 mod keys;
 mod lists;
+mod login;
 mod manual;
 mod mapping;
 mod offline;
+mod passphrase;
 mod plan;
 mod playbook;
 mod playbook_test;
@@ -82,6 +85,7 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Operator(command) => certificate::operator(out, global, command),
         Command::Coordinator(command) => certificate::coordinator(out, global, command),
         Command::Auth(command) => certificate::auth(out, global, command),
+        Command::Program(command) => online(global, keys::program, command),
         Command::User(command) => online(global, user::run, command),
         Command::Policy(command) => policy::run(out, global, command),
         Command::Stop(args) => online(global, stop::run, args),
@@ -128,13 +132,21 @@ fn online<A>(
 
 /// Reads the configuration, and runs `work` with a client of the cluster.
 fn with_client(global: &Global, work: impl AsyncFnOnce(&mut Client) -> Result<u8>) -> Result<u8> {
-    let mut client = Client::new(&context(global)?)?;
+    let mut client = identity::client(&context(global)?)?;
+    let work = async {
+        identity::keep_valid(&mut client).await?;
+        work(&mut client).await
+    };
+    runtime()?
+        .block_on(work)
+        .or_else(|error| approval::report_waiting(Output::new(global.output), error))
+}
+
+fn runtime() -> Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|error| CliError::new(exit_codes::INTERNAL, format!("cannot start the runtime: {error}")))?
-        .block_on(work(&mut client))
-        .or_else(|error| approval::report_waiting(Output::new(global.output), error))
+        .map_err(|error| CliError::new(exit_codes::INTERNAL, format!("cannot start the runtime: {error}")))
 }
 
 fn context(global: &Global) -> Result<Context> {

@@ -1,6 +1,6 @@
 //! `init`, `operator issue` and `coordinator issue`: what needs the CAs' keys and no cluster.
 
-use std::path::Path;
+use std::{path::Path, time::Duration};
 
 use certs::init::{self, InitError, Member};
 
@@ -82,7 +82,7 @@ pub fn init(out: Output, args: &Init) -> Result<u8> {
          1. Copy {dir}/coordinators/NAME to each coordinator (keep the modes: `cp -a`, `rsync -a`) and start\n   \
             `cordon-coordinator --config NAME/coordinator.toml` there.\n\
          2. Use `--config {dir}/operators/{operator}/config.toml`, or `export CORDON_CONFIG=` it: `cordon status`.\n   \
-            The certificate holds 12 hours; renew it with the first three commands below.\n\
+            The certificate holds 90 days; renew it with the first three commands below.\n\
          3. {people}\n     \
               cordon auth request --to request.pem  (on that person's machine)\n     \
               cordon operator sign {dir} NAME request.pem --to signed.pem  (here)\n     \
@@ -99,9 +99,10 @@ pub fn init(out: Output, args: &Init) -> Result<u8> {
     Ok(exit_codes::OK)
 }
 
-pub fn operator(out: Output, dir: &Path, name: &str) -> Result<u8> {
+pub fn operator(out: Output, dir: &Path, name: &str, valid: Duration) -> Result<u8> {
     let cluster = init::load(dir)?;
-    let (home, identity) = init::issue_operator(dir, &cluster, name)?;
+    let had_passphrase = certs::person::has_passphrase(&dir.join("operators").join(name).join("identity"));
+    let (home, identity) = init::issue_operator_for(dir, &cluster, name, valid)?;
     let until = program::unix_ms(identity.not_after());
     let text = format!(
         "Issued {} until {}: {}\nOn another machine, copy that folder with its modes.\n",
@@ -114,6 +115,11 @@ pub fn operator(out: Output, dir: &Path, name: &str) -> Result<u8> {
     print_stderr(
         "note: the key was made here. With `cordon auth request` and `cordon operator sign`, only its owner ever has it",
     );
+    if had_passphrase {
+        print_stderr(
+            "warning: the old key had a passphrase, and the new one has none: run `cordon auth passphrase`",
+        );
+    }
     Ok(exit_codes::OK)
 }
 

@@ -66,14 +66,17 @@ pub async fn prepare(client: &mut Client, args: &PlanArgs) -> Result<Request> {
     Request::new(client, yaml, checked, inputs).await
 }
 
-/// The playbook and its inputs as JSON, like [`prepare`], but nothing is stored in the cluster.
+/// The playbook and its inputs as JSON, like [`prepare`], but nothing is stored in the cluster. The list has the
+/// submissions under which [`prepare`] would store files.
 ///
 /// # Errors
 /// All problems of the playbook; invalid inputs.
-pub async fn read_only(client: &mut Client, args: &PlanArgs) -> Result<(String, String)> {
+pub async fn read_only(client: &mut Client, args: &PlanArgs) -> Result<(String, String, Vec<String>)> {
     let yaml = super::published::text(client, &args.playbook).await?;
-    let inputs_json = Inputs::read(args, &check(&args.playbook, &yaml)?.manifest)?.to_json(&yaml)?;
-    Ok((yaml, inputs_json))
+    let manifest = check(&args.playbook, &yaml)?.manifest;
+    let inputs = Inputs::read(args, &manifest)?;
+    let inputs_json = inputs.to_json(&yaml)?;
+    Ok((yaml, inputs_json, inputs.into_submissions(&manifest)?))
 }
 
 impl Request {

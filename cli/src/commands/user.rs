@@ -1,7 +1,10 @@
-//! `user list|grant|revoke|scope` and `auth whoami`.
+//! `user list|grant|revoke|link|unlink|scope` and `auth whoami`.
 
 use client::{Api, Client, request_id, view};
-use proto::v1::{GrantUserRequest, ListUsersRequest, RevokeUserRequest, SetUserScopeRequest, WhoAmIRequest};
+use proto::v1::{
+    GrantUserRequest, LinkAccountRequest, ListUsersRequest, RevokeUserRequest, SetUserScopeRequest,
+    UnlinkAccountRequest, WhoAmIRequest,
+};
 
 use super::{key_values, labels_text, warn, yes};
 use crate::{
@@ -17,6 +20,7 @@ pub(crate) const ROLES_OFF: &str =
 
 pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> {
     let request_id = request_id();
+    let is_about_login = matches!(command, User::Link { .. } | User::Unlink { .. });
     let reply = match command {
         User::List => return list(out, client).await,
         User::Grant {
@@ -42,6 +46,22 @@ pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> 
             };
             client.call(Api::revoke_user, &request).await?
         }
+        User::Link { person, account, new } => {
+            let request = LinkAccountRequest {
+                id: person,
+                account,
+                new,
+                request_id,
+            };
+            client.call(Api::link_account, &request).await?
+        }
+        User::Unlink { person } => {
+            let request = UnlinkAccountRequest {
+                id: person,
+                request_id,
+            };
+            client.call(Api::unlink_account, &request).await?
+        }
         User::Scope { person, labels, .. } => {
             let request = SetUserScopeRequest {
                 id: person,
@@ -54,6 +74,14 @@ pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> 
     let changed = view::ChangedUser::new(&reply);
     let user = &changed.user;
     let text = match (user.roles.is_empty(), user.scope.is_empty()) {
+        _ if is_about_login => match &user.account {
+            Some(account) => format!(
+                "The account {account} now signs in as {}, with {}.",
+                user.id,
+                roles_text(user)
+            ),
+            None => format!("No account signs in as {} any more.", user.id),
+        },
         (true, true) => format!("{} now holds no role.", user.id),
         _ => format!(
             "{} now holds {}, for {}.",
@@ -79,11 +107,13 @@ pub async fn whoami(out: Output, client: &mut Client) -> Result<u8> {
     };
     let text = out.fields(&[
         ("you are", user.id.clone()),
+        ("kind", kind_text(user)),
         ("roles", roles_text(user)),
         ("scope", scope_text(user)),
         ("key", caller.key_sha256.clone()),
         ("serial", caller.serial.clone()),
         ("expires", moment(caller.expires_at_ms)),
+        ("cluster CA", caller.ca_sha256.clone()),
         ("admins", caller.admins.join(", ")),
         ("note", note),
     ]);
@@ -94,18 +124,27 @@ pub async fn whoami(out: Output, client: &mut Client) -> Result<u8> {
 async fn list(out: Output, client: &mut Client) -> Result<u8> {
     let reply = client.call(Api::list_users, &ListUsersRequest {}).await?;
     let users: Vec<view::User> = view::list(&reply.users);
-    out.list(&users, ["person", "roles", "scope", "revoked"], |user| {
+    out.list(&users, ["person", "roles", "scope", "revoked", "kind"], |user| {
         [
             user.id.clone(),
             roles_text(user),
             scope_text(user),
             yes(user.revoked),
+            kind_text(user),
         ]
     })?;
     if reply.roles_off {
         print_stderr(format_args!("note: roles are {ROLES_OFF}"));
     }
     Ok(exit_codes::OK)
+}
+
+fn kind_text(user: &view::User) -> String {
+    match (&user.program_added_by, &user.account) {
+        (Some(admin), _) => format!("program, added by {admin}"),
+        (None, Some(account)) => format!("person, with the account {account}"),
+        (None, None) => "person".to_owned(),
+    }
 }
 
 fn roles_text(user: &view::User) -> String {

@@ -7,7 +7,7 @@ use client::Api;
 use proto::v1::{TestPolicyReply, TestPolicyRequest};
 
 use self::{line::Line, rpcs::RPCS};
-use super::{agent, plan, playbook::LIBRARY, published::is_published, with_client};
+use super::{agent, mapping::is_path, plan, playbook::LIBRARY, published::is_published, with_client};
 use crate::{
     args::{Global, PlanArgs},
     error::{CliError, Result},
@@ -41,10 +41,10 @@ pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
         })
     };
     let Some(rpc) = rpc else {
-        let why = format!(
-            "`cordon {}` works without the cluster, so it needs no role",
-            line.name
-        );
+        let why = match line.name.as_str() {
+            name @ ("auth login" | "auth renew") => format!("`cordon {name}` needs no role"),
+            name => format!("`cordon {name}` works without the cluster, so it needs no role"),
+        };
         return print(TestPolicyReply {
             allowed: true,
             why,
@@ -54,7 +54,8 @@ pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
     with_client(&global, async |client| {
         let mut request = request(person, rpc, &line);
         if let Some(args) = planned(&line) {
-            (request.playbook_yaml, request.inputs_json) = plan::read_only(client, &args).await?;
+            (request.playbook_yaml, request.inputs_json, request.stores) =
+                plan::read_only(client, &args).await?;
         }
         print(client.call(Api::test_policy, &request).await?)
     })
@@ -71,7 +72,13 @@ fn rpc(line: &Line) -> Result<Option<&'static str>> {
         "playbook graph" if line.text("run").is_some() => Some("GetRun"),
         "playbook graph" if is_local("playbook") => None,
         "playbook diff" if is_local("from") && is_local("to") => None,
-        "playbook show" if line.text("name").is_some_and(|name| name.starts_with(LIBRARY)) => None,
+        "integration list" if line.one("library") == Some(true) => None,
+        "mapping show" if line.text("name").is_some_and(|name| is_path(&name)) => None,
+        "playbook show" | "integration show"
+            if line.text("name").is_some_and(|name| name.starts_with(LIBRARY)) =>
+        {
+            None
+        }
         name => {
             let unknown = || CliError::new(exit_codes::INTERNAL, format!("the RPC of `{name}` is not known"));
             RPCS.iter()
@@ -92,11 +99,17 @@ fn request(person: &str, rpc: &str, line: &Line) -> TestPolicyRequest {
             .collect(),
         run_id: line.text("run").unwrap_or_default(),
         evidence_sha256: line.text("sha256").unwrap_or_default(),
+        person: line
+            .text("person")
+            .or_else(|| line.text("operator"))
+            .unwrap_or_default(),
+        names_connections: line.text("connection").is_some(),
         ..TestPolicyRequest::default()
     };
     match line.name.split(' ').next() {
         Some("agent") => request.hosts.extend(line.text("id")),
         Some("run") => request.run_id = line.text("id").unwrap_or_default(),
+        Some("incident") => request.incident_id = line.text("id").unwrap_or_default(),
         Some("approval") => request.approval_id = line.one("id").unwrap_or_default(),
         _ => {}
     }

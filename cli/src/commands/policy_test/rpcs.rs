@@ -1,6 +1,6 @@
 //! Which call decides whether a person may use a command.
 
-/// Every command, with the RPC that does its work. None: it works offline.
+/// Every command, with the RPC that does its work. None: it needs no role.
 pub const RPCS: &[(&str, Option<&str>)] = &[
     ("up", None),
     ("down", None),
@@ -10,6 +10,10 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("operator revoke", Some("RevokeCertificates")),
     ("coordinator issue", None),
     ("coordinator revoke", Some("RevokeCertificates")),
+    ("program add", Some("AddProgram")),
+    ("auth login", None),
+    ("auth passphrase", None),
+    ("auth renew", None),
     ("auth request", None),
     ("auth install", None),
     ("auth whoami", Some("WhoAmI")),
@@ -17,6 +21,8 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("user list", Some("ListUsers")),
     ("user grant", Some("GrantUser")),
     ("user revoke", Some("RevokeUser")),
+    ("user link", Some("LinkAccount")),
+    ("user unlink", Some("UnlinkAccount")),
     ("user scope", Some("SetUserScope")),
     ("policy show", Some("GetPolicy")),
     ("policy set", Some("SetPolicy")),

@@ -19,7 +19,7 @@ use proto::v1::CreateEnrollTokenRequest;
 use serde::Serialize;
 
 use self::process::Coordinator;
-use super::{enroll_token, with_client};
+use super::{enroll_token, passphrase, with_client};
 use crate::{
     args::{Global, Up, UpFolder},
     error::{CliError, Result},
@@ -183,7 +183,13 @@ fn open(dir: &Path, args: &Up) -> Result<(Cluster, String)> {
 }
 
 fn set_up_operator(dir: &Path, cluster: &Cluster, name: &str, location: &mut IdentityLocation) -> Result<()> {
-    let (home, identity) = init::issue_operator(dir, cluster, name)?;
+    let kept = certs::person::passphrase_in_use(&location.identity, &passphrase::ask)?;
+    let (home, mut identity) = init::issue_operator(dir, cluster, name)?;
+    if kept.is_some() {
+        // The cluster's folder has a copy of the key.
+        identity = identity.with_passphrase(kept);
+        identity.save(&home.join("identity")).map_err(invalid)?;
+    }
     let roots = Roots::load(&home.join("roots/coordinator.pem")).map_err(invalid)?;
     identity.save(&location.identity).map_err(invalid)?;
     if let Some(folder) = location.roots.parent() {
@@ -251,7 +257,7 @@ fn describe(started: &Started, state: &process::State, global: &Global) -> Strin
     };
     let mut text = format!(
         "{first} {endpoint}.\n\
-         You are {operator}. Your certificate lasts 12 hours; `cordon up` renews it.\n  \
+         You are {operator}. Your certificate lasts 90 days; `cordon up` renews it.\n  \
            cluster's folder    {dir}\n  \
            your configuration  {config}\n"
     );

@@ -126,6 +126,7 @@ impl Coordinator {
             .arg("--config")
             .arg(self.home.join("coordinator.toml"))
             .current_dir("/")
+            .env_remove(crate::commands::passphrase::VARIABLE)
             // The process inherits the lock with its standard input.
             .stdin(lock.try_clone()?)
             .stdout(Stdio::piped())

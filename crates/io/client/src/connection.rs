@@ -3,9 +3,9 @@
 //! Any node that has a leader accepts any request, so the client looks for such a node first ([`member`]). If the node
 //! fails, the call is retried on another endpoint with the same request id, so it takes effect only once.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
-use certs::{Identity, Roots, tls::ClientTls};
+use certs::{Identity, Role, Roots, tls::ClientTls};
 use proto::v1::{
     GetEvidenceRequest, StatusReply, StatusRequest, operator_service_client::OperatorServiceClient,
 };
@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::{Response, Status, Streaming, transport::Channel};
 
 use crate::{
-    Context, ContextError, Error, ErrorKind, Result,
+    Context, ContextError, Error, ErrorKind, Result, credentials,
     error::is_transient,
     member::{self, Member, Unusable},
 };
@@ -36,6 +36,8 @@ const ELECTION: Duration = Duration::from_secs(2);
 
 /// A connection to the cluster that moves from endpoint to endpoint.
 pub struct Client {
+    context: Context,
+    identity: Identity,
     endpoints: Vec<String>,
     at: usize,
     tls: ClientTls,
@@ -48,19 +50,45 @@ impl Client {
     /// # Errors
     /// A file is invalid, or the certificate has expired.
     pub fn new(context: &Context) -> std::result::Result<Client, ContextError> {
-        let identity = Identity::load(&context.identity)?;
-        if identity.not_after() < std::time::SystemTime::now() {
+        Client::with_identity(context, Identity::load(&context.identity)?)
+    }
+
+    /// As [`Client::new`], for an identity that is read already, such as one with a passphrase.
+    ///
+    /// # Errors
+    /// The roots are invalid, or a person's certificate has expired. A program's is renewed when it is first used.
+    pub fn with_identity(context: &Context, identity: Identity) -> std::result::Result<Client, ContextError> {
+        if identity.not_after() < SystemTime::now() && identity.spiffe().role() != Role::Program {
             return Err(ContextError::Expired(context.identity.clone()));
         }
         let roots = Roots::load(&context.roots)?;
-        let tls = ClientTls::new(Some(identity), &roots, &context.trust_domain)
+        let tls = ClientTls::new(Some(identity.clone()), &roots, &context.trust_domain)
             .map_err(|error| ContextError::Tls(error.to_string()))?;
         Ok(Client {
+            context: context.clone(),
+            identity,
             endpoints: context.endpoints.clone(),
             at: 0,
             tls,
             api: None,
         })
+    }
+
+    /// The key and the certificate with which it connects.
+    pub fn identity(&self) -> &Identity {
+        &self.identity
+    }
+
+    /// Gives a program a new key and certificate, and saves them. Call it once [`credentials::is_renewal_due`].
+    /// Otherwise the client renews only when the certificate has expired.
+    ///
+    /// # Errors
+    /// The cluster's answer, why no endpoint could be reached, or why the identity folder cannot be written.
+    pub async fn renew(&mut self) -> Result<()> {
+        self.identity = Box::pin(credentials::renew(&self.context, &self.identity)).await?;
+        self.tls.replace(&self.identity);
+        self.api = None;
+        Ok(())
     }
 
     /// Makes a call, with failover until a node replies or the deadline passes. The request may be sent several times.
@@ -216,6 +244,14 @@ impl Client {
         loop {
             if let Some(api) = &self.api {
                 return Ok(api.clone());
+            }
+            if self.identity.spiffe().role() == Role::Program
+                && self.identity.not_after() <= SystemTime::now()
+            {
+                self.renew().await.map_err(|error| Unusable {
+                    is_transient: error.kind == ErrorKind::Unavailable,
+                    error,
+                })?;
             }
             let member = member::find(&self.endpoints, self.at, &self.tls).await?;
             if member.can_serve() || Instant::now() >= elected_by {

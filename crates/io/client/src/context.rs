@@ -70,9 +70,31 @@ struct File {
 #[serde(deny_unknown_fields)]
 pub struct Context {
     pub endpoints: Vec<String>,
+    /// Only where they are not the usual ones. See [`Context::enroll_endpoints`].
+    #[serde(default)]
+    enroll_endpoints: Vec<String>,
     pub identity: PathBuf,
     pub roots: PathBuf,
     pub trust_domain: String,
+}
+
+impl Context {
+    /// Where people sign in and programs renew.
+    pub fn enroll_endpoints(&self) -> Vec<String> {
+        match self.enroll_endpoints.is_empty() {
+            true => usual_enroll_endpoints(&self.endpoints),
+            false => self.enroll_endpoints.clone(),
+        }
+    }
+}
+
+/// `cordon init` puts the enrolment port three above the operators'.
+fn usual_enroll_endpoints(endpoints: &[String]) -> Vec<String> {
+    let usual = |endpoint: &String| {
+        let (host, port) = endpoint.rsplit_once(':')?;
+        Some(format!("{host}:{}", port.parse::<u16>().ok()?.checked_add(3)?))
+    };
+    endpoints.iter().filter_map(usual).collect()
 }
 
 /// Reads the context to use: from the file `config`, else `$CORDON_CONFIG`, else `~/.config/cordon/config.toml`.
@@ -148,6 +170,21 @@ impl IdentityLocation {
             endpoints: Vec::new(),
             config,
         })
+    }
+
+    /// As [`IdentityLocation::complete`], from a signer's answer.
+    ///
+    /// # Errors
+    /// When the file cannot be written.
+    pub fn complete_from(&mut self, signed: &certs::person::Signed) -> Result<()> {
+        let enroll = &signed.enroll_endpoints;
+        if let Some(draft) = &mut self.draft
+            && !enroll.is_empty()
+            && *enroll != usual_enroll_endpoints(&signed.endpoints)
+        {
+            *draft += &format!("enroll_endpoints = {}\n", toml::Value::from(enroll.clone()));
+        }
+        self.complete(&signed.endpoints, signed.leaf.spiffe.trust_domain())
     }
 
     /// Adds the context to the file, if it is new. What the file had stays as it is.

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`context`] | the configuration file: a cluster, and the identity to connect with |
 //! | `connection` | [`Client`]: calls and streams, with retries at other coordinators |
+//! | [`credentials`] | logins, and renewals of programs |
 //! | `member` | the choice of a coordinator that can serve |
 //! | `error` | [`Error`]: why a call failed |
 //! | [`mod@view`] | the answers as typed values, with their stable JSON |
@@ -13,6 +14,7 @@
 
 mod connection;
 pub mod context;
+pub mod credentials;
 mod error;
 mod member;
 pub mod view;

@@ -5,7 +5,11 @@ use proto::v1::{self, revocation::Only};
 use super::{AssetsUsed, Guards, Labels};
 
 crate::view! {
-    pub struct User(user: &v1::User) { id: String, roles: Vec<String>, scope: Labels, revoked: bool }
+    pub struct User(user: &v1::User) {
+        id: String, roles: Vec<String>, scope: Labels, revoked: bool,
+        account: Option<String> = Some(user.account.clone()).filter(|account| !account.is_empty()),
+        program_added_by: Option<String> = Some(user.program_added_by.clone()).filter(|admin| !admin.is_empty()),
+    }
 
     pub struct ChangedUser(reply: &v1::ChangeUserReply) {
         #[serde(flatten)] user: User = User::new(&reply.user.clone().unwrap_or_default()),
@@ -16,6 +20,7 @@ crate::view! {
     pub struct Caller(reply: &v1::WhoAmIReply) {
         #[serde(flatten)] user: User = User::new(&reply.user.clone().unwrap_or_default()),
         roles_off: bool, admins: Vec<String>, key_sha256: String, serial: String, expires_at_ms: u64,
+        ca_sha256: String,
     }
 
     pub struct RoleBinding(binding: &v1::RoleBinding) { operator_id: String, role: String }
