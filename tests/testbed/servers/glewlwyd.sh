@@ -2,6 +2,8 @@
 #
 # Administrator: admin, password "password". DIR/api-key has a key for the header "Authorization: token KEY".
 # Accounts: alice and bob, password "correct-horse".
+# OIDC=1 adds the issuer http://ADDRESS:4593/api/oidc, which demands PKCE. Its clients are "cordon", and "confidential"
+# with the secret "client-secret". `DIR/browser USER URL` signs in and follows the URL, as a person's browser would.
 # Debian packages: glewlwyd sqlite3
 . "$(dirname "$0")/common.sh"
 
@@ -41,4 +43,40 @@ for user in alice bob; do
   post /user/ '{"username": "'$user'", "password": "correct-horse", "email": "'$user'@corp.example",
                 "scope": ["g_profile"], "enabled": true}'
 done
+
+if [ -n "${OIDC:-}" ]; then
+  openssl genpkey -algorithm RSA -out oidc-key.pem 2>/dev/null
+  text() { python3 -c 'import json, sys; print(json.dumps(sys.stdin.read()))'; }
+  post /mod/plugin/ '{"module": "oidc", "name": "oidc", "display_name": "OIDC", "parameters": {
+    "iss": "http://'$ADDRESS':4593/api/oidc", "jwt-type": "rsa", "jwt-key-size": "256",
+    "key": '"$(text <oidc-key.pem)"', "cert": '"$(openssl pkey -in oidc-key.pem -pubout | text)"',
+    "access-token-duration": 3600, "refresh-token-duration": 3600, "code-duration": 600, "subject-type": "public",
+    "auth-type-code-enabled": true, "auth-type-device-enabled": true, "auth-type-refresh-enabled": true,
+    "auth-type-token-enabled": false, "auth-type-none-enabled": false, "auth-type-password-enabled": false,
+    "auth-type-client-enabled": false, "allow-non-oidc": false, "pkce-allowed": true, "pkce-required": true,
+    "device-authorization-expiration": 600, "device-authorization-interval": 1}}'
+  client='"enabled": true, "scope": [], "redirect_uri": ["http://127.0.0.1:7404/callback"],
+          "authorization_type": ["code", "device_authorization"]'
+  post /client/ '{"client_id": "cordon", "confidential": false, '"$client"'}'
+  post /client/ '{"client_id": "confidential", "confidential": true, "password": "client-secret",
+                  "token_endpoint_auth_method": ["client_secret_basic"], '"$client"'}'
+  for user in alice bob; do
+    curl -fsS -b admin.cookies -X PUT --json '{"scope": ["g_profile", "openid"], "enabled": true}' \
+      "http://$ADDRESS:4593/api/user/$user"
+  done
+  cat >browser <<SCRIPT
+#!/bin/bash
+set -e
+get() { curl -fsS -b "$DIR/\$user.cookies" -c "$DIR/\$user.cookies" "\$@"; }
+user=\$1
+get --json '{"username": "'\$user'", "password": "correct-horse"}' http://$ADDRESS:4593/api/auth
+for client in cordon confidential; do
+  get -X PUT --json '{"scope": "openid"}' http://$ADDRESS:4593/api/auth/grant/\$client
+done
+# The provider's own page adds g_continue after the consent.
+next=\$(get -o /dev/null -w '%{redirect_url}' "\$2&g_continue")
+case \$next in http://127.0.0.1:*) get "\$next" ;; *) echo "\$next" ;; esac
+SCRIPT
+  chmod +x browser
+fi
 ready

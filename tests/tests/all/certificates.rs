@@ -32,6 +32,31 @@ const PORTS: [(Port, Role); 3] = [
 ];
 
 #[test]
+fn logins_and_programs_pass_for_neither_agents_nor_coordinators() {
+    crate::support::in_world(async |mut world| {
+        let cluster = Cluster::start(&mut world, 1).await?;
+        let roots = Roots::load(&cluster.operator_home().join("roots/coordinator.pem"))?;
+        let domain = &cluster.info().trust_domain;
+        let source = IssuingCa::load(&cluster.init_folder().join("ca"), Role::Coordinator)?;
+        for role in Role::DERIVED {
+            let (key, request) = certs::new_key_and_csr()?;
+            let name = SpiffeId::new(domain, role, "c1")?;
+            let identity = Identity::new(
+                key,
+                source
+                    .derive(role)?
+                    .issue_from_csr(&request, &name, role.validity())?,
+            )?;
+            for port in [Port::Agent, Port::Peer] {
+                let seen = call(&cluster.nodes[0], port, Some(identity.clone()), &roots, domain).await;
+                assert_eq!(seen, Seen::Refused, "a certificate of role {role} at {port:?}");
+            }
+        }
+        Ok(cluster.shut_down().await?)
+    });
+}
+
+#[test]
 fn each_port_takes_its_own_role_only() {
     crate::support::in_world(async |mut world| {
         let cluster = Cluster::start(&mut world, 1).await?;

@@ -7,6 +7,7 @@ mod harness;
 mod support;
 
 mod alerts;
+mod credentials;
 mod directory;
 mod events;
 mod hosts;

@@ -2,6 +2,7 @@
 
 #![allow(dead_code, reason = "each test file uses its own part of this")]
 
+pub mod desk;
 pub mod needs;
 
 use std::future::Future;
