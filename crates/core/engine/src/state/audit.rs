@@ -37,7 +37,8 @@ pub const VERBS: &[&str] = &[
     "run.start", "run.timeout", "run.undo", "step.end", "task.assign", "task.end", "task.gate", "task.late",
     "task.probe", "task.release", "task.retry", "task.run", "task.settle", "task.start", "task.stop",
     "token.create", "token.revoke", "trigger.disable", "trigger.enable", "trigger.fire", "trigger.hold_ends",
-    "trigger.refuse", "trigger.schedule", "user.scope",
+    "trigger.refuse", "trigger.schedule", "user.link", "user.login", "user.program", "user.renew", "user.scope",
+    "user.unlink",
 ];
 
 /// One record.
