@@ -24,7 +24,7 @@ impl World {
                 is_new: named.contains_key("new"),
             },
             "unlink" => CredentialCommand::Unlink { operator: id },
-            // login PERSON SUBJECT KEY [issuer=ISSUER] [by_person=1]
+            // login PERSON SUBJECT KEY [issuer=ISSUER] [person=1]
             "login" => CredentialCommand::Login {
                 operator: id,
                 account: account(),
@@ -36,7 +36,7 @@ impl World {
                 key: digest(plain[1]),
                 replaces: named.contains_key("replace"),
             },
-            // renew-program ID KEY NEXT [by_person=1]
+            // renew-program ID KEY NEXT [person=1]
             "renew-program" => CredentialCommand::RenewProgram {
                 current: Certificate {
                     party: Party::Operator,
@@ -50,8 +50,7 @@ impl World {
             },
             _ => return false,
         };
-        let actor = match matches!(words.verb, "login" | "renew-program") && !named.contains_key("by_person")
-        {
+        let actor = match matches!(words.verb, "login" | "renew-program") && !named.contains_key("person") {
             true => Actor::Node(NodeId(1)),
             false => self.actor.clone(),
         };
