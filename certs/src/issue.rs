@@ -252,6 +252,31 @@ impl IssuingCa {
         hosts: &[String],
         validity: Validity,
     ) -> Result<Vec<Vec<u8>>, IssueError> {
+        self.issue(csr_der, name, hosts, validity, false)
+    }
+
+    /// As [`IssuingCa::issue_from_csr`], with or without the mark of an [approver](crate::approver).
+    ///
+    /// # Errors
+    /// As there.
+    pub fn issue_to_person(
+        &self,
+        csr_der: &[u8],
+        name: &SpiffeId,
+        validity: impl Into<Validity>,
+        is_approver: bool,
+    ) -> Result<Vec<Vec<u8>>, IssueError> {
+        self.issue(csr_der, name, &[], validity.into(), is_approver)
+    }
+
+    fn issue(
+        &self,
+        csr_der: &[u8],
+        name: &SpiffeId,
+        hosts: &[String],
+        validity: Validity,
+        is_approver: bool,
+    ) -> Result<Vec<Vec<u8>>, IssueError> {
         if name.role() != self.role || name.trust_domain() != self.trust_domain {
             return Err(IssueError::ForeignName {
                 name: name.clone(),
@@ -281,6 +306,8 @@ impl IssuingCa {
                 ExtendedKeyUsagePurpose::ClientAuth,
             ],
         };
+        let mark = is_approver.then(|| ExtendedKeyUsagePurpose::Other(crate::approver::MARK.into()));
+        params.extended_key_usages.extend(mark);
         params.use_authority_key_identifier_extension = true;
         let leaf = params.signed_by(&key, &self.issuer).map_err(IssueError::Make)?;
         let mut chain = vec![leaf.der().to_vec()];

@@ -78,6 +78,8 @@ pub struct Leaf {
     pub serial: Serial,
     pub not_before: SystemTime,
     pub not_after: SystemTime,
+    /// The issuer has marked the holder as an [approver](crate::approver).
+    pub is_approver: bool,
     for_client: bool,
     for_server: bool,
 }
@@ -111,6 +113,11 @@ impl Leaf {
             serial: Serial::from_bytes(certificate.raw_serial()).ok_or(LeafError::Malformed)?,
             not_before: from_unix(certificate.validity().not_before.timestamp()),
             not_after: from_unix(certificate.validity().not_after.timestamp()),
+            is_approver: extended
+                .value
+                .other
+                .iter()
+                .any(|usage| usage.iter().is_some_and(|arcs| arcs.eq(crate::approver::MARK))),
             for_client: extended.value.client_auth,
             for_server: extended.value.server_auth,
         })

@@ -10,6 +10,7 @@
 //! | `identity` | [`Identity`]: a key and its chain, in memory and in a folder |
 //! | `passphrase` | private keys that are encrypted on disk |
 //! | `roots` | [`Roots`]: the CAs that somebody trusts |
+//! | `approver` | the mark of an approver in a certificate, and the signatures of such people |
 //! | `document` | signatures of documents by foreign keys |
 //! | `files` | key files with mode 0600 in folders with mode 0700, replaced in one step |
 //! | `init` | creates a cluster's keys offline, which is the only way to make the first operator |
@@ -25,6 +26,7 @@
 //! creates an operator's certificate. Coordinators issue for logins and programs under other roles and other roots.
 
 mod compat;
+pub mod approver;
 pub mod csr;
 pub mod document;
 pub mod expired_renewal;

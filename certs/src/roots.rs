@@ -61,7 +61,12 @@ impl Roots {
     /// # Errors
     /// When it cannot be written.
     pub fn save(&self, path: &Path) -> Result<(), FileError> {
-        files::replace(path, to_pem(&self.certificates).as_bytes(), files::PUBLIC_MODE)
+        files::replace(path, self.to_pem().as_bytes(), files::PUBLIC_MODE)
+    }
+
+    /// The set as PEM.
+    pub fn to_pem(&self) -> String {
+        to_pem(&self.certificates)
     }
 
     /// The certificates as DER.

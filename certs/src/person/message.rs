@@ -139,7 +139,7 @@ impl Signed {
     }
 }
 
-fn is_signed_by(certificate: &CertificateDer<'_>, ca: &CertificateDer<'_>) -> bool {
+pub(crate) fn is_signed_by(certificate: &CertificateDer<'_>, ca: &CertificateDer<'_>) -> bool {
     let (Ok(certificate), Ok(ca)) = (parse_x509(certificate), parse_x509(ca)) else {
         return false;
     };

@@ -15,6 +15,7 @@ use std::{
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_ASN1_SIGNING, EcdsaKeyPair};
 use zeroize::Zeroizing;
 
+pub(crate) use self::message::is_signed_by;
 pub use self::message::{Request, Signed};
 use crate::{
     CsrError, FileError, Identity, IdentityError, Leaf, LeafError, PrivateKey, Roots, RootsError, csr, files,

@@ -7,13 +7,14 @@ use std::process::Command;
 /// The pure crates, and what each may use of this workspace.
 const PURE: &[(&str, &[&str])] = &[
     ("values", &[]),
+    ("approval", &[]),
     ("indicators", &["values"]),
     ("catalogue", &["values"]),
     ("expr", &["values"]),
     ("playbook", &["catalogue", "expr", "values"]),
     ("cacao", &["expr", "playbook", "values"]),
     ("integration", &["catalogue", "expr", "values"]),
-    ("engine", &["catalogue", "expr", "playbook", "values"]),
+    ("engine", &["approval", "catalogue", "expr", "playbook", "values"]),
     ("mapping", &["expr", "values"]),
     ("rehearse", &["catalogue", "engine", "expr", "playbook", "values"]),
     ("report", &["catalogue", "engine", "playbook", "values"]),

@@ -1,0 +1,170 @@
+//! Secret files, and the tasks that ask for them.
+//!
+//! A pattern is a path in which `*` stands for any part of one name. A pattern that begins with `/` fits from the root
+//! on. Any other fits at any depth, so also in containers and backups. It covers all that is beneath what it fits.
+
+use serde_json::Value;
+
+/// The files that are secret on every host that demands signatures.
+///
+/// The state machine reads this list, so a change here changes the meaning of stored logs.
+pub const DEFAULT_PATTERNS: &[&str] = &[
+    "etc/shadow*",
+    "etc/gshadow*",
+    "etc/security/opasswd*",
+    "var/backups/*shadow*",
+    "etc/ssh/ssh_host_*",
+    "etc/ssl/private",
+    "etc/pki/tls/private",
+    "etc/wireguard",
+    ".ssh",
+    ".gnupg",
+    ".aws/credentials",
+    ".docker/config.json",
+    ".kube/config",
+    ".git-credentials",
+    ".netrc",
+    ".pgpass",
+    "*.key",
+    "*key.pem",
+    "privkey*.pem",
+    "*.p12",
+    "*.pfx",
+    "*.jks",
+    "*.keytab",
+    "/swapfile",
+    "/swap.img",
+];
+
+/// Files among the defaults that hold no secret, and that responders need. Each pattern fits the end of a path.
+const PUBLIC_PATTERNS: &[&str] = &[
+    ".ssh/authorized_keys*",
+    ".ssh/known_hosts*",
+    ".ssh/config",
+    ".ssh/rc",
+    "*.pub",
+];
+
+/// Whether a task asks for secret files: with `secrets: true`, or by naming one in the `paths` of `file.collect`.
+/// Any other task runs without signatures, and the host leaves secret files out.
+pub fn are_asked_for(action: &str, parameters_json: &str) -> bool {
+    // Most tasks end here, so their parameters are not parsed.
+    if action != "file.collect" && !parameters_json.contains("\"secrets\"") {
+        return false;
+    }
+    let Ok(parameters) = serde_json::from_str::<Value>(parameters_json) else {
+        return false;
+    };
+    let named = parameters["paths"]
+        .as_array()
+        .filter(|_| action == "file.collect");
+    let mut paths = named
+        .into_iter()
+        .flatten()
+        .filter_map(|path| path.as_str().or(path["path"].as_str()));
+    parameters["secrets"] == true || paths.any(|path| is_secret(path.as_bytes(), &[]))
+}
+
+/// Whether an absolute path is secret by the defaults, or by one of the host's `own` patterns.
+pub fn is_secret(path: &[u8], own: &[String]) -> bool {
+    let path: Vec<&[u8]> = names(path).collect();
+    let is_covered = |pattern: &str| {
+        let starts = if pattern.starts_with('/') { 1 } else { path.len() };
+        (0..starts).any(|start| fitting_names(pattern, &path[start..]).is_some())
+    };
+    let is_end = |pattern: &&str| {
+        (0..path.len()).any(|start| fitting_names(pattern, &path[start..]) == Some(path.len() - start))
+    };
+    own.iter().any(|pattern| is_covered(pattern))
+        || (DEFAULT_PATTERNS.iter().any(|pattern| is_covered(pattern)) && !PUBLIC_PATTERNS.iter().any(is_end))
+}
+
+/// Whether one name fits one name of a pattern.
+pub fn name_fits(pattern: &[u8], name: &[u8]) -> bool {
+    let mut parts = pattern.split(|byte| *byte == b'*');
+    let Some(mut rest) = parts.next().and_then(|first| name.strip_prefix(first)) else {
+        return false;
+    };
+    let Some(last) = parts.next_back() else {
+        return rest.is_empty();
+    };
+    for part in parts.filter(|part| !part.is_empty()) {
+        match rest.windows(part.len()).position(|window| window == part) {
+            Some(at) => rest = &rest[at + part.len()..],
+            None => return false,
+        }
+    }
+    rest.ends_with(last)
+}
+
+/// The number of the pattern's names, if the path begins with names that fit them.
+fn fitting_names(pattern: &str, path: &[&[u8]]) -> Option<usize> {
+    names(pattern.as_bytes()).try_fold(0, |count, wanted| {
+        name_fits(wanted, path.get(count)?).then_some(count + 1)
+    })
+}
+
+fn names(path: &[u8]) -> impl Iterator<Item = &[u8]> {
+    path.split(|byte| *byte == b'/')
+        .filter(|name| !matches!(name, [] | [b'.']))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn is_secret_covers_keys_and_spares_what_responders_need() {
+        let own = ["/srv/vault".to_owned(), "a*b*c".to_owned()];
+        for path in [
+            "/etc/shadow",
+            "//etc/./shadow-",
+            "/var/lib/docker/overlay2/1/diff/etc/shadow",
+            "/etc/ssh/ssh_host_ed25519_key",
+            "/home/ann/.ssh/work",
+            "/home/ann/.ssh/config/inner",
+            "/etc/ssl/private/a/b",
+            "/opt/tls.key",
+            "/srv/vault/x.pub",
+            "/tmp/a-b-c",
+            "/swapfile",
+        ] {
+            assert!(is_secret(path.as_bytes(), &own), "{path}");
+        }
+        for path in [
+            "/",
+            "/etc",
+            "/etc/passwd",
+            "/etc/ssh/sshd_config",
+            "/etc/ssh/ssh_host_ed25519_key.pub",
+            "/home/ann/.ssh/authorized_keys2",
+            "/opt/tls.keys",
+            "/opt/srv/vault",
+            "/tmp/a-c-b",
+            "/tmp/swapfile",
+        ] {
+            assert!(!is_secret(path.as_bytes(), &own), "{path}");
+        }
+        assert!(!name_fits(b"ab*ba", b"aba") && name_fits(b"*", b"\xff"));
+    }
+
+    #[test]
+    fn are_asked_for_by_the_flag_or_by_name() {
+        for (action, parameters, is_asked) in [
+            ("file.collect", r#"{"paths":["/etc/hosts","/etc/shadow"]}"#, true),
+            (
+                "file.collect",
+                r#"{"paths":[{"path":"/root/.ssh/id_rsa"}]}"#,
+                true,
+            ),
+            ("scan.yara", r#"{"roots":["/etc"],"secrets":true}"#, true),
+            ("file.collect", r#"{"roots":["/etc"],"secrets":false}"#, false),
+            ("file.collect", r#"{"paths":["/etc/hosts"]}"#, false),
+            ("file.hash", r#"{"paths":["/etc/shadow"]}"#, false),
+            ("file.collect", "[", false),
+            ("file.collect", "7", false),
+        ] {
+            assert_eq!(are_asked_for(action, parameters), is_asked, "{parameters}");
+        }
+    }
+}
