@@ -1,4 +1,4 @@
-//! `cordon-agent`: run, hold, enroll, journal, check, check-config.
+//! `cordon-agent`: run, hold, release, enroll, journal, check, check-config.
 //!
 //! Exit codes: 0 done · 1 unexpected · 2 usage · 3 configuration · 4 identity · 5 journal · 6 enrolment
 //! refused · 7 the cluster was not reached.
@@ -22,6 +22,7 @@ use crate::addresses::Addresses;
 use crate::cluster::Cluster;
 use crate::cluster::machine::Machine;
 use crate::config::{Config, DEFAULT_FILE};
+use crate::context::IsolationMode;
 use crate::enroll::{self, EnrollError, Enrolment};
 use crate::facts::Facts;
 use crate::isolation::IsolationGuard;
@@ -62,6 +63,8 @@ enum Command {
         #[arg(long)]
         once: bool,
     },
+    /// End this host's isolation, as root on the host; needs no network, and works beside a running agent
+    Release(ConfigFile),
     /// Turn a join token into this host's identity; safe to repeat
     Enroll {
         #[command(flatten)]
@@ -136,6 +139,7 @@ fn command(command: Command) -> Result<(), Failed> {
     match command {
         Command::Run(config) => run(config),
         Command::Hold { state_dir, once } => hold(&state_dir, once),
+        Command::Release(config) => release(&config),
         Command::Enroll {
             config,
             token,
@@ -246,6 +250,25 @@ fn hold(state_dir: &Path, once: bool) -> Result<(), Failed> {
     })
 }
 
+fn release(file: &ConfigFile) -> Result<(), Failed> {
+    // A problem elsewhere in the file must not keep the host isolated.
+    let Some(state_dir) = Config::state_dir_to_hold(&file.path) else {
+        let config = file.load()?;
+        let why = match config.isolation {
+            IsolationMode::Check => "agent.toml has `mode = \"check\"` under [isolation]".to_owned(),
+            IsolationMode::Enforce => format!(
+                "{} is missing, or not private to this user. Run this as root",
+                config.state_dir.display()
+            ),
+        };
+        return Err(Failed::new(EXIT_CONFIG, format!("nothing was released: {why}")));
+    };
+    let released = runtime()?
+        .block_on(crate::isolation::lift(&state_dir, &HostStatus::default(), None))
+        .map_err(|error| Failed::new(EXIT_UNEXPECTED, error))?;
+    print_line(&serde_json::json!({"released": released.released, "was_isolated": released.was_isolated}))
+}
+
 fn enroll(
     config: &Config,
     token: String,
@@ -312,6 +335,7 @@ fn check(config: &Config) -> Result<(), Failed> {
         "coordinators": config.coordinators,
         "ca_sha256": hex::encode(roots.pin()),
         "isolation": format!("{:?}", config.isolation).to_lowercase(),
+        "signatures": config.policy.signatures.as_ref().map_or(0, |signatures| signatures.required),
         "kernel": sysinfo::System::kernel_version().unwrap_or_default(),
         "nft": abilities.nft,
         "can": abilities.can,

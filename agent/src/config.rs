@@ -1,5 +1,8 @@
 //! Loads and validates `agent.toml`.
 
+mod signatures;
+
+use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -165,10 +168,18 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
         .filter(|named| !named.is_empty());
     let names_coordinators = named.is_some();
     let coordinators = named.unwrap_or_else(|| enrolled_coordinators(&state_dir));
-    let (isolation, isolation_allow) = top.table("isolation", |table| {
+    let (isolation, isolation_allow, ttl_max) = top.table("isolation", |table| {
         (
             table.optional("mode").unwrap_or_default(),
             table.list("allow", any),
+            table
+                .optional::<catalogue::Span>("ttl_max")
+                .map(|span| span.0)
+                .inspect(|ttl_max| {
+                    if ttl_max.as_secs() < 60 {
+                        table.refuse("`ttl_max` must be at least 1m");
+                    }
+                }),
         )
     });
     let sources = top.table("sources", |table| SourcePolicy {
@@ -179,6 +190,10 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
     let backups = top.table("backup", |all| {
         all.named_tables(|table| read_repository(table, file))
     });
+    let (is_demanded, secrets) = (top.has("signatures"), own_secrets(file, &state_dir, &backups));
+    let signatures = top.table("signatures", |table| {
+        is_demanded.then(|| signatures::read(table, file, &secrets))?
+    });
     let policy = top.table("policy", |table| Policy {
         mode: table.optional("mode").unwrap_or_default(),
         actions: table.list("actions", |name: &String| check_action(name)),
@@ -188,6 +203,8 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
         protected_users: table.list("protected_users", any).unwrap_or_default(),
         backups,
         isolation_allow,
+        isolation_ttl_max: ttl_max,
+        signatures,
         sources,
     });
     Config {
@@ -197,6 +214,22 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
         policy,
         isolation,
     }
+}
+
+/// The agent's key, and the files that may hold the passwords of backups.
+fn own_secrets(file: &Path, state_dir: &Path, backups: &BTreeMap<String, Repository>) -> Vec<PathBuf> {
+    let mut files = vec![file.to_owned(), state_dir.join(IDENTITY_FOLDER)];
+    for backup in backups.values() {
+        files.push(backup.password_file.clone());
+        files.extend(
+            backup
+                .repository_file
+                .iter()
+                .chain(&backup.environment_file)
+                .cloned(),
+        );
+    }
+    files
 }
 
 fn read_repository(table: &mut Table<'_>, file: &Path) -> Repository {
@@ -264,6 +297,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("agent.toml");
         std::fs::write(&path, text).unwrap();
+        let ca = certs::IssuingCa::create(certs::Role::Operator, "cordon.test", certs::CA_VALIDITY).unwrap();
+        ca.roots()
+            .unwrap()
+            .save(&folder.path().join("operators.pem"))
+            .unwrap();
         Config::load(&path)
     }
 
@@ -350,6 +388,42 @@ hots = "web"
         assert_eq!(problems.len(), expected.len(), "{problems:#?}");
         for (problem, start) in problems.iter().zip(expected) {
             assert!(problem.starts_with(start), "{problem}");
+        }
+    }
+
+    #[test]
+    fn signatures_are_demanded_as_written_or_the_file_is_refused() {
+        let with = |keys: &str| load(&format!("state_dir = 's'\n[signatures]\n{keys}"));
+        let good = "required = 2\noperator_root = 'operators.pem'\n";
+        let config = with(&format!("{good}revoked = ['bob', '{}']", "AB:".repeat(31) + "AB")).unwrap();
+        let demand = config.policy.signatures.unwrap();
+        assert_eq!(
+            (demand.required, demand.revoked),
+            (2, vec!["bob".to_owned(), "ab".repeat(32)])
+        );
+        assert!(
+            demand
+                .secret_paths
+                .iter()
+                .any(|path| path.ends_with("/s/identity"))
+        );
+        for (keys, problem) in [
+            (String::new(), "signatures.required: this key is required"),
+            (
+                "required = 1".to_owned(),
+                "signatures.operator_root: this key is required",
+            ),
+            (good.replace('2', "0"), "between 1 and 8"),
+            (good.replace("operators", "absent"), "absent.pem"),
+            (format!("{good}revoked = ['Bob B']"), "neither a person's id"),
+            (
+                format!("{good}secret_paths = ['/srv/**/key']"),
+                "not a valid pattern",
+            ),
+            (format!("{good}[isolation]\nttl_max = '5s'"), "at least 1m"),
+        ] {
+            let error = with(&keys).unwrap_err().to_string();
+            assert!(error.contains(problem), "{keys}: {error}");
         }
     }
 

@@ -55,8 +55,13 @@ pub struct Environment {
     pub isolation: IsolationMode,
     /// The peers that playbooks may exempt from isolation, besides the coordinators and DNS. `None` allows any.
     pub isolation_allow: Option<Vec<Peer>>,
+    /// The longest isolation that one order can give. `None` allows any.
+    pub isolation_ttl_max: Option<Duration>,
     /// The local policy's path roots: actions on files never leave them. Empty: `/`.
     pub roots: Vec<PathBuf>,
+    /// The patterns of files whose content the task may not reveal, besides the defaults. `None`: no file is withheld,
+    /// because the task is signed or the host demands no signatures.
+    pub secret_paths: Option<Vec<String>>,
     /// Users whom no action disables or logs out.
     pub protected_users: Vec<String>,
     /// The repositories from which this host restores, by name.

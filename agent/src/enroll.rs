@@ -154,6 +154,11 @@ pub async fn enroll(config: &Config, enrolment: &Enrolment) -> Result<Identity, 
         files::PUBLIC_MODE,
     )?;
     cluster.enrolment.store_endpoints(reply.enroll_endpoints);
+    crate::guard::pinned_id::unpin(&config.state_dir).map_err(|source| FileError::Io {
+        verb: "remove the pinned id in",
+        path: config.state_dir.clone(),
+        source,
+    })?;
     // Last: from here on the host is enrolled.
     identity.save(&folder)?;
     if let Err(error) = std::fs::remove_dir_all(&pending) {

@@ -1,15 +1,23 @@
 //! Enforces the host's local policy. A coordinator can only narrow it.
 //!
 //! Every assignment passes here before the machine sees it. A refusal is an outcome with a code (`denied`,
-//! `not_implemented`, `invalid_parameters`), journaled and reported like any other. People's signatures on
-//! orders are to be verified here as well, once runs carry them.
+//! `not_implemented`, `invalid_parameters`), journaled and reported like any other. People's signatures are
+//! checked at the last moment, when the attempt is to begin ([`SignatureGuard`]).
+
+pub(crate) mod pinned_id;
+mod secrets;
+mod signatures;
+mod used;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use catalogue::{Impact, NOT_IMPLEMENTED, RunsOn};
 use serde::Deserialize;
 
+pub(crate) use self::secrets::Secrets;
+pub use self::signatures::{SignatureGuard, SignaturePolicy};
 use crate::backup::Repository;
 use crate::peer::Peer;
 use crate::session::event::{Assignment, Failure};
@@ -30,6 +38,10 @@ pub struct Policy {
     pub backups: BTreeMap<String, Repository>,
     /// The peers that playbooks may exempt from isolation, besides the coordinators and DNS. `None` allows any.
     pub isolation_allow: Option<Vec<Peer>>,
+    /// The longest isolation that one order can give. `None` allows any.
+    pub isolation_ttl_max: Option<Duration>,
+    /// The signatures that this host demands. `None`: it trusts its coordinators.
+    pub signatures: Option<SignaturePolicy>,
     /// The logs that this host may send.
     pub sources: SourcePolicy,
 }
@@ -73,6 +85,13 @@ pub(crate) fn traits_of(action: &str, claimed: Impact) -> ActionProperties {
 }
 
 impl Policy {
+    /// See [`crate::context::Environment::secret_paths`].
+    pub(crate) fn secret_paths(&self) -> Option<Vec<String>> {
+        self.signatures
+            .as_ref()
+            .map(|signatures| signatures.secret_paths.clone())
+    }
+
     /// Returns the reason to refuse the assignment, or `None` if it is allowed.
     pub fn refusal(&self, assignment: &Assignment) -> Option<Failure> {
         let failure = |code: &str, message: String| {
@@ -164,6 +183,7 @@ mod tests {
             start_within_ms: 0,
             is_undo: false,
             first_attempt: Some(1),
+            signatures: Vec::new(),
             refusal: None,
         };
         policy.refusal(&assignment).map(|failure| failure.code)

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | [`session`] | the session with a coordinator: a state machine without IO, and its driver |
 //! | [`journal`] | intents and outcomes, made durable before acting and before reporting |
-//! | [`guard`] | the host's local policy, which a coordinator can only narrow |
+//! | [`guard`] | the host's local policy, which a coordinator can only narrow; people's signatures, and secret files |
 //! | [`runner`] | one attempt: deadline, cancellation, panics, output limit |
 //! | [`attempt`], [`context`] | the name of an attempt, and what its action is given |
 //! | [`actions`] | the actions; risky work runs in a [`child`] |

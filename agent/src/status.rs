@@ -17,6 +17,8 @@ struct Observed {
     /// Grows with every change.
     version: u64,
     isolation: Option<Isolation>,
+    /// How many signatures the host demands.
+    signatures: u32,
     /// By code.
     problems: BTreeMap<&'static str, String>,
 }
@@ -40,6 +42,13 @@ impl HostStatus {
             observed.isolation = isolation;
             observed.version += 1;
         }
+    }
+
+    /// Reports how many signatures the host demands, so that the cluster asks people for them.
+    pub(crate) fn set_signatures(&self, signatures: u32) {
+        let mut observed = self.lock();
+        observed.version += u64::from(observed.signatures != signatures);
+        observed.signatures = signatures;
     }
 
     /// Reports that something is wrong, until [`HostStatus::clear`]. The code is stable, `[a-z_]+`.
@@ -69,6 +78,7 @@ impl HostStatus {
     pub fn to_wire(&self) -> v1::HostStatus {
         let observed = self.lock();
         v1::HostStatus {
+            signatures: observed.signatures,
             isolation: observed.isolation.as_ref().map(|isolation| v1::Isolation {
                 left_ms: millis(isolation.until.saturating_duration_since(Instant::now())),
                 allowed: isolation.allowed.clone(),

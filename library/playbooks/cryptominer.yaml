@@ -100,7 +100,7 @@ steps:
           not: >-
             ${((steps.list_by_name.items + steps.list_by_path.items).filter(i, i.status != "succeeded" || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0))
             + steps.scan.items.filter(i, i.status != "succeeded" || i.output.truncated || i.output.scanned == 0
-            || i.output.skipped.exists(s, !(s.code in ["not_found", "gone", "not_regular", "too_large", "other_mount", "link_outside"])))).map(i, i.target.id).distinct()}
+            || i.output.skipped.exists(s, !(s.code in ["not_found", "gone", "not_regular", "too_large", "secret", "other_mount", "link_outside"])))).map(i, i.target.id).distinct()}
           part: >-                          # without a match, and with something beneath `roots` that lies elsewhere
             ${steps.scan.ok.filter(i, size(i.output.matches) == 0
             && i.output.skipped.exists(s, s.code in ["other_mount", "link_outside"])).map(i, i.target.id)}

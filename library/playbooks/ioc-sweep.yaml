@@ -36,7 +36,7 @@ steps:
     with: {rules: "${inputs.rules}", roots: "${inputs.roots}", max_file_bytes: "${inputs.size_max}", max_matches: 100, cpu_seconds_max: 600, missing: allow}
     expect: >-
       size(output.matches) > 0 || !(output.truncated || output.skipped.exists(s, !(s.code in
-      ["not_found", "gone", "not_regular", "too_large", "other_mount", "link_outside", "outside_policy", "partly_outside_policy", "denied"])))
+      ["not_found", "gone", "not_regular", "too_large", "secret", "other_mount", "link_outside", "outside_policy", "partly_outside_policy", "denied"])))
     strategy: {max_parallel: 200, waves: [1, 5%, 25%], fail_when: "failed + unknown >= 10 && failed + unknown > ok"}
     timeout: {queue: 5m, heartbeat: 5m, attempt: 45m}
     on_failure: continue

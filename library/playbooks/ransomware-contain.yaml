@@ -58,7 +58,7 @@ steps:
     with: {rules: "${inputs.rules}", roots: "${inputs.roots}", max_matches: 100, missing: allow}
     expect: &whole >-
       size(output.matches) > 0 || !(output.truncated || output.scanned == 0
-      || output.skipped.exists(s, !(s.code in ["not_found", "gone", "not_regular", "too_large"])))
+      || output.skipped.exists(s, !(s.code in ["not_found", "gone", "not_regular", "too_large", "secret"])))
     strategy: {max_parallel: 500, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 30m}
     on_failure: continue

@@ -137,7 +137,7 @@ steps:
           not: >-
             ${(steps.processes.items.filter(i, i.status != "succeeded" || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0))
             + steps.scan.items.filter(i, i.status != "succeeded" || i.output.truncated || i.output.scanned == 0
-            || i.output.skipped.exists(s, !(s.code in ["not_found", "gone", "not_regular", "too_large"] || (s.code == "other_mount" && s.path in inputs.roots))))).map(i, i.target.id).distinct()}
+            || i.output.skipped.exists(s, !(s.code in ["not_found", "gone", "not_regular", "too_large", "secret"] || (s.code == "other_mount" && s.path in inputs.roots))))).map(i, i.target.id).distinct()}
           nowhere: >-
             ${size(steps.scan.ok) == 0 ? [] : inputs.roots.filter(r, !(r in steps.default_paths.output.roots)).map(r,
             "/" + r.split("/").filter(p, !(p in ["", "."])).join("/")).filter(r,

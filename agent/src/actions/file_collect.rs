@@ -10,6 +10,7 @@ use std::ffi::{OsStr, OsString};
 use std::ops::ControlFlow;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use catalogue::Missing;
 use host::confined::{Fence, RegularFile};
@@ -28,6 +29,7 @@ use super::parameters::{self, FilePath};
 use super::whole_list::{LongList, WholeList};
 use crate::context::Context;
 use crate::evidence::content::Content;
+use crate::guard::Secrets;
 
 /// The upper limit on `max_files`, because the paths are held in memory.
 const FILES_MAX: usize = 10_000;
@@ -126,9 +128,13 @@ pub(super) async fn gather(
 ) -> Result<Gathered, ActionError> {
     let fence = Fence::new(&context.environment.roots);
     let mut left_bytes = parameters.max_bytes.0;
-    let mut choice = blocking({
-        let (fence, cancel) = (fence.clone(), context.cancel.clone());
-        move || choose(&parameters, &fence, &cancel)
+    let (mut choice, secrets) = blocking({
+        let (fence, cancel, environment) =
+            (fence.clone(), context.cancel.clone(), context.environment.clone());
+        move || {
+            let secrets = Secrets::find(environment.secret_paths.as_deref(), &fence);
+            Ok((choose(&parameters, &fence, &cancel)?, Arc::new(secrets)))
+        }
     })
     .await?;
 
@@ -141,8 +147,15 @@ pub(super) async fn gather(
             return Err(ActionError::cancelled());
         }
         let opened = blocking({
-            let (fence, source) = (fence.clone(), source.clone());
-            move || Ok(source.open(&fence))
+            let (fence, source, secrets) = (fence.clone(), source.clone(), secrets.clone());
+            move || {
+                Ok(source
+                    .open(&fence)
+                    .and_then(|(path, opened)| match secrets.check(&path, opened) {
+                        Ok(opened) => Ok((path, opened)),
+                        Err(refusal) => Err((path, refusal)),
+                    }))
+            }
         })
         .await?;
         let (path, result) = match opened {

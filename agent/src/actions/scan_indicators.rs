@@ -22,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 use self::results::Results;
 use super::parameters::{self, FilePath};
 use crate::context::Context;
+use crate::guard::Secrets;
 
 const DEFAULT_ROOTS: &[&str] = &[
     "/tmp",
@@ -54,6 +55,8 @@ fn can_hold(place: Place, kind: Kind) -> bool {
 struct Search {
     set: Set,
     fence: Fence,
+    /// Text is never searched in these. Their names and hashes are compared.
+    secrets: Secrets,
     file_bytes_max: u64,
     cancel: CancellationToken,
 }
@@ -91,9 +94,11 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     let results = blocking(move || {
         let invalid =
             |error| ActionError::new("invalid_indicators", format!("cannot use the evidence: {error}"));
+        let fence = Fence::new(&environment.roots);
         let search = Search {
             set: Set::decode(bytes).map_err(invalid)?,
-            fence: Fence::new(&environment.roots),
+            secrets: Secrets::find(environment.secret_paths.as_deref(), &fence),
+            fence,
             file_bytes_max: parameters.max_file_bytes.0,
             cancel,
         };

@@ -31,6 +31,7 @@ use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
 use super::parameters;
 use super::whole_list::{LongList, WholeList};
 use crate::context::Context;
+use crate::guard::Secrets;
 
 /// Below this a child cannot even start.
 const MEMORY_BYTES_MIN: u64 = 32 << 20;
@@ -139,7 +140,12 @@ async fn search(
     let killer = ChildKiller::default();
     let work = blocking({
         let (killer, cancel) = (killer.clone(), context.cancel.clone());
-        move || scan(parameters, form, &fence, &killer, &cancel)
+        let environment = context.environment.clone();
+        move || {
+            // A rule can ask for a file's bytes one by one, so a scan reveals as much as a copy.
+            let secrets = Secrets::find(environment.secret_paths.as_deref(), &fence);
+            scan(parameters, form, &fence, &secrets, &killer, &cancel)
+        }
     });
     let mut work = std::pin::pin!(work);
     let done = tokio::select! {
@@ -158,6 +164,7 @@ fn scan(
     parameters: Parameters,
     form: Form,
     fence: &Fence,
+    secrets: &Secrets,
     killer: &ChildKiller,
     cancel: &CancellationToken,
 ) -> Result<(Results, MissingTargets), ActionError> {
@@ -229,7 +236,10 @@ fn scan(
                     return ControlFlow::Continue(());
                 }
             };
-            let opened = match entry.open() {
+            let opened = match entry
+                .open()
+                .and_then(|opened| secrets.check(entry.absolute, opened))
+            {
                 Ok(RegularFile { stat, .. }) if u64::try_from(stat.st_size).unwrap_or(0) > file_bytes_max => {
                     Err("too_large")
                 }

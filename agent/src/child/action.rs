@@ -70,6 +70,7 @@ struct ChildRequest {
     timeout_ms: u64,
     state_dir: PathBuf,
     roots: Vec<PathBuf>,
+    secret_paths: Option<Vec<String>>,
     /// The size of the evidence that the task names. Its bytes follow the line of the order.
     evidence_bytes: usize,
 }
@@ -150,6 +151,7 @@ pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
         timeout_ms: context.timeout.as_millis() as u64,
         state_dir: context.environment.state_dir.clone(),
         roots: context.environment.roots.clone(),
+        secret_paths: context.environment.secret_paths.clone(),
     };
     let broken = |error: io::Error| ActionError::io("starting the action's child process", &error);
     let mut order = serde_json::to_vec(&order).map_err(|error| broken(error.into()))?;
@@ -332,6 +334,8 @@ impl ChildRequest {
             probe: agent,
             isolation: IsolationMode::Check,
             isolation_allow: None,
+            isolation_ttl_max: None,
+            secret_paths: self.secret_paths,
             agent_id: String::new(),
             protected_users: Vec::new(),
             backups: Default::default(),

@@ -82,6 +82,12 @@ impl ClusterClock {
             .unwrap_or_else(|| SystemTime::now().max(known.floor))
     }
 
+    /// The latest time that this host knows of. A coordinator cannot set it back, so it judges expiry.
+    pub(crate) fn latest(&self) -> SystemTime {
+        let floor = self.lock().floor;
+        self.now().max(floor).max(SystemTime::now())
+    }
+
     /// Records the time that a coordinator reported.
     pub(crate) fn record_time(&self, coordinator: &str, at_ms: u64, status: &HostStatus) {
         if at_ms == 0 {

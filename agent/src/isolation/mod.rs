@@ -54,6 +54,7 @@ use self::ruleset::{Frames, Spec};
 use self::state::Saved;
 use crate::context::{Environment, IsolationMode};
 use crate::peer::Peer;
+use crate::status::HostStatus;
 
 /// The shortest time for a confirmation: below it, a slow handshake would undo an isolation.
 const CONFIRM_WITHIN_MIN: Duration = Duration::from_secs(2);
@@ -124,7 +125,7 @@ pub struct Released {
 /// `bypassed` where programs would carry packets past the rules; `not_confirmed` when no coordinator could be
 /// reached through the rules, `cancelled`: in all these cases the host is as it was before.
 pub async fn isolate(
-    order: IsolationRequest,
+    mut order: IsolationRequest,
     environment: &Environment,
     cancel: &CancellationToken,
 ) -> Result<Isolated, ActionError> {
@@ -153,6 +154,12 @@ pub async fn isolate(
         programs: order.programs,
     };
     let mut warnings = look_for_programs(&spec)?;
+    if let Some(ttl_max) = environment.isolation_ttl_max {
+        warnings.extend((order.ttl > ttl_max).then_some("ttl_shortened"));
+        order.ttl = order.ttl.min(ttl_max);
+        // The trial isolates too, for as long as a coordinator withholds its answer.
+        order.confirm_within = order.confirm_within.min(ttl_max);
+    }
     if environment.isolation == IsolationMode::Check {
         warnings.insert(0, "check_only");
         return check(spec, warnings).await;
@@ -270,7 +277,15 @@ pub async fn release(environment: &Environment, undone_run: Option<&str>) -> Res
     if environment.isolation == IsolationMode::Check {
         return Ok(Released::default());
     }
-    let state_dir = environment.state_dir.as_path();
+    lift(&environment.state_dir, &environment.status, undone_run).await
+}
+
+/// As [`release`]. It needs no network, and is safe beside a running agent.
+pub(crate) async fn lift(
+    state_dir: &Path,
+    status: &HostStatus,
+    undone_run: Option<&str>,
+) -> Result<Released, ActionError> {
     let _lock = Lock::take(state_dir).await?;
     let nft = match Nft::find() {
         // Without nft nothing was ever isolated.
@@ -296,7 +311,7 @@ pub async fn release(environment: &Environment, undone_run: Option<&str>) -> Res
         }
     }
     if let (Some(run_id), Some(saved)) = (undone_run, &saved) {
-        let isolated_by = undo::undo(&nft, environment, saved, run_id).await?;
+        let isolated_by = undo::undo(&nft, state_dir, status, saved, run_id).await?;
         if !isolated_by.is_empty() {
             return Ok(Released {
                 released: false,
@@ -323,7 +338,7 @@ pub async fn release(environment: &Environment, undone_run: Option<&str>) -> Res
     owned::wait_until_removed(&nft)
         .await
         .map_err(|error| ActionError::from(error).uncertain())?;
-    environment.status.set_isolation(None);
+    status.set_isolation(None);
     boot::cancel().map_err(|error| {
         ActionError::io(
             "the host is free, but would be isolated again at its next boot: removing cordon-isolation.service",

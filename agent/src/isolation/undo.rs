@@ -1,5 +1,7 @@
 //! Withdraws one run's isolation order while other runs still need the host isolated.
 
+use std::path::Path;
+
 use host::ActionError;
 use host::firewall::links;
 use host::firewall::nft::Nft;
@@ -8,7 +10,7 @@ use super::apply::{apply_and_list, remember};
 use super::orders::{longest, take_back};
 use super::state::Saved;
 use super::{hold, owned};
-use crate::context::Environment;
+use crate::status::HostStatus;
 
 /// Withdraws this run's order and applies the newest remaining one until the last one expires. Returns the remaining
 /// runs, newest first. If there are none, nothing is changed and the caller can lift the isolation.
@@ -17,7 +19,8 @@ use crate::context::Environment;
 /// The errors of nft, or `io`. The host stays isolated, and the holder corrects the rules if necessary.
 pub async fn undo(
     nft: &Nft,
-    environment: &Environment,
+    state_dir: &Path,
+    status: &HostStatus,
     saved: &Saved,
     run_id: &str,
 ) -> Result<Vec<String>, ActionError> {
@@ -35,7 +38,6 @@ pub async fn undo(
     });
     let runs = runs.collect();
 
-    let state_dir = environment.state_dir.as_path();
     // Save as a trial first, which makes holders drop their owned copies of the old rules.
     let held = Saved::confirmed(spec.clone(), orders.clone());
     remember(
@@ -48,7 +50,7 @@ pub async fn undo(
         let mut held = Saved::confirmed(spec.clone(), orders);
         if let Ok(held) = &mut held {
             held.baseline = baseline;
-            hold::report(&environment.status, held, left);
+            hold::report(status, held, left);
         }
         remember(state_dir, held)
     };

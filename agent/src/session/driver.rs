@@ -1,5 +1,6 @@
 //! Performs the IO for the state machine. One task owns the machine, the connection and the journal.
 
+mod attempts;
 mod identity;
 mod journal;
 mod members;
@@ -21,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::connection::Event;
-use super::event::{DurableRecord, Input, Notice, Now, Outcome, Output, Status};
+use super::event::{DurableRecord, Input, Notice, Now, Output};
 use super::last_coordinator::LastCoordinator;
 use super::machine::{Machine, Settings};
 use super::shared_connection::Current;
@@ -32,12 +33,12 @@ use crate::cluster::Cluster;
 use crate::context::{Environment, IsolationMode};
 use crate::evidence::Uploads;
 use crate::facts::Facts;
-use crate::guard::Policy;
+use crate::guard::{Policy, SignatureGuard};
 use crate::journal::{Journal, JournalError, Record};
 use crate::killpoint::KillPoint;
 use crate::probe::Probe;
 use crate::renew::Renewal;
-use crate::runner::{self, Executor};
+use crate::runner::Executor;
 use crate::sources;
 use crate::status::HostStatus;
 
@@ -134,6 +135,8 @@ struct Driver {
     is_identity_refused: bool,
     cluster: Cluster,
     policy: Policy,
+    /// None: the host demands no signatures.
+    signatures: Option<SignatureGuard>,
     executor: Arc<dyn Executor>,
     facts: Facts,
     facts_sent: String,
@@ -196,6 +199,12 @@ impl Driver {
         settings.first = parts.last.among(&endpoints);
         let (current, recorded) = (Current::default(), Current::default());
         let sources = sources::start(recorded.clone(), parts.policy.clone());
+        let signatures = SignatureGuard::new(
+            parts.policy.signatures.as_ref(),
+            (&parts.trust_domain, &parts.agent_id),
+            parts.state_dir.clone(),
+            &parts.status,
+        );
         let environment = Environment {
             agent_id: parts.agent_id.clone(),
             state_dir: parts.state_dir,
@@ -211,6 +220,8 @@ impl Driver {
             isolation: parts.isolation,
             isolation_allow: parts.policy.isolation_allow.clone(),
             roots: parts.policy.roots.clone(),
+            isolation_ttl_max: parts.policy.isolation_ttl_max,
+            secret_paths: parts.policy.secret_paths(),
             protected_users: parts.policy.protected_users.clone(),
             backups: parts.policy.backups.clone(),
             status: parts.status.clone(),
@@ -241,6 +252,7 @@ impl Driver {
             is_identity_refused: false,
             cluster: parts.cluster,
             policy: parts.policy,
+            signatures,
             executor: parts.executor,
             facts: parts.facts,
             facts_sent: String::new(),
@@ -303,6 +315,14 @@ impl Driver {
         environment.roots.clone_from(&policy.roots);
         environment.protected_users.clone_from(&policy.protected_users);
         environment.backups.clone_from(&policy.backups);
+        environment.isolation_ttl_max = policy.isolation_ttl_max;
+        environment.secret_paths = policy.secret_paths();
+        self.signatures = SignatureGuard::new(
+            policy.signatures.as_ref(),
+            (&self.trust_domain, &self.agent_id),
+            environment.state_dir.clone(),
+            &self.status,
+        );
         // The new followers read on from the committed cursors.
         self.sources = sources::start(self.recorded.clone(), policy.clone());
         (self.policy, self.facts, self.facts_read) = (policy, facts, None);
@@ -449,29 +469,7 @@ impl Driver {
                 self.to_write.push(Record::Forget { keys, floor });
             }
             Output::Recall(key) => self.to_recall.push(key),
-            Output::Run(assignment) => {
-                // The policy may have been reloaded while the attempt waited.
-                if let Some(message) = self.policy.denial(&assignment) {
-                    let outcome = Outcome::not_run(Status::Failed, "denied", message, now_ms());
-                    let key = assignment.key;
-                    return self.input(Input::Ended { key, outcome });
-                }
-                let cancel = CancellationToken::new();
-                let key = assignment.key.clone();
-                self.running.insert(key.clone(), cancel.clone());
-                let attempt = runner::run(
-                    self.executor.clone(),
-                    self.environment.clone(),
-                    *assignment,
-                    cancel,
-                );
-                let events = self.events_in.clone();
-                tokio::spawn(async move {
-                    let outcome = attempt.await;
-                    // The receiver is gone if the agent has stopped. The intent is in the journal.
-                    let _ = events.send(Event::Ended { key, outcome }).await;
-                });
-            }
+            Output::Run(assignment) => self.begin(*assignment),
             Output::CancelRun { key, reason } => {
                 tracing::debug!(?key, reason, "an attempt is told to stop");
                 if let Some(cancel) = self.running.get(&key) {

@@ -121,6 +121,8 @@ pub struct Assignment {
     pub is_undo: bool,
     /// Attempts below this number belong to an earlier task with the same key. None: the coordinator does not say.
     pub first_attempt: Option<u32>,
+    /// People's signatures, not verified yet.
+    pub signatures: Vec<approval::Proof>,
     /// The guard's refusal, if any. A refused attempt does not run and ends with this failure.
     pub refusal: Option<Failure>,
 }

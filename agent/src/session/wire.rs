@@ -138,10 +138,27 @@ fn assignment(assign: v1::Assign, policy: &Policy) -> Option<Assignment> {
         start_within_ms: assign.start_within_ms,
         is_undo: assign.undo,
         first_attempt: (assign.first_attempt > 0).then_some(assign.first_attempt),
+        signatures: assign.signatures.into_iter().filter_map(proof).collect(),
         refusal: None,
     };
     assignment.refusal = policy.refusal(&assignment);
     Some(assignment)
+}
+
+/// None for a signature of another format, which counts for nothing here.
+fn proof(signed: v1::SignedApproval) -> Option<approval::Proof> {
+    let path = signed
+        .path
+        .iter()
+        .map(|hash| approval::Hash::try_from(&hash[..]).ok());
+    (signed.payload_type == approval::PAYLOAD_TYPE).then_some(approval::Proof {
+        path: path.collect::<Option<_>>()?,
+        envelope: approval::Envelope {
+            payload: signed.payload,
+            signature: signed.signature.into(),
+            certificate: signed.certificate_der.into(),
+        },
+    })
 }
 
 fn key(key: v1::AttemptKey) -> Option<AttemptKey> {

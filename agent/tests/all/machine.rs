@@ -32,6 +32,7 @@ fn assignment(key: AttemptKey, impact: Impact) -> Assignment {
         start_within_ms: 0,
         is_undo: false,
         first_attempt: Some(1),
+        signatures: Vec::new(),
         refusal: None,
     }
 }

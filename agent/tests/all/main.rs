@@ -16,3 +16,5 @@ mod processes;
 mod programs;
 mod runner;
 mod scan_indicators;
+mod secrets;
+mod stolen;

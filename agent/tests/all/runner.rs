@@ -73,6 +73,7 @@ async fn run(action: &str, impact: Impact, timeout_ms: u64, cancel: &Cancellatio
         start_within_ms: 0,
         is_undo: false,
         first_attempt: Some(1),
+        signatures: Vec::new(),
         refusal: None,
     };
     let environment = Environment {
@@ -84,6 +85,8 @@ async fn run(action: &str, impact: Impact, timeout_ms: u64, cancel: &Cancellatio
         probe: Arc::new(Nowhere),
         isolation: IsolationMode::Check,
         isolation_allow: None,
+        isolation_ttl_max: None,
+        secret_paths: None,
         agent_id: "web-1".to_owned(),
         protected_users: Vec::new(),
         backups: Default::default(),

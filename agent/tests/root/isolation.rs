@@ -1,5 +1,7 @@
 //! `host.isolate` and `host.release` with the real nft, in network namespaces.
 
+use std::time::Duration;
+
 use agent::context::{Environment, IsolationMode};
 use agent::isolation::Restored;
 use agent::status::HostStatus;
@@ -22,6 +24,8 @@ pub const TESTS: &[Test] = tests![
     a_jump_host_comes_in_and_a_patch_server_is_reached,
     programs_that_carry_packets_past_the_firewall_are_not_passed_over,
     a_check_changes_nothing,
+    the_hosts_policy_bounds_an_isolation,
+    root_releases_the_host_without_the_cluster,
 ];
 
 fn an_isolated_host_reaches_its_coordinators_and_nobody_else() {
@@ -295,6 +299,38 @@ fn programs_that_carry_packets_past_the_firewall_are_not_passed_over() {
         assert_eq!(refused, Err("bypassed"));
     }
     assert_eq!(world.warnings(&world.isolate("1h")), [""; 0]);
+}
+
+fn the_hosts_policy_bounds_an_isolation() {
+    let world = World::new();
+    let bounded = Environment {
+        isolation_ttl_max: Some(Duration::from_secs(8)),
+        ..world.environment(&[COORDINATOR])
+    };
+    let output = world
+        .act("host.isolate", bounded, json!({"ttl": "365d"}))
+        .expect("isolates");
+    assert_eq!(world.warnings(&output), ["ttl_shortened"]);
+    assert!(!world.host.reaches(OTHER));
+    until("the end of the bound", || world.host.reaches(OTHER));
+}
+
+fn root_releases_the_host_without_the_cluster() {
+    let world = World::new();
+    let status = HostStatus::default();
+    let _held = world.hold(&status);
+    world.isolate("24h");
+    world.until_copied();
+    let (state, config) = (world.state.path(), world.state.path().join("agent.toml"));
+    std::fs::set_permissions(state, std::os::unix::fs::PermissionsExt::from_mode(0o700)).expect("private");
+    std::fs::write(&config, "state_dir = '.'\nmistyped = true").expect("written");
+    let release = format!("release --config {}", config.display());
+    let said = world.host.command(env!("CARGO_BIN_EXE_cordon-agent"), &release);
+    assert_eq!(said.trim(), r#"{"released":true,"was_isolated":true}"#);
+    assert!(world.host.reaches(OTHER) && !world.has_our_tables());
+    until("the agent reports the host as free", || {
+        status.to_wire().isolation.is_none()
+    });
 }
 
 fn a_check_changes_nothing() {

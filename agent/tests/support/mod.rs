@@ -100,6 +100,8 @@ pub fn environment(roots: &[&Path], shelf: &Arc<Shelf>) -> Environment {
         probe: Arc::new(NoProbe),
         isolation: IsolationMode::Enforce,
         isolation_allow: None,
+        isolation_ttl_max: None,
+        secret_paths: None,
         agent_id: "web-1".to_owned(),
         protected_users: Vec::new(),
         backups: Default::default(),

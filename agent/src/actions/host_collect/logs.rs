@@ -17,6 +17,7 @@ use super::{memory_file, upload};
 use crate::actions::file_collect;
 use crate::actions::output::FileProblem;
 use crate::context::Context;
+use crate::guard::Secrets;
 
 /// The most bytes of one export of the journal. It is held in memory, because the disk may be full.
 const JOURNAL_BYTES_MAX: u64 = 128 << 20;
@@ -75,7 +76,12 @@ impl Logs {
             let may_read_journal = JOURNAL_FOLDERS
                 .iter()
                 .any(|folder| fence.holds(Path::new(folder)));
-            problem = match blocking(move || Ok(rotations(&fence, files, since_s))).await? {
+            let environment = context.environment.clone();
+            let found = blocking(move || {
+                let secrets = Secrets::find(environment.secret_paths.as_deref(), &fence);
+                Ok(rotations(&fence, &secrets, files, since_s))
+            });
+            problem = match found.await? {
                 _ if self.collected.len() == LOGS_MAX => Some("over_limit"),
                 Err(refusal) => Some(refusal),
                 Ok(files) if !files.is_empty() => self.copy_files(context, name, files, bytes_max).await?,
@@ -189,7 +195,12 @@ impl Logs {
 }
 
 /// These files and their rotated copies, if they were written since that time. The newest comes first.
-fn rotations(fence: &Fence, files: &[&str], since_s: u64) -> Result<Vec<(PathBuf, RegularFile)>, Refusal> {
+fn rotations(
+    fence: &Fence,
+    secrets: &Secrets,
+    files: &[&str],
+    since_s: u64,
+) -> Result<Vec<(PathBuf, RegularFile)>, Refusal> {
     let mut found = Vec::new();
     for (folder, stem) in files.iter().filter_map(|file| file.rsplit_once('/')) {
         let handle = match fence.open_folder(Path::new(folder)) {
@@ -206,7 +217,7 @@ fn rotations(fence: &Fence, files: &[&str], since_s: u64) -> Result<Vec<(PathBuf
                 continue;
             }
             let path = Path::new(folder).join(OsStr::from_bytes(name));
-            let file = fence.open_file(&path)?;
+            let file = secrets.check(path.as_os_str().as_bytes(), fence.open_file(&path)?)?;
             if file.stat.st_size > 0 && i128::from(file.stat.st_mtime) >= i128::from(since_s) {
                 found.push((path, file));
                 found.sort_by_key(|(_, file)| std::cmp::Reverse(file.stat.st_mtime));

@@ -40,7 +40,7 @@ pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> R
     results.searched.logs = visit_files(search, roots, results, |path, open, results| {
         let mut found = Found::default();
         // Matches before an error count too.
-        let outcome = read_log(search, open()?, &mut found);
+        let outcome = read_log(search, search.secrets.check(path, open()?)?, &mut found);
         for (indicator, (line, times)) in found.indicators {
             let mut entry = Match::new(indicator, "log", path, None);
             if !found.is_journal {

@@ -35,6 +35,9 @@ impl Driver {
                 "an administrator gave this machine an identity of its own"
             );
             id.clone_into(&mut self.agent_id);
+            if let Some(guard) = &self.signatures {
+                guard.report_problem(id);
+            }
         }
         tracing::info!("the certificate is renewed, without a session");
         Ok(())

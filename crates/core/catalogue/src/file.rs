@@ -9,7 +9,7 @@ use crate::intel::PROVIDERS_MAX;
 use crate::parameters::{Missing, Size, Span, parameters};
 use crate::schema::{
     TEXT_LENGTH_MAX, about, any_of, artifact, between, boolean, count, duration, found_path, given_file,
-    globs, list, listing, missing, name, object, path_base64, path_errors, pid, ruleset, sha256, size, some,
+    globs, list, listing, missing, name, object, path_base64, path_errors, pid, ruleset, secrets, sha256, size, some,
     text, whole_list,
 };
 use crate::{Action, Impact, RunsOn};
@@ -143,6 +143,7 @@ parameters! {
         max_bytes: Size => size(),
         /// Stop after this many files. Default: 1000.
         max_files: usize = 1000 => between(1, 10_000),
+        secrets: bool = false => secrets(),
         missing: Missing = Missing::Fail => missing(),
     }
 

@@ -11,7 +11,7 @@ use crate::parameters::{Size, Span, choice, parameters};
 use crate::placement::connection;
 use crate::schema::{
     about, any_of, between, boolean, code, count, duration, filled_text, found_path, globs, list, listing,
-    name, object, one_of, path, path_base64, path_errors, percent, ruleset, sha256, size, some, text,
+    name, object, one_of, path, path_base64, path_errors, percent, ruleset, secrets, sha256, size, some, text,
     whole_list,
 };
 use crate::{Action, Impact, RunsOn};
@@ -167,7 +167,7 @@ parameters! {
         /// firewall (pods under Cilium); without it the task fails on such a host.
         allow: Vec<Allowed> = Vec::new() => list(allowed(), 35),
         /// On hosts, where it is required: how long the isolation lasts. Then the kernel ends it, even if the agent
-        /// does not run.
+        /// does not run. The host's `ttl_max` may shorten it.
         ttl: Option<Span> = None => duration(),
         /// A new connection to a coordinator must succeed within this time, otherwise the isolation is taken back.
         /// Default: `30s`.
@@ -200,6 +200,7 @@ parameters! {
         max_cpu: String = "50%".to_owned() => percent(),
         /// Larger files are skipped. Default: `64MiB`.
         max_file_bytes: Size = Size(64 << 20) => size(),
+        secrets: bool = false => secrets(),
         /// Stop after this many matches. Default: 1000.
         max_matches: usize = 1000 => between(1, 10_000),
     }
@@ -217,6 +218,7 @@ parameters! {
         within: Span = Span(Duration::from_hours(7 * 24)) => duration(),
         /// The limit for all files together. `skipped` names the others.
         max_bytes: Size => size(),
+        secrets: bool = false => secrets(),
         /// The agent also signs the hashes. A custody record is always made.
         chain_of_custody: bool = false => boolean(),
     }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::parameters::{Missing, Size, parameters};
 use crate::schema::{
     RULES_LENGTH_MAX, about, any_of, between, boolean, code, count, filled_text, found_path, given_file,
-    glob, globs, list, listing, missing, object, path_base64, path_errors, pid, sha256, size, some, text,
+    glob, globs, list, listing, missing, object, path_base64, path_errors, pid, secrets, sha256, size, some, text,
     whole_list,
 };
 use crate::{Action, Impact, RunsOn};
@@ -46,6 +46,7 @@ parameters! {
         globs: Vec<String> = Vec::new() => globs(),
         /// Larger files are skipped. Default: `64MiB`.
         max_file_bytes: Size = Size(64 << 20) => size(),
+        secrets: bool = false => secrets(),
         /// Stop after this many matches. Default: 1000.
         max_matches: usize = 1000 => between(1, 10_000),
         /// Memory that the scanner may use, at least `32MiB`. Default: `512MiB`.

@@ -133,6 +133,14 @@ pub(crate) fn missing() -> Value {
     )
 }
 
+/// Whether a task asks for the files that a host keeps secret.
+pub(crate) fn secrets() -> Value {
+    about(
+        boolean(),
+        "Also read secret files, such as keys. On a host that demands signatures, the task then waits for them; without this, `skipped` lists such files as `secret`. Default: false.",
+    )
+}
+
 /// Evidence with a list that is too long for an answer. It continues the first required list of the same object.
 pub(crate) fn whole_list() -> Value {
     about(

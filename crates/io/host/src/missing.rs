@@ -19,6 +19,7 @@ impl MissingTargets {
             "not_found" => "is not there",
             "denied" => "may not be read by the agent",
             "outside_policy" => "is outside of this host's policy",
+            "secret" => "is secret on this host: add `secrets: true`, and approvers sign the task",
             "symlink" => "is a symbolic link or is behind one: use the link's target",
             "not_a_folder" => "is not a folder",
             "not_regular" => "is not a regular file",

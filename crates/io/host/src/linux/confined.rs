@@ -34,6 +34,17 @@ pub struct RegularFile {
     pub stat: Stat,
 }
 
+impl RegularFile {
+    /// The file's path without links, as the kernel knows it.
+    ///
+    /// # Errors
+    /// A code, see [`code`].
+    pub fn real_path(&self) -> Result<PathBuf, Refusal> {
+        std::fs::read_link(format!("/proc/self/fd/{}", self.file.as_raw_fd()))
+            .map_err(|error| code_of_io(&error))
+    }
+}
+
 impl Fence {
     /// A fence around these folders; none means the whole system.
     pub fn new(roots: &[PathBuf]) -> Self {

@@ -1,0 +1,84 @@
+//! `[signatures]` in `agent.toml`.
+
+use std::path::{Path, PathBuf};
+
+use approval::SIGNATURES_MAX;
+use certs::Roots;
+use serde::Deserialize;
+
+use super::table::Table;
+use super::{beside, loose_access};
+use crate::guard::SignaturePolicy;
+
+/// An entry of `revoked`: a person's id, or a key's fingerprint.
+#[derive(Deserialize)]
+#[serde(try_from = "String")]
+struct Revoked(String);
+
+impl TryFrom<String> for Revoked {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Revoked, String> {
+        let digits = certs::text::hex_digits(&text).to_ascii_lowercase();
+        if hex::decode(&digits).is_ok_and(|bytes| bytes.len() == 32) {
+            return Ok(Revoked(digits));
+        }
+        match certs::spiffe::check_id(&text) {
+            Ok(()) => Ok(Revoked(text)),
+            Err(_) => Err(format!(
+                "{text:?} is neither a person's id nor the 64 hex digits of a key's fingerprint"
+            )),
+        }
+    }
+}
+
+/// Reads a table that is in the file. `agent_secrets` are the agent's own files, which are secret too.
+pub(super) fn read(table: &mut Table<'_>, file: &Path, agent_secrets: &[PathBuf]) -> Option<SignaturePolicy> {
+    let has_number = table.has("required");
+    let required: u32 = table.required("required");
+    if has_number && !(1..=SIGNATURES_MAX).contains(&required) {
+        table.refuse(&format!(
+            "`required` must be between 1 and {SIGNATURES_MAX}; to demand none, remove the table"
+        ));
+    }
+    let has_root = table.has("operator_root");
+    let root_file = beside(file, table.required("operator_root"));
+    let revoked = table.list("revoked", |_: &Revoked| Ok(())).unwrap_or_default();
+    let mut secret_paths = table
+        .list("secret_paths", |pattern: &String| check_pattern(pattern))
+        .unwrap_or_default();
+    secret_paths.extend(
+        agent_secrets
+            .iter()
+            .map(|path| path.to_string_lossy().into_owned()),
+    );
+    let roots = has_root
+        .then(|| read_roots(&root_file))?
+        .map_err(|problem| table.refuse(&format!("`operator_root`: {problem}")))
+        .ok()?;
+    Some(SignaturePolicy {
+        required,
+        roots,
+        revoked: revoked.into_iter().map(|Revoked(name)| name).collect(),
+        secret_paths,
+    })
+}
+
+fn read_roots(file: &Path) -> Result<Roots, String> {
+    let roots = Roots::load(file).map_err(|error| error.to_string())?;
+    match loose_access(file).map_err(|error| error.to_string())? {
+        Some(problem) => Err(problem),
+        None => Ok(roots),
+    }
+}
+
+/// A mistyped pattern would fit nothing, and so protect nothing.
+fn check_pattern(pattern: &str) -> Result<(), String> {
+    let is_path = !pattern.is_empty() && pattern.split('/').all(|name| !["..", "~"].contains(&name));
+    match is_path && !pattern.contains("**") && !pattern.contains(['?', '[', '{']) {
+        true => Ok(()),
+        false => Err(format!(
+            "{pattern:?} is not a valid pattern: write a path without `..` and `~`, with `*` as its only wildcard"
+        )),
+    }
+}
