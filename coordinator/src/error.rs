@@ -470,6 +470,11 @@ fn describe_answer(refusal: &AnswerRefusal) -> (Code, &'static str, &'static str
             "approval_repeated",
             "others must answer: `cordon approval show` says who may and how many are missing",
         ),
+        AnswerRefusal::Unsigned { .. } => (
+            Code::PermissionDenied,
+            "approval_unsigned",
+            "only a certificate from `cordon operator sign --approver` can sign; see docs/guides/security.md",
+        ),
         AnswerRefusal::Foreign { .. } => (
             Code::PermissionDenied,
             "approval_foreign",

@@ -24,8 +24,17 @@ pub enum Approval {
     #[command(after_help = example("cordon approval show 7"))]
     Show { id: u64 },
     /// Approve a request. It may need other approvers too.
+    ///
+    /// If its hosts demand signatures, this shows the tasks and signs them with your key. On a terminal it asks first.
+    /// See docs/guides/security.md.
     #[command(after_help = example(r#"cordon approval approve 7 --reason "seen with the team""#))]
-    Approve(AnswerArgs),
+    Approve {
+        #[command(flatten)]
+        say: AnswerArgs,
+        /// Sign only the tasks for which `show` printed this digest, and do not ask.
+        #[arg(long, value_name = "HASH")]
+        digest: Option<String>,
+    },
     /// Deny a request. One denial overrides all approvals.
     #[command(after_help = example(r#"cordon approval deny 7 --reason "that is the payment gateway""#))]
     Deny(AnswerArgs),

@@ -42,6 +42,13 @@ pub struct Installer {
     /// for each kind [default: the `cordon-agent` beside this program, if there is one]
     #[arg(long, value_name = "FILE")]
     pub include: Vec<PathBuf>,
+    /// How many approvers must sign before a new host destroys or hands out secret files; 0 turns that off [default:
+    /// the policy's number of approvers, at least 1]
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(0..=i64::from(approval::SIGNATURES_MAX)))]
+    pub signatures: Option<u32>,
+    /// The operators' CA, `ca/operator.crt` in the folder of `cordon init` [default: the CA of your certificate]
+    #[arg(long, value_name = "FILE")]
+    pub operator_root: Option<PathBuf>,
     /// The file to write. An existing file is replaced.
     #[arg(long, default_value = "cordon-install.sh", value_name = "FILE")]
     pub to: PathBuf,

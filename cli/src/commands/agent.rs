@@ -202,6 +202,7 @@ async fn list(out: Output, client: &mut Client, online_only: bool, isolated_only
         "version",
         "labels",
         "tasks",
+        "signatures",
         "last attached",
         "alarm",
     ];
@@ -227,6 +228,7 @@ async fn list(out: Output, client: &mut Client, online_only: bool, isolated_only
             short_version(&agent.version),
             labels_text(&agent.labels),
             agent.tasks_open.to_string(),
+            signatures(agent),
             moment(agent.last_attached_ms),
             agent.alarm.clone(),
         ]
@@ -235,6 +237,14 @@ async fn list(out: Output, client: &mut Client, online_only: bool, isolated_only
         print_stderr(format_args!("note: * marks an unoptimised build; {SLOW_BUILD}"));
     }
     Ok(())
+}
+
+/// How many signatures the host demands.
+fn signatures(agent: &view::Agent) -> String {
+    match agent.signatures {
+        0 => "none".to_owned(),
+        count => count.to_string(),
+    }
 }
 
 /// `ISOLATED 3h12m`, with the time that is left; None: the agent sees no isolation in force.
@@ -283,6 +293,7 @@ fn show(out: Output, agent: &view::Agent, isolating: &[String]) -> Result<()> {
         ("last attached", moment(agent.last_attached_ms)),
         ("open tasks", agent.tasks_open.to_string()),
         ("key", agent.key_sha256.clone()),
+        ("signatures", signatures(agent)),
         ("alarm", agent.alarm.clone()),
         (
             "isolation",

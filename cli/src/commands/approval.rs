@@ -10,12 +10,13 @@ use proto::v1::{
 use serde_json::{Map, Value};
 use tokio::time::{Instant, sleep};
 
+use super::signing;
 use crate::{
     args::{AnswerArgs, Approval},
     compat,
     error::{CliError, Result},
     exit_codes,
-    output::{Format, Output, clean, moment},
+    output::{Format, Output, clean, moment, plural},
 };
 
 /// Approvals per page.
@@ -30,16 +31,43 @@ client::view! {
     struct Waiting(id: u64) { done: bool = false, approval_id: u64 = id }
 }
 
+/// A request with the digest of its tasks, which this command has computed.
+#[derive(serde::Serialize)]
+struct Shown<'a> {
+    #[serde(flatten)]
+    approval: &'a view::Approval,
+    digest: Option<String>,
+}
+
+enum Verdict {
+    /// With the digest of the tasks that the person has read.
+    Approve(Option<String>),
+    Deny,
+    /// With the fields of the form.
+    Answer(Vec<String>),
+}
+
 pub async fn run(out: Output, client: &mut Client, command: Approval) -> Result<u8> {
     match command {
         Approval::List { all, run, limit } => list(out, client, all, &run, limit).await?,
         Approval::Show { id } => {
             let approval = whole(client, id).await?;
-            out.one(&in_words(&approval), &approval)?;
+            let digest = signing::digest(&approval, client.identity());
+            let to_sign = digest.as_ref().map_or(String::new(), |digest| {
+                let demand = plural(approval.signatures, "signature");
+                format!("Its hosts demand {demand}. To sign only what you have read here, approve with\n  --digest {digest}\n")
+            });
+            out.one(
+                &(in_words(&approval) + &to_sign),
+                &Shown {
+                    approval: &approval,
+                    digest,
+                },
+            )?;
         }
-        Approval::Approve(say) => send_verdict(out, client, say, "approve", &[]).await?,
-        Approval::Deny(say) => send_verdict(out, client, say, "deny", &[]).await?,
-        Approval::Answer { say, set } => send_verdict(out, client, say, "answer", &set).await?,
+        Approval::Approve { say, digest } => send_verdict(out, client, say, Verdict::Approve(digest)).await?,
+        Approval::Deny(say) => send_verdict(out, client, say, Verdict::Deny).await?,
+        Approval::Answer { say, set } => send_verdict(out, client, say, Verdict::Answer(set)).await?,
         Approval::Withdraw { id, reason } => withdraw(out, client, id, reason.unwrap_or_default()).await?,
         Approval::Watch => watch(out, client).await?,
     }
@@ -118,17 +146,18 @@ async fn list(out: Output, client: &mut Client, all: bool, run_id: &str, limit: 
 }
 
 /// Answers a request. The answer is bound to the request as it was read, and is refused if that has changed.
-async fn send_verdict(
-    out: Output,
-    client: &mut Client,
-    say: AnswerArgs,
-    verdict: &str,
-    set: &[String],
-) -> Result<()> {
-    let asked = get(client, say.id, 0).await?;
-    let output_json = match verdict {
-        "answer" => filled_in(&asked, set)?.to_string(),
-        _ => String::new(),
+async fn send_verdict(out: Output, client: &mut Client, say: AnswerArgs, verdict: Verdict) -> Result<()> {
+    let mut asked = get(client, say.id, 0).await?;
+    let (verdict, output_json, signature) = match verdict {
+        Verdict::Approve(seen) => {
+            if asked.signatures > 0 {
+                asked = whole(client, say.id).await?;
+            }
+            let signature = signing::sign(&asked, client.identity(), seen.as_deref())?;
+            ("approve", String::new(), signature)
+        }
+        Verdict::Deny => ("deny", String::new(), None),
+        Verdict::Answer(set) => ("answer", filled_in(&asked, &set)?.to_string(), None),
     };
     let request = AnswerApprovalRequest {
         id: say.id,
@@ -136,6 +165,7 @@ async fn send_verdict(
         verdict: verdict.to_owned(),
         reason: say.reason,
         output_json,
+        signature,
         request_id: request_id(),
     };
     let approval = view::Approval::new(&client.call(Api::answer_approval, &request).await?);
@@ -149,6 +179,9 @@ async fn send_verdict(
             clean(&describe_subject(&approval))
         ),
     };
+    if verdict == "approve" {
+        signing::warn_if_unsigned(&approval, client.identity());
+    }
     out.one(&text, &approval)
 }
 
@@ -353,6 +386,7 @@ fn in_words(approval: &view::Approval) -> String {
         let verb = match (answer.yes, approval.kind.as_str()) {
             (false, _) => "said no",
             (true, "question") => "answered",
+            (true, _) if answer.signed => "approved and signed",
             (true, _) => "approved",
         };
         say(format!(
@@ -618,6 +652,7 @@ mod tests {
                 yes: true,
                 reason: "seen\x1b[2J it".into(),
                 at_ms: 1_700_000_030_000,
+                signed: false,
             }],
             tasks_total: 4,
             on_hosts: true,

@@ -44,6 +44,7 @@ mod rollback;
 mod ruleset;
 mod run;
 mod run_commands;
+mod signing;
 mod source;
 mod status;
 mod stop;

@@ -47,6 +47,7 @@ pub fn agent(state: &State, agent: &Agent) -> v1::Agent {
             .join("; "),
         revoked: agent.revoked.is_some(),
         unconfirmed: agent.unconfirmed,
+        signatures: agent.observed.signatures,
         warnings: Vec::new(),
         isolation: agent
             .observed
@@ -371,6 +372,7 @@ pub fn approval(state: &State, approval: &Approval, detail: Detail, now: Timesta
         note: approval.note.clone(),
         answers: approval.answers.iter().map(answer).collect(),
         tasks_total: approval.tasks(),
+        signatures: 0,
         tasks: Vec::new(),
         text: question
             .map(|question| &question.text)
@@ -418,6 +420,7 @@ fn answer(answer: &engine::state::Answer) -> v1::ApprovalAnswer {
         operator_id: answer.operator.clone(),
         role: answer.role.clone(),
         yes: answer.yes,
+        signed: answer.signature.is_some(),
         reason: answer.reason.clone(),
         at_ms: answer.at.0,
     }
@@ -443,6 +446,7 @@ pub(crate) fn approval_tasks(state: &State, approval: &Approval, from_item: u32)
             let parameters = parameters.or_else(|| rolled_back(state, run, approval.step, item));
             v1::ApprovalTask {
                 item,
+                attempt: task.attempt + 1,
                 agent_id: agent.map(ToString::to_string).unwrap_or_default(),
                 item_json: task.item.as_deref().unwrap_or_default().into(),
                 parameters_json: parameters.unwrap_or_default(),

@@ -16,6 +16,7 @@ use crate::attempt::NamedAttempt;
 /// Converts an agent's host status. The state machine limits its size.
 pub(crate) fn host_status(status: v1::HostStatus) -> HostStatus {
     HostStatus {
+        signatures: status.signatures,
         isolation: status.isolation.map(|isolation| ReportedIsolation {
             left_ms: isolation.left_ms,
             allowed: isolation.allowed,
@@ -124,7 +125,18 @@ pub fn assign(assignment: &Assignment, now: Timestamp) -> v1::CoordinatorMessage
         heartbeat_timeout_ms: assignment.heartbeat_timeout_ms,
         undo: assignment.is_undo,
         first_attempt: assignment.first_attempt,
+        signatures: assignment.signatures.iter().map(signature).collect(),
     }))
+}
+
+fn signature(proof: &approval::Proof) -> v1::SignedApproval {
+    v1::SignedApproval {
+        payload_type: approval::PAYLOAD_TYPE.to_owned(),
+        payload: proof.envelope.payload.clone(),
+        signature: proof.envelope.signature.clone().into(),
+        certificate_der: proof.envelope.certificate.clone().into(),
+        path: proof.path.iter().map(|hash| hash.to_vec().into()).collect(),
+    }
 }
 
 /// The message that cancels an attempt.

@@ -21,6 +21,7 @@ mod memory;
 mod plan;
 mod scan;
 mod search;
+mod signatures;
 mod steps;
 mod swarm;
 mod validate;
@@ -145,6 +146,15 @@ enum Bench {
         #[arg(long, default_value_t = 50)]
         rounds: usize,
     },
+    /// What it costs an agent to verify a signed order, beside bare signature checks, in this process.
+    Signatures {
+        /// Tasks of the signed request.
+        #[arg(long, default_value_t = 10_000)]
+        tasks: u32,
+        /// Orders that are verified.
+        #[arg(long, default_value_t = 500)]
+        rounds: u32,
+    },
     /// Scanning files with YARA rules through an agent, beside the `yara` command.
     Scan {
         /// What is scanned.
@@ -231,6 +241,7 @@ fn main() -> anyhow::Result<ExitCode> {
                 rounds,
             } => search::run(events, batch, rounds),
             Bench::Validate { rounds } => validate::run(rounds),
+            Bench::Signatures { tasks, rounds } => signatures::run(tasks, rounds).await,
             Bench::Scan {
                 folder,
                 rules,

@@ -241,6 +241,7 @@ impl World {
             (false, false) => AnswerContent::Approve,
         };
         let command = Command::Answer(Box::new(GiveAnswer {
+            signature: None,
             approval,
             binding,
             said,

@@ -198,6 +198,7 @@ impl OperatorClient {
     /// Approves a request as it was seen, and returns it as it is afterwards.
     pub async fn approve(&self, seen: &v1::Approval, reason: &str) -> Result<v1::Approval, WorldError> {
         let request = v1::AnswerApprovalRequest {
+            signature: None,
             id: seen.id,
             binding: seen.binding.clone(),
             verdict: "approve".to_owned(),

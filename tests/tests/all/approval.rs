@@ -56,6 +56,7 @@ async fn waiting(operator: &OperatorClient, run_id: &str) -> Result<v1::Approval
 
 async fn approve(by: &OperatorClient, seen: &v1::Approval) -> Result<v1::Approval, WorldError> {
     let request = v1::AnswerApprovalRequest {
+        signature: None,
         id: seen.id,
         binding: seen.binding.clone(),
         verdict: "approve".to_owned(),

@@ -26,6 +26,7 @@ mod refusals;
 mod rejoin;
 mod released_data;
 mod response;
+mod signed;
 mod simulation;
 mod submissions;
 mod triggers;

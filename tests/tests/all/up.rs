@@ -7,15 +7,15 @@ use std::time::{Duration, Instant};
 use crate::support::executable;
 
 /// A home folder, and the processes that were started in it.
-struct Computer {
-    home: tempfile::TempDir,
+pub struct Computer {
+    pub home: tempfile::TempDir,
     /// The first three bytes of loopback addresses that no other test uses.
-    network: String,
-    daemons: Vec<Child>,
+    pub network: String,
+    pub daemons: Vec<Child>,
 }
 
 impl Computer {
-    fn new() -> Computer {
+    pub fn new() -> Computer {
         let [second, third] = rand::random::<[u8; 2]>();
         Computer {
             home: tempfile::tempdir().unwrap(),
@@ -34,19 +34,19 @@ impl Computer {
         command
     }
 
-    fn run(&self, line: &str) -> Output {
+    pub fn run(&self, line: &str) -> Output {
         self.command(line).output().unwrap()
     }
 
     #[track_caller]
-    fn ok(&self, line: &str) -> String {
+    pub fn ok(&self, line: &str) -> String {
         let output = self.run(line);
         assert!(output.status.success(), "{line}: {output:?}");
         String::from_utf8(output.stdout).unwrap()
     }
 
     #[track_caller]
-    fn refused(&self, line: &str, code: i32, words: &str) {
+    pub fn refused(&self, line: &str, code: i32, words: &str) {
         let output = self.run(line);
         let error = String::from_utf8_lossy(&output.stderr);
         assert!(
@@ -55,7 +55,7 @@ impl Computer {
         );
     }
 
-    fn start(&mut self, line: &str) {
+    pub fn start(&mut self, line: &str) {
         let daemon = self
             .command(line)
             .stdout(Stdio::null())
@@ -75,7 +75,7 @@ impl Drop for Computer {
 }
 
 #[track_caller]
-fn until(what: &str, holds: impl Fn() -> bool) {
+pub fn until(what: &str, holds: impl Fn() -> bool) {
     let give_up = Instant::now() + Duration::from_secs(90);
     while !holds() {
         assert!(Instant::now() < give_up, "never: {what}");

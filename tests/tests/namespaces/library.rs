@@ -57,6 +57,7 @@ async fn approved(people: &[&OperatorClient], id: &str) -> Result<(), WorldError
     .await?;
     for by in people.iter().take(seen.missing as usize) {
         let request = v1::AnswerApprovalRequest {
+            signature: None,
             id: seen.id,
             binding: seen.binding.clone(),
             verdict: "approve".to_owned(),

@@ -460,6 +460,7 @@ impl Stage {
                 break;
             }
             let request = v1::AnswerApprovalRequest {
+                signature: None,
                 id,
                 binding: seen.binding,
                 verdict: "approve".to_owned(),

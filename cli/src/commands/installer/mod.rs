@@ -1,5 +1,7 @@
 //! `agent installer`: one shell script that installs the agent, enrols the host and starts the agent.
 
+mod signatures;
+
 use std::{
     collections::BTreeMap,
     fs::File,
@@ -19,7 +21,7 @@ use crate::{
     args::Installer,
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, moment},
+    output::{Output, clean, moment, plural},
 };
 
 const SCRIPT: &str = include_str!("script.sh");
@@ -47,6 +49,8 @@ struct Written {
     uses: u32,
     expires_at_ms: u64,
     included: Vec<String>,
+    signatures: u32,
+    operator_root_sha256: Option<String>,
 }
 
 pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8> {
@@ -54,9 +58,22 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
         true => Vec::from_iter(agent_beside_this_program()),
         false => args.include,
     };
-    let included = read_included(&paths)?;
+    let mut included = read_included(&paths)?;
+    let given_root = args
+        .operator_root
+        .as_deref()
+        .map(signatures::read_root)
+        .transpose()?;
+    let required = match args.signatures {
+        Some(required) => required,
+        None => signatures::of_policy(client).await?,
+    };
     let request = enroll_token::request(args.uses, &args.ttl, &args.labels)?;
     let token = enroll_token::create(client, request).await?;
+    let root = (required > 0)
+        .then(|| given_root.map_or_else(|| signatures::proven_root(&token, client.identity()), Ok))
+        .transpose()?;
+    included.extend(root.iter().flat_map(|root| signatures::files(required, root)));
     files::replace(&args.to, script(&token, &included).as_bytes(), 0o700).map_err(|error| {
         CliError::invalid(error.to_string())
             .with_hint("choose another file with `--to`; the token expires unused")
@@ -68,13 +85,23 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
         uses: args.uses,
         expires_at_ms: token.expires_at_ms,
         included: paths.iter().map(|path| path.display().to_string()).collect(),
+        signatures: required,
+        operator_root_sha256: root.map(|root| hex::encode(root.pin())),
     };
     let agent = match written.included.is_empty() {
         true => "It contains no agent: install that first, or use `--include`.".to_owned(),
         false => format!("It contains {}.", written.included.join(" and ")),
     };
+    let demand = match &written.operator_root_sha256 {
+        Some(root) => format!(
+            "New hosts demand {} for what destroys, from people whom the operators' CA has marked:\n  {root}",
+            plural(required, "signature")
+        ),
+        None => "New hosts demand no signatures, so a stolen coordinator could destroy on them.".to_owned(),
+    };
     let text = format!(
         "Wrote {file}. {agent}\n\
+         {demand}\n\
          Its token {id} enrols {uses} hosts until {until}: keep the file secret.\n\
          Run it as root on each host, then confirm the hosts' names:\n\n  \
            ssh root@HOST sh < {word}\n  cordon agent confirm --all\n",
@@ -85,6 +112,10 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
         until = moment(written.expires_at_ms),
     );
     out.one(&text, &written)?;
+    if required > 0 && !client.identity().leaf().is_approver {
+        let hint = "your certificate cannot sign: make sure that the approvers have theirs from `cordon operator sign --approver`";
+        super::warn(&[hint.to_owned()]);
+    }
     Ok(exit_codes::OK)
 }
 
@@ -110,9 +141,7 @@ fn read_included(paths: &[PathBuf]) -> Result<BTreeMap<&'static str, Vec<u8>>> {
                 .with_hint("write one installer for each architecture"));
         }
     }
-    if included.contains_key("program") {
-        included.extend(BESIDE_PROGRAM.map(|(name, text)| (name, text.into())));
-    }
+    included.extend(BESIDE_PROGRAM.map(|(name, text)| (name, text.into())));
     Ok(included)
 }
 

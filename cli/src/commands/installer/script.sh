@@ -43,7 +43,6 @@ install_agent() {
       rm /usr/local/bin/cordon-agent
       fail "the included agent does not run on this host: write the installer with --include and a package for it"
     fi
-    [ -e /etc/cordon/agent.toml ] || install -D -m 644 "$files/config" /etc/cordon/agent.toml
     if has_systemd; then
       sed 's|/usr/bin/cordon-agent|/usr/local/bin/cordon-agent|' "$files/unit" >/etc/systemd/system/cordon-agent.service
       systemctl daemon-reload
@@ -51,6 +50,20 @@ install_agent() {
   else
     fail "cordon-agent is not installed, and this script has none for this host: install it, or write the installer with --include"
   fi
+}
+
+# Comes before the enrolment, so that the host is never in the cluster without its policy. An own [signatures] stays.
+demand_signatures() {
+  [ -f "$files/signatures" ] || return 0
+  install -m 644 "$files/operators" /etc/cordon/operators.pem
+  ! grep -q '^[[:space:]]*\[[[:space:]]*signatures[[:space:]]*\]' $config || return 0
+  cp -p $config $config.new
+  { sed 's/^#ttl_max = /ttl_max = /' $config && cat "$files/signatures"; } >$config.new
+  if ! cordon-agent check-config --config $config.new >/dev/null; then
+    rm $config.new
+    fail "cannot add [signatures] to $config: mend the file, or upgrade the agent if it does not know that table"
+  fi
+  mv $config.new $config
 }
 
 # Tries each coordinator until one answers. Exit code 6 is a refusal, and 7 no answer.
@@ -68,12 +81,15 @@ main() {
   token=$1 pin=$2
   shift 2
   has cordon-agent || install_agent
+  config=/etc/cordon/agent.toml
+  [ -e $config ] || install -D -m 644 "$files/config" $config
   if checked=$(cordon-agent check 2>/dev/null); then
     case $checked in
     *"$pin"*) result="already enrolled, with its old labels," start=start ;;
     *) fail "this host is enrolled in another cluster: to move it, stop the agent and delete its state folder" ;;
     esac
   else
+    demand_signatures
     enrol "$@"
     # An agent that still runs has an older identity.
     result=enrolled start=restart

@@ -88,10 +88,15 @@ impl Operators {
                 ));
             }
         };
+        let signature = match asked.signature.filter(|_| said == AnswerContent::Approve) {
+            Some(signed) => Some(self.verified_signature(&operator, approval, signed).await?),
+            None => None,
+        };
         let command = Command::Answer(Box::new(GiveAnswer {
             approval,
             binding: parse("binding", &asked.binding)?,
             said,
+            signature,
             reason: asked.reason,
         }));
         self.submit(operator, &asked.request_id, command).await?;
@@ -115,6 +120,7 @@ impl Operators {
             let approval = state.approval(id)?;
             Some(v1::Approval {
                 tasks: convert::approval_tasks(state, approval, from_item),
+                signatures: state.signatures_demanded(approval),
                 ..convert::approval(state, approval, Detail::Full, now)
             })
         });

@@ -31,6 +31,7 @@ mod run_commands;
 mod runs;
 mod scope;
 mod service;
+mod signatures;
 mod sources;
 mod stop;
 mod submissions;

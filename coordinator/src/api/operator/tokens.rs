@@ -75,6 +75,12 @@ impl Operators {
             id,
             token: secret,
             ca_sha256: hex::encode(self.about.ca_sha256),
+            operator_roots_der: self
+                .about
+                .offline_roots
+                .der()
+                .map(|der| der.to_vec().into())
+                .collect(),
             enroll_endpoints,
             expires_at_ms: expires_at.0,
             warnings,

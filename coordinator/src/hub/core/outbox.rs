@@ -135,6 +135,7 @@ mod tests {
             step: "s".into(),
             action: "a.b".into(),
             parameters: "{}".into(),
+            signatures: Vec::new(),
             is_probe: false,
             is_undo: false,
             probes: 0,

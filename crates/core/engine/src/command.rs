@@ -418,6 +418,9 @@ pub struct GiveAnswer {
     pub binding: Digest,
     /// The answer.
     pub said: AnswerContent,
+    /// The signature of an approval. The receiving node has verified it against the tasks of this binding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signature: Option<crate::state::Signature>,
     /// Why; never empty, at most 1 KiB.
     pub reason: String,
 }

@@ -118,6 +118,14 @@ pub enum AnswerRefusal {
         /// The operator's id.
         operator: String,
     },
+    /// The request is only for signatures, and the approval has none.
+    #[error("approval {id} is for hosts that demand signatures, and the answer of {operator} has none")]
+    Unsigned {
+        /// The request's id.
+        id: u64,
+        /// The operator's id.
+        operator: String,
+    },
     /// The operator holds none of the roles that are asked.
     #[error("approval {id} is for {roles}, and {operator} holds none of these roles")]
     Foreign {

@@ -73,6 +73,7 @@ impl World<'_> {
             Err(why) => Some(why),
             Ok(said) => {
                 let given = GiveAnswer {
+                    signature: None,
                     approval: id,
                     binding: approval.binding,
                     said,

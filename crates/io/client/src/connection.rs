@@ -41,6 +41,7 @@ pub struct Client {
     endpoints: Vec<String>,
     at: usize,
     tls: ClientTls,
+    identity: Identity,
     api: Option<Api>,
 }
 
@@ -70,6 +71,7 @@ impl Client {
             endpoints: context.endpoints.clone(),
             at: 0,
             tls,
+            identity,
             api: None,
         })
     }
@@ -272,6 +274,11 @@ impl Client {
     pub fn move_on(&mut self) {
         self.api = None;
         self.at = (self.at + 1) % self.endpoints.len();
+    }
+
+    /// The operator's key and certificate.
+    pub fn identity(&self) -> &Identity {
+        &self.identity
     }
 
     /// The endpoint in use.

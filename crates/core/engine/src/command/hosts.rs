@@ -75,6 +75,9 @@ pub struct HostStatus {
     pub isolation: Option<ReportedIsolation>,
     /// What is wrong on the host at this moment. At most [`crate::limits::PROBLEMS_MAX`].
     pub problems: Vec<Problem>,
+    /// How many signatures the host demands for what destroys or asks for secrets.
+    #[serde(default, skip_serializing_if = "crate::codec::is_zero")]
+    pub signatures: u32,
 }
 
 /// An isolation that an agent sees in force.

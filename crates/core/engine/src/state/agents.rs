@@ -82,13 +82,16 @@ pub struct Agent {
     pub(crate) open: BTreeSet<TaskKey>,
 }
 
-/// The last host status that an agent reported. Shown to people; never used to authorise.
+/// The last host status that an agent reported. It can make the host's own tasks wait, and never authorises.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Observed {
     /// None: the host is not isolated.
     pub isolation: Option<Isolation>,
     /// What is wrong on the host.
     pub problems: Vec<Problem>,
+    /// How many signatures the host demands for what destroys or asks for secrets.
+    #[serde(default, skip_serializing_if = "crate::codec::is_zero")]
+    pub signatures: u32,
 }
 
 /// An isolation in force.
@@ -108,6 +111,7 @@ impl Observed {
     pub(crate) fn new(status: &HostStatus, now: Timestamp) -> Observed {
         let cut = |text: &str| first_chars(text, MESSAGE_BYTES_MAX / 4).to_owned();
         Observed {
+            signatures: status.signatures.min(approval::SIGNATURES_MAX),
             isolation: status.isolation.as_ref().map(|isolation| Isolation {
                 until: Timestamp(now.0.saturating_add(isolation.left_ms)),
                 allowed: isolation
@@ -137,7 +141,7 @@ impl Observed {
 
     /// Nothing was reported, or nothing that differs from a healthy host.
     pub fn is_empty(&self) -> bool {
-        self.isolation.is_none() && self.problems.is_empty()
+        self.isolation.is_none() && self.problems.is_empty() && self.signatures == 0
     }
 }
 

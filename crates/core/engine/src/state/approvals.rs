@@ -13,6 +13,7 @@ use crate::access::Policy;
 use crate::id::{ApprovalId, Digest, RunId};
 use crate::limits::{APPROVAL_MS_MAX, APPROVALS_OVER_MAX};
 use crate::state::access::{Change, ChangeRequest};
+use crate::state::gates::signing::Signature;
 use crate::time::Timestamp;
 
 /// The status of an approval request.
@@ -97,6 +98,9 @@ pub struct Approval {
     /// The separate quorums, if the cluster's policy requires the approval. `roles` and `quorum` then summarise them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub needs: Option<Box<Needs>>,
+    /// The tasks lack only the signatures that their hosts demand, so only signed approvals are taken.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_signatures: bool,
     /// The pending change, if the request belongs to no run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<Box<ChangeRequest>>,
@@ -159,6 +163,9 @@ pub struct Answer {
     pub reason: String,
     /// When the answer was given.
     pub at: Timestamp,
+    /// The person's signature of the tasks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signature: Option<Signature>,
 }
 
 impl Answer {
@@ -197,6 +204,7 @@ impl Approval {
             question: None,
             answers: Vec::new(),
             needs: None,
+            needs_signatures: false,
             change: None,
             announced_to: BTreeSet::new(),
         }
@@ -237,7 +245,9 @@ impl Approval {
 
     /// Whether the step's own gate requires this approval, and so decides what happens on expiry.
     pub fn is_of_gate(&self) -> bool {
-        self.question.is_none() && self.needs.as_ref().is_none_or(|needs| needs.gate.is_some())
+        self.question.is_none()
+            && !self.needs_signatures
+            && self.needs.as_ref().is_none_or(|needs| needs.gate.is_some())
     }
 
     /// Further roles count for the gate. They never count for the policy.
@@ -274,7 +284,14 @@ impl Approval {
 
     /// The detail of an answer's audit record.
     pub(crate) fn audit_detail(&self, answer: &Answer) -> serde_json::Value {
-        serde_json::json!({"approval": self.id, "role": answer.role, "reason": answer.reason, "binding": self.binding})
+        let mut detail = serde_json::json!({"approval": self.id, "role": answer.role, "reason": answer.reason, "binding": self.binding});
+        if let Some(Signature { envelope, .. }) = &answer.signature {
+            detail["signed"] = serde_json::json!({
+                "payload": envelope.payload, "signature": hex::encode(&envelope.signature),
+                "certificate": hex::encode(&envelope.certificate),
+            });
+        }
+        detail
     }
 
     /// How many tasks wait.

@@ -25,6 +25,8 @@ pub struct Assignment {
     pub action: String,
     /// The rendered and validated parameters, as the JSON text of an object. Tasks with equal parameters share it.
     pub parameters: Arc<str>,
+    /// People's signatures of this attempt.
+    pub signatures: Vec<approval::Proof>,
     /// The attempt only checks whether an earlier attempt took effect.
     pub is_probe: bool,
     /// The attempt undoes another step of the run.
@@ -191,6 +193,9 @@ pub(crate) fn assignment_of(run: &Run, key: TaskKey, task: &Task) -> Option<Assi
             })
             .to_owned(),
         parameters: parameters.cloned().unwrap_or_else(|| "{}".into()),
+        signatures: run.steps[usize::from(key.step)]
+            .signing
+            .proofs(key.item, task.attempt),
         is_probe: look.is_some(),
         is_undo: run.undoes(key.step).is_some(),
         probes: run.probes_made(key.step, key.item),

@@ -262,6 +262,7 @@ impl Run {
         let problem = gated.and_then(|gated| gated.problem.clone());
         self.steps[usize::from(step)].gate_problem = problem.unwrap_or_default();
         self.oversee_opened(step, from, ctx);
+        self.hold_for_signatures(step, from..self.steps[usize::from(step)].tasks.len() as u32, ctx);
         self.ask_approval(step, ctx);
         self.assign_ready(step, ctx);
         true
@@ -276,6 +277,7 @@ impl Run {
         while self.refuse_allow_listed(step, &next, ctx)
             || self.refuse_protected(step, &next, ctx)
             || self.hold_for_policy(step, &next, ctx)
+            || self.hold_for_signatures(step, next.iter().copied(), ctx)
         {
             next = self.next_to_assign(step);
         }
@@ -369,6 +371,7 @@ impl Run {
             return false;
         }
         let state = &mut self.steps[usize::from(step)];
+        state.signing = crate::state::Signing::default();
         state.started_at.get_or_insert(ctx.now);
         state.output = output;
         self.end_step(step, status, reason, ctx);

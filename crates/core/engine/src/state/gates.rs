@@ -6,6 +6,7 @@
 
 mod answering;
 mod open_request;
+pub(super) mod signing;
 mod voiding;
 mod withdrawing;
 
@@ -71,7 +72,8 @@ impl Run {
         let Some(gate) = self.gate_in_force(step, ctx) else {
             return Vec::new();
         };
-        let requests = ctx.approvals.newest_of(self.id, step);
+        let mut requests = ctx.approvals.newest_of(self.id, step);
+        requests.retain(|request| !request.needs_signatures);
         // If requests were evicted, it is unknown which tasks were gated, so assume that all were.
         let untold = gate.when.is_none() || !ctx.approvals.has_all_since(state.started_at);
         let must = |item: u32| match requests.iter().find(|request| request.is_about(item)) {
@@ -167,12 +169,17 @@ impl Run {
             }
             (_, Some(why)) => self.end_unapproved(id, ApprovalStatus::Denied, "denied", &why, ctx),
             (_, None) if missing == 0 => {
-                for item in self.end_approval(id, ApprovalStatus::Approved, ctx) {
+                if let Some(approval) = ctx.approvals.get(id) {
+                    self.keep_signatures(approval);
+                }
+                let items = self.end_approval(id, ApprovalStatus::Approved, ctx);
+                for &item in &items {
                     if by_policy {
                         self.steps[usize::from(step)].oversight.agree(item, ctx.now);
                     }
                     self.release(step, item, ctx);
                 }
+                self.hold_for_signatures(step, items, ctx);
             }
             (_, None) => {}
         }

@@ -245,7 +245,8 @@ impl State {
                     .filter(|a| a.step == number)
                     .collect();
                 let has_gate = run.declared(number).gate.is_some();
-                assert!(asked.len() <= 1 || !has_gate, "{at}: its gate asks once");
+                let of_gate = asked.iter().filter(|approval| !approval.needs_signatures).count();
+                assert!(of_gate <= 1 || !has_gate, "{at}: its gate asks once");
                 let is_asked = step.status == StepStatus::Running && run.is_question(number);
                 assert!(
                     !is_asked || asked.len() == 1,

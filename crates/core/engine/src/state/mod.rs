@@ -64,6 +64,7 @@ pub use approvals::{Answer, Approval, ApprovalStatus};
 pub use assignments::Assignment;
 pub use audit::AuditRecord;
 pub use documents::Document;
+pub use gates::signing::{Signature, Signing};
 pub use nodes::Cluster;
 pub use playbooks::Published;
 pub use roles::Roles;

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::state::access::TwoPersonState;
 use crate::state::call_retries::CallRetry;
+use crate::state::gates::signing::Signing;
 use crate::state::probes::Probes;
 use crate::state::tasks::{Task, TaskCounts, TaskStatus};
 use crate::time::Timestamp;
@@ -109,6 +110,9 @@ pub struct StepState {
     /// What the cluster's policy has decided about its tasks.
     #[serde(default, skip_serializing_if = "TwoPersonState::is_unused")]
     pub oversight: TwoPersonState,
+    /// The signatures of its tasks, until it ends.
+    #[serde(default, skip_serializing_if = "Signing::is_unused")]
+    pub signing: Signing,
     /// The tasks, indexed by item.
     pub tasks: Vec<Task>,
     /// The probe state of tasks whose effect was ever in doubt, by item.
@@ -158,6 +162,7 @@ impl StepState {
             shared: None,
             gate_problem: String::new(),
             oversight: TwoPersonState::default(),
+            signing: Signing::default(),
             tasks: Vec::new(),
             probes: BTreeMap::new(),
             call_retries: BTreeMap::new(),
@@ -241,6 +246,9 @@ impl StepState {
         }
         if to == TaskStatus::Judging {
             self.judging.insert(item);
+        }
+        if from == TaskStatus::Gated {
+            self.signing.held.remove(&item);
         }
         if from == TaskStatus::Waiting {
             self.ready.remove(&item);

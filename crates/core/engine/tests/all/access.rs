@@ -28,7 +28,7 @@ use report::{Format, Report, RunRecord};
 use serde_json::{Value, json};
 
 /// Short names for what most steps do.
-const ABBREVIATIONS: [(&str, &str); 7] = [
+const ABBREVIATIONS: [(&str, &str); 8] = [
     (
         "DISABLE_EACH",
         "do: account.disable, with: {connection: ad, user: '${u}'}",
@@ -36,6 +36,10 @@ const ABBREVIATIONS: [(&str, &str); 7] = [
     (
         "GATE",
         "gate: {approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, not: requester}}",
+    ),
+    (
+        "SHADOW",
+        "do: file.collect, targets: hosts, with: {paths: [/etc/shadow], max_bytes: 1MiB}",
     ),
     ("LOOK", "do: host.info, targets: hosts"),
     (
@@ -138,6 +142,11 @@ verdicts == [p open {fitting} | p benign 1]"#
 }
 
 #[test]
+fn signatures_are_gathered_for_hosts_that_demand_them() {
+    assert!(check(include_str!("../access/signatures.txt")) > 0);
+}
+
+#[test]
 fn a_stop_halts_everything() {
     assert!(check(include_str!("../access/stop.txt")) > 0);
 }
@@ -233,6 +242,10 @@ fn carry_out(world: &mut World, line: &str) -> String {
             world.now += ms.parse::<u64>().expect("ms");
             Vec::new()
         }
+        ["demands", host, count] => {
+            world.report_demand(host, count.parse().expect("a number"));
+            Vec::new()
+        }
         ["reports-isolation", host] => {
             report_isolation(world, host);
             Vec::new()
@@ -293,6 +306,7 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
             )
         }
         ["pruned-report", name, record] => pruned_report(state, run(name), record == "stored"),
+        ["signers", host] => world.signers(host),
         ["in-flight"] => state.tasks_in_flight().to_string(),
         ["halted"] => joined(state.emergency_stop().map(|stop| stop.runs()), ""),
         ["asks", id] => {

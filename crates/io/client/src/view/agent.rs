@@ -10,7 +10,7 @@ crate::view! {
         facts: Json = Json::new(&agent.facts_json),
         version: String, enrolled_at_ms: u64, last_attached_ms: u64, key_sha256: String, tasks_open: u32,
         alarm: String, revoked: bool, unconfirmed: bool,
-        isolation: Option<Isolation>, problems: Vec<HostProblem>, machines: Vec<Machine>,
+        isolation: Option<Isolation>, problems: Vec<HostProblem>, machines: Vec<Machine>, signatures: u32,
     }
 
     pub struct Isolation(isolation: &v1::HostIsolation) {

@@ -15,17 +15,18 @@ crate::view! {
         document_text: String, text: String, form: Vec<FormField>,
         output: Json = Json::new(&approval.output_json),
         now_ms: u64, paused_at_ms: u64, on_hosts: bool, needs: Vec<Need>,
+        signatures: u32,
     }
 
     pub struct Answer(answer: &v1::ApprovalAnswer) {
-        operator_id: String, role: String, yes: bool, reason: String, at_ms: u64,
+        operator_id: String, role: String, yes: bool, reason: String, at_ms: u64, signed: bool,
     }
 
     pub struct GatedTask(task: &v1::ApprovalTask) {
         item: u32, agent_id: String,
         item_value: Json = Json::new(&task.item_json),
         parameters: Json = Json::new(&task.parameters_json),
-        online: bool, labels: Labels,
+        online: bool, labels: Labels, attempt: u32,
     }
 
     pub struct FormField(field: &v1::FormField) {

@@ -73,6 +73,7 @@ impl State {
         for id in self.runs.active().clone() {
             self.with_run(id, ctx, |run, ctx| {
                 for step in 0..run.steps.len() as u16 {
+                    run.steps[usize::from(step)].signing.forget_signer(operator);
                     let oversight = &mut run.steps[usize::from(step)].oversight;
                     if oversight.approvers.remove(operator) {
                         oversight.agreed.clear();

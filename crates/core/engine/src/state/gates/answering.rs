@@ -30,6 +30,7 @@ impl State {
         }
         let (role, other_roles) = self.may_answer(operator, id)?;
         self.check_answer(given)?;
+        self.check_signed(operator, given)?;
         let answer = Answer {
             operator: operator.clone(),
             role,
@@ -37,6 +38,7 @@ impl State {
             yes: given.said != AnswerContent::Deny,
             reason: given.reason.clone(),
             at: self.now,
+            signature: given.signature.clone(),
         };
         if is_change {
             self.answer_change(id, answer, ctx);
@@ -60,7 +62,9 @@ impl State {
         let approval = self.open_approval(operator, id)?;
         let (id, operator) = (id.0, operator.to_owned());
         let mut held = approval.roles.clone();
-        held.retain(|role| self.roles.holds(&operator, role));
+        // While roles are off, the mark in the certificate alone says who signs.
+        let needs_role = !approval.needs_signatures || self.policy().is_some();
+        held.retain(|role| !needs_role || self.roles.holds(&operator, role));
         let Some((role, others)) = held.split_first() else {
             let roles = approval.roles.join(" or ");
             return Err(AnswerRefusal::Foreign { id, operator, roles }.into());
@@ -134,6 +138,15 @@ impl State {
         }
         if let (AnswerContent::Fill(output), Some(run)) = (&given.said, self.runs.get(&approval.run)) {
             run.check_form(approval.step, output)?;
+        }
+        Ok(())
+    }
+
+    fn check_signed(&self, operator: &str, given: &GiveAnswer) -> Result<(), Refusal> {
+        let is_unsigned = given.said == AnswerContent::Approve && given.signature.is_none();
+        if is_unsigned && self.known_approval(given.approval)?.needs_signatures {
+            let (id, operator) = (given.approval.0, operator.to_owned());
+            return Err(AnswerRefusal::Unsigned { id, operator }.into());
         }
         Ok(())
     }

@@ -41,6 +41,10 @@ impl Run {
 
     /// Opens one request for these gated tasks, addressed to the approvers of the gate, the policy, or both.
     pub(in crate::state) fn ask_about(&self, step: u16, items: &[u32], ctx: &mut RunContext<'_>) {
+        let items = &self.ask_for_signatures(step, items, ctx)[..];
+        if items.is_empty() {
+            return;
+        }
         let held = &self.steps[usize::from(step)].oversight.held;
         let gate = self
             .declared(step)

@@ -150,7 +150,10 @@ impl Run {
             .is_some_and(|when| when.0.contains("labels"));
         let waits = match self.task(step, item).status {
             TaskStatus::Waiting | TaskStatus::Backoff => true,
-            TaskStatus::Gated => self.steps[usize::from(step)].oversight.held.contains(&item),
+            TaskStatus::Gated => {
+                let state = &self.steps[usize::from(step)];
+                state.oversight.held.contains(&item) || state.signing.held.contains(&item)
+            }
             _ => false,
         };
         reads_labels && waits
@@ -162,7 +165,7 @@ impl Run {
             return false;
         };
         let mut approval = before.clone();
-        if approval.needs.is_none() {
+        if approval.needs.is_none() && !approval.needs_signatures {
             self.tighten(&mut approval, ctx);
         }
         let is_about_host = approval

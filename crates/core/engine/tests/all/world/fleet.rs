@@ -163,6 +163,7 @@ impl World {
                     facts: r#"{"os":"linux"}"#.into(),
                     running,
                     status: named.get("isolated_ms").map(|ms| HostStatus {
+                        signatures: 0,
                         isolation: Some(ReportedIsolation {
                             left_ms: ms.parse().expect("milliseconds"),
                             allowed: vec![],

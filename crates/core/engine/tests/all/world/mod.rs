@@ -13,6 +13,7 @@ mod plan;
 mod reports;
 mod runs;
 mod show;
+mod signing;
 pub mod step;
 mod texts;
 mod triggers;

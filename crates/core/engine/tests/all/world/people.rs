@@ -24,7 +24,7 @@ impl World {
                 };
                 self.ask(self.actor.clone(), command);
             }
-            // approve ID [reason=WORD] [binding=old]; deny ID; answer ID JSON
+            // approve ID [reason=WORD] [binding=old] [signed=MS]; deny ID; answer ID JSON
             "approve" | "deny" | "answer" => {
                 let approval: ApprovalId = plain[0].parse().expect("an approval's id");
                 let known = self.state.approval(approval).map(|a| a.binding);
@@ -46,6 +46,9 @@ impl World {
                         approval,
                         binding,
                         said,
+                        signature: named
+                            .get("signed")
+                            .map(|ms| self.sign(approval, ms.parse().expect("ms"))),
                         reason: reason.into(),
                     })),
                 );

@@ -1,0 +1,176 @@
+//! From the installer to a killed process on a host that demands signatures, by the commands that people type.
+
+use std::os::unix::fs::PermissionsExt as _;
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use crate::support::executable;
+use crate::up::{Computer, until};
+
+/// A cluster with the host web-1, whose `agent.toml` the installer has written.
+fn cluster(approvers: u32) -> Computer {
+    let mut computer = Computer::new();
+    computer.ok(&format!(
+        "up --address {}.1 --approvers {approvers}",
+        computer.network
+    ));
+    let home = computer.home.path().to_owned();
+    let write = |name: &str, text: &str| std::fs::write(home.join(name), text).unwrap();
+    let packaged = include_str!("../../../packaging/agent.toml");
+    write(
+        "agent.toml",
+        &packaged
+            .replace("/var/lib/cordon", "state")
+            .replace("#mode = \"check\"", "mode = \"check\""),
+    );
+    // The script runs without root, with the home folder in the place of /etc/cordon, and starts no service.
+    write("id", "#!/bin/sh\necho 0");
+    let agent = format!("{} __agent", executable().display());
+    write(
+        "cordon-agent",
+        &format!(
+            "#!/bin/sh\ncase $1 in\ncheck) exec {agent} check --config agent.toml;;\n\
+             enroll) exec {agent} \"$@\" --config agent.toml --hostname web-1;;\n*) exec {agent} \"$@\";;\nesac"
+        ),
+    );
+    for program in ["id", "cordon-agent"] {
+        std::fs::set_permissions(home.join(program), std::fs::Permissions::from_mode(0o755)).unwrap();
+    }
+    write("agent.deb", "!<arch>\ndebian-binary");
+    computer.ok("agent installer --include agent.deb");
+    let script = std::fs::read_to_string(home.join("cordon-install.sh")).unwrap();
+    let script = script
+        .replace("/etc/cordon", ".")
+        .replace("/run/systemd/system", "absent");
+    write("install.sh", &script);
+    let path = format!("{}:/usr/bin:/bin", home.display());
+    for _ in 0..2 {
+        let output = Command::new("sh")
+            .arg("install.sh")
+            .current_dir(&home)
+            .env("PATH", &path)
+            .output();
+        assert!(output.as_ref().unwrap().status.success(), "{output:?}");
+    }
+    let config = std::fs::read_to_string(home.join("agent.toml")).unwrap();
+    assert!(config.contains("\nttl_max = \"7d\""), "{config}");
+
+    computer.start("__agent run --config agent.toml");
+    until("the host demands signatures", || {
+        as_json(&computer, "agent list")[0]["signatures"] == approvers.max(1)
+    });
+    computer.ok("agent confirm web-1");
+    computer
+}
+
+fn as_json(computer: &Computer, line: &str) -> Value {
+    serde_json::from_str(&computer.ok(&format!("{line} -o json"))).unwrap()
+}
+
+/// Starts a run of one step on web-1, and returns its id.
+fn start(computer: &Computer, action: &str, with: &Value) -> String {
+    let playbook = json!({
+        "playbook": "one", "version": 1, "targets": {"all": {"hosts": ["web-1"]}},
+        "steps": {"only": {"targets": "all", "do": action, "with": with}},
+    });
+    std::fs::write(computer.home.path().join("one.yaml"), playbook.to_string()).unwrap();
+    computer.ok("run start one.yaml --confirm");
+    as_json(computer, "run list")[0]["id"]
+        .as_str()
+        .unwrap()
+        .to_owned()
+}
+
+/// Starts a process that only sleeps, and a run that kills it.
+fn start_kill(computer: &mut Computer) -> String {
+    let victim = Command::new("sleep").arg("3600").spawn().unwrap();
+    let stat = std::fs::read_to_string(format!("/proc/{}/stat", victim.id())).unwrap();
+    let start_ticks: u64 = stat.split(' ').nth(21).unwrap().parse().unwrap();
+    let with = json!({"processes": [{"pid": victim.id(), "start_ticks": start_ticks}], "signal": "KILL"});
+    computer.daemons.push(victim);
+    start(computer, "process.kill", &with)
+}
+
+fn is_alive(computer: &mut Computer) -> bool {
+    computer.daemons.last_mut().unwrap().try_wait().unwrap().is_none()
+}
+
+fn until_asked(computer: &Computer, id: u64) {
+    until("people are asked", || {
+        as_json(computer, "approval list")[0]["id"] == id
+    });
+}
+
+#[test]
+fn signed_by_the_requester_in_a_team_of_one() {
+    let mut computer = cluster(0);
+    let run = start_kill(&mut computer);
+    until_asked(&computer, 1);
+    computer.refused(
+        &format!("approval approve 1 --reason seen --digest {}", "0".repeat(64)),
+        6,
+        "nothing was signed",
+    );
+    assert!(is_alive(&mut computer));
+    let shown = as_json(&computer, "approval show 1");
+    let digest = shown["digest"].as_str().unwrap();
+    let output = computer.run(&format!("approval approve 1 --reason seen --digest {digest}"));
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        said.contains("process.kill on web-1") && said.contains(r#""signal":"KILL""#),
+        "{output:?}"
+    );
+    computer.ok(&format!("run watch {run}"));
+    assert!(!is_alive(&mut computer));
+
+    let key = computer.home.path().join("tls.key");
+    std::fs::write(&key, "hunter2").unwrap();
+    let run = start(
+        &computer,
+        "file.collect",
+        &json!({"paths": [key], "max_bytes": 99}),
+    );
+    until_asked(&computer, 2);
+    computer.ok("approval approve 2 --reason seen");
+    computer.ok(&format!("run watch {run}"));
+    assert!(
+        computer
+            .ok(&format!("evidence list --run {run}"))
+            .contains("tls.key")
+    );
+}
+
+#[test]
+fn signed_by_two_marked_approvers_and_not_by_others() {
+    let mut computer = cluster(2);
+    for (name, mark) in [("ann", "--approver"), ("ben", "--approver"), ("cy", "")] {
+        computer.ok(&format!("operator issue .local/share/cordon {name} {mark}"));
+        computer.ok(&format!("user grant {name} approver --new"));
+    }
+    // A renewal keeps the mark.
+    computer.ok("operator issue .local/share/cordon ben");
+    let approve = |name: &str, id: u64| {
+        format!(
+            "--config .local/share/cordon/operators/{name}/config.toml approval approve {id} --reason seen"
+        )
+    };
+    let run = start_kill(&mut computer);
+    until_asked(&computer, 1);
+    computer.ok(&approve("ann", 1));
+    computer.ok(&approve("ben", 1));
+    computer.ok(&format!("run watch {run}"));
+    assert!(!is_alive(&mut computer));
+
+    let run = start_kill(&mut computer);
+    until_asked(&computer, 2);
+    computer.ok(&approve("ann", 2));
+    computer.refused(&approve("cy", 2), 0, "your certificate cannot sign");
+    until_asked(&computer, 3);
+    computer.refused(&approve("cy", 3), 5, "operator sign --approver");
+    computer.ok(&approve("ann", 3));
+    assert!(is_alive(&mut computer));
+    computer.ok(&approve("ben", 3));
+    computer.ok(&format!("run watch {run}"));
+    assert!(!is_alive(&mut computer));
+}
