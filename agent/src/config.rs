@@ -172,14 +172,10 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
         (
             table.optional("mode").unwrap_or_default(),
             table.list("allow", any),
-            table
-                .optional::<catalogue::Span>("ttl_max")
-                .map(|span| span.0)
-                .inspect(|ttl_max| {
-                    if ttl_max.as_secs() < 60 {
-                        table.refuse("`ttl_max` must be at least 1m");
-                    }
-                }),
+            table.optional_with("ttl_max", |catalogue::Span(ttl_max)| match ttl_max.as_secs() {
+                0..60 => Err("must be at least 1m".to_owned()),
+                _ => Ok(ttl_max),
+            }),
         )
     });
     let sources = top.table("sources", |table| SourcePolicy {
@@ -190,9 +186,8 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
     let backups = top.table("backup", |all| {
         all.named_tables(|table| read_repository(table, file))
     });
-    let (is_demanded, secrets) = (top.has("signatures"), own_secrets(file, &state_dir, &backups));
-    let signatures = top.table("signatures", |table| {
-        is_demanded.then(|| signatures::read(table, file, &secrets))?
+    let signatures = top.optional_table("signatures", |table| {
+        signatures::read(table, file, &own_secrets(file, &state_dir, &backups))
     });
     let policy = top.table("policy", |table| Policy {
         mode: table.optional("mode").unwrap_or_default(),
@@ -204,7 +199,7 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
         backups,
         isolation_allow,
         isolation_ttl_max: ttl_max,
-        signatures,
+        signatures: signatures.flatten(),
         sources,
     });
     Config {

@@ -3,7 +3,7 @@
 //! The roles in the cluster belong to whoever holds a coordinator. So the offline CA marks an approver in the
 //! certificate, with the extended key usage for signing documents (RFC 9336).
 
-use std::time::Duration;
+use std::{path::Path, time::Duration};
 
 use aws_lc_rs::{
     rand::SystemRandom,
@@ -13,9 +13,10 @@ use rustls::server::danger::ClientCertVerifier as _;
 use rustls_pki_types::{CertificateDer, UnixTime};
 
 use crate::{
-    identity::Identity,
+    files,
+    identity::{CHAIN_FILE, Identity},
     leaf::{Leaf, LeafError, parse_x509},
-    roots::Roots,
+    roots::{Roots, certificates_from_pem},
     spiffe::Role,
     tls::ClientVerifier,
 };
@@ -43,6 +44,14 @@ pub fn sign(identity: &Identity, message: &[u8]) -> Result<Vec<u8>, ApproverErro
 pub fn is_issuer(ca_der: &[u8], identity: &Identity) -> bool {
     let own = identity.chain_der().next();
     own.is_some_and(|own| crate::person::is_signed_by(&own.into(), &ca_der.into()))
+}
+
+/// Whether an identity folder has a marked certificate. Its key is not read.
+pub(crate) fn is_marked_in(folder: &Path) -> bool {
+    let path = folder.join(CHAIN_FILE);
+    let chain = files::read_public(&path).and_then(|text| certificates_from_pem(&text, &path));
+    let leaf = chain.ok().and_then(|chain| Leaf::parse(chain.first()?).ok());
+    leaf.is_some_and(|leaf| leaf.is_approver)
 }
 
 /// Verifies the signatures of one cluster's approvers.

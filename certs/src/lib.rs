@@ -25,8 +25,8 @@
 //! [`tls::DenialHook`]); session resumption; other key types; an RPC or a default that
 //! creates an operator's certificate. Coordinators issue for logins and programs under other roles and other roots.
 
-mod compat;
 pub mod approver;
+mod compat;
 pub mod csr;
 pub mod document;
 pub mod expired_renewal;

@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use approval::SIGNATURES_MAX;
 use certs::Roots;
+use program::config::Table;
 use serde::Deserialize;
 
-use super::table::Table;
 use super::{beside, loose_access};
 use crate::guard::SignaturePolicy;
 
@@ -34,15 +34,13 @@ impl TryFrom<String> for Revoked {
 
 /// Reads a table that is in the file. `agent_secrets` are the agent's own files, which are secret too.
 pub(super) fn read(table: &mut Table<'_>, file: &Path, agent_secrets: &[PathBuf]) -> Option<SignaturePolicy> {
-    let has_number = table.has("required");
-    let required: u32 = table.required("required");
-    if has_number && !(1..=SIGNATURES_MAX).contains(&required) {
-        table.refuse(&format!(
-            "`required` must be between 1 and {SIGNATURES_MAX}; to demand none, remove the table"
-        ));
-    }
-    let has_root = table.has("operator_root");
-    let root_file = beside(file, table.required("operator_root"));
+    let required = table.required_with("required", |required: u32| match required {
+        1..=SIGNATURES_MAX => Ok(required),
+        _ => Err(format!(
+            "must be between 1 and {SIGNATURES_MAX}; to demand none, remove the table"
+        )),
+    });
+    let roots = table.required_with("operator_root", |path| read_roots(&beside(file, path)));
     let revoked = table.list("revoked", |_: &Revoked| Ok(())).unwrap_or_default();
     let mut secret_paths = table
         .list("secret_paths", |pattern: &String| check_pattern(pattern))
@@ -52,13 +50,9 @@ pub(super) fn read(table: &mut Table<'_>, file: &Path, agent_secrets: &[PathBuf]
             .iter()
             .map(|path| path.to_string_lossy().into_owned()),
     );
-    let roots = has_root
-        .then(|| read_roots(&root_file))?
-        .map_err(|problem| table.refuse(&format!("`operator_root`: {problem}")))
-        .ok()?;
     Some(SignaturePolicy {
-        required,
-        roots,
+        required: required?,
+        roots: roots?,
         revoked: revoked.into_iter().map(|Revoked(name)| name).collect(),
         secret_paths,
     })

@@ -35,7 +35,7 @@ use crate::{
     csr,
     files::{self, FileError, PUBLIC_MODE},
     identity::Identity,
-    issue::{CA_VALIDITY, IssuingCa},
+    issue::{CA_VALIDITY, IssuingCa, OPERATOR_VALIDITY},
     roots::Roots,
     spiffe::{Role, SpiffeId, check_id, check_trust_domain},
 };
@@ -114,7 +114,7 @@ pub fn create_with_approvers(
             },
         )?;
     }
-    issue_operator(folder, &cluster, operator)?;
+    issue_operator_for(folder, &cluster, operator, OPERATOR_VALIDITY, true)?;
     // This file comes last, because the other commands look for it: a partly written cluster must not be used.
     save_cluster(folder, &cluster)?;
     Ok(cluster)

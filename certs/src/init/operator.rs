@@ -5,8 +5,9 @@ use std::{
     time::Duration,
 };
 
-use super::{Cluster, InitError, issue, load_roots};
+use super::{Cluster, InitError, load_roots};
 use crate::{
+    approver, csr,
     files::{self, SECRET_MODE},
     identity::{Identity, IdentityError},
     issue::{IssuingCa, OPERATOR_VALIDITY, OPERATOR_VALIDITY_MAX},
@@ -14,7 +15,8 @@ use crate::{
     spiffe::{Role, SpiffeId},
 };
 
-/// Issues a certificate for a key that stays with its owner. The signer states the name and the time. Nothing is written.
+/// Issues a certificate for a key that stays with its owner. The signer states the name, the time and the mark of an
+/// approver. Nothing is written.
 ///
 /// # Errors
 /// When the name or the time is not valid, or the CA cannot be read.
@@ -24,10 +26,11 @@ pub fn sign_operator(
     name: &str,
     request: &Request,
     valid: Duration,
+    is_approver: bool,
 ) -> Result<Signed, InitError> {
     let name = SpiffeId::new(&cluster.trust_domain, Role::Operator, name)?;
     let ca = IssuingCa::load(&folder.join("ca"), Role::Operator)?;
-    let chain = ca.issue_from_csr(request.der(), &name, checked(valid)?)?;
+    let chain = ca.issue_to_person(request.der(), &name, checked(valid)?, is_approver)?;
     let certificate = chain.into_iter().next().ok_or(IdentityError::NoCertificate)?;
     let endpoints = cluster
         .members
@@ -48,7 +51,7 @@ pub fn sign_operator(
 }
 
 /// Issues an operator's identity (90 days) with a new key, and returns the folder to use or copy. This is also the
-/// renewal: an existing folder keeps its configuration.
+/// renewal: an existing folder keeps its configuration, and the mark of an approver.
 ///
 /// # Errors
 /// When the CA cannot be read or the folder cannot be written.
@@ -57,10 +60,10 @@ pub fn issue_operator(
     cluster: &Cluster,
     name: &str,
 ) -> Result<(PathBuf, Identity), InitError> {
-    issue_operator_for(folder, cluster, name, OPERATOR_VALIDITY)
+    issue_operator_for(folder, cluster, name, OPERATOR_VALIDITY, false)
 }
 
-/// As [`issue_operator`], for this time.
+/// As [`issue_operator`], for this time. `marks` adds the mark of an approver.
 ///
 /// # Errors
 /// As there, and when the time is not valid.
@@ -69,14 +72,16 @@ pub fn issue_operator_for(
     cluster: &Cluster,
     name: &str,
     valid: Duration,
+    marks: bool,
 ) -> Result<(PathBuf, Identity), InitError> {
     let home = folder.join("operators").join(name);
-    let identity = issue(
-        folder,
-        &cluster.trust_domain,
-        Role::Operator,
-        name,
-        checked(valid)?,
+    let name = SpiffeId::new(&cluster.trust_domain, Role::Operator, name)?;
+    let ca = IssuingCa::load(&folder.join("ca"), Role::Operator)?;
+    let is_approver = marks || approver::is_marked_in(&home.join("identity"));
+    let (key, csr) = csr::new_key_and_csr()?;
+    let identity = Identity::new(
+        key,
+        ca.issue_to_person(&csr, &name, checked(valid)?, is_approver)?,
     )?;
     files::make_private_folder(&home)?;
     identity.save(&home.join("identity"))?;

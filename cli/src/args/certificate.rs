@@ -56,6 +56,9 @@ pub enum Operator {
         /// How long the certificate lasts, at most 365d.
         #[arg(long, value_name = "DURATION", default_value = VALID_DEFAULT, value_parser = duration)]
         valid: Duration,
+        /// Mark the certificate, so that this person's signatures count on hosts. A renewal keeps the mark.
+        #[arg(long)]
+        approver: bool,
     },
 }
 
@@ -206,6 +209,9 @@ pub struct Sign {
     /// How long the certificate lasts, at most 365d.
     #[arg(long, value_name = "DURATION", default_value = VALID_DEFAULT, value_parser = duration)]
     pub valid: Duration,
+    /// Mark the certificate, so that this person's signatures count on hosts. Give it at each renewal.
+    #[arg(long)]
+    pub approver: bool,
     /// Sign only if the key has this fingerprint, which the person told you.
     #[arg(long, value_name = "SHA256", value_parser = fingerprint)]
     pub key: Option<String>,

@@ -11,7 +11,12 @@ use crate::{
 
 pub fn operator(out: Output, global: &Global, command: Operator) -> Result<u8> {
     match command {
-        Operator::Issue { dir, name, valid } => offline::operator(out, &dir, &name, valid),
+        Operator::Issue {
+            dir,
+            name,
+            valid,
+            approver,
+        } => offline::operator(out, &dir, &name, valid, approver),
         Operator::Sign(args) => keys::sign(out, &args),
         Operator::Revoke(args) => with_client(global, async |client| {
             revocation::revoke(out, client, Role::Operator, args).await

@@ -63,8 +63,13 @@ pub async fn keep_valid(client: &mut Client) -> Result<()> {
             )]),
         }
     } else if leaf.spiffe.role() == Role::Operator && left < WARN_AHEAD {
+        let mark = if leaf.is_approver {
+            ", and have it signed with `--approver`"
+        } else {
+            ""
+        };
         warn(&[format!(
-            "your certificate expires at {}: renew it with `cordon auth request`",
+            "your certificate expires at {}: renew it with `cordon auth request`{mark}",
             end()
         )]);
     }

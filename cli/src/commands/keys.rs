@@ -36,6 +36,7 @@ client::view! {
         not_after_ms: u64 = program::unix_ms(signed.leaf.not_after),
         key_sha256: String = hex::encode(signed.leaf.key_sha256),
         serial: String = signed.leaf.serial.to_string(),
+        can_sign: bool = signed.leaf.is_approver,
         ca_sha256: String = hex::encode(signed.roots.pin()),
         endpoints: Vec<String>,
     }
@@ -66,7 +67,14 @@ pub fn request(out: Output, global: &Global, to: Option<&Path>, with_passphrase:
 pub fn sign(out: Output, args: &Sign) -> Result<u8> {
     let cluster = init::load(&args.dir)?;
     let request = read_request(&args.request, args.key.as_deref())?;
-    let signed = init::sign_operator(&args.dir, &cluster, &args.name, &request, args.valid)?;
+    let signed = init::sign_operator(
+        &args.dir,
+        &cluster,
+        &args.name,
+        &request,
+        args.valid,
+        args.approver,
+    )?;
     let (fields, value) = describe(out, &signed);
     let name = &args.name;
     let text = format!(
@@ -137,6 +145,7 @@ fn describe(out: Output, signed: &Signed) -> (String, Certificate) {
     let fields = out.fields(&[
         ("  key", certificate.key_sha256.clone()),
         ("  serial", certificate.serial.clone()),
+        ("  can sign", super::yes(certificate.can_sign)),
         ("  cluster CA", certificate.ca_sha256.clone()),
         ("  endpoints", certificate.endpoints.join(", ")),
     ]);

@@ -85,7 +85,7 @@ pub fn init(out: Output, args: &Init) -> Result<u8> {
             The certificate holds 90 days; renew it with the first three commands below.\n\
          3. {people}\n     \
               cordon auth request --to request.pem  (on that person's machine)\n     \
-              cordon operator sign {dir} NAME request.pem --to signed.pem  (here)\n     \
+              cordon operator sign {dir} NAME request.pem --approver --to signed.pem  (here)\n     \
               cordon auth install signed.pem  (on that person's machine)\n     \
               cordon user grant NAME approver --new  (as {operator})\n\
          4. Keep {dir}/ca offline. The operator CA's key is nowhere else.\n",
@@ -99,10 +99,10 @@ pub fn init(out: Output, args: &Init) -> Result<u8> {
     Ok(exit_codes::OK)
 }
 
-pub fn operator(out: Output, dir: &Path, name: &str, valid: Duration) -> Result<u8> {
+pub fn operator(out: Output, dir: &Path, name: &str, valid: Duration, marks: bool) -> Result<u8> {
     let cluster = init::load(dir)?;
     let had_passphrase = certs::person::has_passphrase(&dir.join("operators").join(name).join("identity"));
-    let (home, identity) = init::issue_operator_for(dir, &cluster, name, valid)?;
+    let (home, identity) = init::issue_operator_for(dir, &cluster, name, valid, marks)?;
     let until = program::unix_ms(identity.not_after());
     let text = format!(
         "Issued {} until {}: {}\nOn another machine, copy that folder with its modes.\n",

@@ -112,6 +112,7 @@ pub async fn whoami(out: Output, client: &mut Client) -> Result<u8> {
         ("scope", scope_text(user)),
         ("key", caller.key_sha256.clone()),
         ("serial", caller.serial.clone()),
+        ("can sign", yes(client.identity().leaf().is_approver)),
         ("expires", moment(caller.expires_at_ms)),
         ("cluster CA", caller.ca_sha256.clone()),
         ("admins", caller.admins.join(", ")),

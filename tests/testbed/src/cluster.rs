@@ -174,6 +174,7 @@ impl Cluster {
             name,
             &request,
             certs::OPERATOR_VALIDITY,
+            false,
         )
         .map_err(|error| say(&error))?;
         certs::person::install(&signed, &identity, &roots, None, &certs::passphrase::none)

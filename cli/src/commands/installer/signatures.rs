@@ -14,7 +14,11 @@ use crate::{
 /// As many signatures as the policy has approvers, and at least the requester's.
 pub(super) async fn of_policy(client: &mut Client) -> Result<u32> {
     let reply = client.call(Api::get_policy, &GetPolicyRequest {}).await?;
-    Ok(if reply.roles_off { 1 } else { 2 })
+    let approvers = reply
+        .policy
+        .filter(|_| !reply.roles_off)
+        .and_then(|policy| policy.approvers);
+    Ok(approvers.unwrap_or(0).max(1))
 }
 
 /// Reads the file of `--operator-root`.

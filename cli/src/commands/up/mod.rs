@@ -184,7 +184,7 @@ fn open(dir: &Path, args: &Up) -> Result<(Cluster, String)> {
 
 fn set_up_operator(dir: &Path, cluster: &Cluster, name: &str, location: &mut IdentityLocation) -> Result<()> {
     let kept = certs::person::passphrase_in_use(&location.identity, &passphrase::ask)?;
-    let (home, mut identity) = init::issue_operator(dir, cluster, name)?;
+    let (home, mut identity) = init::issue_operator_for(dir, cluster, name, certs::OPERATOR_VALIDITY, true)?;
     if kept.is_some() {
         // The cluster's folder has a copy of the key.
         identity = identity.with_passphrase(kept);

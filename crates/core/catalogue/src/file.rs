@@ -9,8 +9,8 @@ use crate::intel::PROVIDERS_MAX;
 use crate::parameters::{Missing, Size, Span, parameters};
 use crate::schema::{
     TEXT_LENGTH_MAX, about, any_of, artifact, between, boolean, count, duration, found_path, given_file,
-    globs, list, listing, missing, name, object, path_base64, path_errors, pid, ruleset, secrets, sha256, size, some,
-    text, whole_list,
+    globs, list, listing, missing, name, object, path_base64, path_errors, pid, ruleset, secrets, sha256,
+    size, some, text, whole_list,
 };
 use crate::{Action, Impact, RunsOn};
 

@@ -11,8 +11,8 @@ use crate::parameters::{Size, Span, choice, parameters};
 use crate::placement::connection;
 use crate::schema::{
     about, any_of, between, boolean, code, count, duration, filled_text, found_path, globs, list, listing,
-    name, object, one_of, path, path_base64, path_errors, percent, ruleset, secrets, sha256, size, some, text,
-    whole_list,
+    name, object, one_of, path, path_base64, path_errors, percent, ruleset, secrets, sha256, size, some,
+    text, whole_list,
 };
 use crate::{Action, Impact, RunsOn};
 

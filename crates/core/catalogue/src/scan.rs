@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use crate::parameters::{Missing, Size, parameters};
 use crate::schema::{
     RULES_LENGTH_MAX, about, any_of, between, boolean, code, count, filled_text, found_path, given_file,
-    glob, globs, list, listing, missing, object, path_base64, path_errors, pid, secrets, sha256, size, some, text,
-    whole_list,
+    glob, globs, list, listing, missing, object, path_base64, path_errors, pid, secrets, sha256, size, some,
+    text, whole_list,
 };
 use crate::{Action, Impact, RunsOn};
 

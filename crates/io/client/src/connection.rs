@@ -41,7 +41,6 @@ pub struct Client {
     endpoints: Vec<String>,
     at: usize,
     tls: ClientTls,
-    identity: Identity,
     api: Option<Api>,
 }
 
@@ -71,7 +70,6 @@ impl Client {
             endpoints: context.endpoints.clone(),
             at: 0,
             tls,
-            identity,
             api: None,
         })
     }
@@ -274,11 +272,6 @@ impl Client {
     pub fn move_on(&mut self) {
         self.api = None;
         self.at = (self.at + 1) % self.endpoints.len();
-    }
-
-    /// The operator's key and certificate.
-    pub fn identity(&self) -> &Identity {
-        &self.identity
     }
 
     /// The endpoint in use.

@@ -166,9 +166,9 @@ impl Run {
             let mut request = self.new_request(step, items, None, policy.expires_ms, ctx);
             request.needs_signatures = true;
             request.quorum = demand;
-            request.roles = policy.approver_roles;
+            request.roles = policy.answering_roles();
             // If more must sign than the policy asks for, enough others sign even when the requester does.
-            if ctx.access.policy().is_some() && demand <= crate::access::POLICY_QUORUM {
+            if ctx.access.policy().is_some() && demand <= policy.approvers {
                 request.barred = Some(self.asked_by(step).to_owned());
             }
             request.add_note(&match demand {
