@@ -62,6 +62,13 @@ fn a_team_of_two_breaks_the_glass_and_shrinks_to_one() {
             .await?;
         let [allow, at_night] = [0, 1].map(|block| commands("When nobody answers", block)[0].0);
         team.refused("alice", at_night, "does not allow").await?;
+        let tested = team
+            .run("alice", &format!("cordon policy test alice {at_night}"))
+            .await?;
+        assert!(
+            tested.stdout.starts_with("no: the policy does not allow"),
+            "{tested:?}"
+        );
         team.refused("alice", allow, "waits for approval 1").await?;
         team.ok("bob", "cordon approval approve 1 --reason agreed")
             .await?;
@@ -92,6 +99,11 @@ fn a_team_of_two_breaks_the_glass_and_shrinks_to_one() {
                 "bob",
                 &format!("cordon approval withdraw {id}"),
                 "approval_not_own",
+            )
+            .await?;
+            team.ok(
+                "alice",
+                &format!("cordon policy test alice approval withdraw {id}"),
             )
             .await?;
             team.ok("alice", &format!("cordon approval withdraw {id}"))

@@ -103,6 +103,7 @@ fn request(person: &str, rpc: &str, line: &Line) -> TestPolicyRequest {
             .text("person")
             .or_else(|| line.text("operator"))
             .unwrap_or_default(),
+        break_glass: line.text("break_glass"),
         names_connections: line.text("connection").is_some(),
         ..TestPolicyRequest::default()
     };

@@ -102,6 +102,15 @@ impl Operators {
         };
         self.control
             .local(|state| check_may_ask(state, &operator, &person))?;
+        let glass = asked.break_glass.as_deref();
+        let refusal =
+            glass.and_then(|reason| self.control.local(|state| state.check_break_glass(reason).err()));
+        if let Some(refusal) = refusal {
+            return Ok(v1::TestPolicyReply {
+                why: refusal.for_people(),
+                ..Default::default()
+            });
+        }
         let (allowed, why, notes) = match self.rehearse(&person, needed, asked).await {
             Ok(notes) => (
                 true,
@@ -134,9 +143,11 @@ impl Operators {
         for object in objects {
             self.check_scope(person, object).await?;
         }
-        if let Some(id) = approval.filter(|_| needed == Permission::Answer) {
-            self.control
-                .local(|state| state.may_answer(person, ApprovalId(id)))?;
+        if let Some(id) = approval.filter(|_| needed == Permission::Answer).map(ApprovalId) {
+            self.control.local(|state| match asked.rpc.as_str() {
+                "WithdrawApproval" => state.may_withdraw(person, id).map(drop),
+                _ => state.may_answer(person, id).map(drop),
+            })?;
         }
         let mut notes = Vec::from_iter(self.control.local(|state| general_note(state, &asked.rpc)));
         if !asked.playbook_yaml.is_empty() {
@@ -146,13 +157,13 @@ impl Operators {
                     asked.playbook_yaml,
                     asked.inputs_json,
                     None,
-                    None,
+                    asked.break_glass,
                 )
                 .await?;
             for step in drafted.plan.steps {
                 notes.extend(step.policy_below.then(|| {
                     format!(
-                        "step {} starts a playbook whose steps may need two people",
+                        "step {} starts a playbook whose steps may need approvers",
                         step.name
                     )
                 }));
@@ -181,7 +192,9 @@ fn check_particulars(state: &State, person: &str, asked: &v1::TestPolicyRequest)
         "TestPolicy" if !about.is_empty() => check_may_ask(state, person, &about),
         // The first grant turns roles on, and may name its giver.
         "GrantUser" if state.policy().is_none() => Ok(()),
-        "GrantUser" | "GrantRole" if about == person => Err(Refusal::Own("a role".to_owned()).into()),
+        "GrantUser" | "GrantRole" if about == person && !state.may_grant_to_self() => {
+            Err(Refusal::Own("a role".to_owned()).into())
+        }
         _ => Ok(()),
     }
 }
@@ -212,7 +225,13 @@ fn why_allowed(state: &State, person: &str, needed: Permission) -> String {
 }
 
 fn general_note(state: &State, rpc: &str) -> Option<String> {
-    let under_policy = |note: &str| state.policy().map(|_| note.to_owned());
+    let approvers = state.policy().map_or(0, |policy| policy.approvers);
+    let under_policy = |note: &str| (approvers > 0).then(|| note.to_owned());
+    let who = if approvers == 1 {
+        "one approver"
+    } else {
+        "two approvers"
+    };
     match rpc {
         "StartRun" | "ResumeRun" | "RetryRun" | "RollbackRun" => state
             .emergency_stop()
@@ -220,9 +239,9 @@ fn general_note(state: &State, rpc: &str) -> Option<String> {
         "GrantUser" | "GrantRole" => {
             under_policy("only for other people: nobody can grant a role to themselves")
         }
-        "SetAgentLabels" => under_policy("removing the critical label waits for two approvers"),
+        "SetAgentLabels" => under_policy(&format!("removing the critical label waits for {who}")),
         "LinkAccount" => under_policy("a link waits for the policy's approvers"),
-        "SetPolicy" => under_policy("every change but a lower cap waits for two approvers"),
+        "SetPolicy" => under_policy(&format!("every change but a lower cap waits for {who}")),
         _ => None,
     }
 }

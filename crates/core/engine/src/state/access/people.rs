@@ -160,7 +160,7 @@ impl State {
     }
 
     /// Without approvers an admin can change everything alone, and a team of one has nobody else to grant a role.
-    pub(in crate::state) fn may_grant_to_self(&self) -> bool {
+    pub fn may_grant_to_self(&self) -> bool {
         self.policy().is_some_and(|policy| policy.approvers == 0)
     }
 

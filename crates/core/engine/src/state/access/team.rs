@@ -1,6 +1,6 @@
 //! Whether the people who exist can meet the policy.
 
-use crate::access::{ADMIN, Party, RESPONDER};
+use crate::access::{ADMIN, Permission, RESPONDER};
 use crate::state::State;
 
 /// A warning names at most this many requesters.
@@ -12,7 +12,8 @@ impl State {
         let policy = self.policy()?;
         let holders = |roles: &[String]| {
             let mut holders = self.roles.holders(roles, None);
-            holders.retain(|person| !self.is_revoked_for_good(Party::Operator, person));
+            // This leaves out revoked people, and programs.
+            holders.retain(|person| self.permits(person, Permission::Answer).is_ok());
             holders
         };
         let (approvers, needed) = (holders(&policy.approver_roles), policy.approvers as usize);
