@@ -85,6 +85,20 @@ fn restriction(connection: &str) -> v1::SetPolicyRequest {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_new_cluster_has_caps_on_every_asset() {
+    let cluster = Cluster::start(1);
+    let admin = cluster.operator(0).await;
+    let reply = retry(async || admin.clone().get_policy(v1::GetPolicyRequest {}).await).await;
+    let guards = reply.policy.unwrap().guards.unwrap();
+    assert_eq!(
+        (guards.accounts_per_run, guards.accounts_per_hour),
+        (Some(25), Some(50))
+    );
+    let status = retry(async || admin.clone().status(v1::StatusRequest {}).await).await;
+    assert_eq!(status.uncapped, [""; 0]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_rule_holds_however_a_step_chooses_the_connection() {
     let (cluster, listener) = cluster();
     let mut rex = api(&cluster, &person(&cluster, "rex", "responder", "").await).await;

@@ -46,6 +46,10 @@ fn released_c711c8d_opens_whole() {
     crate::support::in_world(async |mut world| {
         let release = Release::open(&mut world, include_bytes!("../data/released-c711c8d.tar.zst")).await?;
 
+        // It keeps its behaviour, and says so.
+        let uncapped = json!(["accounts", "mailboxes", "addresses"]);
+        assert_eq!(release.ask(&["status"]).await?["uncapped"], uncapped);
+
         // The host has sent the two lines of its log.
         let source = release.ask(&["source", "show", "logins"]).await?;
         let position = json!({"host": "h1", "lines": 2, "events": 2, "losses": 0, "updated_at_ms": 1_798_285_102_998_u64});

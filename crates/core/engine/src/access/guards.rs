@@ -55,6 +55,22 @@ pub struct GuardsChange {
 }
 
 impl GuardsChange {
+    /// The guards of a new cluster. The founding entry of the log carries them, so they may change between versions.
+    pub(crate) fn founding() -> GuardsChange {
+        let caps = |per_run, per_hour| Caps {
+            per_run: Some(per_run),
+            per_hour: Some(per_hour),
+        };
+        GuardsChange {
+            caps: BTreeMap::from([
+                (Asset::Account, caps(25, 50)),
+                (Asset::Mailbox, caps(1_000, 2_000)),
+                (Asset::Address, caps(1_000, 5_000)),
+            ]),
+            ..GuardsChange::default()
+        }
+    }
+
     /// For serde.
     pub(crate) fn is_unused(&self) -> bool {
         *self == GuardsChange::default()
@@ -62,22 +78,6 @@ impl GuardsChange {
 }
 
 impl Guards {
-    /// The guards of a new cluster. The founding entry of the log carries them, so they may change between versions.
-    pub fn for_new_cluster() -> Guards {
-        let caps = |per_run, per_hour| Caps {
-            per_run: Some(per_run),
-            per_hour: Some(per_hour),
-        };
-        Guards {
-            caps: BTreeMap::from([
-                (Asset::Account, caps(25, 50)),
-                (Asset::Mailbox, caps(1_000, 2_000)),
-                (Asset::Address, caps(1_000, 5_000)),
-            ]),
-            ..Guards::default()
-        }
-    }
-
     /// For serde.
     pub(crate) fn is_unused(&self) -> bool {
         *self == Guards::default()

@@ -251,6 +251,7 @@ impl PolicyChange {
     pub fn founding(approvers: u32) -> PolicyChange {
         PolicyChange {
             approvers: Some(approvers),
+            guards: GuardsChange::founding(),
             ..PolicyChange::default()
         }
     }
