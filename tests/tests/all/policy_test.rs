@@ -13,8 +13,13 @@ use crate::support::{desk::Desk, on_loopback};
 
 /// Each command that calls the cluster, with the arguments that change the answer.
 const LINES: &str = include_str!("policy_test.txt");
-/// The codes of refusals that `policy test` foresees, but that do not exit with 5.
-const REFUSALS: [&str; 3] = ["own_role", "approval_late", "approval_repeated"];
+/// Codes and words of refusals that `policy test` foresees, but that do not exit with 5.
+const REFUSALS: [&str; 4] = [
+    "own_role",
+    "approval_late",
+    "approval_repeated",
+    "does not allow `--break-glass`",
+];
 const LOOK: &str = "playbook: look\nversion: 1\ntargets: {all: {hosts: [web-1]}}\nsteps: {info: {do: host.info, targets: all}}\n";
 const INCIDENT: &str = r#"
 playbook: incident
@@ -150,6 +155,7 @@ async fn prepare(world: &World, cordon: &Cordon, first: &Desk) -> Result<[(&'sta
     let run = cordon.playbook(LOOK, json!({})).await?.run.id;
     let report: Value = cordon.playbook(INCIDENT, json!({})).await?.output("report")?;
     first.ok("playbook publish look.yaml");
+    first.ok("policy sign cluster --approvers 1 --reason fewer");
     first.check(
         "policy set --fleet-percent 50 --reason more",
         6,
