@@ -21,11 +21,12 @@ const LINK: &str = "https://login.example.org/";
 const REPORTER: &str = "user07@corp.example";
 const LEAD: &str = approvers::NAMES[0];
 /// The rules of the playbook's score that this mail meets.
-const FIRED: [&str; 4] = [
+const FIRED: [&str; 5] = [
     "DMARC does not pass",
     "SPF or DKIM fails",
     "malicious link",
     "malicious attachment",
+    "not fully read",
 ];
 
 /// Dovecot queries for the copies of the forged mail.

@@ -109,7 +109,7 @@ fn parse_output() -> Value {
             ),
             "ambiguous": about(
                 boolean(),
-                "Whether the report holds mails of several senders. Sender and subject are those of the first.",
+                "Whether sender and subject may not be those of the mail that the reporter means. `notes` says why.",
             ),
             "deceptive_urls": about(
                 list(text(4 * TEXT_LENGTH_MAX), PARTS_MAX),

@@ -7,11 +7,10 @@ use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 use values::first_bytes;
 
-use crate::MailError;
-use crate::html::Page;
 use crate::links::Links;
 use crate::report::{Forwarded, Suspect};
 use crate::tree::{Body, Budget, Field, Mail};
+use crate::{MailError, attachment};
 
 /// Distinct attachments of a mail and of all mails in it.
 const MAIL_ATTACHMENTS_MAX: usize = 100;
@@ -50,7 +49,7 @@ pub struct Examined {
     pub campaign_hash: String,
     /// How the mail was forwarded.
     pub forwarded: Forwarded,
-    /// The report holds mails of several senders. Sender and subject are those of the first.
+    /// Sender and subject may not be those of the mail that the reporter means. `notes` says why.
     pub ambiguous: bool,
     /// What is ambiguous, damaged or left out.
     pub notes: Vec<String>,
@@ -91,18 +90,20 @@ pub fn examine(file: &[u8], is_report: bool) -> Result<Examined, MailError> {
     let Suspect {
         mut mail,
         forwarded,
-        is_ambiguous,
+        doubt,
         ..
     } = Suspect::read(file, is_report, &mut budget)?;
-    if is_ambiguous {
-        mail.headers
-            .notes
-            .push("the report holds several mails: sender and subject are those of the first".into());
-    }
+    mail.headers.notes.extend(doubt.map(str::to_owned));
     let mut content = Content::default();
     content.collect(&mut mail, &mut budget);
-    if content.links.is_truncated {
-        budget.omit("the mail has too many links, or too long ones: some are left out or cut");
+    for omission in &content.links.omissions {
+        budget.omit(*omission);
+    }
+    if !content.unopened.is_empty() {
+        budget.omit(format!(
+            "links in these attachments are not read: {}",
+            content.unopened.join(", ")
+        ));
     }
     let campaign_hash = campaign_hash(&mail, &content.links);
     let (urls, Mail { headers, fields, .. }) = (content.links.urls(), mail);
@@ -138,7 +139,7 @@ pub fn examine(file: &[u8], is_report: bool) -> Result<Examined, MailError> {
         attachments: content.attachments,
         campaign_hash,
         forwarded,
-        ambiguous: is_ambiguous,
+        ambiguous: doubt.is_some(),
         notes: budget
             .omissions
             .iter()
@@ -154,6 +155,8 @@ struct Content {
     senders: BTreeSet<String>,
     links: Links,
     attachments: Vec<Attachment>,
+    /// The names of attachments that may hold further links.
+    unopened: Vec<String>,
 }
 
 impl Content {
@@ -169,6 +172,8 @@ impl Content {
                 .take(crate::ADDRESSES_MAX)
                 .filter(|address| values::parse(values::Kind::Email, address).is_ok()),
         );
+        self.links
+            .add_text(mail.headers.subject.as_deref().unwrap_or_default());
         for body in &mail.bodies {
             match body {
                 Body::Text(text) => self.links.add_text(text),
@@ -176,23 +181,10 @@ impl Content {
             }
         }
         for mut file in mail.files.drain(..) {
-            let text = || values::text::decode_lossy(&file.content);
-            let extension = file
-                .name
-                .rsplit('.')
-                .next()
-                .unwrap_or_default()
-                .to_ascii_lowercase();
-            match (&mut file.mail, file.media.as_str(), extension.as_str()) {
-                (Some(nested), ..) => self.collect(nested, budget),
-                (_, "text/html" | "image/svg+xml", _) | (.., "htm" | "html" | "shtml" | "xhtml" | "svg") => {
-                    self.links.add_html(&Page::read(&text()));
-                }
-                (_, "text/calendar", _) | (.., "ics") => self
-                    .links
-                    .add_text(&text().replace('\r', "").replace("\n ", "").replace("\\n", "\n")),
-                (_, "text/plain", _) | (.., "txt" | "url") => self.links.add_text(&text()),
-                _ => {}
+            if let Some(nested) = &mut file.mail {
+                self.collect(nested, budget);
+            } else if !attachment::add_links(&file, &mut self.links) {
+                self.unopened.push(first_bytes(&file.name, 64).to_owned());
             }
             let id = hex::encode(Sha256::digest(&file.content));
             if file.content.is_empty() || self.attachments.iter().any(|known| known.id == id) {

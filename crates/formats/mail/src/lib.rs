@@ -4,6 +4,7 @@
 //! in which indicators are sought. [`examine()`] and [`delivery()`] take a suspect mail apart. Nothing here does IO.
 
 mod address;
+mod attachment;
 mod date;
 mod delivery;
 mod encoded_words;

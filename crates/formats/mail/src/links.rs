@@ -5,7 +5,7 @@ mod wrapped;
 use std::collections::{BTreeMap, BTreeSet};
 
 use linkify::{LinkFinder, LinkKind};
-use url::Url;
+use url::{ParseError, Url};
 
 use crate::html::{PAGE_TARGETS_MAX, Page};
 
@@ -17,6 +17,21 @@ const HOST_LINKS_MAX: usize = 100;
 const LINK_BYTES_MAX: usize = 4_096;
 /// Chinese and Japanese text has no space between these and a link.
 const WIDE_PUNCTUATION: &str = "、，；！？（）「」『』【】";
+/// Targets with these schemes open no page.
+const INERT_SCHEMES: [&str; 9] = [
+    "mailto",
+    "tel",
+    "sms",
+    "callto",
+    "sip",
+    "cid",
+    "mid",
+    "about",
+    "x-apple-data-detectors",
+];
+
+const TOO_MANY: &str = "the mail has too many links, or too long ones: some are left out or cut";
+const UNREADABLE: &str = "a link is malformed, or is a script or data instead of an address, and is left out";
 
 #[derive(Default)]
 pub(crate) struct Links {
@@ -26,7 +41,8 @@ pub(crate) struct Links {
     /// The number of links to each host.
     pub hosts: BTreeMap<String, usize>,
     pub deceptive: BTreeSet<String>,
-    pub is_truncated: bool,
+    /// Why links may be missing.
+    pub omissions: BTreeSet<&'static str>,
 }
 
 impl Links {
@@ -46,19 +62,28 @@ impl Links {
                 Some(start) if start.eq_ignore_ascii_case("hxxp") => values::refang(bare).into_owned(),
                 _ if word.contains("://") => word.to_owned(),
                 _ if is_host_and_path(bare) => format!("http://{bare}"),
+                _ if bare.starts_with("\\\\") => format!("file:{}", bare.replace('\\', "/")),
                 _ => continue,
             };
-            for url in finder
-                .links(&word)
-                .filter_map(|link| Url::parse(link.as_str()).ok())
-            {
-                self.add(url, "");
+            let mut links: Vec<&str> = finder.links(&word).map(|link| link.as_str()).collect();
+            // Browsers accept hosts that the finder does not, such as `0x7f.1` or `%65vil.example`.
+            if links.is_empty() {
+                links.extend(web_link(&word));
+            }
+            for link in links {
+                self.add_parsed(Url::parse(link), "");
             }
         }
     }
 
     pub(crate) fn add_html(&mut self, page: &Page) {
-        self.is_truncated |= page.targets.len() >= PAGE_TARGETS_MAX;
+        if page.targets.len() >= PAGE_TARGETS_MAX {
+            self.omissions.insert(TOO_MANY);
+        }
+        if page.is_unclosed {
+            self.omissions
+                .insert("the HTML ends within a comment or a tag, whose content is not read");
+        }
         let base = page
             .base
             .as_ref()
@@ -67,19 +92,39 @@ impl Links {
             let target = target.trim();
             let scheme = match target.as_bytes() {
                 [b'\\', b'\\', ..] => "file:",
-                [b'/', b'/', ..] => "https:",
-                [b'w', b'w', b'w', b'.', ..] if base.is_none() => "http://",
-                _ if base.is_none() && is_host_and_path(target) => "http://",
+                [b'/' | b'\\', b'/' | b'\\', ..] => "https:",
+                _ if base.is_some() => "",
+                [b'w' | b'W', b'w' | b'W', b'w' | b'W', b'.', ..] => "http://",
+                _ if is_host_and_path(target) => "http://",
+                // Mail programs complete the bare host of a link, but not the name of a picture.
+                _ if !label.is_empty() && is_host_and_path(&format!("{target}/")) => "http://",
                 _ => "",
             };
-            if let Ok(url) = Url::options()
+            let parsed = Url::options()
                 .base_url(base.as_ref())
-                .parse(&format!("{scheme}{target}"))
-            {
-                self.add(url, label);
+                .parse(&format!("{scheme}{target}"));
+            // People copy a link that they cannot click.
+            if !self.add_parsed(parsed, label) {
+                self.add_text(label);
             }
         }
         self.add_text(&page.unlinked_text);
+    }
+
+    /// Adds a link, or notes that it cannot be read. False: it names no host.
+    fn add_parsed(&mut self, parsed: Result<Url, ParseError>, label: &str) -> bool {
+        match parsed {
+            Ok(url) if url.has_host() => {
+                self.add(url, label);
+                return true;
+            }
+            Ok(url) if is_inert(&url) => {}
+            Err(ParseError::RelativeUrlWithoutBase | ParseError::EmptyHost) => {}
+            Ok(_) | Err(_) => {
+                self.omissions.insert(UNREADABLE);
+            }
+        }
+        false
     }
 
     /// The first link to each host, then the second, and so on. A reader that takes only some still sees every host.
@@ -91,14 +136,17 @@ impl Links {
     fn add(&mut self, url: Url, label: &str) {
         let url = wrapped::target(url);
         let Some(host) = url.host_str().filter(|host| host.len() <= 253) else {
+            self.omissions.insert(UNREADABLE);
             return;
         };
         let text = values::first_bytes(url.as_str(), LINK_BYTES_MAX);
-        self.is_truncated |= text != url.as_str();
+        if text != url.as_str() {
+            self.omissions.insert(TOO_MANY);
+        }
         if !self.seen.contains(text) {
             let rank = self.hosts.get(host).copied().unwrap_or(0);
             if rank == HOST_LINKS_MAX || self.found.len() == MAIL_LINKS_MAX {
-                self.is_truncated = true;
+                self.omissions.insert(TOO_MANY);
                 return;
             }
             self.hosts.insert(host.to_owned(), rank + 1);
@@ -109,6 +157,27 @@ impl Links {
             self.deceptive.insert(text.to_owned());
         }
     }
+}
+
+/// Whether a target without a host is harmless: an address to write to, a picture, or a file of the reader's own.
+fn is_inert(url: &Url) -> bool {
+    match url.scheme() {
+        "data" => {
+            url.path().starts_with("image/") && !url.path().to_ascii_lowercase().starts_with("image/svg")
+        }
+        "file" => !url.path().starts_with("//"),
+        scheme => INERT_SCHEMES.contains(&scheme),
+    }
+}
+
+/// The end of a word, from `http://` or `https://` on.
+fn web_link(word: &str) -> Option<&str> {
+    let lower = word.to_ascii_lowercase();
+    let start = lower.find("http://").or_else(|| lower.find("https://"))?;
+    let link = word[start..].split(['"', '>']).next()?;
+    let link = link.trim_end_matches(['.', ',', ';', ')', ']', '\'']);
+    let (_, rest) = link.split_once("://")?;
+    rest.contains(char::is_alphanumeric).then_some(link)
 }
 
 /// Splits at the ideographic full stop, except where browsers would take it for the dot of a host.
@@ -143,11 +212,12 @@ fn shown_host(label: &str) -> Option<String> {
 
 /// Joins links that are broken over lines within angle brackets (RFC 3986, appendix C).
 fn unfolded(text: &str) -> String {
+    let has_further_link = |link: &str| link.lines().skip(1).any(|line| line.contains("://"));
     let pieces = text
         .split('<')
         .enumerate()
         .map(|(index, piece)| match piece.split_once('>') {
-            Some((link, rest)) if index > 0 && link.starts_with("http") => {
+            Some((link, rest)) if index > 0 && link.starts_with("http") && !has_further_link(link) => {
                 format!("{} {rest}", link.lines().map(str::trim).collect::<String>())
             }
             _ => piece.to_owned(),

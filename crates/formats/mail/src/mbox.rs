@@ -32,7 +32,10 @@ pub(crate) fn skip_separator(text: &[u8]) -> &[u8] {
 
 /// A separator has a time of day or next to nothing, and a header follows it.
 fn after_separator(text: &[u8]) -> Option<&[u8]> {
-    let text = text.strip_prefix(b"From ")?;
+    // `From : ADDRESS` is a header in the obsolete syntax.
+    let text = text
+        .strip_prefix(b"From ")
+        .filter(|_| header_name(text).is_none())?;
     let (line, rest) = text.split_at(lines(text).next()?.len());
     // A mail that was in an mbox before keeps its old separator, quoted.
     let quoted = lines(rest).take_while(|line| line.starts_with(b">From "));

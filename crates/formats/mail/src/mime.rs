@@ -6,7 +6,7 @@
 use mail_parser::decoders::base64::base64_decode;
 use mail_parser::decoders::charsets::map::charset_decoder;
 use mail_parser::decoders::quoted_printable::quoted_printable_decode_char;
-use mail_parser::{MessageParser, MimeHeaders as _};
+use mail_parser::{HeaderName, MessageParser, MimeHeaders as _};
 
 use crate::html::Page;
 use crate::tree::{Body, Budget, Mail};
@@ -23,6 +23,8 @@ struct Content {
     is_attachment: bool,
     /// Lines that end in a space continue without it (RFC 3676).
     deletes_spaces: bool,
+    /// It has several different headers for its type or its encoding. Programs disagree on which one counts.
+    is_contradictory: bool,
 }
 
 /// Adds the bodies and attachments of a part to the mail. False: no further part of this level can be read.
@@ -37,6 +39,9 @@ pub(crate) fn read_part(part: &[u8], mail: &mut Mail, depth: usize, budget: &mut
         ));
     }
     let content = Content::of(head).unwrap_or_default();
+    if content.is_contradictory {
+        budget.omit("a part declares several types or encodings, and is read in only one");
+    }
     let is_multipart = content.media.starts_with("multipart/");
     if let Some(boundary) = content.boundary.as_ref().filter(|_| is_multipart)
         && let Some((_, mut rest)) = next_delimiter(body, boundary)
@@ -58,9 +63,14 @@ pub(crate) fn read_part(part: &[u8], mail: &mut Mail, depth: usize, budget: &mut
     }
     let bytes = match content.encoding.as_str() {
         "base64" => base64(body),
-        "quoted-printable" => quoted_printable(body),
-        _ => body.to_vec(),
+        "quoted-printable" => Some(quoted_printable(body)),
+        "" | "7bit" | "8bit" | "binary" => Some(body.to_vec()),
+        _ => None,
     };
+    let bytes = bytes.unwrap_or_else(|| {
+        budget.omit("a part has an unknown or damaged transfer encoding, and is not decoded");
+        body.to_vec()
+    });
     // Mail programs show a multipart without parts as text.
     let is_text = is_multipart || matches!(content.media.as_str(), "" | "text/plain" | "text/html");
     if !is_text || content.is_attachment || content.name.is_some() {
@@ -74,10 +84,10 @@ pub(crate) fn read_part(part: &[u8], mail: &mut Mail, depth: usize, budget: &mut
         mail.attach(content.name, content.media, bytes, depth, budget);
         return true;
     }
-    let text = match content.charset.and_then(|name| charset_decoder(name.as_bytes())) {
-        Some(decode) => decode(&bytes),
-        None => values::text::decode_lossy(&bytes).into_owned(),
-    };
+    let text = decode_text(&bytes, content.charset.as_deref().unwrap_or_default()).unwrap_or_else(|| {
+        budget.omit("the charset of a text is unknown or wrong: the text is read as UTF-8");
+        values::text::decode_lossy(&bytes).into_owned()
+    });
     if is_multipart {
         budget.omit("a multipart lacks its boundary, and is read as text");
     }
@@ -88,10 +98,26 @@ pub(crate) fn read_part(part: &[u8], mail: &mut Mail, depth: usize, budget: &mut
     };
     let (Body::Text(text) | Body::Html(Page { text, .. })) = &body;
     if text.lines().any(announces_encoding) {
-        budget.omit("the text holds a uuencoded file or the source of a mail, which is not decoded");
+        budget.omit(
+            "the text holds an encoded file, a PGP message or the source of a mail, which is not decoded",
+        );
     }
     mail.bodies.push(body);
     true
+}
+
+/// None if the charset is not known, or would destroy the text.
+fn decode_text(bytes: &[u8], charset: &str) -> Option<String> {
+    let charset = charset.trim().to_ascii_lowercase();
+    let Some(decode) = charset_decoder(charset.as_bytes()) else {
+        let is_utf8 = charset.is_empty() || charset.replace(['-', '_'], "").ends_with("utf8");
+        return is_utf8.then(|| values::text::decode_lossy(bytes).into_owned());
+    };
+    let text = decode(bytes);
+    // Some charsets decode to one replacement character. ASCII that is declared as UTF-16 loses its links.
+    let is_lost =
+        text == "\u{fffd}" || (!text.contains("://") && bytes.windows(3).any(|part| part == b"://"));
+    (!is_lost).then_some(text)
 }
 
 /// Joins lines that end in a space, without it. Each line of a quotation repeats its marks (RFC 3676, 4.5).
@@ -113,12 +139,14 @@ fn unflowed(text: &str) -> String {
 }
 
 /// Whether a line of text says that encoded content follows.
-fn announces_encoding(line: &str) -> bool {
+pub(crate) fn announces_encoding(line: &str) -> bool {
     let mut words = line.trim_start_matches(['>', ' ']).split_whitespace();
     match (words.next(), words.next()) {
         (Some("begin" | "begin-base64"), Some(mode)) => {
             u16::from_str_radix(mode, 8).is_ok_and(|mode| (0o400..=0o777).contains(&mode))
         }
+        (Some("=ybegin"), _) => true,
+        (Some("-----BEGIN"), Some("PGP")) => words.next() == Some("MESSAGE-----"),
         (Some(name), Some(encoding)) => {
             name.eq_ignore_ascii_case("Content-Transfer-Encoding:")
                 && ["base64", "quoted-printable"]
@@ -138,7 +166,13 @@ impl Content {
         let media = headers
             .content_type()
             .and_then(|media| Some(format!("{}/{}", media.ctype(), media.subtype()?)));
+        let differ = |name: HeaderName<'_>| {
+            let mut named = headers.headers.iter().filter(|header| header.name == name);
+            let first = named.next();
+            named.any(|other| first.is_some_and(|first| first.value != other.value))
+        };
         Some(Content {
+            is_contradictory: differ(HeaderName::ContentType) || differ(HeaderName::ContentTransferEncoding),
             media: media.unwrap_or_default().to_ascii_lowercase(),
             boundary: attribute("boundary"),
             charset: attribute("charset"),
@@ -192,14 +226,14 @@ fn next_delimiter<'a>(text: &'a [u8], boundary: &str) -> Option<(&'a [u8], Optio
 }
 
 /// Characters outside the alphabet are ignored (RFC 2045, 6.8). Senders add them to defeat strict scanners.
-fn base64(text: &[u8]) -> Vec<u8> {
+fn base64(text: &[u8]) -> Option<Vec<u8>> {
     let mut clean = Vec::with_capacity(text.len() + 2);
     clean.extend(
         text.iter()
             .filter(|byte| byte.is_ascii_alphanumeric() | matches!(byte, b'+' | b'/' | b'=')),
     );
     clean.resize(clean.len().next_multiple_of(4), b'=');
-    base64_decode(&clean).unwrap_or(clean)
+    base64_decode(&clean)
 }
 
 /// An invalid escape stays as written, as in mail programs.

@@ -190,11 +190,7 @@ impl<'a> Message<'a> {
             String::from_utf16_lossy(&units)
         } else if let Some(bytes) = self.stream(&format!("{storage}/__substg1.0_{id:04X}001E"))? {
             let bytes = bytes.strip_suffix(&[0]).unwrap_or(&bytes);
-            let charset = self.number("", CODE_PAGE)?.map(|page| charset(page as u32));
-            match charset.and_then(|charset| charset_decoder(charset.as_bytes())) {
-                Some(decode) => decode(bytes),
-                None => values::text::decode_lossy(bytes).into_owned(),
-            }
+            decode(bytes, self.number("", CODE_PAGE)?.unwrap_or_default() as u32)
         } else {
             return Ok(None);
         };
@@ -238,12 +234,20 @@ impl<'a> Message<'a> {
     }
 }
 
-fn charset(code_page: u32) -> String {
-    match code_page {
+/// Decodes text in a code page of Windows. That of an unknown one is read as UTF-8 or Windows-1252.
+fn decode(bytes: &[u8], code_page: u32) -> String {
+    let charset = match code_page {
         932 => "shift_jis".to_owned(),
-        936 => "gbk".to_owned(),
-        949 => "euc-kr".to_owned(),
+        936 | 54936 => "gbk".to_owned(),
+        949 | 51949 => "euc-kr".to_owned(),
         950 => "big5".to_owned(),
+        20866 => "koi8-r".to_owned(),
+        28591..=28606 => format!("iso-8859-{}", code_page - 28590),
+        50220..=50222 => "iso-2022-jp".to_owned(),
         other => format!("windows-{other}"),
+    };
+    match charset_decoder(charset.as_bytes()) {
+        Some(decode) => decode(bytes),
+        None => values::text::decode_lossy(bytes).into_owned(),
     }
 }

@@ -1,26 +1,19 @@
 //! A person's report of a mail: who sent it, and which mail it is about.
 
+mod quoted;
+
 use serde::Serialize;
 
-use crate::tree::{Body, Budget, Fields, File, Mail};
+use self::quoted::Quoted;
+use crate::tree::{Budget, Fields, File, Mail};
 use crate::{MailError, rfc822};
 
-/// The labels that mail programs write above an inline forward, in lower case.
+/// What mail programs put before the subject of a forward, in lower case.
 #[rustfmt::skip]
-const LABELS: [(&str, &[&str]); 4] = [
-    ("From", &["from", "von", "de", "da", "van", "från", "fra", "od", "от", "差出人", "发件人",
-        "寄件者", "보낸 사람", "보낸사람", "kimden", "gönderen", "lähettäjä", "feladó", "de la", "від", "από"]),
-    ("Subject", &["subject", "betreff", "objet", "sujet", "asunto", "assunto", "oggetto", "onderwerp", "ämne", "emne", "temat", "тема", "件名", "主题",
-        "主旨", "제목", "konu", "aihe", "tárgy", "subiect", "předmět", "θέμα"]),
-    ("To", &["to", "an", "à", "pour", "para", "a", "aan", "till", "til", "do", "кому", "宛先", "收件人"]),
-    ("Reply-To", &["reply-to", "antwort an", "répondre à"]),
+const FORWARD_PREFIXES: &[&str] = &[
+    "fw", "fwd", "wg", "tr", "rv", "enc", "i", "vb", "vl", "vs", "doorst", "pd", "i\u{307}lt", "ilt", "továbbítás", "πρθ", "пересл",
+    "转发", "轉寄", "転送", "전달",
 ];
-/// The lines of the block of labels.
-const BLOCK_LINES: usize = 8;
-/// Mail programs break plain text at this column or later.
-const WRAP_COLUMN_MIN: usize = 68;
-/// The lines of a body in which that block is sought.
-const SEARCHED_LINES: usize = 500;
 
 /// How the examined mail was forwarded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -74,17 +67,19 @@ pub(crate) struct Suspect {
     pub forwarded: Forwarded,
     /// The attachment that it was.
     pub attached: Option<Vec<u8>>,
-    /// The report holds mails of several senders, so the reporter may mean another one.
-    pub is_ambiguous: bool,
+    /// Why the reporter may mean another mail, or another sender.
+    pub doubt: Option<&'static str>,
 }
+
+const SEVERAL: &str = "the report holds several mails: sender and subject are those of the first";
 
 impl Suspect {
     pub fn read(file: &[u8], is_report: bool, budget: &mut Budget) -> Result<Suspect, MailError> {
         let mut mail = Mail::read(file, 0, budget)?;
         let mut forwarded = Forwarded::No;
-        let mut is_ambiguous = false;
+        let mut doubt = None;
         if is_report && mail.fields.first("Resent-From").is_none() {
-            let quoted = quoted_blocks(&mail);
+            let quoted = quoted::find(&mail);
             let index = mail.files.iter().position(|file| file.mail.is_some());
             if let Some(File {
                 mail: Some(mut original),
@@ -94,9 +89,9 @@ impl Suspect {
             {
                 // The attached mail may be a decoy within an inline forward, so the rest is examined with it.
                 original.files.append(&mut mail.files);
-                let is_ambiguous = original.files.iter().any(|file| file.mail.is_some())
+                let has_several = original.files.iter().any(|file| file.mail.is_some())
                     || has_other_sender(&original, &quoted)
-                    || has_other_sender(&original, &quoted_blocks(&original));
+                    || has_other_sender(&original, &quoted::find(&original));
                 if !quoted.is_empty() {
                     original.bodies.append(&mut mail.bodies);
                 }
@@ -104,115 +99,57 @@ impl Suspect {
                     mail: original,
                     forwarded: Forwarded::Attached,
                     attached: Some(content),
-                    is_ambiguous,
+                    doubt: has_several.then_some(SEVERAL),
                 });
             }
-            if let Some(block) = quoted.first() {
-                mail.headers = rfc822::headers(block.as_bytes()).unwrap_or_default().normalized();
-                mail.fields = Fields::read(block.as_bytes());
-                forwarded = Forwarded::Inline;
-                is_ambiguous = has_other_sender(&mail, &quoted[1..]);
-            }
+            doubt = match quoted.split_first() {
+                Some((first, others)) => {
+                    forwarded = Forwarded::Inline;
+                    adopt(&mut mail, first).or(has_other_sender(&mail, others).then_some(SEVERAL))
+                }
+                None => Some("no forwarded mail was found in the report: the sender may be the reporter"),
+            };
         }
         Ok(Suspect {
             mail,
             forwarded,
             attached: None,
-            is_ambiguous,
+            doubt,
         })
     }
 }
 
-/// The headers of the mails that a mail quotes, the outermost first.
-fn quoted_blocks(mail: &Mail) -> Vec<String> {
-    let mut blocks = mail.bodies.iter().map(|body| match body {
-        Body::Text(text) => quoted_headers(&unwrapped_lines(text, true)),
-        Body::Html(page) => quoted_headers(&unwrapped_lines(&page.text, false)),
-    });
-    blocks.find(|blocks| !blocks.is_empty()).unwrap_or_default()
-}
-
-fn has_other_sender(mail: &Mail, blocks: &[String]) -> bool {
-    let sender = |block: &String| Fields::read(block.as_bytes()).addresses("From").next();
-    blocks.iter().any(|block| sender(block) != mail.headers.from)
-}
-
-/// The lines that are not empty. `is_wrapped`: the mail program has broken long lines.
-fn unwrapped_lines(text: &str, is_wrapped: bool) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    let mut previous = "";
-    for line in text.lines().map(|line| line.trim_start_matches(['>', ' ', '\t'])) {
-        let first_word = line.split(' ').next().unwrap_or_default();
-        let continues = is_wrapped
-            && !previous.is_empty()
-            && previous.chars().count() + first_word.chars().count() >= WRAP_COLUMN_MIN
-            && label(line).is_none()
-            && !first_word.ends_with(':');
-        previous = line;
-        if line.is_empty() {
-            continue;
-        }
-        match lines.last_mut() {
-            // A long name pushes its address onto the next line.
-            Some(last)
-                if line.contains('@')
-                    && !line.contains(": ")
-                    && (last.ends_with('<') || (line.starts_with('<') && !last.ends_with('>'))) =>
-            {
-                last.push_str(line);
-            }
-            Some(last) if continues && label(last).is_some_and(|(name, _)| name == "Subject") => {
-                *last = format!("{} {line}", last.trim_end());
-            }
-            _ => lines.push(line.to_owned()),
-        }
-        if lines.len() > SEARCHED_LINES {
-            break;
-        }
+/// Replaces the headers of a report by those that it quotes. Returns what is doubtful about them.
+fn adopt(report: &mut Mail, quoted: &Quoted) -> Option<&'static str> {
+    let own_subject = report.headers.subject.take().unwrap_or_default();
+    let subject = quoted.subject.as_deref().or(forwarded_subject(&own_subject));
+    let block = format!(
+        "From: {}\nSubject: {}\n{}",
+        quoted.from,
+        subject.unwrap_or(&own_subject).replace(['\r', '\n'], " "),
+        quoted.others
+    );
+    report.headers = rfc822::headers(block.as_bytes()).unwrap_or_default().normalized();
+    report.fields = Fields::read(block.as_bytes());
+    if quoted.is_guess {
+        Some("the labels of the quoted mail are not known: the sender is its first address")
+    } else if quoted.senders().len() != 1 || report.headers.from_all.len() != 1 {
+        Some("the quoted mail does not have exactly one sender's address")
+    } else if subject.is_none() {
+        Some("the quoted mail has no subject, and the report may be a reply: the subject is the report's")
+    } else {
+        None
     }
-    lines
 }
 
-/// Each block of lines that labels a sender and a subject, as headers.
-fn quoted_headers(lines: &[String]) -> Vec<String> {
-    let labelled: Vec<_> = lines.iter().map(|line| label(line)).collect();
-    let (mut blocks, mut start) = (Vec::new(), 0);
-    while start < labelled.len() {
-        let block = &labelled[start..labelled.len().min(start + BLOCK_LINES)];
-        let position = |wanted| {
-            block
-                .iter()
-                .position(|line| line.is_some_and(|(name, _)| name == wanted))
-        };
-        match (block[0], position("From"), position("Subject")) {
-            (Some(_), Some(from), Some(subject)) => {
-                let header = |name| Some(format!("{name}: {}\n", without_mailto(block[position(name)?]?.1)));
-                blocks.push(LABELS.iter().filter_map(|(name, _)| header(*name)).collect());
-                start += from.max(subject) + 1;
-            }
-            _ => start += 1,
-        }
-    }
-    blocks
+/// The rest of a subject such as `Fwd: TEXT`. A gateway may have put `[TAG]` before it.
+fn forwarded_subject(subject: &str) -> Option<&str> {
+    let (prefix, rest) = subject.split_once([':', '：'])?;
+    let prefix = prefix.rsplit(']').next()?.trim().to_lowercase();
+    FORWARD_PREFIXES.contains(&prefix.as_str()).then(|| rest.trim())
 }
 
-fn label(line: &str) -> Option<(&'static str, &str)> {
-    let (label, value) = line.split_once([':', '：'])?;
-    // Gmail turns bold labels into `*From:*`.
-    let value = value.strip_prefix('*').unwrap_or(value);
-    let label = label.trim_matches('*').trim().to_lowercase();
-    let (name, _) = LABELS
-        .iter()
-        .find(|(_, labels)| labels.contains(&label.as_str()))?;
-    Some((name, value.trim()))
-}
-
-/// Outlook writes `Name <ADDRESS<mailto:ADDRESS>>`.
-fn without_mailto(value: &str) -> String {
-    let mut pieces = value.split("<mailto:");
-    let first = pieces.next().map(str::trim_end);
-    first
-        .into_iter()
-        .chain(pieces.map(|piece| piece.split_once('>').map_or(piece, |(_, rest)| rest)))
-        .collect()
+fn has_other_sender(mail: &Mail, quoted: &[Quoted]) -> bool {
+    let own = mail.headers.from.as_deref().map(str::to_lowercase);
+    quoted.iter().any(|quoted| quoted.senders().pop() != own)
 }

@@ -94,12 +94,6 @@ impl Mail {
             }
             None => None,
         };
-        if ["ms-tnef", "pkcs7-mime", "pgp-encrypted"]
-            .iter()
-            .any(|opaque| media.ends_with(opaque))
-        {
-            budget.omit("a part in TNEF, S/MIME or PGP is kept as a file, and not opened");
-        }
         let name = name.filter(|name| !name.is_empty());
         let name = name.unwrap_or_else(|| if is_mail { "attached.eml" } else { "attachment" }.to_owned());
         self.files.push(File {

@@ -63,9 +63,36 @@ fn a_link_is_found_however_it_is_written() {
             "<!--[if mso]><v:rect href='https://evil.example/a?b#c'><![endif]-->",
         ),
         ("html", "<p>https://evil<b></b>.example/a?b#c</p>Bye"),
+        (
+            "html",
+            "<style><!-- p {}</style><a href=https://evil.example/a?b#c>x</a>",
+        ),
+        (
+            "html",
+            "<title><x y='</title><a href=https://evil.example/a?b#c>x</a>",
+        ),
+        (
+            "html",
+            "<noframes><!--</noframes><a href=https://evil.example/a?b#c>x</a>",
+        ),
+        (
+            "html",
+            "<svg><style><a href='https&#58;//evil.example/a?b#c'>x</a>",
+        ),
+        (
+            "html",
+            "<!--[if x]><x y='--><a href=https://evil.example/a?b#c>x</a>",
+        ),
+        ("html", "<a href=#>https://evil.example/a?b#c</a>"),
+        (
+            "html",
+            "<p style=\"background:url('https://evil.example/a?b#c')\">",
+        ),
+        ("plain", "(https://%65vil.example/a?b#c)"),
     ] {
         let mail = read(&format!("{HEAD}Content-Type: text/{media}\r\n\r\n{body}"), false);
         assert_eq!(mail.urls, ["https://evil.example/a?b#c"], "{body}");
+        assert!(!mail.truncated, "{body}: {:?}", mail.notes);
         assert_eq!(!mail.deceptive_urls.is_empty(), body.contains("bank"), "{body}");
     }
 }
@@ -260,7 +287,7 @@ fn programs_are_not_reporters() {
 fn a_link_needs_no_scheme() {
     for body in [
         "Open and/or pay 10.50/month (evil.example/a).",
-        "<a href=evil.example/a><img src=img/b.png>",
+        "<a href=evil.example/a><img src=img/b.png><img src=c.png>",
     ] {
         let mail = read(&format!("{HEAD}Content-Type: text/html\r\n\r\n{body}"), false);
         assert_eq!(mail.urls, ["http://evil.example/a"], "{body}");
@@ -273,6 +300,16 @@ fn content_that_stays_encoded_counts_as_left_out() {
         "\r\nbegin 644 a.exe\r\n#35IA\r\n`\r\nend",
         "\r\n> Content-Transfer-Encoding: base64\r\n>\r\n> TVph",
         "Content-Type: multipart/mixed; boundary=a\r\n\r\n--b\r\n\r\ntext",
+        "\r\n-----BEGIN PGP MESSAGE-----\r\n",
+        "Content-Transfer-Encoding: x-uuencode\r\n\r\n#35IA",
+        "Content-Transfer-Encoding: 7bit\r\nContent-Transfer-Encoding: base64\r\n\r\naGk=",
+        "Content-Type: text/plain; charset=cp037\r\n\r\ntext",
+        "Content-Type: text/plain; charset=iso-2022-kr\r\n\r\ntext",
+        "Content-Type: text/plain; charset=utf-16\r\n\r\nhttps://evil.example/",
+        "Content-Type: text/html\r\n\r\n<!-- <a href=https://evil.example>",
+        "Content-Type: text/html\r\n\r\n<a href='data:text/html;base64,aGk='>",
+        "Content-Type: text/html\r\n\r\n<a href='search-ms:query=a'>",
+        "Content-Type: text/html\r\n\r\n<a href='https://evil example/'>",
     ] {
         assert!(read(&format!("{HEAD}{rest}"), true).truncated, "{rest}");
     }
@@ -309,4 +346,133 @@ fn a_wrapped_subject_is_joined() {
         let report = format!("{REPORT}\r\nFrom: pay@example.net\nSubject: {start}{rest}\n");
         assert_eq!(read(&report, true).subject, format!("{start}{expected}"));
     }
+}
+
+#[test]
+fn links_in_the_subject_and_to_shares_and_bare_hosts_are_found() {
+    for (rest, link) in [
+        (
+            "Subject: see https://evil.example/\r\n\r\n",
+            "https://evil.example/",
+        ),
+        ("\r\nopen \\\\evil.example\\a", "file://evil.example/a"),
+        ("\r\nhttp://0xc0.0.2.1/", "http://192.0.2.1/"),
+        (
+            "\r\n<http://a.example\nhttp://evil.example>",
+            "http://evil.example/",
+        ),
+        (
+            "Content-Type: text/html\r\n\r\n<a href=evil.example>x</a>",
+            "http://evil.example/",
+        ),
+    ] {
+        let mail = read(&format!("From: a@example.net\r\n{rest}"), false);
+        assert_eq!(mail.urls.last().map(String::as_str), Some(link), "{rest}");
+    }
+}
+
+#[test]
+fn an_attachment_is_searched_for_links_or_named() {
+    let link = "https://evil.example/";
+    for (media, content, has_link, is_whole) in [
+        (
+            "text/x-amp-html",
+            "<a href=https://evil.example>x</a>",
+            true,
+            true,
+        ),
+        ("text/enriched", link, true, true),
+        ("a/b; name=a.ics", "URL:https://ev\r\n\til.example/", true, true),
+        ("image/gif; name=a.gif", "GIF89a", false, true),
+        ("application/pkcs7-signature; name=smime.p7s", "0", false, true),
+        (
+            "a/b; name=a.html",
+            "<script>location=atob('aA==')</script>",
+            false,
+            false,
+        ),
+        ("a/b; name=a.svg", "<svg onload=go()>", false, false),
+        ("text/plain; name=a.js", link, true, false),
+        ("image/gif; name=a.pdf", "GIF89a%PDF", false, false),
+        ("application/octet-stream; name=winmail.dat", "x", false, false),
+        ("application/pkcs7-mime", "0", false, false),
+    ] {
+        let mail = read(
+            &multipart(HEAD, &[&format!("Content-Type: {media}\r\n\r\n{content}")]),
+            false,
+        );
+        assert_eq!(
+            (mail.urls == [link], !mail.truncated),
+            (has_link, is_whole),
+            "{media}"
+        );
+        let is_named = mail
+            .notes
+            .iter()
+            .any(|note| note.ends_with(&mail.attachments[0].name));
+        assert_eq!(is_named, !is_whole, "{media}");
+    }
+}
+
+#[test]
+fn a_forward_is_recognised_or_ambiguous() {
+    let (pay, reporter) = ("pay@example.net", "ann@corp.example");
+    let wrote = "On 5/10/2026 10:00, \"Pay\" <pay@example.net> wrote:\n\n    text";
+    for (subject, body, sender, is_ambiguous) in [
+        ("FW: Hi", wrote, pay, false),
+        (
+            "[EXT] WG: Hi",
+            "Am 5.10.26 um 9:31 schrieb Pay <\npay@example.net>:\n",
+            pay,
+            false,
+        ),
+        (
+            "Fwd: Hi",
+            "On Oct 5, 2026 at 3:36 PM, Pay\n(pay@example.net) wrote:\n",
+            pay,
+            false,
+        ),
+        (
+            "Odd",
+            "--- Forwarded --- De : Pay <pay@example.net>À : <a@b.example>Envoyé : 10:00 CETObjet : Hi",
+            pay,
+            false,
+        ),
+        (
+            "Odd",
+            "At 10:30 on 5.10.2026 from pay@example.net:\n\nFrom: pay@example.net\nSubject: Hi",
+            pay,
+            false,
+        ),
+        (
+            "Fwd: Hi",
+            "Oddi wrth: pay@example.net\nDyddiad: 10:00\nAt: a@b.example\nPwnc: Hi",
+            pay,
+            true,
+        ),
+        ("Hi", wrote, pay, true),
+        (
+            "Odd",
+            "From: Pay <pay@example.net> on behalf of Bo <bo@example.org>\nSubject: Hi",
+            pay,
+            true,
+        ),
+        ("Odd", "From: Pay\nSubject: Hi", "", true),
+        ("Hi", "I got this: pay at https://evil.example/", reporter, true),
+        (
+            "Fwd: Hi",
+            &format!("{wrote}\nFrom: ceo@example.org\nSubject: Decoy"),
+            pay,
+            true,
+        ),
+    ] {
+        let mail = read(&format!("From: {reporter}\nSubject: {subject}\n\n{body}"), true);
+        assert_eq!(
+            (&*mail.sender, &*mail.subject, mail.ambiguous),
+            (sender, "Hi", is_ambiguous),
+            "{body}"
+        );
+        assert!(!is_ambiguous || !mail.notes.is_empty(), "{body}");
+    }
+    assert!(!read(&format!("Resent-From: {reporter}\r\n{HEAD}\r\ntext"), true).ambiguous);
 }

@@ -2,13 +2,15 @@
 
 use std::io::{self, Read as _};
 
-use super::{ATTACHMENT_NAME, Message, TRANSPORT_HEADERS, rtf};
+use super::{ATTACHMENT_NAME, CODE_PAGE, Message, TRANSPORT_HEADERS, decode, rtf};
 use crate::html::Page;
 use crate::tree::{Body, Budget, Fields, File, Mail};
 
 const ATTACHMENT_PREFIX: &str = "__attach_version1.0_";
 const ATTACHMENT_SHORT_NAME: u16 = 0x3704;
 const ATTACHMENT_MEDIA: u16 = 0x370e;
+/// The code page of the body in HTML.
+const INTERNET_CODE_PAGE: u16 = 0x3fde;
 /// The storage of a mail within an attachment.
 pub(super) const EMBEDDED: &str = "__substg1.0_3701000D";
 
@@ -58,8 +60,17 @@ impl Message<'_> {
         let mut bodies = Vec::new();
         for tag in ["1000001F", "1000001E", "10130102", "1013001F", "1013001E"] {
             if let Some(bytes) = self.content(storage, tag, budget)? {
-                let mark: &[u8] = if tag.ends_with("001F") { b"\xff\xfe" } else { b"" };
-                let text = values::text::decode_lossy(&[mark, &bytes].concat()).replace('\0', "");
+                let text = if tag.ends_with("001F") {
+                    values::text::decode_lossy(&[b"\xff\xfe", &bytes[..]].concat()).into_owned()
+                } else {
+                    let id = if tag.ends_with("0102") {
+                        INTERNET_CODE_PAGE
+                    } else {
+                        CODE_PAGE
+                    };
+                    decode(&bytes, self.number(storage, id)?.unwrap_or_default() as u32)
+                };
+                let text = text.replace('\0', "");
                 bodies.push(if tag.starts_with("1000") {
                     Body::Text(text)
                 } else {
