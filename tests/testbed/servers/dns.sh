@@ -6,6 +6,8 @@
 #   loop.example.org  SPF that includes itself
 #   dead.example.org  SERVFAIL
 #   bl.example        a DNS block list that has 127.0.66.6
+#   all.example       a block list that has every address
+#   zen.spamhaus.org  a stand-in with the real list's codes: 127.0.66.6 is infected, 127.0.66.7 a home address
 #
 # Each of DIR/mails/*.eml has its expected result in the header X-Expect.
 # Debian packages: knot knot-dnsutils python3-dkim python3-nacl
@@ -52,6 +54,8 @@ zone example.net '@ TXT "v=spf1 ~all"' '_dmarc TXT "v=DMARC1; p=none"'
 zone example.org '@ A 127.0.66.6'
 zone loop.example.org '@ TXT "v=spf1 include:loop.example.org -all"'
 zone bl.example '2.0.0.127 A 127.0.0.2' '6.66.0.127 A 127.0.0.2' '6.66.0.127 TXT "brute force, seen today"'
+zone all.example '* A 127.0.0.2'
+zone zen.spamhaus.org '6.66.0.127 A 127.0.0.4' '6.66.0.127 A 127.0.0.10' '7.66.0.127 A 127.0.0.10'
 background knotd knotd -c "$DIR/knot.conf"
 
 python3 - <<'PYTHON'

@@ -40,11 +40,15 @@ fn senders_are_authenticated() {
             "[connections]
              dns = {{kind = 'dns', url = 'dns://{dns}', rdap = 'rdap', block_lists = ['bl.example'], trusted_relays = ['192.0.2.1']}}
              dead = {{kind = 'dns', url = 'dns://{dns}', block_lists = ['bl.example', 'dead.example.org']}}
+             all = {{kind = 'dns', url = 'dns://{dns}', block_lists = ['all.example']}}
+             zen = {{kind = 'dns', url = 'dns://{dns}', block_lists = ['zen.spamhaus.org']}}
+             mild = {{kind = 'dns', url = 'dns://{dns}', block_lists = ['bl.example'], scores = {{'bl.example=127.0.0.2' = 40}}}}
              rdap = {{kind = 'rdap', url = 'http://{rdap}/rdap'}}"
         );
         let cordon = Cordon::start(&mut world, &toml).await?;
         cordon.cli(&["connection", "test", "dns"])?;
         assert!(cordon.cli(&["connection", "test", "dead"]).is_err());
+        assert!(cordon.cli(&["connection", "test", "all"]).is_err());
         let check = async |text: &str| {
             let message = submit(&cordon, &world.write("mail.eml", text)?)?;
             cordon
@@ -101,6 +105,16 @@ fn senders_are_authenticated() {
         cordon
             .failure("intel.lookup", lookup("dead", "127.0.66.7"))
             .await?;
+        for (provider, ip, verdict) in [
+            ("zen", "127.0.66.6", "malicious"),
+            ("zen", "127.0.66.7", "unknown"),
+            ("mild", "127.0.66.6", "suspicious"),
+        ] {
+            assert_eq!(
+                cordon.action("intel.lookup", lookup(provider, ip)).await?["verdict"],
+                verdict
+            );
+        }
         Ok(())
     });
 }

@@ -10,14 +10,13 @@ use mail_auth::dkim::DkimError;
 use mail_auth::dmarc::Policy;
 use mail_auth::dmarc::verify::DmarcParameters;
 use mail_auth::hickory_resolver::proto::rr::RecordType;
-use mail_auth::spf::verify::SpfParameters;
 use mail_auth::{
     AuthenticatedMessage, DkimOutput, DkimResult, DmarcResult, DnsError, Error, Parameters, ResolverCache,
     SpfOutput, SpfResult, Txt,
 };
 use serde::Serialize;
 
-use super::Dns;
+use super::{Dns, spf};
 
 /// Each signature costs a query and a pass over the body.
 const DKIM_SIGNATURES_MAX: usize = 10;
@@ -125,8 +124,27 @@ impl Dns {
         };
         result.mail_from = values::first_chars(&sender, 320).to_owned();
         let domain = domain_of(&sender).unwrap_or_default();
-        let parameters = SpfParameters::new(hop.ip, &domain, &hop.helo, "unknown", &sender);
-        let output = self.authenticator.check_host(Parameters::new(parameters)).await;
+        let local_part = sender
+            .rsplit_once('@')
+            .map(|(local, _)| values::first_chars(local, 320));
+        let client = spf::Client {
+            ip: hop.ip,
+            helo: values::first_chars(&hop.helo, 320),
+            // RFC 7208, 4.3.
+            local_part: local_part
+                .filter(|local| !local.is_empty())
+                .unwrap_or("postmaster"),
+            domain: &domain,
+        };
+        let outcome = spf::check_host(self, &client).await.unwrap_or_else(|error| {
+            let (outcome, why) = match error {
+                spf::Error::Temporary(why) => (SpfResult::TempError, why),
+                spf::Error::Permanent(why) => (SpfResult::PermError, why),
+            };
+            result.note(&format!("SPF: {why}"));
+            outcome
+        });
+        let output = SpfOutput::new(domain.clone()).with_result(outcome);
         result.spf = match output.result() {
             SpfResult::Pass => "pass",
             SpfResult::Fail => "fail",

@@ -2,7 +2,10 @@
 
 mod authenticate;
 mod block_list;
+mod list_codes;
+mod spf;
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +14,7 @@ use async_trait::async_trait;
 use ipnet::IpNet;
 use mail_auth::MessageAuthenticator;
 use mail_auth::hickory_resolver::config::{NameServerConfig, ResolveHosts, ResolverConfig, ResolverOpts};
-use mail_auth::hickory_resolver::proto::rr::{RData, RecordType};
+use mail_auth::hickory_resolver::proto::rr::{Name, RData, RecordType};
 use serde::Deserialize;
 use serde_json::Value;
 use values::Kind;
@@ -20,6 +23,7 @@ use crate::mail_server::split_url;
 use crate::{Call, CallError, ConfigError, Connector, ModuleConfig, Setup, Transport, codes};
 
 pub use authenticate::Authentication;
+use spf::Resolver;
 
 /// The wait for one answer. A query is sent twice.
 const DNS_QUERY_MAX: Duration = Duration::from_secs(3);
@@ -46,6 +50,8 @@ pub(crate) struct Config {
     block_lists: Vec<String>,
     #[serde(default)]
     domain_block_lists: Vec<String>,
+    #[serde(default)]
+    scores: BTreeMap<String, u8>,
 }
 
 /// A connection to a resolver.
@@ -56,6 +62,8 @@ pub struct Dns {
     rdap: Option<String>,
     block_lists: Vec<String>,
     domain_block_lists: Vec<String>,
+    /// By `LIST=CODE`, or by `LIST` for all its codes.
+    scores: BTreeMap<String, u8>,
 }
 
 impl Config {
@@ -92,12 +100,18 @@ impl Config {
 
 impl ModuleConfig for Config {
     fn check(&self, _: &Transport) -> Vec<Result<(), ConfigError>> {
-        vec![
-            zones("block_lists", &self.block_lists).map(drop),
-            zones("domain_block_lists", &self.domain_block_lists).map(drop),
+        let lists = [
+            zones("block_lists", &self.block_lists),
+            zones("domain_block_lists", &self.domain_block_lists),
+        ];
+        let valid: Vec<String> = lists.iter().flatten().flatten().cloned().collect();
+        let mut checks = Vec::from(lists.map(|zones| zones.map(drop)));
+        checks.extend([
+            block_list::check_scores(&self.scores, &valid),
             self.server().map(drop),
             self.relays().map(drop),
-        ]
+        ]);
+        checks
     }
 
     fn build(&self, _: &Setup<'_>) -> Result<Arc<dyn Connector>, ConfigError> {
@@ -118,6 +132,7 @@ impl ModuleConfig for Config {
             rdap: self.rdap.clone(),
             block_lists: zones("block_lists", &self.block_lists)?,
             domain_block_lists: zones("domain_block_lists", &self.domain_block_lists)?,
+            scores: self.scores.clone(),
         }))
     }
 }
@@ -143,7 +158,16 @@ impl Connector for Dns {
     }
 
     async fn preflight(&self) -> Result<String, CallError> {
-        self.records("example.com", RecordType::TXT).await?;
+        // A server that knows only its own zones would make every sender look as if it had no records.
+        if self.records("example.com", RecordType::TXT).await?.is_empty()
+            && self.records("example.com", RecordType::NS).await?.is_empty()
+        {
+            let message = format!(
+                "{} does not know example.com: use a resolver for the internet's names",
+                self.server
+            );
+            return Err(CallError::failed(codes::BAD_ANSWER, message));
+        }
         let lists = self.check_lists().await?;
         Ok(format!(
             "{} answers for example.com; block lists with their test entry: {lists}",
@@ -160,17 +184,28 @@ impl Dns {
 
     /// Empty only if the resolver says that there is no such record.
     async fn records(&self, name: &str, kind: RecordType) -> Result<Vec<RData>, CallError> {
-        match self
-            .authenticator
-            .resolver()
-            .lookup(format!("{name}."), kind)
-            .await
-        {
+        let labels = name.split('.').map(str::as_bytes);
+        // A name that DNS cannot hold was not asked about, so it is not known to have no record.
+        let name = Name::from_labels(labels).map_err(|_| {
+            CallError::failed(
+                codes::PARAMETERS,
+                "the name is too long for a query, or has an empty label",
+            )
+        })?;
+        self.resolve(name, kind).await
+    }
+}
+
+#[async_trait]
+impl Resolver for Dns {
+    async fn resolve(&self, name: Name, kind: RecordType) -> Result<Vec<RData>, CallError> {
+        let text = name.to_ascii();
+        match self.authenticator.resolver().lookup(name, kind).await {
             Ok(found) => Ok(found.answers().iter().map(|record| record.data.clone()).collect()),
             Err(error) if error.is_no_records_found() => Ok(Vec::new()),
             Err(error) => {
                 // The zone of a commercial list contains the customer's key.
-                let why = error.to_string().replace(name, "the name");
+                let why = error.to_string().replace(text.trim_end_matches('.'), "the name");
                 Err(CallError::failed(
                     codes::UNAVAILABLE,
                     format!("the resolver {} has no answer: {why}", self.server),
