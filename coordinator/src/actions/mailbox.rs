@@ -3,16 +3,18 @@
 //! The leader stores a mail as evidence, commits its event, and only then moves it out of the inbox. If it dies in
 //! between, the next leader submits the mail under the same request id, and no second run starts.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
 use connect::CallError;
-use connect::imap::{Imap, ReportMailbox};
+use connect::imap::{IGNORED, Imap, Inbox, PROCESSED, ReportMailbox};
 use engine::State;
 use engine::events::{Event, Source, read_any};
 use engine::id::Digest;
 use playbook::manifest::TriggerOn;
 use serde_json::json;
+use tokio::time::Instant;
 
 use super::artifact::ARTIFACT_BYTES_MAX;
 use super::{Context, request_id_of};
@@ -25,8 +27,6 @@ use crate::intake::{Batch, Intake, Sender};
 const MAILBOX_PAUSE_MAX: Duration = Duration::from_secs(60);
 /// Custody records name the connection after this prefix. No person's id has a slash.
 const OPERATOR_PREFIX: &str = "mailbox/";
-const PROCESSED: &str = "Processed";
-const IGNORED: &str = "Ignored";
 
 #[derive(Debug, thiserror::Error)]
 enum PollError {
@@ -41,6 +41,12 @@ enum PollError {
     Evidence(#[from] EvidenceError),
     #[error("the event was not committed: {0}")]
     Intake(String),
+}
+
+/// A mail that stays in the inbox after an error. Only this leader remembers it.
+struct Stuck {
+    pause: Duration,
+    retry_at: Instant,
 }
 
 struct Poller<'a> {
@@ -71,7 +77,7 @@ fn report_mailboxes(config: &Config) -> Vec<String> {
 /// Ends when the connection is no longer a report mailbox. A reload takes effect between two polls.
 async fn keep_polling(context: &Context, connection: &str) {
     let (mut config, intake) = (context.config.clone(), Intake::new(context.control.clone()));
-    let mut pause = Duration::ZERO;
+    let (mut pause, mut stuck) = (Duration::ZERO, BTreeMap::new());
     loop {
         let Ok(imap) = config.borrow_and_update().connections.module::<Imap>(connection) else {
             return;
@@ -86,11 +92,11 @@ async fn keep_polling(context: &Context, connection: &str) {
             imap: &imap,
             settings,
         };
-        pause = match Box::pin(poller.poll()).await {
+        pause = match Box::pin(poller.poll(&mut stuck)).await {
             Ok(()) => settings.poll,
             Err(error) => {
                 tracing::warn!(connection, %error, "reported mails wait in their mailbox");
-                (2 * pause).min(MAILBOX_PAUSE_MAX).max(settings.poll)
+                poller.pause_after(pause)
             }
         };
         tokio::select! {
@@ -109,32 +115,53 @@ pub(super) fn is_report(state: &State, mail: Digest) -> bool {
 }
 
 impl Poller<'_> {
-    async fn poll(&self) -> Result<(), PollError> {
+    /// `stuck` is by UID. Those mails come last, so that none can hold back a new one.
+    async fn poll(&self, stuck: &mut BTreeMap<u32, Stuck>) -> Result<(), PollError> {
         let mut inbox = self.imap.open_inbox(self.settings).await?;
-        for uid in inbox.waiting().await? {
+        let mut waiting = inbox.waiting().await?;
+        stuck.retain(|uid, _| waiting.binary_search(uid).is_ok());
+        waiting.retain(|uid| stuck.get(uid).is_none_or(|mail| mail.retry_at <= Instant::now()));
+        waiting.sort_by_key(|uid| stuck.get(uid).map(|mail| mail.retry_at));
+        for uid in waiting {
             if !self.context.control.local(|state| self.can_start_runs(state)) {
                 return Err(PollError::NoTrigger(self.settings.submission.clone()));
             }
-            // No mail is submitted that could not be moved away afterwards.
-            inbox.ensure_folder(PROCESSED).await?;
-            let Some(mail) = inbox.read(uid, ARTIFACT_BYTES_MAX + 1).await? else {
-                continue;
-            };
-            match self
-                .submit(mail.into(), &format!("{}-{uid}.eml", inbox.uid_validity))
-                .await
-            {
-                Ok(()) => inbox.file(uid, PROCESSED).await?,
-                Err(why @ (PollError::Unusable(_) | PollError::Evidence(EvidenceError::TooLarge { .. }))) => {
-                    tracing::info!(connection = self.connection, uid, %why, "a mail in the report mailbox is ignored");
-                    inbox.ensure_folder(IGNORED).await?;
-                    inbox.file(uid, IGNORED).await?;
-                }
-                Err(error) => return Err(error),
+            // No mail is submitted that has no folder to go to.
+            let processed = inbox.ensure_folder(PROCESSED).await?;
+            if let Err(error) = self.take(&mut inbox, uid, &processed).await {
+                tracing::warn!(connection = self.connection, uid, %error, "a reported mail stays in the inbox");
+                let pause = self.pause_after(stuck.get(&uid).map_or(Duration::ZERO, |mail| mail.pause));
+                let retry_at = Instant::now() + pause;
+                stuck.insert(uid, Stuck { pause, retry_at });
+                inbox.check_alive()?;
             }
         }
         inbox.close().await;
         Ok(())
+    }
+
+    /// Submits a mail, and moves it out of the inbox.
+    async fn take(&self, inbox: &mut Inbox<'_>, uid: u32, processed: &str) -> Result<(), PollError> {
+        let Some(mail) = inbox.read(uid, ARTIFACT_BYTES_MAX + 1).await? else {
+            return Ok(());
+        };
+        match self
+            .submit(mail.into(), &format!("{}-{uid}.eml", inbox.uid_validity))
+            .await
+        {
+            Ok(()) => Ok(inbox.file(uid, processed).await?),
+            Err(why @ (PollError::Unusable(_) | PollError::Evidence(EvidenceError::TooLarge { .. }))) => {
+                tracing::info!(connection = self.connection, uid, %why, "a mail in the report mailbox is ignored");
+                let ignored = inbox.ensure_folder(IGNORED).await?;
+                Ok(inbox.file(uid, &ignored).await?)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// The pause after one more failure in a row.
+    fn pause_after(&self, last: Duration) -> Duration {
+        (2 * last).min(MAILBOX_PAUSE_MAX).max(self.settings.poll)
     }
 
     fn can_start_runs(&self, state: &State) -> bool {

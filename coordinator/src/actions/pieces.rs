@@ -54,6 +54,7 @@ pub(super) async fn call(
     }
     left.retain(|message| !all.done.contains(&identity(message)));
     left.sort_by_cached_key(identity);
+    let mut first_error = None::<CallError>;
     for piece in split(&left) {
         parameters["messages"] = piece.into();
         let part = Task {
@@ -65,10 +66,18 @@ pub(super) async fn call(
             read_deadline: task.read_deadline,
         };
         let output = context.call(connection, action, &parameters, &part).await;
+        // An error that accounts for each message, such as a closed mailbox, does not stop the other pieces.
+        let output = output.or_else(|mut error| match error.output.take() {
+            Some(output) if output["failed"].is_array() => {
+                first_error.get_or_insert(error);
+                Ok(*output)
+            }
+            _ => Err(error),
+        });
         let moved = all.counts.get(counter).copied().unwrap_or(0);
         let receipt = match output.and_then(|output| Receipt::of(piece, &output)) {
             Ok(receipt) => receipt,
-            Err(error) if moved == 0 => return Err(error),
+            Err(error) if moved == 0 && first_error.is_none() => return Err(error),
             Err(error) => {
                 let error = CallError {
                     message: format!(
@@ -90,8 +99,23 @@ pub(super) async fn call(
             tracing::warn!(task = task.key, %error, "a receipt was not stored, so a retry moves these messages again");
         }
         all.add(receipt);
+        if first_error
+            .as_ref()
+            .is_some_and(|error| error.code == codes::TIMEOUT)
+        {
+            break;
+        }
     }
-    Ok(all.into_output())
+    let Some(error) = first_error else {
+        return Ok(all.into_output());
+    };
+    let moved = all.counts.get(counter).copied().unwrap_or(0);
+    let error = CallError {
+        message: format!("{moved} of {total} messages were moved; in one piece, {error}"),
+        effect_unknown: error.effect_unknown || is_purge,
+        ..error
+    };
+    Err(error.with_output(all.into_output()))
 }
 
 /// Splits sorted messages. Copies with one identity stay together, because a mail system moves them together.

@@ -3,6 +3,9 @@
 # Ports: SMTP 25, submission 587 (STARTTLS and login), IMAP 143 and 993, Dovecot's HTTP API 8080 (doveadm:api-pw).
 # Mailboxes: user01 to user50, phish-report and soc, each @corp.example with the password "pw".
 # The master user opens any mailbox: log in as "user01@corp.example*sweeper" with the password "sweep".
+# OAuth: http://ADDRESS:8081/token gives tokens for every mailbox to the client "cordon" with the secret "app-secret".
+# Emptying DIR/tokens revokes them.
+# Lines in DIR/more.conf are added to Dovecot's configuration by: doveadm -c DIR/dovecot.conf reload
 # Clients trust DIR/ca.pem. To look inside: doveadm -c DIR/dovecot.conf search -A mailbox INBOX
 # Debian packages: dovecot-imapd dovecot-lmtpd libnet-ssleay-perl postfix swaks
 . "$(dirname "$0")/common.sh"
@@ -24,20 +27,28 @@ ssl = yes
 ssl_cert = <$DIR/cert.pem
 ssl_key = <$DIR/key.pem
 disable_plaintext_auth = no
-auth_mechanisms = plain login
+auth_mechanisms = plain login xoauth2
+auth_failure_delay = 0
 auth_master_user_separator = *
 first_valid_uid = 1
 mail_fsync = never
 mail_location = maildir:$DIR/mail/%u
 doveadm_password = api-pw
 passdb {
+  driver = oauth2
+  mechanisms = xoauth2
+  args = $DIR/oauth2.conf
+}
+passdb {
   driver = passwd-file
+  mechanisms = plain login
   args = $DIR/masters
   master = yes
   result_success = continue
 }
 passdb {
   driver = passwd-file
+  mechanisms = plain login
   args = $DIR/users
 }
 userdb {
@@ -75,6 +86,12 @@ service imap-login {
 service imap {
   service_count = 0
 }
+# A failed login would delay the next ones from the same address.
+service anvil {
+  unix_listener anvil-auth-penalty {
+    mode = 0
+  }
+}
 service doveadm {
   inet_listener http {
     port = 8080
@@ -90,7 +107,41 @@ service auth {
     port = 12345
   }
 }
+!include_try $DIR/more.conf
 CONF
+# A token names the application, and not a mailbox, as in Exchange Online.
+cat >oauth2.conf <<CONF
+introspection_mode = post
+introspection_url = http://$ADDRESS:8081/introspect
+username_attribute = client_id
+username_format = cordon
+active_attribute = active
+active_value = true
+CONF
+touch tokens
+cat >oauth.py <<'PYTHON'
+import http.server, json, os, pathlib, secrets, urllib.parse
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        form = dict(urllib.parse.parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
+        status, answer = 401, {"error": "invalid_client"}
+        if self.path == "/introspect":
+            is_active = form.get("token") in pathlib.Path("tokens").read_text().split()
+            status, answer = 200, {"active": str(is_active).lower(), "client_id": "cordon"}
+        elif (form.get("client_id"), form.get("client_secret")) == ("cordon", "app-secret"):
+            status, answer = 200, {"access_token": secrets.token_urlsafe(900), "expires_in": 3600}
+            with open("tokens", "a") as tokens:
+                print(answer["access_token"], file=tokens)
+        body = json.dumps(answer).encode()
+        self.send_response(status)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+http.server.ThreadingHTTPServer((os.environ["ADDRESS"], 8081), Handler).serve_forever()
+PYTHON
 cat >postfix/main.cf <<CONF
 compatibility_level = 3.6
 queue_directory = $DIR/queue
@@ -134,8 +185,9 @@ anvil      unix  - - n - 1 anvil
 postlog    unix-dgram n - n - 1 postlogd
 CONF
 
+background oauth python3 oauth.py
 background dovecot dovecot -F -c "$DIR/dovecot.conf"
 postfix -c "$DIR/postfix" check
 background postfix env MAIL_CONFIG="$DIR/postfix" "$(postconf -dh daemon_directory)/master" -s
-wait_for_ports 24 143 8080 25
+wait_for_ports 24 143 8080 8081 25
 ready

@@ -8,7 +8,7 @@ use testbed::servers::{Recipe, Server};
 
 use crate::harness::{Cordon, Finished, eventually, on_loopback};
 
-const DOVEADM: &str = "doveadm -c $DIR/dovecot.conf";
+pub const DOVEADM: &str = "doveadm -c $DIR/dovecot.conf";
 
 /// Runs a playbook whose only step is `only`.
 pub async fn run_step(cordon: &Cordon, action: &str, with: &Value) -> Result<Finished> {
@@ -47,7 +47,7 @@ pub async fn error_code(cordon: &Cordon, action: &str, with: Value) -> Result<St
     Ok(cordon.failure(action, with).await?.error_code)
 }
 
-async fn expect_mails(server: &Server, query: &str, expected: usize) -> Result<()> {
+pub async fn expect_mails(server: &Server, query: &str, expected: usize) -> Result<()> {
     eventually(query, async || {
         let found = server
             .shell(&format!("{DOVEADM} search {query}"))

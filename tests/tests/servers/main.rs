@@ -15,5 +15,6 @@ mod integrations;
 mod intel_lists;
 mod lifetime;
 mod mail_files;
+mod mail_servers;
 mod mailboxes;
 mod stories;

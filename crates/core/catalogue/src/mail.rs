@@ -41,7 +41,8 @@ pub(crate) const fn search() -> Action {
                     "messages": listing(Message::schema()),
                     "truncated": boolean(),
                     "whole_list": whole_list(),
-                    "unsearched": about(listing(unsearched()), "Mailboxes that could not be searched. `truncated` is then true."),
+                    "unsearched": about(listing(unsearched()), "Mailboxes, folders and messages that could not be searched. `truncated` is then true."),
+                    "unsearched_count": about(count(), "Their number, if the connection names only the first."),
                 }),
                 &["messages", "truncated"],
             )
@@ -135,7 +136,7 @@ fn purge_parameters() -> Value {
 
 fn unsearched() -> Value {
     object(
-        json!({"mailbox": text(320), "code": code()}),
+        json!({"mailbox": text(320), "folder": text(TEXT_LENGTH_MAX), "code": code(), "reason": text(TEXT_LENGTH_MAX)}),
         &["mailbox", "code"],
     )
 }
@@ -146,5 +147,14 @@ fn moved(how: &str) -> Value {
         json!({"id": text(TEXT_LENGTH_MAX), "mailbox": text(320), "code": code()}),
         &["id", "mailbox", "code"],
     );
-    object(json!({how: count(), "failed": listing(failed)}), &[how, "failed"])
+    object(
+        json!({
+            how: count(),
+            "failed": about(listing(failed), "The first of the messages that were not moved."),
+            "failed_count": about(count(), "The number of all that were not moved."),
+            "not_found_count": about(count(), "How many of these no longer exist."),
+            "purged_by_other_runs": about(count(), "Messages that another run has purged too, and that stay purged."),
+        }),
+        &[how, "failed"],
+    )
 }

@@ -23,6 +23,7 @@ pub mod imap;
 pub mod intel;
 mod ldap;
 pub mod list;
+mod mail_login;
 mod mail_server;
 mod polling;
 mod postgres;

@@ -13,7 +13,7 @@ use lettre::message::header::{ContentType, HeaderName, HeaderValue};
 use lettre::transport::smtp::Error;
 use lettre::transport::smtp::authentication::{Credentials, Mechanism};
 use lettre::transport::smtp::client::{AsyncSmtpConnection, AsyncTokioStream};
-use lettre::transport::smtp::commands::{Mail, Starttls};
+use lettre::transport::smtp::commands::{Mail, Rcpt, Starttls};
 use lettre::transport::smtp::extension::{ClientId, Extension};
 use lettre::{Address, Message};
 use serde::Deserialize;
@@ -22,10 +22,11 @@ use sha2::{Digest as _, Sha256};
 use tokio::time::timeout;
 
 use self::stream::Encrypted;
+use crate::http::OAuthConfig;
+use crate::mail_login::Secret;
 use crate::mail_server::{Encryption, MailServer, Protocol};
 use crate::{
-    CONNECT_MAX, Call, CallError, ConfigError, Connector, ModuleConfig, SecretFile, Setup, Tls, Transport,
-    codes, dial,
+    CONNECT_MAX, Call, CallError, ConfigError, Connector, ModuleConfig, Setup, Tls, Transport, codes, dial,
 };
 
 const SMTP: Protocol = Protocol {
@@ -41,6 +42,7 @@ pub(crate) struct Config {
     from: String,
     user: Option<String>,
     password_file: Option<PathBuf>,
+    oauth: Option<OAuthConfig>,
     starttls: Option<bool>,
 }
 
@@ -48,7 +50,7 @@ struct Smtp {
     server: MailServer,
     tls: Option<Tls>,
     from: Mailbox,
-    login: Option<(String, SecretFile)>,
+    login: Option<(String, Secret)>,
 }
 
 #[derive(Deserialize)]
@@ -72,10 +74,11 @@ impl ModuleConfig for Config {
     fn check(&self, transport: &Transport) -> Vec<Result<(), ConfigError>> {
         vec![
             ConfigError::unless(
-                self.user.is_some() == self.password_file.is_some(),
+                self.user.is_some() == (self.password_file.is_some() || self.oauth.is_some()),
                 "user",
-                "give both `user` and `password_file`, or neither",
+                "give `user` with `password_file` or `oauth`, or none of them",
             ),
+            Secret::check(self.password_file.as_deref(), self.oauth.as_ref(), transport),
             MailServer::parse(&self.url, &SMTP, self.starttls, transport).map(drop),
             self.sender().map(drop),
         ]
@@ -83,17 +86,14 @@ impl ModuleConfig for Config {
 
     fn build(&self, setup: &Setup<'_>) -> Result<Arc<dyn Connector>, ConfigError> {
         let server = MailServer::parse(&self.url, &SMTP, self.starttls, setup.transport)?;
-        let password = self
-            .password_file
-            .as_ref()
-            .map(|file| setup.secret("password_file", file));
+        let secret = Secret::new(self.password_file.as_deref(), self.oauth.as_ref(), setup)?;
         Ok(Arc::new(Smtp {
             tls: (server.encryption != Encryption::None)
                 .then(|| setup.tls())
                 .transpose()?,
             server,
             from: self.sender()?,
-            login: self.user.clone().zip(password.transpose()?),
+            login: self.user.clone().zip(secret),
         }))
     }
 }
@@ -120,9 +120,17 @@ impl Connector for Smtp {
             .command(Mail::new(Some(self.from.email.clone()), Vec::new()))
             .await;
         begun.map_err(|error| self.failure(&error, true))?;
+        // Many servers check the sender and its right to relay only now. The sender need not have a mailbox.
+        let mut recipient = self.from.email.clone();
+        if let Err(error) = connection.command(Rcpt::new(recipient.clone(), Vec::new())).await {
+            let refused = self.failure(&error, true);
+            recipient = Address::new("postmaster", recipient.domain()).map_err(|_| refused.clone())?;
+            let accepted = connection.command(Rcpt::new(recipient.clone(), Vec::new())).await;
+            accepted.map_err(|_| refused)?;
+        }
         connection.abort().await;
         Ok(format!(
-            "{} accepts the sender {}; no mail was sent",
+            "{} accepts the sender {} and the recipient {recipient}; no mail was sent",
             self.server, self.from.email
         ))
     }
@@ -164,26 +172,55 @@ impl Smtp {
     }
 
     async fn open(&self) -> Result<AsyncSmtpConnection, CallError> {
-        let credentials = match &self.login {
-            Some((user, password)) => Some(Credentials::new(user.clone(), password.read()?)),
-            None => None,
-        };
-        let opening = Box::pin(async {
-            let mut connection = self.greet(self.connect().await?).await?;
-            if let Some(credentials) = &credentials {
-                let login = connection
-                    .auth(&[Mechanism::Plain, Mechanism::Login], credentials)
-                    .await;
-                login.map_err(|error| self.failure(&error, true))?;
+        match &self.login {
+            Some((user, secret)) => {
+                let credentials = |text| Credentials::new(user.clone(), text);
+                let attempt =
+                    |text| self.in_time(Box::pin(self.log_in(credentials(text), secret.is_token())));
+                secret.log_in(attempt).await
             }
-            Ok(connection)
-        });
+            None => {
+                self.in_time(Box::pin(async { self.greet(self.connect().await?).await }))
+                    .await
+            }
+        }
+    }
+
+    async fn in_time(
+        &self,
+        opening: impl Future<Output = Result<AsyncSmtpConnection, CallError>>,
+    ) -> Result<AsyncSmtpConnection, CallError> {
         match timeout(2 * CONNECT_MAX, opening).await {
             Ok(opened) => opened,
             Err(_) => Err(CallError::failed(
                 codes::UNREACHABLE,
                 format!("{} does not answer: check the scheme and the port", self.server),
             )),
+        }
+    }
+
+    async fn log_in(
+        &self,
+        credentials: Credentials,
+        is_token: bool,
+    ) -> Result<AsyncSmtpConnection, CallError> {
+        let mechanisms: &[Mechanism] = match is_token {
+            true => &[Mechanism::Xoauth2],
+            false => &[Mechanism::Plain, Mechanism::Login],
+        };
+        let mut connection = self.greet(self.connect().await?).await?;
+        let is_offered = connection.server_info().get_auth_mechanism(mechanisms).is_some();
+        match connection.auth(mechanisms, &credentials).await {
+            Ok(_) => Ok(connection),
+            // Some servers reject a token with a challenge, which `lettre` does not expect.
+            Err(error) if is_token && is_offered && error.is_client() => Err(CallError::failed(
+                codes::UNAUTHORIZED,
+                format!(
+                    "{} rejects the OAuth token: check `user` and `scope`",
+                    self.server
+                ),
+            )),
+            Err(error) => Err(self.failure(&error, true)),
         }
     }
 
@@ -231,7 +268,7 @@ impl Smtp {
         match error.status().map(u16::from) {
             Some(530 | 534 | 535) => CallError::failed(
                 codes::UNAUTHORIZED,
-                format!("{message}; check `user` and `password_file`"),
+                format!("{message}; check `user`, and `password_file` or `oauth`"),
             ),
             Some(400..500) => CallError::failed(codes::UNAVAILABLE, message),
             Some(_) => CallError::failed(codes::REFUSED, message),

@@ -12,6 +12,7 @@ mod rate;
 mod response;
 #[cfg(test)]
 mod tests;
+mod tokens;
 
 use async_trait::async_trait;
 use reqwest::header::{ETAG, IF_NONE_MATCH};
@@ -22,7 +23,9 @@ use serde_json::{Value, json};
 pub(crate) use self::config::{Config, IntegrationConfig};
 pub(crate) use self::driver::Account;
 pub use self::endpoint::Endpoint;
+pub(crate) use self::oauth::Config as OAuthConfig;
 use self::response::{read_body, status_error};
+pub(crate) use self::tokens::Tokens;
 use crate::{Call, CallError, Connector, NOTIFY};
 
 /// The kind of a connection without an integration.

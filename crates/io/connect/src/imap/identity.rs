@@ -2,7 +2,7 @@
 
 use sha2::{Digest as _, Sha256};
 
-use super::session::Fetched;
+use super::reading::Fetched;
 
 /// Written as `SIZE-HASH`. The size lets the server find the message. The hash covers its arrival and its headers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,12 +30,8 @@ impl Identity {
         })
     }
 
-    pub fn criteria(&self) -> String {
-        format!(
-            "LARGER {} SMALLER {}",
-            self.size_bytes.saturating_sub(1),
-            self.size_bytes.saturating_add(1)
-        )
+    pub fn size_bytes(&self) -> u32 {
+        self.size_bytes
     }
 }
 

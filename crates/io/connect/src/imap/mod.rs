@@ -1,11 +1,15 @@
 //! The kind `imap`: many mailboxes through a master user, and the mailbox to which people report mails.
 
 mod identity;
+mod login;
 mod moving;
 mod namespace;
+mod preflight;
+mod reading;
 mod reports;
 mod search;
 mod session;
+mod wire;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -17,12 +21,13 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio::sync::Semaphore;
 
+use crate::http::OAuthConfig;
+use crate::mail_login::Secret;
 use crate::mail_server::{Encryption, MailServer, Protocol};
-use crate::{
-    Call, CallError, ConfigError, Connector, ModuleConfig, SecretFile, Setup, Tls, Transport, codes,
-};
+use crate::{Call, CallError, ConfigError, Connector, ModuleConfig, Setup, Tls, Transport, codes};
 use moving::Direction;
-pub use reports::{Inbox, ReportMailbox};
+use reading::Folder;
+pub use reports::{IGNORED, Inbox, PROCESSED, ReportMailbox};
 use session::Session;
 
 const IMAP: Protocol = Protocol {
@@ -32,18 +37,23 @@ const IMAP: Protocol = Protocol {
 };
 /// Open sessions of one connection, over all calls.
 const IMAP_SESSIONS_MAX: usize = 8;
+/// A call stops if this many mailboxes fail before one opens. Thousands of wrong passwords would lock the user out.
+const FAILED_LOGINS_MAX: usize = 20;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Config {
     url: String,
-    user: String,
-    password_file: PathBuf,
+    user: Option<String>,
+    password_file: Option<PathBuf>,
+    oauth: Option<OAuthConfig>,
     starttls: Option<bool>,
     #[serde(default)]
     mailboxes: Vec<String>,
     mailboxes_file: Option<PathBuf>,
     purge_folder: Option<String>,
+    #[serde(default)]
+    skip_folders: Vec<String>,
     submission: Option<String>,
     report_mailbox: Option<String>,
     #[serde(default)]
@@ -55,13 +65,15 @@ pub(crate) struct Config {
 pub struct Imap {
     server: MailServer,
     tls: Option<Tls>,
-    user: String,
-    password: SecretFile,
+    /// None only with OAuth.
+    user: Option<String>,
+    secret: Secret,
     mailboxes: Vec<String>,
     mailboxes_file: Option<PathBuf>,
     purge_folder: String,
+    skip_folders: Vec<String>,
     reports: Option<ReportMailbox>,
-    sessions: Arc<Semaphore>,
+    sessions: Semaphore,
 }
 
 impl Config {
@@ -86,7 +98,16 @@ impl Config {
             poll: Duration::from_millis(poll_ms.ok_or_else(|| {
                 ConfigError::new("poll", "expected a duration of at least 100ms, such as \"10s\"")
             })?),
-            mailbox: self.report_mailbox.as_ref().unwrap_or(&self.user).clone(),
+            mailbox: self
+                .report_mailbox
+                .clone()
+                .or_else(|| self.user.clone())
+                .ok_or_else(|| {
+                    ConfigError::new(
+                        "submission",
+                        "name the mailbox of the reports in `report_mailbox`",
+                    )
+                })?,
             reporter_domains: self.reporter_domains.clone(),
         }))
     }
@@ -99,8 +120,11 @@ impl ModuleConfig for Config {
             || self.mailboxes_file.is_some();
         let is_folder =
             |name: &String| !name.is_empty() && name.is_ascii() && !name.eq_ignore_ascii_case("INBOX");
+        let has_login = self.oauth.is_some() || (self.user.is_some() && self.password_file.is_some());
         vec![
             MailServer::parse(&self.url, &IMAP, self.starttls, transport).map(drop),
+            has_login.then_some(()).ok_or_else(no_login),
+            Secret::check(self.password_file.as_deref(), self.oauth.as_ref(), transport),
             self.reports().map(drop),
             ConfigError::unless(
                 has_mailboxes,
@@ -123,7 +147,8 @@ impl ModuleConfig for Config {
                 .transpose()?,
             server,
             user: self.user.clone(),
-            password: setup.secret("password_file", &self.password_file)?,
+            secret: Secret::new(self.password_file.as_deref(), self.oauth.as_ref(), setup)?
+                .ok_or_else(no_login)?,
             mailboxes: self.mailboxes.clone(),
             mailboxes_file: self.mailboxes_file.as_ref().map(|file| setup.home.join(file)),
             purge_folder: self
@@ -131,10 +156,15 @@ impl ModuleConfig for Config {
                 .as_deref()
                 .unwrap_or("Recoverable/purged")
                 .to_owned(),
+            skip_folders: self.skip_folders.clone(),
             reports: self.reports()?,
-            sessions: Arc::new(Semaphore::new(IMAP_SESSIONS_MAX)),
+            sessions: Semaphore::new(IMAP_SESSIONS_MAX),
         }))
     }
+}
+
+fn no_login() -> ConfigError {
+    ConfigError::new("user", "give `user` and `password_file`, or `oauth`")
 }
 
 #[async_trait]
@@ -146,7 +176,7 @@ impl Connector for Imap {
 
     async fn call(&self, call: &Call<'_>) -> Result<Value, CallError> {
         match call.action {
-            "mail.search" => self.search(call.parse()?).await,
+            "mail.search" => self.search(call).await,
             "mail.purge" => self.move_all(call, Direction::Purge).await,
             "mail.restore" => self.move_all(call, Direction::Restore).await,
             other => Err(CallError::failed(
@@ -157,32 +187,17 @@ impl Connector for Imap {
     }
 
     async fn preflight(&self) -> Result<String, CallError> {
-        let mailboxes = self.mailboxes().await?;
-        let mut verified = self.server.to_string();
-        for mailbox in mailboxes
-            .first()
-            .into_iter()
-            .chain(self.reports.as_ref().map(|reports| &reports.mailbox))
-        {
-            let mut session = Session::open(self, mailbox).await?;
-            session.require_move().await?;
-            session.examine("INBOX").await?;
-            verified += &format!("; opened {mailbox}");
-            if session
-                .folders()
-                .await?
-                .iter()
-                .any(|folder| folder.name == self.purge_folder)
-            {
-                verified += ", whose owner can see the purge folder";
-            }
-            session.close().await;
-        }
-        Ok(format!("{verified}; mailboxes to search: {}", mailboxes.len()))
+        self.test().await
     }
 }
 
 impl Imap {
+    /// The folders in which the actions look for messages.
+    async fn visible_folders(&self, session: &mut Session<'_>) -> Vec<Folder> {
+        let skipped = [&self.skip_folders, std::slice::from_ref(&self.purge_folder)].concat();
+        session.folders(&skipped).await
+    }
+
     /// The mailboxes that actions may open, in lower case. The file is read each time, so that new people are included.
     async fn mailboxes(&self) -> Result<BTreeSet<String>, CallError> {
         let mut mailboxes: BTreeSet<String> = self.mailboxes.iter().map(|name| name.to_lowercase()).collect();

@@ -8,12 +8,15 @@ use futures::StreamExt as _;
 use serde_json::{Value, json};
 
 use super::identity::Identity;
-use super::session::{Folder, Session, UIDS_PER_COMMAND};
-use super::{IMAP_SESSIONS_MAX, Imap, require_listed};
+use super::reading::Folder;
+use super::session::{Session, UIDS_PER_COMMAND};
+use super::{FAILED_LOGINS_MAX, IMAP_SESSIONS_MAX, Imap, require_listed};
 use crate::{Call, CallError, codes};
 
 /// The keyword on a purged message is this prefix and the id of the run.
 const KEYWORD_PREFIX: &str = "cordon-";
+/// Servers limit the depth of a search.
+const SIZES_PER_SEARCH: usize = 10;
 
 #[derive(Clone, Copy)]
 pub(super) enum Direction {
@@ -32,12 +35,29 @@ struct Located {
     keywords: Vec<String>,
 }
 
-#[derive(Clone, Copy)]
+/// What became of one wanted message.
+#[derive(Clone)]
 enum Outcome {
     Moved,
     PurgedByAnotherRun,
-    Missing,
-    NotMoved,
+    /// With the code for the output.
+    Failed(String),
+}
+
+/// What became of the wanted messages of one mailbox.
+struct Outcomes {
+    each: Vec<Outcome>,
+    /// This run holds a copy in the purge folder, even if no message counts as moved.
+    has_purged: bool,
+}
+
+/// One mailbox in which messages are moved.
+struct Mover<'a> {
+    imap: &'a Imap,
+    session: Session<'a>,
+    wanted: &'a [MessageLocation],
+    keyword: Option<&'a str>,
+    purge_folder: String,
 }
 
 impl Imap {
@@ -49,36 +69,58 @@ impl Imap {
             .map(|run| format!("{KEYWORD_PREFIX}{run}"));
         let keyword = keyword.as_deref();
         let mailboxes = self.by_mailbox(messages).await?;
-        let mut moves = futures::stream::iter(mailboxes)
-            .map(|(mailbox, wanted)| async move {
-                (
-                    self.move_in(&mailbox, &wanted, keyword, direction).await,
-                    mailbox,
-                    wanted,
-                )
-            })
+        let mut moves = futures::stream::iter(mailboxes.clone())
+            .map(|(mailbox, wanted)| async move { self.move_in(&mailbox, &wanted, keyword, direction).await })
             .buffered(IMAP_SESSIONS_MAX);
-        let (mut moved, mut failed, mut errors, mut was_opened) = (0, Vec::new(), Vec::new(), false);
-        while let Some((outcomes, mailbox, wanted)) = moves.next().await {
-            for (index, (identity, _)) in wanted.iter().enumerate() {
-                let mut fail = |code: &str| {
-                    failed.push(json!({"id": identity.to_string(), "mailbox": mailbox, "code": code}));
-                };
-                match outcomes.as_ref().map(|outcomes| outcomes[index]) {
-                    Ok(Outcome::Moved) => moved += 1,
-                    Ok(Outcome::PurgedByAnotherRun) => {}
-                    Ok(Outcome::Missing) => fail(codes::NOT_FOUND),
-                    Ok(Outcome::NotMoved) => fail("not_moved"),
-                    Err(error) => fail(&error.code),
+        let (mut moved, mut held, mut failed) = (0, 0, Vec::new());
+        let (mut errors, mut has_purged) = (Vec::<CallError>::new(), false);
+        for (index, (mailbox, wanted)) in mailboxes.into_iter().enumerate() {
+            let is_hopeless = index >= FAILED_LOGINS_MAX && errors.len() == index;
+            let outcomes = match errors
+                .last()
+                .filter(|error| error.code == codes::TIMEOUT || is_hopeless)
+            {
+                // Some of the next mailboxes are already at work.
+                Some(error) => Err(CallError::unknown(&error.code, &error.message)),
+                // Stopping just before the caller does saves the counts. Some mailboxes are then half done.
+                None => {
+                    let next = async { Ok(moves.next().await.expect("each mailbox has a move")) };
+                    let late = |error: CallError| Err(CallError::unknown(&error.code, error.message));
+                    call.read_deadline.limit(next).await.unwrap_or_else(late)
+                }
+            };
+            let each = match outcomes {
+                Ok(outcomes) => {
+                    has_purged |= outcomes.has_purged;
+                    outcomes.each
+                }
+                Err(error) => {
+                    let each = vec![Outcome::Failed(error.code.clone()); wanted.len()];
+                    errors.push(error);
+                    each
+                }
+            };
+            for ((identity, _), outcome) in wanted.iter().zip(each) {
+                match outcome {
+                    Outcome::Moved => moved += 1,
+                    Outcome::PurgedByAnotherRun => held += 1,
+                    Outcome::Failed(code) => {
+                        failed.push(json!({"id": identity.to_string(), "mailbox": mailbox, "code": code}));
+                    }
                 }
             }
-            was_opened |= outcomes.as_ref().err().is_none_or(|error| error.effect_unknown);
-            errors.extend(outcomes.err());
         }
         let output = match direction {
-            Direction::Purge => json!({"purged": moved, "failed": failed}),
-            Direction::Restore => json!({"restored": moved, "failed": failed}),
+            Direction::Purge => json!({"purged": moved, "failed": failed, "purged_by_other_runs": held}),
+            Direction::Restore => json!({"restored": moved, "failed": failed, "purged_by_other_runs": held}),
         };
+        if has_purged && moved == 0 && failed.iter().any(|failed| failed["code"] != codes::NOT_FOUND) {
+            // A rollback skips a failed task, but must bring that copy back.
+            errors.push(CallError::unknown(
+                "incomplete",
+                "some copies are purged, and others are left",
+            ));
+        }
         let Some(first) = errors.first() else {
             return Ok(output);
         };
@@ -88,7 +130,7 @@ impl Imap {
         );
         Err(CallError {
             message,
-            effect_unknown: was_opened,
+            effect_unknown: has_purged || moved > 0 || errors.iter().any(|error| error.effect_unknown),
             ..first.clone()
         }
         .with_output(output))
@@ -122,127 +164,205 @@ impl Imap {
         Ok(mailboxes)
     }
 
-    /// One outcome for each wanted message.
     async fn move_in(
         &self,
         mailbox: &str,
         wanted: &[MessageLocation],
         keyword: Option<&str>,
         direction: Direction,
-    ) -> Result<Vec<Outcome>, CallError> {
+    ) -> Result<Outcomes, CallError> {
         let mut session = Session::open(self, mailbox).await?;
         session.require_move().await?;
-        session.ensure(&self.purge_folder).await?;
-        let outcomes = match direction {
-            Direction::Purge => self.purge(&mut session, wanted, keyword).await,
-            Direction::Restore => self.restore(&mut session, wanted, keyword).await,
+        let mut mover = Mover {
+            imap: self,
+            purge_folder: session.ensure(&self.purge_folder).await?,
+            session,
+            wanted,
+            keyword,
         };
-        let outcomes =
-            outcomes.map_err(|error| CallError::unknown(&error.code, format!("{mailbox}: {error}")))?;
-        session.close().await;
-        Ok(outcomes)
+        let outcomes = match direction {
+            Direction::Purge => mover.purge().await,
+            Direction::Restore => mover.restore().await,
+        };
+        let outcomes = mover.session.check_alive().and(outcomes);
+        mover.session.close().await;
+        outcomes.map_err(|error| CallError::unknown(&error.code, format!("{mailbox}: {error}")))
     }
+}
 
-    async fn purge(
-        &self,
-        session: &mut Session,
-        wanted: &[MessageLocation],
-        keyword: Option<&str>,
-    ) -> Result<Vec<Outcome>, CallError> {
+impl Mover<'_> {
+    async fn purge(&mut self) -> Result<Outcomes, CallError> {
         // The owner may have filed or copied the message since the search.
-        for Folder { name: folder, .. } in self.visible_folders(session).await? {
-            session.examine(&folder).await?;
-            let uids: Vec<u32> = locate(session, wanted)
-                .await?
+        for Folder { name: folder, .. } in self.imap.visible_folders(&mut self.session).await {
+            let uids: Vec<u32> = self
+                .locate_in(&folder)
+                .await
                 .iter()
                 .map(|copy| copy.uid)
                 .collect();
             if !uids.is_empty() {
-                session.select(&folder).await?;
-                session.move_to(&uids, &self.purge_folder).await?;
+                let moved = async {
+                    self.session.select(&folder).await?;
+                    self.session.move_to(&uids, &self.purge_folder).await
+                };
+                log_refusal(moved.await);
             }
         }
-        let visible = self.visible(session, wanted).await?;
-        session.select(&self.purge_folder).await?;
-        let purged = locate(session, wanted).await?;
-        for copy in &purged {
-            if let Some(keyword) = keyword.filter(|keyword| !copy.has(keyword)) {
-                match session.set_keyword(copy.uid, keyword, true).await {
-                    Err(error) if error.code == codes::REFUSED => {
-                        tracing::info!(%error, "a purged message has no keyword, so the rollback of any run that names it restores it");
+        self.session.gaps.clear();
+        let visible = self.visible().await;
+        self.session.select(&self.purge_folder).await?;
+        let purged = self.locate().await;
+        if let Some(keyword) = self.keyword {
+            let unmarked = purged.iter().filter(|copy| !copy.has(keyword));
+            let uids: Vec<u32> = unmarked.map(|copy| copy.uid).collect();
+            match self.session.set_keyword(&uids, keyword, true).await {
+                Err(error) if error.code == codes::REFUSED => {
+                    tracing::info!(%error, "a purged message has no keyword, so the rollback of any run that names it restores it");
+                }
+                other => other?,
+            }
+        }
+        let (own, others) = self.split(&purged);
+        Ok(Outcomes {
+            has_purged: !purged.is_empty(),
+            each: self.outcomes(identities(&visible), own, others),
+        })
+    }
+
+    async fn restore(&mut self) -> Result<Outcomes, CallError> {
+        let mut vacant: BTreeMap<Identity, Vec<&str>> = BTreeMap::new();
+        for (identity, folder) in self.wanted.iter().rev() {
+            vacant.entry(*identity).or_default().push(folder);
+        }
+        for (identity, folder) in self.visible().await {
+            let folders = vacant.entry(identity).or_default();
+            if let Some(index) = folders.iter().position(|vacant| *vacant == folder) {
+                folders.remove(index);
+            }
+        }
+        self.session.select(&self.purge_folder).await?;
+        let (mut by_folder, mut by_keyword) =
+            (BTreeMap::<_, Vec<u32>>::new(), BTreeMap::<_, Vec<u32>>::new());
+        for copy in self.locate().await {
+            let is_free = copy.is_only_of(self.keyword);
+            if is_free {
+                // A copy that the owner made after the search has no recorded folder.
+                let folder = vacant.get_mut(&copy.identity).and_then(Vec::pop);
+                by_folder
+                    .entry(folder.unwrap_or("INBOX"))
+                    .or_default()
+                    .push(copy.uid);
+            }
+            for keyword in copy.keywords {
+                if is_free || Some(keyword.as_str()) == self.keyword {
+                    by_keyword.entry(keyword).or_default().push(copy.uid);
+                }
+            }
+        }
+        for (keyword, uids) in by_keyword {
+            self.session.set_keyword(&uids, &keyword, false).await?;
+        }
+        for (folder, uids) in by_folder {
+            let moved = async {
+                let folder = self.session.ensure(folder).await?;
+                self.session.move_to(&uids, &folder).await
+            };
+            log_refusal(moved.await);
+        }
+        self.session.gaps.clear();
+        let purged = self.locate().await;
+        let (own, others) = self.split(&purged);
+        let visible = self.visible().await;
+        Ok(Outcomes {
+            has_purged: false,
+            each: self.outcomes(own, identities(&visible), others),
+        })
+    }
+
+    /// Gives each wanted message one of the copies that were seen, so that no copy counts twice.
+    fn outcomes(&self, left: Vec<Identity>, moved: Vec<Identity>, of_others: Vec<Identity>) -> Vec<Outcome> {
+        let mut copies: BTreeMap<Identity, Vec<Outcome>> = BTreeMap::new();
+        for (identities, outcome) in [
+            (of_others, Outcome::PurgedByAnotherRun),
+            (moved, Outcome::Moved),
+            (left, Outcome::Failed("not_moved".to_owned())),
+        ] {
+            for identity in identities {
+                copies.entry(identity).or_default().push(outcome.clone());
+            }
+        }
+        // A message that was not seen may be in a gap.
+        let missing = self
+            .session
+            .gaps
+            .first()
+            .map_or(codes::NOT_FOUND, |gap| &gap.error.code);
+        let outcome = |(identity, _): &MessageLocation| {
+            let copy = copies.get_mut(identity).and_then(Vec::pop);
+            copy.unwrap_or_else(|| Outcome::Failed(missing.to_owned()))
+        };
+        self.wanted.iter().map(outcome).collect()
+    }
+
+    /// The copies that only this run has purged, and the others.
+    fn split(&self, purged: &[Located]) -> (Vec<Identity>, Vec<Identity>) {
+        let select = |is_own: bool| {
+            let copies = purged
+                .iter()
+                .filter(|copy| copy.is_only_of(self.keyword) == is_own);
+            copies.map(|copy| copy.identity).collect()
+        };
+        (select(true), select(false))
+    }
+
+    /// Where the owner sees the wanted messages now.
+    async fn visible(&mut self) -> Vec<MessageLocation> {
+        let (mut visible, mut seen) = (Vec::new(), BTreeSet::new());
+        for folder in self.imap.visible_folders(&mut self.session).await {
+            for copy in self.locate_in(&folder.name).await {
+                if seen.insert(copy.identity) || !folder.may_be_virtual {
+                    visible.push((copy.identity, folder.name.clone()));
+                }
+            }
+        }
+        visible
+    }
+
+    async fn locate_in(&mut self, folder: &str) -> Vec<Located> {
+        match self.session.visit(folder).await {
+            true => self.locate().await,
+            false => Vec::new(),
+        }
+    }
+
+    /// The wanted messages in the open folder.
+    async fn locate(&mut self) -> Vec<Located> {
+        let wanted: BTreeSet<Identity> = self.wanted.iter().map(|(identity, _)| *identity).collect();
+        let mut sizes: Vec<u32> = wanted.iter().map(Identity::size_bytes).collect();
+        sizes.dedup();
+        let mut located = Vec::new();
+        for sizes in sizes.chunks(SIZES_PER_SEARCH) {
+            for uids in self
+                .session
+                .search(&any_size(sizes))
+                .await
+                .chunks(UIDS_PER_COMMAND)
+            {
+                for message in self.session.headers(uids, "HEADER").await {
+                    let identity = Identity::of(&message);
+                    if wanted.contains(&identity) {
+                        let mut keywords = message.flags;
+                        keywords.retain(|flag| flag.starts_with(KEYWORD_PREFIX));
+                        located.push(Located {
+                            identity,
+                            uid: message.uid,
+                            keywords,
+                        });
                     }
-                    other => other?,
                 }
             }
         }
-        let outcome =
-            |(identity, _): &MessageLocation| match purged.iter().find(|copy| copy.identity == *identity) {
-                _ if visible.iter().any(|(found, _)| found == identity) => Outcome::NotMoved,
-                Some(copy) if copy.is_only_of(keyword) => Outcome::Moved,
-                Some(_) => Outcome::PurgedByAnotherRun,
-                None => Outcome::Missing,
-            };
-        Ok(wanted.iter().map(outcome).collect())
-    }
-
-    async fn restore(
-        &self,
-        session: &mut Session,
-        wanted: &[MessageLocation],
-        keyword: Option<&str>,
-    ) -> Result<Vec<Outcome>, CallError> {
-        let mut vacant = wanted.to_vec();
-        for present in self.visible(session, wanted).await? {
-            if let Some(index) = vacant.iter().position(|place| *place == present) {
-                vacant.remove(index);
-            }
-        }
-        session.select(&self.purge_folder).await?;
-        for copy in locate(session, wanted).await? {
-            if !copy.is_only_of(keyword) {
-                if let Some(keyword) = keyword.filter(|keyword| copy.has(keyword)) {
-                    session.set_keyword(copy.uid, keyword, false).await?;
-                }
-                continue;
-            }
-            // A copy that the owner made after the search has no recorded folder.
-            let place = vacant.iter().position(|(identity, _)| *identity == copy.identity);
-            let folder = place.map_or_else(|| "INBOX".to_owned(), |index| vacant.remove(index).1);
-            session.ensure(&folder).await?;
-            for keyword in &copy.keywords {
-                session.set_keyword(copy.uid, keyword, false).await?;
-            }
-            session.move_to(&[copy.uid], &folder).await?;
-        }
-        let purged = locate(session, wanted).await?;
-        let visible = self.visible(session, wanted).await?;
-        let outcome =
-            |(identity, _): &MessageLocation| match purged.iter().find(|copy| copy.identity == *identity) {
-                Some(copy) if copy.is_only_of(keyword) => Outcome::NotMoved,
-                _ if visible.iter().any(|(found, _)| found == identity) => Outcome::Moved,
-                Some(_) => Outcome::PurgedByAnotherRun,
-                None => Outcome::Missing,
-            };
-        Ok(wanted.iter().map(outcome).collect())
-    }
-
-    /// Where the owner sees these messages now.
-    async fn visible(
-        &self,
-        session: &mut Session,
-        wanted: &[MessageLocation],
-    ) -> Result<Vec<MessageLocation>, CallError> {
-        let mut visible = Vec::new();
-        for Folder { name: folder, .. } in self.visible_folders(session).await? {
-            session.examine(&folder).await?;
-            visible.extend(
-                locate(session, wanted)
-                    .await?
-                    .iter()
-                    .map(|copy| (copy.identity, folder.clone())),
-            );
-        }
-        Ok(visible)
+        located
     }
 }
 
@@ -257,24 +377,26 @@ impl Located {
     }
 }
 
-async fn locate(session: &mut Session, wanted: &[MessageLocation]) -> Result<Vec<Located>, CallError> {
-    let searches: BTreeSet<String> = wanted.iter().map(|(identity, _)| identity.criteria()).collect();
-    let mut located = Vec::new();
-    for criteria in searches {
-        for uids in session.search(&criteria).await?.chunks(UIDS_PER_COMMAND) {
-            for message in session.headers(uids).await? {
-                let identity = Identity::of(&message);
-                if wanted.iter().any(|(wanted, _)| *wanted == identity) {
-                    let mut keywords = message.flags;
-                    keywords.retain(|flag| flag.starts_with(KEYWORD_PREFIX));
-                    located.push(Located {
-                        identity,
-                        uid: message.uid,
-                        keywords,
-                    });
-                }
-            }
-        }
+/// The criteria of a search for messages with one of these sizes.
+fn any_size(sizes: &[u32]) -> String {
+    let exactly = |size: &u32| {
+        format!(
+            "(LARGER {} SMALLER {})",
+            size.saturating_sub(1),
+            size.saturating_add(1)
+        )
+    };
+    let each: Vec<String> = sizes.iter().map(exactly).collect();
+    "OR ".repeat(sizes.len() - 1) + &each.join(" ")
+}
+
+fn identities(locations: &[MessageLocation]) -> Vec<Identity> {
+    locations.iter().map(|(identity, _)| *identity).collect()
+}
+
+/// The look after the move decides the outcome. Only the log has the server's reason.
+fn log_refusal(moved: Result<(), CallError>) {
+    if let Err(error) = moved {
+        tracing::info!(%error, "a message was not moved");
     }
-    Ok(located)
 }

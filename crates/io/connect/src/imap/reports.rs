@@ -6,6 +6,11 @@ use super::Imap;
 use super::session::Session;
 use crate::CallError;
 
+/// The folder of the reports that were submitted.
+pub const PROCESSED: &str = "Processed";
+/// The folder of the mails that can never be submitted.
+pub const IGNORED: &str = "Ignored";
+
 /// The settings of a report mailbox.
 #[derive(Clone, Debug)]
 pub struct ReportMailbox {
@@ -20,8 +25,8 @@ pub struct ReportMailbox {
 }
 
 /// An open inbox.
-pub struct Inbox {
-    session: Session,
+pub struct Inbox<'a> {
+    session: Session<'a>,
     /// With this number, a UID names one mail for ever.
     pub uid_validity: u32,
 }
@@ -33,7 +38,7 @@ impl Imap {
     }
 
     /// Logs in and opens the inbox.
-    pub async fn open_inbox(&self, reports: &ReportMailbox) -> Result<Inbox, CallError> {
+    pub async fn open_inbox<'a>(&'a self, reports: &'a ReportMailbox) -> Result<Inbox<'a>, CallError> {
         let mut session = Session::open(self, &reports.mailbox).await?;
         session.require_move().await?;
         Ok(Inbox {
@@ -43,10 +48,16 @@ impl Imap {
     }
 }
 
-impl Inbox {
+impl Inbox<'_> {
     /// The UIDs of all mails, read or not, the oldest first.
     pub async fn waiting(&mut self) -> Result<Vec<u32>, CallError> {
-        self.session.search("UNDELETED").await
+        let uids = self.session.search("UNDELETED").await;
+        self.session.require_no_gap().map(|()| uids)
+    }
+
+    /// Fails if the server cannot be reached any more. Other errors concern only their mail.
+    pub fn check_alive(&self) -> Result<(), CallError> {
+        self.session.check_alive()
     }
 
     /// At most the first `bytes_max` bytes of a mail. None if it is gone.
@@ -59,12 +70,12 @@ impl Inbox {
             .map(|mail| mail.content))
     }
 
-    /// Creates a folder unless it exists.
-    pub async fn ensure_folder(&mut self, folder: &str) -> Result<(), CallError> {
+    /// Creates a folder unless it exists, and returns the server's name for it.
+    pub async fn ensure_folder(&mut self, folder: &str) -> Result<String, CallError> {
         self.session.ensure(folder).await
     }
 
-    /// Moves a mail out of the inbox.
+    /// Moves a mail to a folder that [`Inbox::ensure_folder`] has named.
     pub async fn file(&mut self, uid: u32, folder: &str) -> Result<(), CallError> {
         self.session.move_to(&[uid], folder).await
     }

@@ -1,23 +1,25 @@
 //! `mail.search`. The server selects only by date. It reads malformed headers in its own way, so its search for a
 //! sender or a subject misses mails that `email.parse` reports with exactly these.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures::StreamExt as _;
 use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::{Value, json};
+use values::first_chars;
 
 use super::identity::Identity;
-use super::session::{Fetched, Folder, HEADERS_BYTES_MAX, Session, UIDS_PER_COMMAND};
-use super::{IMAP_SESSIONS_MAX, Imap, require_listed};
-use crate::{CallError, codes};
+use super::reading::{Fetched, Gap, HEADERS_BYTES_MAX};
+use super::session::{Session, UIDS_PER_COMMAND};
+use super::{FAILED_LOGINS_MAX, IMAP_SESSIONS_MAX, Imap, require_listed};
+use crate::{Call, CallError, codes};
 
-/// A search stops after this many failed mailboxes. Thousands of wrong passwords would lock the master user out.
-const UNSEARCHED_MAX: usize = 20;
+/// The gaps that an output names.
+const UNSEARCHED_NAMED_MAX: usize = 20;
 const DAY_MS: i64 = 86_400_000;
 /// What a query compares. `Content-Type` has the charset of headers that name none.
-const COMPARED: &str = "HEADER.FIELDS (FROM SUBJECT MESSAGE-ID CONTENT-TYPE)";
+pub(super) const COMPARED: &str = "HEADER.FIELDS (FROM SUBJECT MESSAGE-ID CONTENT-TYPE)";
 
 struct Query(catalogue::mail::Search);
 
@@ -32,9 +34,30 @@ struct Found {
     read: bool,
 }
 
+/// What the search of one mailbox gave.
+struct Searched {
+    found: Vec<Found>,
+    gaps: Vec<Gap>,
+    /// The folders that other mailboxes list too.
+    public: BTreeSet<String>,
+}
+
+/// The sum over all mailboxes.
+#[derive(Default)]
+struct Results {
+    messages: Vec<Found>,
+    gaps: Vec<(String, Gap)>,
+    /// The public folders that an earlier mailbox has searched to the end.
+    public_searched: BTreeSet<String>,
+    /// The folders and ids of the messages in public folders.
+    public_found: BTreeSet<(String, String)>,
+    /// The gaps in public folders. They count only if no mailbox could search the folder.
+    public_gaps: BTreeMap<String, (String, Gap)>,
+}
+
 impl Imap {
-    pub(super) async fn search(&self, search: catalogue::mail::Search) -> Result<Value, CallError> {
-        let query = Query(search);
+    pub(super) async fn search(&self, call: &Call<'_>) -> Result<Value, CallError> {
+        let query = Query(call.parse()?);
         let mut mailboxes = self.mailboxes().await?;
         if let Some(recipient) = query
             .0
@@ -50,55 +73,66 @@ impl Imap {
             .saturating_sub_unsigned(query.0.within.ms())
             .max(DAY_MS);
         let query = &query;
-        let mut searches = futures::stream::iter(mailboxes)
-            .map(|mailbox| async move { (self.search_mailbox(&mailbox, query, since_ms).await, mailbox) })
+        let mut searches = futures::stream::iter(mailboxes.clone())
+            .map(|mailbox| async move { self.search_mailbox(&mailbox, query, since_ms).await })
             .buffered(IMAP_SESSIONS_MAX);
-        let (mut messages, mut failures) = (Vec::new(), Vec::new());
-        while messages.len() <= query.0.limit && failures.len() < UNSEARCHED_MAX {
-            match searches.next().await {
-                Some((Ok(found), _)) => messages.extend(found),
-                Some((Err(error), mailbox)) => failures.push((mailbox, error)),
-                None => break,
+        let (mut results, mut was_opened, mut stop) = (Results::default(), false, None::<CallError>);
+        for mailbox in mailboxes {
+            if results.messages.len() > query.0.limit {
+                break;
+            }
+            let searched = match &stop {
+                Some(error) => Err(error.clone()),
+                None => {
+                    let next = async { searches.next().await.expect("each mailbox has a search") };
+                    call.read_deadline.limit(next).await
+                }
+            };
+            match searched {
+                Ok(searched) => {
+                    was_opened = true;
+                    results.add(&mailbox, searched);
+                }
+                Err(error) => {
+                    let is_hopeless = !was_opened && results.gaps.len() + 1 == FAILED_LOGINS_MAX;
+                    if error.code == codes::TIMEOUT || is_hopeless {
+                        stop = Some(error.clone());
+                    }
+                    results.gaps.push((mailbox, Gap { folder: None, error }));
+                }
             }
         }
-        // An empty list would read as "nobody got it".
-        if let Some((mailbox, error)) = failures.first().filter(|_| messages.is_empty()) {
-            return Err(CallError::failed(
-                &error.code,
-                format!("nothing was found, but {mailbox} was not searched: {error}"),
-            ));
-        }
-        let truncated = messages.len() > query.0.limit || !failures.is_empty();
-        messages.truncate(query.0.limit);
-        let unsearched: Vec<_> = failures
-            .iter()
-            .map(|(mailbox, error)| json!({"mailbox": mailbox, "code": error.code}))
-            .collect();
-        Ok(json!({"messages": messages, "truncated": truncated, "unsearched": unsearched}))
+        results.into_output(query.0.limit)
     }
 
+    /// Fails only if the mailbox cannot be opened.
     async fn search_mailbox(
         &self,
         mailbox: &str,
         query: &Query,
         since_ms: i64,
-    ) -> Result<Vec<Found>, CallError> {
+    ) -> Result<Searched, CallError> {
         let criteria = criteria(since_ms)?;
         let mut session = Session::open(self, mailbox).await?;
-        let mut found: Vec<Found> = Vec::new();
-        for folder in self.visible_folders(&mut session).await? {
-            session.examine(&folder.name).await?;
-            for uids in session.search(&criteria).await?.chunks(UIDS_PER_COMMAND) {
+        let (mut found, mut ids, mut public) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+        for folder in self.visible_folders(&mut session).await {
+            if session.namespaces.is_public(&folder.name) {
+                public.insert(folder.name.clone());
+            }
+            if !session.visit(&folder.name).await {
+                continue;
+            }
+            for uids in session.search(&criteria).await.chunks(UIDS_PER_COMMAND) {
                 if found.len() > query.0.limit {
                     break;
                 }
-                for (message, headers) in query.select(&mut session, uids, since_ms).await? {
-                    let id = Identity::of(&message).to_string();
-                    if !folder.may_be_virtual || found.iter().all(|earlier| earlier.id != id) {
+                for (message, headers) in query.select(&mut session, uids, since_ms).await {
+                    let id = Identity::of(&message);
+                    if ids.insert(id) || !folder.may_be_virtual {
                         found.push(Found {
-                            id,
+                            id: id.to_string(),
                             mailbox: mailbox.to_owned(),
-                            folder: folder.name.clone(),
+                            folder: first_chars(&folder.name, 1_000).to_owned(),
                             subject: headers.subject.unwrap_or_default(),
                             sender: format!("{:.320}", headers.from.unwrap_or_default()),
                             received_at_ms: message.received.as_millisecond(),
@@ -108,18 +142,80 @@ impl Imap {
                 }
             }
         }
+        let mut gaps = std::mem::take(&mut session.gaps);
+        gaps.extend(
+            session
+                .check_alive()
+                .err()
+                .map(|error| Gap { folder: None, error }),
+        );
         session.close().await;
-        Ok(found)
-    }
-
-    pub(super) async fn visible_folders(&self, session: &mut Session) -> Result<Vec<Folder>, CallError> {
-        let mut folders = session.folders().await?;
-        folders.retain(|folder| folder.name != self.purge_folder);
-        Ok(folders)
+        Ok(Searched { found, gaps, public })
     }
 }
 
-fn criteria(since_ms: i64) -> Result<String, CallError> {
+impl Results {
+    /// What is in a public folder counts once, for the first mailbox that lists it.
+    fn add(&mut self, mailbox: &str, Searched { found, gaps, public }: Searched) {
+        let has_gap = |folder: &String| {
+            gaps.iter()
+                .any(|gap| gap.folder.as_ref().is_none_or(|name| name == folder))
+        };
+        self.public_searched
+            .extend(public.iter().filter(|folder| !has_gap(folder)).cloned());
+        self.messages.extend(found.into_iter().filter(|message| {
+            !public.contains(&message.folder)
+                || self
+                    .public_found
+                    .insert((message.folder.clone(), message.id.clone()))
+        }));
+        for gap in gaps {
+            match gap.folder.clone().filter(|folder| public.contains(folder)) {
+                Some(folder) => {
+                    self.public_gaps
+                        .entry(folder)
+                        .or_insert((mailbox.to_owned(), gap));
+                }
+                None => self.gaps.push((mailbox.to_owned(), gap)),
+            }
+        }
+    }
+
+    fn into_output(mut self, limit: usize) -> Result<Value, CallError> {
+        self.public_gaps
+            .retain(|folder, _| !self.public_searched.contains(folder));
+        self.gaps.extend(self.public_gaps.into_values());
+        let truncated = self.messages.len() > limit || !self.gaps.is_empty();
+        self.messages.truncate(limit);
+        let describe = |(mailbox, Gap { folder, error }): &(String, Gap)| {
+            let mut entry =
+                json!({"mailbox": mailbox, "code": error.code, "reason": first_chars(&error.message, 300)});
+            if let Some(folder) = folder {
+                entry["folder"] = first_chars(folder, 200).into();
+            }
+            entry
+        };
+        let unsearched: Vec<_> = self
+            .gaps
+            .iter()
+            .take(UNSEARCHED_NAMED_MAX)
+            .map(describe)
+            .collect();
+        let output = json!({
+            "messages": self.messages, "truncated": truncated, "unsearched": unsearched, "unsearched_count": self.gaps.len(),
+        });
+        // An empty list would read as "nobody got it".
+        match self.gaps.first().filter(|_| self.messages.is_empty()) {
+            Some((mailbox, Gap { error, .. })) => {
+                let message = format!("nothing was found, but not all of {mailbox} was searched: {error}");
+                Err(CallError::failed(&error.code, message).with_output(output))
+            }
+            None => Ok(output),
+        }
+    }
+}
+
+pub(super) fn criteria(since_ms: i64) -> Result<String, CallError> {
     // The server compares days, in a time zone of its own.
     let since = Timestamp::from_millisecond(since_ms - DAY_MS)
         .map_err(|error| CallError::failed(codes::PARAMETERS, format!("within: {error}")))?;
@@ -130,25 +226,28 @@ impl Query {
     /// The messages among these that match. Only their headers are fetched whole.
     async fn select(
         &self,
-        session: &mut Session,
+        session: &mut Session<'_>,
         uids: &[u32],
         since_ms: i64,
-    ) -> Result<Vec<(Fetched, mail::Headers)>, CallError> {
+    ) -> Vec<(Fetched, mail::Headers)> {
         let mut matching = BTreeMap::new();
-        for message in session.fetch(uids, COMPARED, HEADERS_BYTES_MAX).await? {
+        for message in session.headers(uids, COMPARED).await {
             let headers = mail::headers(&message.content).unwrap_or_default();
             if message.received.as_millisecond() >= since_ms && self.matches(&headers) {
                 matching.insert(message.uid, headers);
+            } else if message.content.len() as u64 >= HEADERS_BYTES_MAX {
+                let error = CallError::failed(codes::TOO_LARGE, "its headers are too long to compare");
+                session.pass_message::<()>(message.uid, Err(error));
             }
         }
         if matching.is_empty() {
-            return Ok(Vec::new());
+            return Vec::new();
         }
         let uids: Vec<u32> = matching.keys().copied().collect();
-        let messages = session.headers(&uids).await?.into_iter();
-        Ok(messages
+        let messages = session.headers(&uids, "HEADER").await.into_iter();
+        messages
             .filter_map(|message| matching.remove(&message.uid).map(|headers| (message, headers)))
-            .collect())
+            .collect()
     }
 
     fn message_id(&self) -> Option<&str> {

@@ -86,15 +86,49 @@ async fn tls_takes_a_chain_of_client_certificates_and_is_never_skipped() {
                 stream.write_all(b"220 go on\r\n550 forged\r\n").await.unwrap();
             }
             let first = if scheme == "smtps" { greeting } else { "" };
-            converse(acceptor.accept(stream).await.unwrap(), &[first, done, done]).await
+            converse(acceptor.accept(stream).await.unwrap(), &[first, done, done, done]).await
         };
         let (result, verbs) = tokio::join!(preflight(scheme), serve);
         assert!(result.is_ok(), "{scheme}: {result:?}");
-        assert_eq!(verbs, ["EHLO", "MAIL", "QUIT"]);
+        assert_eq!(verbs, ["EHLO", "MAIL", "RCPT", "QUIT"]);
     }
 
     let without_tls = async { converse(listener.accept().await.unwrap().0, &[greeting, done]).await };
     let (result, verbs) = tokio::join!(preflight("smtp"), without_tls);
     assert!(result.unwrap_err().message.contains("does not offer STARTTLS"));
     assert_eq!(verbs, ["EHLO"]);
+}
+
+#[tokio::test]
+async fn preflight_needs_a_recipient_that_the_server_accepts() {
+    let (folder, listener) = (
+        tempfile::tempdir().unwrap(),
+        TcpListener::bind("127.0.0.1:0").await.unwrap(),
+    );
+    let keys = format!(
+        "[mail]\nkind = 'smtp'\nurl = 'smtp://{}'\nfrom = 'noreply@corp.example'",
+        listener.local_addr().unwrap()
+    );
+    let smtp = Connections::from_toml(folder.path(), &keys)
+        .unwrap()
+        .get("mail")
+        .unwrap();
+    let (done, denied) = ("250 ok\r\n", "554 5.7.1 relay access denied\r\n");
+    for (first, second, expected) in [
+        (
+            "550 unknown user\r\n",
+            done,
+            "the recipient postmaster@corp.example",
+        ),
+        (denied, denied, "relay access denied"),
+    ] {
+        let replies = ["220 mail\r\n", done, done, first, second];
+        let serve = async { converse(listener.accept().await.unwrap().0, &replies).await };
+        let (result, _) = tokio::join!(smtp.preflight(), serve);
+        assert_eq!(result.is_ok(), second == done);
+        assert!(
+            result.unwrap_or_else(|error| error.message).contains(expected),
+            "{expected}"
+        );
+    }
 }
