@@ -94,9 +94,15 @@ impl Issuers {
 /// Reads a certificate that a coordinator has issued.
 ///
 /// # Errors
-/// It is damaged.
+/// It is damaged, or claims to be from the offline CA. Installers trust the issuer of such a certificate.
 pub fn read(issued: &IssuedCertificate) -> Result<Signed> {
-    Signed::parse(issued.pem.as_bytes()).map_err(invalid)
+    let signed = Signed::parse(issued.pem.as_bytes()).map_err(invalid)?;
+    match signed.leaf.spiffe.role() {
+        Role::Operator => Err(invalid(
+            "the coordinator sent a certificate that only the offline CA may issue: it may be stolen",
+        )),
+        _ => Ok(signed),
+    }
 }
 
 /// Whether this is a program's certificate that is past half of its time.
