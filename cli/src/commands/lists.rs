@@ -29,6 +29,7 @@ client::view! {
         counts: Value = report.counts.iter().map(|(kind, count)| (kind.name(), *count)).collect(),
         duplicates: usize, refanged: usize, comments: usize,
         left_out: Vec<Entry>, unread: Vec<Entry>, unread_total: usize, left_out_total: usize,
+        private: usize,
         ignored_columns: BTreeSet<String> = report.ignored_columns.clone(),
         notes: BTreeMap<&'static str, usize> = report.notes.clone(),
     }
@@ -120,6 +121,12 @@ fn summary(name: &str, report: &Report) -> Vec<String> {
             .iter()
             .map(|(note, times)| format!("  note ({times}x): {note}")),
     );
+    if let Some(first) = &report.first_private {
+        lines.push(format!(
+            "warning: {name} has {} with private addresses, such as {first}; your own hosts may have them",
+            plural(report.private as u32, "value")
+        ));
+    }
     if report.unread_total > 0 {
         lines.push(format!(
             "warning: {name} has {} that will not be searched for",

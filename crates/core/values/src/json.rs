@@ -1,5 +1,6 @@
 //! JSON in which no name is given twice. `serde_json` alone keeps the last value and drops the others.
 
+use std::borrow::Cow;
 use std::fmt;
 
 use serde::de::{Deserialize, DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
@@ -8,6 +9,16 @@ use serde_json::{Map, Value};
 
 use crate::QUOTED_CHARS_MAX;
 use crate::text::skip_bom;
+
+/// The items of an array that [`Folded`] leaves as they are.
+const UNFOLDED_ITEMS: usize = 100;
+/// Begins the text of a folded object.
+const FOLD_MARK: char = '\0';
+/// The deserializer has its own limit on nesting.
+const UNLIMITED: Limits = Limits {
+    depth_max: usize::MAX,
+    values_max: usize::MAX,
+};
 
 /// Reads one JSON value, after a byte-order mark if there is one.
 ///
@@ -81,17 +92,45 @@ pub struct Strict(pub Value);
 
 impl<'de> Deserialize<'de> for Strict {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Strict, D::Error> {
-        // The deserializer has its own limit on nesting.
-        let unlimited = Limits {
-            depth_max: usize::MAX,
-            values_max: usize::MAX,
-        };
-        Reader::new(unlimited).deserialize(deserializer).map(Strict)
+        Reader::new(UNLIMITED).deserialize(deserializer).map(Strict)
     }
+}
+
+/// Like [`Strict`], but the later objects of long arrays stay text, which takes a fifth of the memory. Read arrays with
+/// [`unfold`]. Texts lose the NUL characters with which they begin.
+#[derive(Debug)]
+pub struct Folded(pub Value);
+
+impl<'de> Deserialize<'de> for Folded {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Folded, D::Error> {
+        let mut reader = Reader::new(UNLIMITED);
+        reader.folds = true;
+        reader.deserialize(deserializer).map(Folded)
+    }
+}
+
+/// Appends an item to an array as [`Folded`] does.
+pub fn push_folded(items: &mut Vec<Value>, item: Value) {
+    if items.len() >= UNFOLDED_ITEMS && item.is_object() {
+        items.push([FOLD_MARK.to_string(), item.to_string()].concat().into());
+    } else {
+        items.push(item);
+    }
+}
+
+/// The items of an array in a [`Folded`] value.
+pub fn unfold(items: &[Value]) -> impl Iterator<Item = Cow<'_, Value>> {
+    items.iter().map(|item| {
+        let object = item
+            .as_str()
+            .and_then(|text| parse(text.strip_prefix(FOLD_MARK)?).ok());
+        object.map_or(Cow::Borrowed(item), Cow::Owned)
+    })
 }
 
 struct Reader {
     limits: Limits,
+    folds: bool,
     depth: usize,
     values: usize,
     cause: Fault,
@@ -103,6 +142,7 @@ impl Reader {
     fn new(limits: Limits) -> Reader {
         Reader {
             limits,
+            folds: false,
             depth: 0,
             values: 0,
             cause: Fault::Syntax,
@@ -161,7 +201,7 @@ impl<'de> Visitor<'de> for &mut Reader {
     }
 
     fn visit_str<E>(self, value: &str) -> Result<Value, E> {
-        Ok(value.into())
+        Ok(value.trim_start_matches(|c| self.folds && c == FOLD_MARK).into())
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Value, A::Error> {
@@ -170,7 +210,10 @@ impl<'de> Visitor<'de> for &mut Reader {
             .next_element_seed(&mut *self)
             .inspect_err(|_| self.path.push(Segment::Index(list.len())))?
         {
-            list.push(item);
+            match self.folds {
+                true => push_folded(&mut list, item),
+                false => list.push(item),
+            }
         }
         Ok(Value::Array(list))
     }

@@ -29,7 +29,7 @@ const QUALIFIERS: &[&str] = &["WITHIN", "REPEATS", "START", "STOP"];
 pub enum Syntax {
     /// Every deviation is an error.
     Strict,
-    /// As feeds write patterns: keywords in any case, any escape, any operator, and careless commas and brackets.
+    /// As feeds write patterns: keywords in any case, any escape, any operator, any quotes, and careless commas and brackets.
     Lenient,
 }
 
@@ -120,7 +120,9 @@ fn tokens(text: &str, syntax: Syntax) -> Result<Vec<Token>, String> {
                 rest = rest[1..].trim_start();
                 continue;
             }
-            '\'' => string(rest, syntax).map(|(text, length)| (Operand::Text(text), length))?,
+            _ if is_quote(first, syntax) => {
+                string(rest, syntax).map(|(text, length)| (Operand::Text(text), length))?
+            }
             't' | 'h' | 'b' if rest[1..].starts_with('\'') => {
                 let length = 1 + string(&rest[1..], syntax)?.1;
                 (Operand::Typed(rest[..length].to_owned()), length)
@@ -137,6 +139,11 @@ fn tokens(text: &str, syntax: Syntax) -> Result<Vec<Token>, String> {
     Ok(tokens)
 }
 
+/// Word processors make quotes curly.
+fn is_quote(c: char, syntax: Syntax) -> bool {
+    c == '\'' || (syntax == Syntax::Lenient && "‘’“”\"".contains(c))
+}
+
 fn is_sign(c: char) -> bool {
     "=!<>".contains(c)
 }
@@ -147,7 +154,7 @@ fn word(text: &str, syntax: Syntax) -> Result<(String, usize), String> {
     while let Some(c) = text[length..].chars().next() {
         let rest = &text[length..];
         length += match c {
-            '\'' if word.ends_with(['.', ':']) => {
+            _ if is_quote(c, syntax) && word.ends_with(['.', ':']) => {
                 let (key, length) = string(rest, syntax)?;
                 word.push_str(&key);
                 length
@@ -171,7 +178,10 @@ fn string(text: &str, syntax: Syntax) -> Result<(String, usize), String> {
     let mut chars = text.char_indices().skip(1);
     while let Some((at, c)) = chars.next() {
         match c {
-            '\'' => return Ok((content, at + 1)),
+            // Between straight quotes, a curly one is text.
+            _ if c == '\'' || (is_quote(c, syntax) && !text.starts_with('\'')) => {
+                return Ok((content, at + c.len_utf8()));
+            }
             '\\' => match chars.next() {
                 Some((_, c)) if matches!(c, '\'' | '\\') || syntax == Syntax::Lenient => content.push(c),
                 _ => return Err(r"invalid escape: a string allows only `\'` and `\\`".to_owned()),
@@ -359,6 +369,7 @@ mod tests {
         for (careless, valid) in [
             ("[a:b = 1 and a:c in (2 3,)]", "[a:b == 1 AND a:c IN (2, 3)]"),
             (r"[a:b = '\x')", "[a:b = 'x']"),
+            ("[a:b.‘c’ = “x y”]", "[a:b.'c' = 'x y']"),
             ("[a:b IN 'x'] within 5 seconds", "[a:b IN ('x')] WITHIN 5 SECONDS"),
         ] {
             assert!(parse(careless, Syntax::Strict).is_err(), "{careless}");

@@ -5,8 +5,8 @@ use std::fmt::Display;
 
 use crate::read::classify::{Candidate, Hint, UNRECOGNISED, classify, is_deliberate};
 use crate::read::suspects::{self, SuspicionLevel};
-use crate::read::{names, spaced, words};
-use crate::{Kind, LeftOut, List, Report};
+use crate::read::{names, prose, spaced, words};
+use crate::{Kind, LeftOut, List, Report, is_private};
 
 /// A report names this many entries of each sort, and counts the others.
 const ENTRIES_MAX: usize = 1000;
@@ -44,20 +44,25 @@ impl<'a> Collector<'a> {
         self.taken() == 0
     }
 
-    /// Whether an indicator with this end has expired. Otherwise the report records the end.
-    pub(crate) fn has_expired(&mut self, valid_until: Option<&str>) -> Result<bool, String> {
-        let (Some(now), Some(until)) = (self.list.valid_at, valid_until) else {
-            return Ok(false);
+    /// Whether the list is a reason to block. A hunt's list also has the past, and what was only observed.
+    pub(crate) fn is_for_verdicts(&self) -> bool {
+        self.list.valid_at.is_some()
+    }
+
+    /// Whether this time has come. None: there is no such time, or the list is a hunt's. The report records the next one.
+    pub(crate) fn has_come(&mut self, time: Option<&str>) -> Result<Option<bool>, String> {
+        let (Some(now), Some(time)) = (self.list.valid_at, time) else {
+            return Ok(None);
         };
-        let until = values::parse(values::Kind::Timestamp, until).map_err(|error| error.to_string())?;
-        let until: jiff::Timestamp = until
+        let time = values::parse(values::Kind::Timestamp, time).map_err(|error| error.to_string())?;
+        let time = time
             .text
-            .parse()
-            .map_err(|error: jiff::Error| error.to_string())?;
-        if until > now {
-            self.report.expires_at = Some(self.report.expires_at.map_or(until, |first| first.min(until)));
+            .parse::<jiff::Timestamp>()
+            .map_err(|error| error.to_string())?;
+        if time > now {
+            self.report.expires_at = Some(self.report.expires_at.map_or(time, |first| first.min(time)));
         }
-        Ok(until <= now)
+        Ok(Some(time <= now))
     }
 
     /// Completes the report. A value that was taken in another place is not unread.
@@ -85,39 +90,28 @@ impl<'a> Collector<'a> {
             Ok(candidate) => return self.add(place, candidate),
             Err(reason) => reason,
         };
-        if hint != Hint::File
-            && (spaced::take_url(place, text, self) || spaced::mark_unquoted(place, text, self))
-        {
-            return;
+        if hint != Hint::File && !is_deliberate(reason) {
+            if spaced::take_url(place, text, self) {
+                return self.take(place, text.split(' ').next().unwrap_or_default(), hint);
+            }
+            if prose::extract(place, &words::joined(text), hint, SuspicionLevel::Prose, self) {
+                return;
+            }
         }
-        let joined = words::joined(text);
-        let parts: Vec<_> = words::words(&joined)
-            .map(|word| (word, classify(word, hint)))
-            .collect();
-        if hint == Hint::File || parts.iter().all(|(_, part)| part.is_err()) {
-            if hint == Hint::Any && reason == UNRECOGNISED && may_be_name(text) {
-                return self.mark_unread(place, text, suspects::MAYBE_NAME);
-            }
-            // Words such as `pending` fill empty cells.
-            let is_words = text.chars().all(|c| c.is_alphabetic() || c == ' ');
-            if is_words || is_deliberate(reason) || (hint == Hint::Any && reason == UNRECOGNISED) {
-                return self.skip(place, text, SuspicionLevel::Prose, reason);
-            }
-            return self.mark_unread(place, text, reason);
-        }
-        let mut is_sentence = false;
-        for (word, part) in parts {
-            is_sentence |= part.is_err();
-            match part {
-                Ok(candidate) if !is_sentence || candidate.is_unmistakable() => self.add(place, candidate),
-                Ok(_) => self.skip(place, word, SuspicionLevel::Prose, suspects::MAYBE_REFERENCE),
-                Err(reason) => self.skip(place, word, SuspicionLevel::Prose, reason),
-            }
+        let is_open = hint == Hint::Any && reason == UNRECOGNISED;
+        // Words such as `pending` fill empty cells.
+        let is_words = text.chars().all(|c| c.is_alphabetic() || c == ' ');
+        if is_open && may_be_name(text) {
+            self.mark_unread(place, text, suspects::MAYBE_NAME);
+        } else if is_open || is_words || is_deliberate(reason) {
+            self.skip(place, text, SuspicionLevel::Prose, reason);
+        } else {
+            self.mark_unread(place, text, reason);
         }
     }
 
     pub(crate) fn add(&mut self, place: &dyn Display, candidate: Candidate) {
-        if self.is_encoding_guessed && !candidate.value.is_ascii() {
+        if self.is_encoding_guessed && !candidate.was_ascii {
             let entry = self.entry(
                 place,
                 &candidate.value,
@@ -130,6 +124,12 @@ impl<'a> Collector<'a> {
         {
             let reason = "it links to a sample; to search for the file, put its hash on a line of its own";
             self.mark_unread_within(place, &hash, &candidate.value, reason);
+        }
+        if candidate.kind.is_address() && is_private(&candidate.value) {
+            self.report.private += 1;
+            self.report
+                .first_private
+                .get_or_insert_with(|| candidate.value.clone());
         }
         self.report.refanged += usize::from(candidate.was_defanged);
         if let Some(note) = candidate.note {

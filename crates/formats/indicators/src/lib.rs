@@ -7,16 +7,19 @@
 //! # Invariants
 //! - Indicators are in the canonical form of `values`, so equal lists give the same set, byte for byte.
 //! - References and comments never become indicators.
-//! - A value that looks like an indicator is taken, left out on purpose, or counted by [`List::unread`].
+//! - A value that looks like an indicator is taken, left out on purpose, or counted by [`List::unread`]. So is one
+//!   that could never match as it is written.
 //! - The crate is pure: it opens no file.
 
 mod collector;
 mod list;
+mod private;
 mod read;
 mod set;
 mod text;
 
 pub use list::{LeftOut, List, ReadError, Report, Unpack};
+pub use private::is_private;
 pub use set::{InvalidSet, Set};
 
 /// The most indicators in one set.

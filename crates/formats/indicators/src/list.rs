@@ -16,7 +16,7 @@ pub struct List {
     pub(crate) values: [BTreeSet<String>; Kind::ALL.len()],
     /// Unread values, in canonical form if they have one. A later file may still add them to the list.
     pub(crate) unread: BTreeSet<String>,
-    /// STIX indicators that ended by this time are left out. A hunt looks into the past, and has none.
+    /// STIX indicators that are not valid at this time are left out. A hunt looks into the past, and has none.
     pub(crate) valid_at: Option<Timestamp>,
 }
 
@@ -42,7 +42,10 @@ pub struct Report {
     pub ignored_columns: BTreeSet<String>,
     /// Interpretations that the reader should know of, and how often each was made.
     pub notes: BTreeMap<&'static str, usize>,
-    /// When the first indicator expires, in a list from [`List::valid_at`].
+    /// Addresses and networks that include [private ones](crate::is_private), and the first of them.
+    pub private: usize,
+    pub first_private: Option<String>,
+    /// When the next indicator expires or becomes valid, in a list from [`List::valid_at`].
     pub expires_at: Option<Timestamp>,
 }
 

@@ -694,6 +694,210 @@ fn lines_that_programs_put_around_a_list_change_nothing() {
 }
 
 #[test]
+fn a_bullet_needs_no_space() {
+    check(&[
+        (
+            "-192[.]0.2[.]1\n--192.0.2.2\n•192.0.2.3\n1)192.0.2.4",
+            "192.0.2.1 192.0.2.2 192.0.2.3 192.0.2.4",
+        ),
+        (
+            "-www[.]a[.]example\n–b.example\n*c.example\n→d.example",
+            "b.example c.example d.example www.a.example",
+        ),
+        (
+            "-$A\n-hxxp://a[.]example/x\n-/tmp/x\n-x.exe",
+            "$A http://a.example/x /tmp/x x.exe",
+        ),
+        ("C2 -192.0.2.1 and -a[.]example", "192.0.2.1 a.example"),
+        ("domain,note\n-a.example,x", "a.example"),
+        ("process: -bash", "-bash"),
+    ]);
+}
+
+#[test]
+fn a_value_that_can_never_match_is_unread() {
+    for value in [
+        "http://a.example/*",
+        "http://*.a.example/x",
+        "hxxps://a[.]example/x/[victim's name]",
+        "http://a.example/?id=<id>&x",
+        "http://a.example/{id}/x",
+        "http://a.example/abc...",
+        "hxxps://a[.].example/x",
+        "*@a.example",
+        "a@b..example",
+        "/home/$USER/.x/run",
+        "/home/[user]/run",
+        "~/.x/run",
+        "*.exe",
+        "a[.]exampl3",
+        "192[.]0[.]2",
+    ] {
+        let json = json!({"ip": "192.0.2.1", "indicator": value}).to_string();
+        for text in [
+            format!("192.0.2.1\n{value}"),
+            format!("192.0.2.1 gets {value} daily"),
+            json,
+        ] {
+            let result = read(text.as_bytes());
+            assert!(result.starts_with("192.0.2.1 !"), "{text}: {result}");
+        }
+    }
+}
+
+#[test]
+fn a_line_that_is_not_understood_is_unread() {
+    check(&[
+        ("192.0.2.1\n192.0.2\n\"miner\"", "192.0.2.1 !line 2 !line 3"),
+        ("192.0.2.1 calls evil.rocks daily", "192.0.2.1 !line 1"),
+        (
+            "192.0.2.1\nPhishing link: http://a.example/x",
+            "192.0.2.1 !line 2",
+        ),
+        ("Item # 1: 192.0.2.1", "192.0.2.1"),
+    ]);
+}
+
+#[test]
+fn a_report_with_commas_is_no_table() {
+    check(&[
+        (
+            "- 192.0.2[.]1 port 443 - a[.]example\n\n- SHA256 hash: $A\n- File size: 130,734 bytes\n\
+             - File type: data, version 0.4\n- File size: 1,612 bytes",
+            "$A 192.0.2.1 a.example",
+        ),
+        (
+            "It calls a[.]example\nfirst\nDomains, addresses\nb[.]example, 192.0.2.1\nThen it drops $A\nThat is all",
+            "$A 192.0.2.1 a.example b.example !line 2",
+        ),
+    ]);
+}
+
+#[test]
+fn a_hosters_network_is_no_indicator() {
+    check(&[
+        (
+            r#"[{"url": "http://a.example/x", "details": [{"ip_address": "192.0.2.7", "cidr_block": "192.0.2.0/24"}]}]"#,
+            "http://a.example/x",
+        ),
+        ("ip,cidr,asn\n192.0.2.7,192.0.2.0/24,64500", "192.0.2.7"),
+        (
+            "url,bgp_prefix\nhttp://a.example/x,192.0.2.0/24",
+            "http://a.example/x",
+        ),
+        ("cidr,ip\n192.0.2.0/24,203.0.113.7", "203.0.113.7 192.0.2.0/24"),
+    ]);
+}
+
+#[test]
+fn a_bad_line_does_not_stop_the_others() {
+    let ip = |last: u8| format!("{{\"ip\": \"192.0.2.{last}\"}}\n");
+    let (one, two) = (ip(1), ip(2));
+    let both = "192.0.2.1 192.0.2.2";
+    check(&[
+        (
+            &format!("{one}{{\"ip\": \"192.\n{two}"),
+            &format!("{both} !line 2"),
+        ),
+        (
+            &format!("{{\"ip\": 1 1}}\n{one}{two}"),
+            &format!("{both} !line 1"),
+        ),
+        (&format!("{one}{two}{{\"ip\": \"19"), &format!("{both} !line 3")),
+        (
+            &format!(
+                "{one}{two}{}",
+                json!({"type": "metadata", "home": "https://r.example/"})
+            ),
+            both,
+        ),
+        (
+            &format!("{}\n{one}{two}", json!({"terms": "https://r.example/"})),
+            both,
+        ),
+        ("192.0.2.1\n\0\0\0\0\n192.0.2.2", &format!("{both} !line 2")),
+    ]);
+    assert!(read(b"\x7fELF\0\0\0\x01\n\0\0\0").contains("binary"));
+    let latin = read(b"192.0.2.1\nb\xfccher.example\n192.0.2.2 \xff");
+    assert_eq!(latin, format!("{both} xn--bcher-kva.example !line 2"));
+    for filler in ["x", "(", "x,", "\"x ", "a.", "/x "] {
+        let text = format!("192.0.2.1\n{} 192.0.2.2\n192.0.2.3", filler.repeat(50_000));
+        assert!(
+            read(text.as_bytes()).starts_with(&format!("{both} 192.0.2.3")),
+            "{filler}"
+        );
+    }
+}
+
+#[test]
+fn no_text_of_a_document_is_glued_or_dropped() {
+    check(&[(
+        "<p>See<textarea>a.example\n<b.example></textarea>and then<xmp>192.0.2.1</xmp>23 more</p>",
+        "192.0.2.1 a.example b.example",
+    )]);
+    let text = |value: &str| format!("<w:p><w:t>{value}</w:t></w:p>");
+    let word = [
+        ("word/document.xml", text("192.0.2.1")),
+        ("word/header2.xml", text("192.0.2.2")),
+        ("word/footer1.xml", text("192.0.2.3")),
+        ("word/comments.xml", text("192.0.2.4")),
+    ];
+    let word: Vec<_> = word.iter().map(|(name, xml)| (*name, xml.as_str())).collect();
+    assert_eq!(read(&zip(&word)), "192.0.2.1 192.0.2.2 192.0.2.3 192.0.2.4");
+    let styles =
+        "<s><n>x</n><office:master-styles><header><p>192.0.2.2</p></header></office:master-styles></s>";
+    let open = [
+        ("mimetype", ""),
+        ("content.xml", "<p>192.0.2.1</p>"),
+        ("styles.xml", styles),
+    ];
+    assert_eq!(read(&zip(&open)), "192.0.2.1 192.0.2.2");
+}
+
+#[test]
+fn a_stix_pattern_may_have_curly_quotes() {
+    let pattern = "[file:hashes.‘SHA-256’ = ‘$A’ OR file:name = ‘a b’ OR file:name = 'it’s']";
+    check(&[(
+        &json!({"type": "indicator", "pattern": pattern}).to_string(),
+        "$A a b it’s",
+    )]);
+}
+
+#[test]
+fn long_arrays_are_read_to_their_end() {
+    let each = |item: fn(String) -> serde_json::Value| {
+        Vec::from_iter((1..=250).map(|last| item(format!("192.0.2.{last}"))))
+    };
+    let mut stix =
+        each(|ip| json!({"type": "indicator", "id": ip, "pattern": format!("[ipv4-addr:value = '{ip}']")}));
+    stix.push(json!({"type": "indicator", "id": "old", "pattern": "[ipv4-addr:value = '192.0.2.251']"}));
+    stix.push(json!({"type": "indicator", "id": "old", "revoked": true}));
+    let event = json!({"Attribute": each(|ip| json!({"type": "ip-dst", "value": ip, "to_ids": true}))});
+    let events = [vec![json!({"Attribute": []}); 150], vec![event]].concat();
+    for document in [
+        json!(each(|ip| json!({"ip": ip}))),
+        json!({"objects": stix}),
+        json!(events),
+    ] {
+        let mut list = List::default();
+        list.read(document.to_string().as_bytes(), &[]).unwrap();
+        assert_eq!((list.len(), list.unread()), (250, 0));
+    }
+    let xml = String::from_iter((1..=250).map(|last| format!("<i ip='192.0.2.{last}'/>")));
+    assert_eq!(read(format!("<r>{xml}</r>").as_bytes()).split(' ').count(), 250);
+}
+
+#[test]
+fn private_addresses_are_counted() {
+    let text = b"192.0.2.1\n10.1.2.3\n172.0.0.0/8\nfd00::1\n172.32.0.1";
+    let report = List::default().read(text, &[]).unwrap();
+    assert_eq!(
+        (report.private, report.first_private.as_deref()),
+        (3, Some("10.1.2.3"))
+    );
+}
+
+#[test]
 fn no_hash_of_a_file_is_dropped_in_silence() {
     check(&[
         (

@@ -9,6 +9,8 @@ use crate::{INDICATOR_BYTES_MAX, Kind};
 pub(crate) const UNRECOGNISED: &str = "not a hash, address, domain, URL, email address or path";
 pub(super) const WINDOWS_PATH: &str = "a Windows path or registry key; agents run on Linux";
 pub(super) const PORT_IGNORED: &str = "a port was dropped: the host is searched for on every port";
+pub(super) const PLACEHOLDER: &str = "it has a wildcard or a placeholder; only exact values are searched for";
+const INVALID_URL: &str = "not a valid URL";
 const EVERY_ADDRESS: &str = "it would match every address";
 const EMPTY_HASH: &str = "the hash of every empty file";
 const HASH_CUT: &str = "a hash that was cut short";
@@ -22,7 +24,8 @@ const EXTENSIONS: &[&str] = &[
     "deb", "dll", "dmg", "doc", "docm", "docx", "elf", "exe", "gif", "gz", "hta", "htm", "html", "img",
     "ini", "iso", "jar", "jpg", "js", "json", "jsp", "ko", "lnk", "log", "msi", "pdf", "php", "png", "ps1",
     "rar", "rpm", "rtf", "scr", "service", "sys", "tar", "tgz", "tmp", "txt", "vbs", "war", "x86", "xls",
-    "xlsm", "xlsx", "xml", "xz",
+    "xlsm", "xlsx", "xml", "xz", "arm", "bash", "jpeg", "lua", "mips", "mpsl", "out", "ppc", "pptx", "pyc",
+    "rb", "svg", "yaml", "yml",
 ];
 /// Extensions of files that are also top-level domains.
 const AMBIGUOUS_EXTENSIONS: &[&str] = &["pl", "py", "sh", "so", "zip"];
@@ -44,12 +47,21 @@ pub(crate) enum Hint {
     File,
 }
 
+impl Hint {
+    /// Whether a field with this hint may hold this kind.
+    pub(super) fn admits(self, kind: Kind) -> bool {
+        self == Hint::Any || kind.is_hash() || (self == Hint::Network && !kind.names_file())
+    }
+}
+
 /// A value that can be an indicator.
 #[derive(Debug)]
 pub(crate) struct Candidate {
     pub(crate) kind: Kind,
     pub(crate) value: String,
     pub(crate) was_defanged: bool,
+    /// As it was written, it has only ASCII.
+    pub(crate) was_ascii: bool,
     pub(crate) note: Option<&'static str>,
     /// Further indicators that the value stands for: a domain as a file name, a name without its remark, or the
     /// rest of a range.
@@ -62,6 +74,7 @@ impl Candidate {
             kind,
             value: value.into(),
             was_defanged: false,
+            was_ascii: true,
             note: None,
             also: Vec::new(),
         }
@@ -89,7 +102,9 @@ pub(super) fn is_damaged(reason: &str) -> bool {
 
 /// The indicator that a text is, or the reason why it is none.
 pub(crate) fn classify(text: &str, hint: Hint) -> Result<Candidate, &'static str> {
+    // Only the name of a file can begin with a dash. Before another value, it is a bullet.
     let text = text.trim();
+    let text = text.trim_start_matches(|c| hint != Hint::File && matches!(c, '-' | '–' | '—' | '•'));
     if hint != Hint::File
         && let Some(hash) = hash(text)
     {
@@ -117,7 +132,7 @@ pub(crate) fn classify(text: &str, hint: Hint) -> Result<Candidate, &'static str
     if candidate.value.len() > INDICATOR_BYTES_MAX {
         return Err("longer than 4096 bytes");
     }
-    candidate.was_defanged = was_defanged;
+    (candidate.was_defanged, candidate.was_ascii) = (was_defanged, text.is_ascii());
     Ok(candidate)
 }
 
@@ -151,7 +166,11 @@ fn hash(text: &str) -> Option<Result<Candidate, &'static str>> {
 }
 
 fn file_or_network(text: &str, was_defanged: bool) -> Result<Candidate, &'static str> {
-    if text.starts_with('/') || text.starts_with("~/") || (text.contains('\\') && !text.contains("://")) {
+    if text.starts_with('/')
+        || text.starts_with("~/")
+        || text.starts_with("$HOME/")
+        || (text.contains('\\') && !text.contains("://"))
+    {
         return file(text);
     }
     let extension = match text.rsplit_once('.') {
@@ -199,7 +218,16 @@ fn exact_file(text: &str) -> Result<Candidate, &'static str> {
         _ if text.contains('\\') || text.starts_with('%') || text.get(1..3) == Some(":/") => {
             Err(WINDOWS_PATH)
         }
-        _ if text.contains(['*', '?', '<']) => Err("a pattern; only exact paths and names are searched for"),
+        _ if text.contains(['*', '?', '<', '…']) || has_any(text, &["/$", "/[", "/{", "/%"]) => {
+            Err(PLACEHOLDER)
+        }
+        [name]
+            if name
+                .strip_prefix('.')
+                .is_some_and(|rest| EXTENSIONS.contains(&&*rest.to_lowercase())) =>
+        {
+            Err(UNRECOGNISED)
+        }
         _ if parts.is_empty() || parts.contains(&"..") || text.contains(char::is_control) => {
             Err(UNRECOGNISED)
         }
@@ -216,11 +244,6 @@ fn network(text: &str) -> Result<Candidate, &'static str> {
     if text.contains(char::is_whitespace) {
         return Err(UNRECOGNISED);
     }
-    let url = |text: &str| {
-        canonical(values::Kind::Url, text)
-            .map(|url| Candidate::new(Kind::Url, values::url_with_path(&url)))
-            .ok_or("not a valid URL")
-    };
     if text.contains("://") {
         return url(text);
     }
@@ -238,9 +261,41 @@ fn network(text: &str) -> Result<Candidate, &'static str> {
     if text.contains('@') {
         let address =
             canonical(values::Kind::Email, text.trim_start_matches("mailto:")).ok_or(UNRECOGNISED)?;
-        return Ok(Candidate::new(Kind::Email, address.to_lowercase()));
+        let domain = address.rsplit('@').next().and_then(|domain| host(domain).ok());
+        return match domain.map(|domain| domain.kind) {
+            _ if text.contains(['*', '{', '[']) => Err(PLACEHOLDER),
+            Some(Kind::Domain) => Ok(Candidate::new(Kind::Email, address.to_lowercase())),
+            Some(_) => Err(UNRECOGNISED),
+            None => Err("not a valid email address"),
+        };
     }
     host_and_port(text)
+}
+
+fn url(text: &str) -> Result<Candidate, &'static str> {
+    let url = values::url_with_path(&canonical(values::Kind::Url, text).ok_or(INVALID_URL)?);
+    let host = super::suspects::host_of(&url);
+    let path = url.splitn(4, '/').nth(3).unwrap_or_default();
+    let is_ipv6 = host.starts_with('[') && url.contains(']') && url.matches(':').count() > 2;
+    let is_label =
+        |label: &str| !label.is_empty() && label.chars().all(|c| c.is_alphanumeric() || "-_@%".contains(c));
+    // Quotes and angle brackets end a URL in a log.
+    if url.contains(['<', '>', '"', '`', '{', '…'])
+        || has_any(&url, &["/*", "=*", "/..."])
+        || path.starts_with('[')
+        || has_any(path, &["/[", "=[", "#["])
+        || url.ends_with("...")
+    {
+        Err(PLACEHOLDER)
+    } else if is_ipv6 || host.split('.').all(is_label) {
+        Ok(Candidate::new(Kind::Url, url))
+    } else {
+        Err(INVALID_URL)
+    }
+}
+
+fn has_any(text: &str, marks: &[&str]) -> bool {
+    marks.iter().any(|mark| text.contains(mark))
 }
 
 /// Reads `192.0.2.10-192.0.2.20` and `192.0.2.10-20`. None: the text is no range.
@@ -291,7 +346,8 @@ fn host_and_port(text: &str) -> Result<Candidate, &'static str> {
 }
 
 fn host(text: &str) -> Result<Candidate, &'static str> {
-    if !text.contains(['.', ':']) {
+    // Typographic quotes, dashes and arrows would become a part of an international name.
+    if !text.contains(['.', ':']) || text.contains(|c| matches!(c, '«' | '»' | '\u{2010}'..='\u{2bff}')) {
         return Err(UNRECOGNISED);
     }
     if let Some(address) = canonical(values::Kind::Ip, text).and_then(|text| text.parse::<IpAddr>().ok()) {
@@ -310,7 +366,7 @@ fn host(text: &str) -> Result<Candidate, &'static str> {
     if text.split('.').count() == 4 && text.split('.').all(is_octet) {
         return Err(INVALID_ADDRESS);
     }
-    let name = text.trim_start_matches('*').trim_start_matches('.');
+    let name = text.trim_start_matches(['*', '.', '-']);
     let has_top_level = |name: &String| {
         name.rsplit_once('.').is_some_and(|(_, top)| {
             top.starts_with("xn--") || (top.len() > 1 && top.bytes().all(|byte| byte.is_ascii_alphabetic()))

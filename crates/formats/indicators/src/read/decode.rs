@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use super::Line;
 use crate::ReadError;
 use crate::collector::Collector;
 
@@ -36,12 +37,6 @@ pub(super) fn text<'a>(content: &'a [u8], out: &mut Collector<'_>) -> Result<Cow
         let advice = "`>>` in PowerShell causes this; save each part as UTF-8";
         return Err(ReadError::Format("partly UTF-16 and partly UTF-8", advice));
     }
-    if text.contains('\0') {
-        return Err(ReadError::Format(
-            "binary, or text with NUL bytes",
-            "unpack it, or save it as UTF-8 text",
-        ));
-    }
     if out.is_encoding_guessed {
         out.note("the text is not valid UTF-8 or UTF-16, so its encoding was guessed");
     }
@@ -53,6 +48,22 @@ pub(super) fn text<'a>(content: &'a [u8], out: &mut Collector<'_>) -> Result<Cow
     }
     if text.contains('\r') {
         text = text.replace("\r\n", "\n").replace('\r', "\n").into();
+    }
+    if text.contains('\0') {
+        let damaged = || (1..).zip(text.lines()).filter(|(_, line)| line.contains('\0'));
+        let is_tar = content.get(257..262) == Some(b"ustar");
+        if is_tar || 3 * damaged().count() > text.lines().count() {
+            let advice = "unpack it, or save it as UTF-8 text";
+            return Err(ReadError::Format("binary, or text with NUL bytes", advice));
+        }
+        for (number, line) in damaged() {
+            out.mark_unread(
+                &Line(number),
+                &line.replace('\0', "␀"),
+                "it has NUL bytes, so it may be damaged",
+            );
+        }
+        text = text.replace('\0', " ").into();
     }
     Ok(text)
 }

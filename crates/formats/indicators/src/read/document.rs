@@ -15,7 +15,8 @@ use crate::ReadError;
 const BLOCKS: &[&str] = &[
     "article", "blockquote", "br", "button", "caption", "dd", "div", "dt", "figcaption", "h", "h1", "h2",
     "h3", "h4", "h5", "h6", "header", "hr", "li", "line-break", "option", "p", "pre", "section", "summary",
-    "title", "ul",
+    "title", "ul", "address", "aside", "center", "details", "dl", "fieldset", "figure", "form", "label", "legend",
+    "listing", "main", "noscript", "ol", "plaintext", "select", "textarea", "xmp",
 ];
 /// OpenDocument repeats an empty cell to the edge of the sheet.
 const SPAN_MAX: usize = 64;

@@ -4,10 +4,11 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
+use values::json::{Folded, unfold};
 
 use super::classify::{Hint, classify};
 use super::names::{self, Role};
-use super::record::{Layout, exclusion};
+use super::record::{HOSTER, Layout, exclusion};
 use super::suspects::{MAYBE_REFERENCE, SuspicionLevel};
 use super::{Line, comment, misp, stix};
 use crate::collector::Collector;
@@ -35,11 +36,13 @@ pub(super) fn read(
     let (mut around, mut copied, mut offset, mut line) = (String::new(), 0, 0, 1);
     // In a report, braces may also begin source code.
     let mut has_prose = false;
+    // The last document had one line.
+    let mut is_one_line = false;
     while let Some(first) = text[offset..].split_inclusive('\n').next() {
         let rest = &text[offset..];
         match is_json(rest).then(|| first_document(rest)).flatten() {
             Some(Ok((document, length))) => {
-                if copied == 0 {
+                if out.report.format == "text" {
                     out.report.format = "json";
                 }
                 let is_only = copied == 0 && rest[length..].trim_start().is_empty();
@@ -55,7 +58,18 @@ pub(super) fn read(
                 if !is_only {
                     around.push_str(&"\n".repeat(line_ends));
                 }
-                (copied, line) = (offset, line + line_ends);
+                (copied, line, is_one_line) = (offset, line + line_ends, line_ends == 0);
+            }
+            // In JSON Lines, a broken line does not stop the others.
+            Some(Err(error)) if !has_prose && (is_one_line || has_whole_next_line(rest)) => {
+                let reason = format_args!(
+                    "its JSON is not valid: {}",
+                    error.to_string().replace(" line 1", "")
+                );
+                out.mark_unread(&Line(line), first, reason);
+                around.extend([&text[copied..offset], "\n"]);
+                (offset, line) = (offset + first.len(), line + 1);
+                copied = offset;
             }
             Some(Err(error)) if !has_prose => {
                 let (in_document, in_file) = (Line(error.line()), Line(error.line() + line - 1));
@@ -92,9 +106,15 @@ pub(super) fn read_value(
     reader.check_columns()
 }
 
+/// Whether the first line begins an object, and the second is a whole one.
+fn has_whole_next_line(text: &str) -> bool {
+    let is_whole = |line: &str| line.starts_with('{') && values::json::parse(line).is_ok();
+    text.starts_with("{\"") && text.lines().nth(1).is_some_and(is_whole)
+}
+
 /// The document with which the text begins, and its length.
 fn first_document(text: &str) -> Option<serde_json::Result<(Value, usize)>> {
-    let mut documents = serde_json::Deserializer::from_str(text).into_iter::<values::json::Strict>();
+    let mut documents = serde_json::Deserializer::from_str(text).into_iter::<Folded>();
     Some(
         documents
             .next()?
@@ -108,14 +128,18 @@ fn read_details(place: &str, name: &str, value: &Value, out: &mut Collector<'_>)
         Value::String(text) => {
             let candidate = names::hint(name).and_then(|hint| classify(text, hint).ok());
             match candidate.filter(|candidate| candidate.is_unmistakable()) {
+                Some(candidate) if candidate.kind == Kind::Cidr => out.leave_out(&place, text, HOSTER),
                 Some(candidate) => out.add(&place, candidate),
                 None => out.inspect_field(&place, name, text),
             }
         }
         Value::Array(items) => {
-            for (index, item) in items.iter().enumerate() {
-                read_details(&format!("{place}[{index}]"), name, item, out);
+            for (index, item) in unfold(items).enumerate() {
+                read_details(&format!("{place}[{index}]"), name, &item, out);
             }
+        }
+        Value::Object(fields) if describes_hosting(fields) => {
+            out.leave_out(&place, &value.to_string(), HOSTER)
         }
         Value::Object(fields) if names::suspicion(name) != SuspicionLevel::Exempt => {
             for (name, value) in fields {
@@ -125,6 +149,21 @@ fn read_details(place: &str, name: &str, value: &Value, out: &mut Collector<'_>)
         }
         _ => {}
     }
+}
+
+/// Whether an object names a network or its owner, and no file.
+fn describes_hosting(fields: &Map<String, Value>) -> bool {
+    let kinds = || {
+        fields
+            .values()
+            .filter_map(|value| Some(classify(value.as_str()?, Hint::Any).ok()?.kind))
+    };
+    let is_owner = |name: &String| ["asn", "isp", "rir"].contains(&name.to_lowercase().as_str());
+    (fields.keys().any(is_owner) || kinds().any(|kind| kind == Kind::Cidr))
+        && !kinds().any(Kind::is_hash)
+        && fields
+            .values()
+            .all(|value| !value.is_object() && !value.is_array())
 }
 
 struct Reader<'a> {
@@ -150,8 +189,8 @@ impl Reader<'_> {
         match (value, hint) {
             (Value::Array(items), _) if items.iter().any(stix::is_object) => stix::read(place, items, out),
             (Value::Array(items), _) => {
-                for (index, item) in items.iter().enumerate() {
-                    self.value(&format!("{place}[{index}]"), item, hint, out);
+                for (index, item) in unfold(items).enumerate() {
+                    self.value(&format!("{place}[{index}]"), &item, hint, out);
                 }
             }
             _ if stix::is_object(value) => stix::read(place, std::slice::from_ref(value), out),
@@ -188,6 +227,16 @@ impl Reader<'_> {
                 "the server has more; fetch all pages, and remove `more` and `next`",
             );
         }
+        let kind = fields.get("type").and_then(Value::as_str);
+        if matches!(kind, Some("meta" | "metadata")) && fields.values().all(|value| !value.is_array()) {
+            let text = Value::Object(fields.clone()).to_string();
+            return out.skip(
+                &place,
+                &text,
+                SuspicionLevel::Unmistakable,
+                "it describes the list",
+            );
+        }
         let (mut names, mut cells, mut nested) = (Vec::new(), Vec::<Cow<'_, str>>::new(), Vec::new());
         for (name, value) in fields {
             if is_automatic && let Ok(key) = classify(name, Hint::Any) {
@@ -218,7 +267,6 @@ impl Reader<'_> {
             };
         }
         // VirusTotal has the value in `id`, beside its `type`.
-        let kind = fields.get("type").and_then(Value::as_str);
         if is_automatic && names.len() == 2 && matches!(kind, Some("file" | "domain" | "ip_address")) {
             names
                 .iter_mut()
@@ -274,7 +322,7 @@ impl Reader<'_> {
 /// Whether a field such as `report` wraps the indicators.
 fn has_indicator_list(value: &Value) -> bool {
     match value {
-        Value::Array(items) => items.iter().any(has_indicator_list),
+        Value::Array(items) => unfold(items).any(|item| has_indicator_list(&item)),
         Value::Object(fields) => fields.iter().any(|(name, value)| {
             (value.is_array() || value.is_object())
                 && (names::hint(name).is_some() || has_indicator_list(value))

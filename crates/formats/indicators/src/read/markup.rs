@@ -112,6 +112,10 @@ pub(super) fn read_html(text: &str, out: &mut Collector<'_>, visit: Visitor<'_>)
                 } else if name == "script" || name == "style" {
                     is_script = true;
                     tokenizer.set_state(State::RawText);
+                } else if name == "textarea" {
+                    tokenizer.set_state(State::RcData);
+                } else if name == "xmp" {
+                    tokenizer.set_state(State::RawText);
                 }
             }
             html5gum::Token::EndTag(tag) => {

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use serde_json::Value;
+use values::json::unfold;
 
 use super::NAME_BESIDE_HASH;
 use super::classify::{Hint, PORT_IGNORED};
@@ -58,7 +59,12 @@ fn visit(place: &str, value: &Value, is_deleted: bool, out: &mut Collector<'_>) 
             let is_hashed_file = value["name"].is_string()
                 && attributes.any(|item| HASH_TYPES.iter().any(|kind| item["type"] == *kind));
             for list in ["Attribute", "Object"] {
-                for (index, item) in value[list].as_array().into_iter().flatten().enumerate() {
+                for (index, item) in value[list]
+                    .as_array()
+                    .into_iter()
+                    .flat_map(|items| unfold(items))
+                    .enumerate()
+                {
                     let kind = item["type"].as_str().unwrap_or_default();
                     if is_hashed_file && kind.starts_with("sha") && !HASH_TYPES.contains(&kind) {
                         out.note(
@@ -66,7 +72,7 @@ fn visit(place: &str, value: &Value, is_deleted: bool, out: &mut Collector<'_>) 
                         );
                         continue;
                     }
-                    visit(&format!("{place}.{list}[{index}]"), item, is_deleted, out);
+                    visit(&format!("{place}.{list}[{index}]"), &item, is_deleted, out);
                 }
             }
         }

@@ -7,11 +7,11 @@ mod decode;
 mod document;
 mod flag;
 mod json;
-mod lines;
 mod markup;
 mod misp;
 pub(crate) mod names;
 pub(crate) mod parts;
+pub(crate) mod prose;
 mod record;
 pub(crate) mod spaced;
 mod stix;
@@ -45,7 +45,7 @@ fn read_text(text: &str, columns: &[String], out: &mut Collector<'_>) -> Result<
         out.report.format = "table";
         return table::read(&text, delimiter, columns, out);
     }
-    let mut reader = lines::Reader::default();
+    let mut reader = prose::Reader::default();
     for (index, line) in text.lines().enumerate() {
         reader.read(Line(index + 1), line, out);
     }

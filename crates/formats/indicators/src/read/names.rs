@@ -10,7 +10,8 @@ const CONTEXT: &[&str] = &[
     "country", "credit", "date", "desc", "description", "detail", "guid", "id", "info", "information",
     "kommentar", "link", "malpedia", "meta", "metadata", "note", "permalink", "quelle", "ref", "reference",
     "referenz", "remark", "report", "reporter", "sandbox", "see", "seen", "size", "status", "tag", "ticket",
-    "time", "title", "uuid", "version", "victim", "virustotal", "vt",
+    "time", "title", "uuid", "version", "victim", "virustotal", "vt", "copyright", "disclaimer", "documentation",
+    "homepage", "licence", "license", "terms",
 ];
 /// Kinds that cannot be searched for, although their values may look like hashes or names.
 #[rustfmt::skip]

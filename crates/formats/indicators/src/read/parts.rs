@@ -8,12 +8,11 @@ use crate::{ReadError, Unpack};
 
 /// Containers may be nested this deep.
 const DEPTH_MAX: usize = 8;
-/// The files with the text of Word and OpenDocument, in the order in which they are read.
-const TEXTS: [&str; 4] = [
-    "word/document.xml",
-    "word/footnotes.xml",
-    "word/endnotes.xml",
-    "content.xml",
+/// How the names of the files with the text of Word and OpenDocument begin, in the order in which they are read.
+#[rustfmt::skip]
+const TEXTS: [&str; 8] = [
+    "word/document", "word/footnotes", "word/endnotes", "word/comments.", "word/header", "word/footer", "content.xml",
+    "styles.xml",
 ];
 const IMAGES: &[&[u8]] = &[b"\x89PNG", b"\xff\xd8\xff", b"GIF8", b"II*\0", b"MM\0*"];
 
@@ -77,12 +76,21 @@ impl Reader<'_> {
             workbook::sheets(&files, &mut self.budget, out)?
         } else if has("word/document.xml") || (has("mimetype") && has("content.xml")) {
             let mut document = Document::default();
-            for (_, content) in TEXTS
-                .iter()
-                .filter_map(|text| files.iter().find(|(name, _)| name == text))
-            {
+            let named = |start: &'static str| files.iter().filter(move |(name, _)| name.starts_with(start));
+            for (name, content) in TEXTS.into_iter().flat_map(named) {
                 let xml = values::text::decode_lossy(content);
+                // OpenDocument keeps headers and footers among its styles.
+                let pages = xml
+                    .split("office:master-styles>")
+                    .nth(1)
+                    .map(|pages| format!("<r>{pages}r>"));
+                let xml = if name == "styles.xml" {
+                    pages.unwrap_or_default().into()
+                } else {
+                    xml
+                };
                 markup::read_xml(&xml, out, &mut |token| document.add(token, &mut self.budget))?;
+                document.add(markup::Token::Text("\n"), &mut self.budget)?;
             }
             document.into_parts(&mut self.budget)?
         } else if has("[Content_Types].xml") {

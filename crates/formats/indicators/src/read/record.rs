@@ -3,13 +3,17 @@
 use std::cell::OnceCell;
 use std::fmt::Display;
 
-use super::classify::Hint;
+use ipnet::IpNet;
+
+use super::classify::{Hint, classify};
 use super::names::{self, Role};
 use super::suspects::{self, SuspicionLevel};
 use super::{flag, misp};
+use crate::Kind;
 use crate::collector::Collector;
 
 pub(super) const UNSUPPORTED: &str = "this type of indicator cannot be searched for";
+pub(super) const HOSTER: &str = "it describes the hoster of the indicator; `--column` takes it anyway";
 const EXCLUDING_FLAGS: [&str; 3] = ["revoked", "deleted", "negated"];
 
 /// The meaning of each field of a record.
@@ -93,12 +97,23 @@ impl Layout {
                 .iter()
                 .all(|(index, hint)| *hint == Hint::Network || cell(*index).is_none())
         };
+        // A network is the hoster's if the row also has an address in it, a domain or a URL.
+        let is_hosters = |network: IpNet| {
+            let mut values = group
+                .iter()
+                .filter_map(|(index, hint)| classify(cell(*index)?, *hint).ok());
+            values.any(|value| match value.value.parse::<std::net::IpAddr>() {
+                Ok(address) => network.contains(&address) && network.prefix_len() < network.max_prefix_len(),
+                Err(_) => matches!(value.kind, Kind::Domain | Kind::Url),
+            })
+        };
+        let kind = with_role(Role::Type);
         for (index, name) in self.names.iter().enumerate() {
             let Some(text) = cell(index) else { continue };
-            match (
-                group.iter().find(|(chosen, _)| *chosen == index),
-                with_role(Role::Type),
-            ) {
+            match (group.iter().find(|(chosen, _)| *chosen == index), kind) {
+                _ if self.is_automatic && text.parse().is_ok_and(is_hosters) => {
+                    out.leave_out(place, text, HOSTER)
+                }
                 (None, _) => {
                     let is_flag = EXCLUDING_FLAGS.iter().any(|flag| name.eq_ignore_ascii_case(flag));
                     let was_obeyed = self.is_automatic && is_flag;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use values::json::unfold;
 use values::stix::{self, Pattern, Syntax};
 
 use super::NAME_BESIDE_HASH;
@@ -47,43 +48,48 @@ pub(super) fn is_object(value: &Value) -> bool {
 pub(super) fn read(place: &str, objects: &[Value], out: &mut Collector<'_>) {
     out.report.format = "stix";
     // A bundle may hold several versions of an object, and revocation is final.
-    let flags: Vec<_> = objects
-        .iter()
-        .map(|object| flag::of_json(&object["revoked"], out) == Some(true))
-        .collect();
-    let flagged = objects.iter().zip(&flags).filter(|(_, is_revoked)| **is_revoked);
-    let revoked: BTreeSet<&str> = flagged.filter_map(|(object, _)| object["id"].as_str()).collect();
-    for (index, object) in objects.iter().enumerate() {
+    let (mut revoked, mut takes_only_indicators) = (BTreeSet::new(), false);
+    for (index, object) in unfold(objects).enumerate() {
+        if flag::of_json(&object["revoked"], out) == Some(true) {
+            revoked.insert(object["id"].as_str().map(str::to_owned).ok_or(index));
+        }
+        // MISP exports the attributes without `to_ids` as observations.
+        takes_only_indicators |=
+            out.is_for_verdicts() && (object["type"] == "indicator" || object["type"] == "observed-data");
+    }
+    for (index, object) in unfold(objects).enumerate() {
         let place = format!("{place}[{index}]");
         let id = object["id"].as_str().unwrap_or_default();
         let text = object["pattern"].as_str().unwrap_or(id);
-        if flags[index] || revoked.contains(id) {
+        if revoked.contains(&Err(index)) || revoked.contains(&Ok(id.to_owned())) {
             out.leave_out(&place, text, "revoked");
             continue;
         }
-        match out.has_expired(object["valid_until"].as_str()) {
-            Ok(false) => read_object(&place, object, out),
-            Ok(true) => out.leave_out(&place, text, "expired"),
-            Err(error) => out.mark_unread(&place, text, format_args!("`valid_until`: {error}")),
+        let [from, until] = ["valid_from", "valid_until"].map(|field| out.has_come(object[field].as_str()));
+        match (from, until) {
+            _ if takes_only_indicators && object["type"] != "indicator" && !object["pattern"].is_string() => {
+                out.leave_out(&place, text, "only the indicators of a bundle give a verdict");
+            }
+            (Err(error), _) | (_, Err(error)) => {
+                out.mark_unread(&place, text, format_args!("its validity: {error}"))
+            }
+            (Ok(Some(false)), _) => out.leave_out(&place, text, "not valid yet"),
+            (_, Ok(Some(true))) => out.leave_out(&place, text, "expired"),
+            _ => read_object(&place, &object, out),
         }
     }
 }
 
 fn read_object(place: &str, object: &Value, out: &mut Collector<'_>) {
     let text = |field: &str| object[field].as_str().unwrap_or_default();
-    let is_benign = object["indicator_types"]
-        .as_array()
-        .is_some_and(|types| types.iter().any(|kind| kind == "benign"));
-    if is_benign {
+    // STIX 2.0 has the types in `labels`.
+    let types = ["indicator_types", "labels"].map(|field| object[field].as_array());
+    if types.into_iter().flatten().flatten().any(|kind| kind == "benign") {
         return out.leave_out(&place, text("pattern"), "marked as benign");
     }
     for field in ["description", "content", "command_line"] {
-        out.inspect(
-            &place,
-            text(field),
-            SuspicionLevel::Unmistakable,
-            format_args!("the `{field}` of an object is not read"),
-        );
+        let reason = format_args!("the `{field}` of an object is not read");
+        out.inspect(&place, text(field), SuspicionLevel::Unmistakable, reason);
     }
     match text("type") {
         "indicator" if !matches!(text("pattern_type"), "" | "stix") => {

@@ -1,6 +1,6 @@
 //! Finds suspects: values that look like indicators, in text that a reader does not take.
 
-use super::classify::{Candidate, Hint, classify, is_damaged};
+use super::classify::{Candidate, Hint, PLACEHOLDER, UNRECOGNISED, classify, is_damaged, is_deliberate};
 use super::words::{without_punctuation, words};
 use crate::Kind;
 
@@ -71,45 +71,31 @@ pub(crate) fn find(text: &str, suspicion: SuspicionLevel) -> Vec<Suspect<'_>> {
     found
 }
 
+/// Only a quoted name has a space within a word.
+pub(super) fn classify_word(word: &str) -> Result<Candidate, &'static str> {
+    classify(word, if word.contains(' ') { Hint::File } else { Hint::Any })
+}
+
 /// The names of programs that a sentence announces: `a process named x`, `runs as x`, or `the process "x"`.
 pub(super) fn process_names(line: &str) -> Vec<&str> {
-    const NOUNS: [&str; 7] = [
-        "process",
-        "processes",
-        "binary",
-        "executable",
-        "program",
-        "daemon",
-        "file",
-    ];
-    const FILLERS: [&str; 9] = ["a", "an", "the", "root", "is", "was", "of", "and", "by"];
-    let is_any = |word: &str, known: &[&str]| known.iter().any(|known| known.eq_ignore_ascii_case(word));
+    const NOUNS: &str = "process processes binary executable program daemon file";
+    const VERBS: &str = "runs running masquerades masquerading disguised dropped saved";
+    const FILLERS: &str = "a an the root is was of and by named called";
+    let is_any = |word: &str, known: &str| known.split(' ').any(|known| known.eq_ignore_ascii_case(word));
     let written: Vec<&str> = line.split_whitespace().collect();
     let is_announced = |at: &usize| match &written[..*at] {
-        [.., noun, "is" | "was", "named" | "called"] => is_any(noun, &NOUNS),
-        [.., noun, verb] if is_any(verb, &["named", "called"]) => is_any(noun, &NOUNS),
+        [.., noun, "is" | "was", "named" | "called"] | [.., noun, "named" | "called"] => is_any(noun, NOUNS),
         [.., "process", "name"] | [.., "process", "name", "is" | "was"] => true,
-        [.., verb, "as"] => is_any(
-            verb,
-            &[
-                "runs",
-                "running",
-                "masquerades",
-                "masquerading",
-                "disguised",
-                "dropped",
-                "saved",
-            ],
-        ),
+        [.., verb, "as"] => is_any(verb, VERBS),
         [.., noun, "is" | "was"] | [.., noun] => {
-            is_any(noun, &NOUNS) && written[*at].starts_with(['`', '"', '\'', '“', '['])
+            written[*at].starts_with(['`', '"', '\'', '“', '[']) && is_any(noun, NOUNS)
         }
         [] => false,
     };
     (1..written.len())
         .filter(is_announced)
         .map(|at| without_punctuation(written[at]))
-        .filter(|name| name.contains(char::is_alphabetic) && !name.contains('\\') && !is_any(name, &FILLERS))
+        .filter(|name| name.contains(char::is_alphabetic) && !name.contains('\\') && !is_any(name, FILLERS))
         .filter(|name| classify(name, Hint::Any).is_err())
         .collect()
 }
@@ -121,13 +107,14 @@ pub(crate) fn is_possible(text: &str) -> bool {
 
 /// Whether the previous word makes a link or an email address a reference.
 pub(super) fn is_cited(previous: &str, word: &str) -> bool {
-    if word.contains('@') {
-        return previous.eq_ignore_ascii_case("contact");
-    }
-    word.starts_with("https://")
-        && ["see", "source", "ref", "reference", "report", "blog", "advisory"]
-            .iter()
-            .any(|cue| previous.eq_ignore_ascii_case(cue))
+    (word.contains('@') || word.starts_with("https://")) && cites(previous)
+}
+
+/// Whether a word announces a reference.
+pub(super) fn cites(word: &str) -> bool {
+    let mut cues =
+        "see source ref reference references report blog advisory author contact quelle".split(' ');
+    cues.any(|cue| word.eq_ignore_ascii_case(cue))
 }
 
 /// The host of a canonical URL. Another value is returned as it is.
@@ -178,13 +165,22 @@ fn search<'a>(
     if !is_possible(word) || (word.ends_with(".0.0") && !word.starts_with("255.")) {
         return;
     }
-    match classify(word, Hint::Any) {
+    match classify_word(word) {
         Ok(candidate) if least_suspicion(word, &candidate).is_some_and(|least| suspicion >= least) => {
             found.push((word, Ok(candidate)));
         }
         Ok(candidate) if candidate.kind == Kind::Url => {}
         Err(reason) if is_damaged(reason) => found.push((word, Err(reason))),
+        Err(PLACEHOLDER) if suspicion >= SuspicionLevel::Remark => found.push((word, Err(PLACEHOLDER))),
         other => {
+            let (before, reason) = (found.len(), other.as_ref().err().copied());
+            let is_meant = |reason: &&str| {
+                let has_form = *reason != UNRECOGNISED && suspicion == SuspicionLevel::Prose;
+                !is_deliberate(reason) && (has_form || values::refang(word) != word)
+            };
+            let damage = reason
+                .filter(is_meant)
+                .filter(|_| word.contains(char::is_alphanumeric));
             let suspicion = if other.is_ok() || word.contains('\\') {
                 SuspicionLevel::Unmistakable
             } else {
@@ -192,14 +188,16 @@ fn search<'a>(
             };
             if let Some(at) = separators.iter().position(|separator| word.contains(*separator)) {
                 for piece in word.split(separators[at]) {
-                    search(
-                        without_punctuation(piece),
-                        &separators[at + 1..],
-                        suspicion,
-                        found,
-                    );
+                    let piece = without_punctuation(piece);
+                    search(piece, &separators[at + 1..], suspicion, found);
                 }
             }
+            // A word that is defanged, or begins like a URL or a path, was meant as a value.
+            found.extend(
+                damage
+                    .filter(|_| found.len() == before)
+                    .map(|damage| (word, Err(damage))),
+            );
         }
     }
 }
@@ -209,6 +207,8 @@ fn least_suspicion(word: &str, candidate: &Candidate) -> Option<SuspicionLevel> 
         _ if candidate.is_unmistakable() => Some(SuspicionLevel::Unmistakable),
         Kind::Domain if candidate.may_name_file() => Some(SuspicionLevel::Prose),
         Kind::Domain | Kind::Url if is_plausible_site(word, candidate) => Some(SuspicionLevel::Remark),
+        // The ending may be a rare top-level domain or extension. `Trojan.Agent` has capitals.
+        Kind::Domain if word == candidate.value && !is_reference_site(word) => Some(SuspicionLevel::Prose),
         Kind::Email | Kind::Filename => Some(SuspicionLevel::Prose),
         Kind::Path if candidate.value.matches('/').count() > 1 => Some(SuspicionLevel::Prose),
         _ => None,

@@ -5,8 +5,8 @@ use std::net::Ipv4Addr;
 
 use super::cells::{Row, rows};
 use super::classify::{Hint, classify};
-use super::lines;
 use super::names::{self, Role};
+use super::prose;
 use super::record::{Layout, is_column};
 use super::suspects::{self, SuspicionLevel};
 use crate::collector::Collector;
@@ -15,6 +15,8 @@ use crate::{Kind, ReadError};
 /// The shape of a table is judged by its first rows.
 const SAMPLE_ROWS: usize = 500;
 const HEADER_WORDS_MAX: usize = 5;
+/// A longer line is an enumeration.
+const COLUMNS_MAX: usize = 1000;
 
 /// The delimiter, if the text is a table.
 pub(super) fn delimiter(text: &str, columns: &[String]) -> Option<char> {
@@ -22,6 +24,11 @@ pub(super) fn delimiter(text: &str, columns: &[String]) -> Option<char> {
         let sample: Vec<_> = rows(text, delimiter).take(SAMPLE_ROWS).collect();
         let data = || sample.iter().filter(|row| !row.is_comment);
         let wide = data().filter(|row| row.cells.len() > 1).count();
+        // Tables with tabs and bars also stand within reports. A comma or a semicolon also stands in sentences.
+        let is_possible = matches!(delimiter, '\t' | '|') || 2 * wide >= data().count();
+        if columns.is_empty() && (!is_possible || data().any(|row| row.cells.len() > COLUMNS_MAX)) {
+            return None;
+        }
         let has_header = header(&sample, columns).is_some_and(|at| sample[at].cells.len() > 1);
         let width = data().next_back().map_or(0, |row| row.cells.len());
         let regular = data()
@@ -63,14 +70,12 @@ pub(super) fn read(
     let sample: Vec<_> = rows(text, delimiter).take(SAMPLE_ROWS).collect();
     let header = header(&sample, columns);
     let mut layout = first_layout(&sample, header, columns)?;
-    let mut prose = lines::Reader::default();
+    let mut prose = prose::Reader::default();
     let suspicion = if columns.is_empty() {
         SuspicionLevel::Field
     } else {
         SuspicionLevel::Exempt
     };
-    // Tables with these delimiters also stand within reports.
-    let is_in_report = matches!(delimiter, '\t' | '|');
     let range = range_columns(&sample).filter(|_| columns.is_empty());
     if let Some(at) = range
         && sample.iter().any(|row| block_column(row) == Some(at))
@@ -88,8 +93,7 @@ pub(super) fn read(
             (*first, *last) = (format!("{first}-{last}").into(), "".into());
         }
         let is_title = header.is_some_and(|header| index < header);
-        let is_prose =
-            row.cells.len() == 1 && columns.is_empty() && (is_in_report || !is_title || has_indicator(&row));
+        let is_prose = row.cells.len() == 1 && columns.is_empty();
         if header == Some(index) {
             out.inspect(&row.line, row.text, suspicion, "it is in the header of the table");
         } else if row.is_comment || is_prose {
@@ -408,7 +412,8 @@ fn is_name(cell: &str) -> bool {
     cell.len() < 32
         && cell.split_whitespace().count() <= HEADER_WORDS_MAX
         && (!cell.contains(['.', '\\']) || is_dotted_name(cell))
-        && !cell.starts_with('/')
+        && !cell.starts_with(['/', '-'])
+        && !cell.contains(": ")
 }
 
 /// Whether it is a name such as `source.ip`, which has the form of a domain.

@@ -1,12 +1,69 @@
-//! Lines in the formats of other programs: blocklists, virus scanners and `certutil`.
+//! Lines in the formats of other programs: hash programs, blocklists, virus scanners and chats.
 
-use super::classify::Hint;
-use super::suspects::SuspicionLevel;
+use super::classify::{Hint, classify};
+use super::suspects::{self, SuspicionLevel};
 use super::{Line, NAME_BESIDE_HASH};
+use crate::Kind;
 use crate::collector::Collector;
 
-/// Reads the rules of dnsmasq, Adblock and DNS zones that do not begin with a blocked name. False: it is another line.
-pub(super) fn read_blocklist_rule(place: Line, line: &str, out: &mut Collector<'_>) -> bool {
+/// False: the line is in none of these formats.
+pub(super) fn read(place: Line, line: &str, out: &mut Collector<'_>) -> bool {
+    [
+        read_checksum,
+        read_hosts_entry,
+        read_blocklist_rule,
+        read_clamav_verdict,
+        skip_chat_header,
+    ]
+    .iter()
+    .any(|read| read(place, line, out))
+}
+
+/// Reads the output of `sha256sum`, BSD, OpenSSL and `certutil`.
+fn read_checksum(place: Line, line: &str, out: &mut Collector<'_>) -> bool {
+    let name = line.trim_start_matches(|c: char| c.is_ascii_hexdigit() || c == '\\');
+    let digits = &line[..line.len() - name.len()];
+    let has_algorithm = line.starts_with("SHA") || line.starts_with("MD5");
+    if digits.len() >= 32 && (name.starts_with("  ") || name.starts_with(" *")) {
+        // In a table that is aligned with spaces, other values may follow.
+        let is_other = |word: &str| classify(word, Hint::Any).is_ok_and(|word| !word.may_name_file());
+        if name.split(' ').any(is_other) {
+            return false;
+        }
+        out.take(&place, digits, Hint::Hash);
+    } else if let Some((_, digits)) = line.rsplit_once(")= ").or(line.rsplit_once(") = "))
+        && has_algorithm
+    {
+        out.take(&place, digits, Hint::Hash);
+    } else if !(has_algorithm && line.contains(" hash of ") && line.ends_with(':')) {
+        return line == "CertUtil: -hashfile command completed successfully.";
+    }
+    out.note(NAME_BESIDE_HASH);
+    true
+}
+
+fn read_hosts_entry(place: Line, line: &str, out: &mut Collector<'_>) -> bool {
+    let mut words = line.split_whitespace().take_while(|word| !word.starts_with('#'));
+    let (Some(address), Some(name)) = (words.next(), words.next()) else {
+        return false;
+    };
+    let is_own = ["localhost", "localhost.localdomain", "local", "broadcasthost"].contains(&name);
+    let is_local = ["127.", "255.", "0.", "::", "fe", "ff"]
+        .iter()
+        .any(|start| address.starts_with(start));
+    if (is_own || name.starts_with("ip6-")) && is_local && address.contains(['.', ':']) {
+        out.leave_out(&place, line, "a standard entry of a hosts file");
+    } else if ["0.0.0.0", "127.0.0.1", "::", "::1"].contains(&address) && name.contains('.') {
+        let names = [name].into_iter().chain(words);
+        names.for_each(|name| out.take(&place, name, Hint::Network));
+    } else {
+        return false;
+    }
+    true
+}
+
+/// Reads the rules of dnsmasq, Adblock and DNS zones that do not begin with a blocked name.
+fn read_blocklist_rule(place: Line, line: &str, out: &mut Collector<'_>) -> bool {
     let dnsmasq = ["address=/", "server=/", "local=/"]
         .iter()
         .find_map(|start| line.strip_prefix(start)?.rsplit_once('/'));
@@ -36,8 +93,8 @@ pub(super) fn read_blocklist_rule(place: Line, line: &str, out: &mut Collector<'
     true
 }
 
-/// Reads `PATH: VERDICT` of `clamscan`, and takes the infected files. False: it is another line.
-pub(super) fn read_clamav_verdict(place: Line, line: &str, out: &mut Collector<'_>) -> bool {
+/// Reads `PATH: VERDICT` of `clamscan`, and takes the infected files.
+fn read_clamav_verdict(place: Line, line: &str, out: &mut Collector<'_>) -> bool {
     let Some((path, verdict)) = line.rsplit_once(": ") else {
         return false;
     };
@@ -57,15 +114,18 @@ pub(super) fn read_clamav_verdict(place: Line, line: &str, out: &mut Collector<'
     true
 }
 
-/// Skips the lines that `certutil -hashfile` writes around a hash. False: it is another line.
-pub(super) fn skip_certutil_text(line: &str, out: &mut Collector<'_>) -> bool {
-    let is_heading = |algorithm: &&str| {
-        line.strip_prefix(algorithm)
-            .is_some_and(|rest| rest.starts_with(" hash of "))
-    };
-    if ["MD5", "SHA1", "SHA256"].iter().any(is_heading) && line.ends_with(':') {
-        out.note(NAME_BESIDE_HASH);
-        return true;
+/// Skips `sam.lee  [10:44 AM]`, whose name has the form of a domain.
+fn skip_chat_header(place: Line, line: &str, out: &mut Collector<'_>) -> bool {
+    let (author, time) = line.split_once(' ').unwrap_or_default();
+    let time = time.trim_matches([' ', '[', ']', 'A', 'P', 'M']).split_once(':');
+    let is_header = time.is_some_and(|(hour, minute)| hour.parse::<u8>().and(minute.parse::<u8>()).is_ok())
+        && classify(author, Hint::Any).is_ok_and(|name| {
+            let is_value =
+                name.was_defanged || name.may_name_file() || suspects::is_plausible_site(author, &name);
+            name.kind == Kind::Domain && !is_value
+        });
+    if is_header {
+        out.leave_out(&place, line, "the author and time of a message");
     }
-    line == "CertUtil: -hashfile command completed successfully."
+    is_header
 }

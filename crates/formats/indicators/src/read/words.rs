@@ -3,9 +3,21 @@
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
 
-/// The words of a text, without the quotes, brackets and punctuation around them.
-pub(crate) fn words(text: &str) -> impl Iterator<Item = &str> {
-    let parts = text.split_whitespace().flat_map(|word| {
+use super::classify::{Hint, classify};
+
+/// A longer text that ends in a file name is a sentence.
+pub(super) const NAME_WORDS_MAX: usize = 6;
+
+/// The words of a text, without the quotes, brackets and punctuation around them. A quoted path or file name is one word.
+pub(crate) fn words(mut text: &str) -> impl Iterator<Item = &str> {
+    let spaced = std::iter::from_fn(move || {
+        text = text.trim_start();
+        let end = quoted_name(text).or_else(|| text.find(char::is_whitespace));
+        let word;
+        (word, text) = text.split_at(end.unwrap_or(text.len()));
+        (!word.is_empty()).then_some(word)
+    });
+    let parts = spaced.flat_map(|word| {
         // A single URL may contain these separators. Slack writes `<URL|label>`.
         let is_url = !word.starts_with('<')
             && word.matches("//").count() == 1
@@ -15,8 +27,25 @@ pub(crate) fn words(text: &str) -> impl Iterator<Item = &str> {
     parts.map(without_punctuation).filter(|word| !word.is_empty())
 }
 
+/// The length, with its quotes, of the name with spaces with which a text begins.
+fn quoted_name(text: &str) -> Option<usize> {
+    let inner = values::first_bytes(text, 1024).strip_prefix(['"', '\'', '`', '“'])?;
+    let (name, rest) = inner.split_once(['"', '\'', '`', '”'])?;
+    let has_value = |word| classify(word, Hint::Any).is_ok_and(|word| word.is_unmistakable());
+    let is_name = (name.starts_with('/') || ends_in_filename(name))
+        && (2..=NAME_WORDS_MAX).contains(&name.split(' ').count())
+        && !name.split(' ').any(has_value);
+    is_name.then(|| values::first_bytes(text, 1024).len() - rest.len())
+}
+
+pub(super) fn ends_in_filename(text: &str) -> bool {
+    let last = text.rsplit(' ').next().unwrap_or_default();
+    !text.contains(['/', ',', ':']) && classify(last, Hint::Any).is_ok_and(|word| word.may_name_file())
+}
+
 pub(super) fn without_punctuation(mut word: &str) -> &str {
-    loop {
+    // Each round counts the brackets of the word, so the rounds must not grow with its length.
+    for _ in 0..8 {
         let before = word.len();
         word = word.trim_matches(['"', '\'', '`', '<', '>', '“', '”', '‘', '’', ',', ';', '^']);
         // AsciiDoc writes literal text between plus signs.
@@ -24,10 +53,11 @@ pub(super) fn without_punctuation(mut word: &str) -> &str {
             .strip_prefix('+')
             .and_then(|rest| rest.strip_suffix('+'))
             .unwrap_or(word);
-        word = word
-            .trim_start_matches('*')
-            .trim_end_matches("**")
-            .trim_end_matches(['!', '?']);
+        // Stars emphasise a word, but `*.exe` is a pattern.
+        if !word.starts_with("*.") {
+            word = word.trim_start_matches('*');
+        }
+        word = word.trim_end_matches("**").trim_end_matches(['!', '?']);
         for (mark, doubled) in [('.', ".."), (':', "::")] {
             if !word.ends_with(doubled) {
                 word = word.strip_suffix(mark).unwrap_or(word);
@@ -44,9 +74,10 @@ pub(super) fn without_punctuation(mut word: &str) -> &str {
             word = inner.unwrap_or(word);
         }
         if word.len() == before {
-            return word;
+            break;
         }
     }
+    word
 }
 
 /// Makes one word of `evil [.] example` and of `192.0.2.1 - 192.0.2.9`, and two of `name<http://link>`.
@@ -58,22 +89,11 @@ pub(crate) fn joined(line: &str) -> Cow<'_, str> {
         }
         for mark in ["[.]", "(.)", "[dot]", "(dot)", "[@]", "[at]", "(at)"] {
             if line.contains(mark) {
-                line = line
-                    .split(mark)
-                    .map(str::trim)
-                    .collect::<Vec<_>>()
-                    .join(mark)
-                    .into();
+                let pieces: Vec<_> = line.split(mark).map(str::trim).collect();
+                line = pieces.join(mark).into();
             }
         }
         for dash in [" - ", " – "] {
-            let is_address = |word: Option<&str>| {
-                word.is_some_and(|word| {
-                    values::refang(without_punctuation(word))
-                        .parse::<Ipv4Addr>()
-                        .is_ok()
-                })
-            };
             if line.contains(dash) {
                 let pieces: Vec<_> = line.split(dash).collect();
                 let mut whole = pieces[0].to_owned();
@@ -91,6 +111,10 @@ pub(crate) fn joined(line: &str) -> Cow<'_, str> {
         }
     }
     line
+}
+
+fn is_address(word: Option<&str>) -> bool {
+    word.is_some_and(|word| values::refang(word).parse::<Ipv4Addr>().is_ok())
 }
 
 /// The value of a line that is only `evil dot example`, or an address with spaces around its dots.

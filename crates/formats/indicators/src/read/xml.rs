@@ -88,7 +88,7 @@ impl Element {
 
 fn append(fields: &mut Map<String, Value>, name: &str, value: Value) {
     match fields.entry(name).or_insert(Value::Null) {
-        Value::Array(items) => items.push(value),
+        Value::Array(items) => values::json::push_folded(items, value),
         // MISP's JSON has arrays here, also of one item.
         field @ Value::Null if value.get("to_ids").or(value.get("meta-category")).is_some() => {
             *field = json!([value]);
