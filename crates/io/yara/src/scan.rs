@@ -25,8 +25,9 @@ use crate::scanner::{ScanError, ScanParams, ScanResult};
 use crate::{CompileError, Scanner, compile};
 
 pub use bytes::{ScanFailed, scan_bytes};
+pub use confine::child::ExitReason;
 pub use confine::sandbox::Limits;
-pub use worker::{ChildKiller, ExitReason, StartError, Worker};
+pub use worker::{ChildKiller, StartError, Worker};
 
 /// The only argument of a scanner.
 const ARGUMENT: &str = "__scan-yara";

@@ -3,12 +3,12 @@
 use std::io::{BufRead, BufReader, Read};
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
-use std::os::unix::process::{CommandExt, ExitStatusExt};
-use std::process::{Child, ChildStderr, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStderr, ChildStdout, Stdio};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use confine::child::{self, ExitReason, STDERR_BYTES_MAX};
 use confine::handover::{send_item, send_request, send_text};
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 
@@ -19,9 +19,6 @@ const ANSWER_BYTES_MAX: u64 = 1 << 20;
 
 /// The capacity of the reply channel. It exceeds the number of replies that can be outstanding.
 const ANSWERS_MAX: usize = 256;
-
-/// The limit on standard error read from a failed child.
-const STDERR_BYTES_MAX: u64 = 64 * 1024;
 
 /// The current child, so that a cancellation can kill it.
 #[derive(Clone, Default)]
@@ -64,17 +61,6 @@ pub struct Worker {
     errors: ChildStderr,
 }
 
-/// Why a child ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ExitReason {
-    /// It hit the limit on memory.
-    Memory,
-    /// It hit the limit on processor time.
-    Cpu,
-    /// Anything else.
-    Crash,
-}
-
 impl Worker {
     /// Starts a child and has it compile the rules.
     ///
@@ -82,15 +68,9 @@ impl Worker {
     /// `invalid_rules`, `limit_patterns`, the limit that compiling them hit, or why there is no child.
     pub fn start(request: &Request, rules: &str, killer: &ChildKiller) -> Result<Self, StartError> {
         let (ours, theirs) = UnixStream::pair()?;
-        // Avoid the executable's path: an upgrade may have replaced the file since this program started.
-        let mut child = Command::new("/proc/self/exe")
-            .arg0("cordon-scanner")
+        let mut child = child::command("cordon-scanner")
             .arg(ARGUMENT)
-            .env_clear()
-            .current_dir("/")
             .stdin(Stdio::from(OwnedFd::from(theirs)))
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
             .spawn()?;
         let (Some(stdout), Some(errors)) = (child.stdout.take(), child.stderr.take()) else {
             return Err(std::io::Error::other("it has no output").into());
@@ -158,22 +138,8 @@ impl Worker {
         };
         let _ = (&mut self.errors).take(STDERR_BYTES_MAX).read_to_end(&mut said);
         let said = String::from_utf8_lossy(&said);
-        let signal = status.and_then(|status| status.signal());
-        let out_of_memory = [
-            "memory allocation of",
-            "annot allocate memory",
-            "out of memory",
-            "Out of memory",
-        ];
-        let death = if signal == Some(Signal::XCPU.as_raw()) {
-            ExitReason::Cpu
-        } else if out_of_memory.iter().any(|words| said.contains(words)) {
-            ExitReason::Memory
-        } else {
-            ExitReason::Crash
-        };
         let first = values::first_chars(said.lines().next().unwrap_or("no error message"), 300);
-        (death, first.to_owned())
+        (ExitReason::of(status, &said), first.to_owned())
     }
 
     /// A child whose socket is closed ends by itself; its exit status is worth a short wait.
@@ -226,17 +192,6 @@ impl ChildKiller {
         if let Some(pidfd) = self.0.lock().unwrap_or_else(PoisonError::into_inner).as_ref() {
             // It may have ended already.
             let _ = pidfd_send_signal(pidfd, Signal::KILL);
-        }
-    }
-}
-
-impl ExitReason {
-    /// The code used in outputs and errors.
-    pub fn code(self) -> &'static str {
-        match self {
-            ExitReason::Memory => "limit_memory",
-            ExitReason::Cpu => "limit_cpu",
-            ExitReason::Crash => "crashed",
         }
     }
 }
