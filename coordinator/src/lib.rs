@@ -41,3 +41,9 @@ mod protocol;
 pub mod raft;
 mod sources;
 pub mod storage;
+
+/// Does the work of a confined child, if this process was started as one. Every `main` that can be a coordinator calls
+/// this first, while it has one thread.
+pub fn run_if_child() -> Option<std::process::ExitCode> {
+    connect::parser::run_if_child().or_else(yara::child::run_if_child)
+}

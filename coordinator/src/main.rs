@@ -6,7 +6,7 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    if let Some(code) = yara::child::run_if_child() {
+    if let Some(code) = coordinator::run_if_child() {
         return code;
     }
     coordinator::cli::main(std::env::args_os())

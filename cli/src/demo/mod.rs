@@ -74,7 +74,8 @@ struct Outcome {
 
 /// Runs the demo's helper program that a hidden first argument selects. None: the argument selects none.
 pub(crate) fn hidden() -> Option<ExitCode> {
-    if let Some(code) = testbed::helper_main().or_else(agent::child::run_if_child) {
+    let helper = testbed::helper_main().or_else(agent::child::run_if_child);
+    if let Some(code) = helper.or_else(coordinator::run_if_child) {
         return Some(code);
     }
     // The hidden argument takes the place of the program name, so the helper parses the rest as usual.

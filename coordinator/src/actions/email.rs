@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use connect::dns::{Authentication, Dns};
-use connect::{CallError, codes};
+use connect::{CallError, codes, parser};
 use engine::id::Digest;
 use engine::limits::OUTPUT_BYTES_MAX;
-use mail::{Examined, MailError};
+use mail::Examined;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -33,7 +33,9 @@ struct Authenticated {
 pub(super) async fn parse(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
     let parameters: Parameters = task.parse()?;
     let requester = artifact::require_access(context, task, parameters.message)?;
-    let (mut mail, _loaded) = read(context, &parameters, mail::examine).await?;
+    let (loaded, is_report) = load(context, &parameters).await?;
+    let examined = parser::mail::examine(&loaded.content, is_report).await;
+    let mut mail = examined.map_err(|error| about(parameters.message, error))?;
     fit(&mut mail);
     let submission = format!("attachment of {}", parameters.message);
     for attachment in &mut mail.attachments {
@@ -60,10 +62,12 @@ pub(super) async fn authenticate(context: &Context, task: &Task<'_>) -> Result<V
         task.parameters[catalogue::CONNECTION].as_str(),
         "email.authenticate",
     )?)?;
-    let (delivery, loaded) = read(context, &parameters, mail::delivery).await?;
+    let (loaded, is_report) = load(context, &parameters).await?;
+    let delivery = parser::mail::delivery(&loaded.content, is_report).await;
+    let delivery = delivery.map_err(|error| about(parameters.message, error))?;
     // The sender decides how slow its DNS is. Only a large mail keeps others waiting meanwhile.
     let loaded = (loaded.content.len() > LARGE_MAIL_BYTES).then_some(loaded);
-    let mut checks = Box::pin(dns.authenticate(&delivery)).await;
+    let mut checks = Box::pin(dns.authenticate(&delivery)).await?;
     drop((delivery, loaded));
     let age = tokio::time::timeout(
         DOMAIN_AGE_MAX,
@@ -81,23 +85,20 @@ pub(super) async fn authenticate(context: &Context, task: &Task<'_>) -> Result<V
     })
 }
 
-/// Parses on a thread of its own, where a panic ends only this task.
-async fn read<T: Send + 'static>(
-    context: &Context,
-    parameters: &Parameters,
-    parse: fn(&[u8], bool) -> Result<T, MailError>,
-) -> Result<(T, Loaded), CallError> {
+/// The mail, and whether it is a report of another.
+async fn load(context: &Context, parameters: &Parameters) -> Result<(Loaded, bool), CallError> {
     let message = parameters.message;
     let is_report = parameters
         .original
         .unwrap_or_else(|| context.control.local(|state| mailbox::is_report(state, message)));
-    let loaded = artifact::load(context, message).await?;
-    let parsed =
-        tokio::task::spawn_blocking(move || parse(&loaded.content, is_report).map(|parsed| (parsed, loaded)));
-    parsed
-        .await
-        .map_err(artifact::internal)?
-        .map_err(|error| CallError::failed("invalid_mail", format!("the evidence {message}: {error}")))
+    Ok((artifact::load(context, message).await?, is_report))
+}
+
+fn about(message: Digest, error: CallError) -> CallError {
+    CallError {
+        message: format!("the evidence {message}: {error}"),
+        ..error
+    }
 }
 
 /// A registry knows only registered names, so the longest suffix that it knows is the organisation's domain.

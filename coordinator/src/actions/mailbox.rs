@@ -175,10 +175,14 @@ impl Poller<'_> {
         if size_bytes as u64 > ARTIFACT_BYTES_MAX {
             return Err(unusable(format!("it has more than {ARTIFACT_BYTES_MAX} bytes")));
         }
-        // A panic of the parser must not end the leader.
-        let read = tokio::task::spawn_blocking(move || (mail::reporter(&mail), mail::headers(&mail), mail));
-        let (reporter, headers, mail) = read.await.map_err(unusable)?;
-        let (reporter, mut headers) = (reporter.map_err(unusable)?, headers.map_err(unusable)?);
+        let read = connect::parser::mail::identify(&mail).await.map_err(|error| {
+            // Each further attempt would be as costly.
+            match error.code.starts_with("limit_") {
+                true => unusable(error),
+                false => error.into(),
+            }
+        })?;
+        let (reporter, mut headers) = (read.reporter.map_err(unusable)?, read.headers.map_err(unusable)?);
         self.check_reporter(&reporter)?;
         let operator = format!("{OPERATOR_PREFIX}{}", self.connection);
         let origin = Origin {

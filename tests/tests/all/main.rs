@@ -11,6 +11,7 @@ mod approval;
 mod bad_input;
 mod certificates;
 mod children;
+mod confined_parser;
 mod credentials;
 mod demo;
 mod docs;

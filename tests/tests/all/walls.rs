@@ -313,6 +313,32 @@ fn what_the_hub_decides_needs_no_io() {
 }
 
 #[test]
+fn only_the_confined_child_parses_mails() {
+    let parsers = [
+        "examine",
+        "delivery",
+        "headers",
+        "parts",
+        "recognize",
+        "reporter",
+        "split_mbox",
+    ];
+    for place in ["coordinator/src", "crates/io/connect/src"] {
+        for (file, line, text) in code_lines(&root().join(place)) {
+            let text = text.replace("parser::mail::", "");
+            let named = parsers
+                .iter()
+                .find(|name| text.contains(&format!("mail::{name}")));
+            assert!(
+                named.is_none() || file.ends_with("parser/mail.rs"),
+                "{}:{line} names mail::{named:?}; use `connect::parser`",
+                file.display()
+            );
+        }
+    }
+}
+
+#[test]
 fn only_storage_and_evidence_write_files() {
     // The configuration is read, never written; identities are written by `certs`.
     let writes = [

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use connect::{codes, parser};
 use engine::access::Permission;
 use engine::command::SubmittedEvidence;
 use engine::events::{Event, Source, read_any};
@@ -209,18 +210,23 @@ async fn read_mail(
         return Ok(None);
     }
     // The permit also limits the number of files in memory.
-    let permit = CpuPermit::acquire(permits).await?;
+    let _permit = CpuPermit::acquire(permits).await?;
     let file = handed.beginning(SUBMISSION_BYTES_MAX).await?;
-    let read = permit.run(move || match mail::recognize(&file).or(declared) {
-        None => Ok((UNKNOWN_MEDIA, None)),
-        Some(kind) => {
-            let headers = mail::headers(&file).map_err(|error| invalid("file", error))?;
-            Ok((kind, Some(headers)))
-        }
-    });
-    let (kind, headers) = read.await?;
-    *media = kind.to_owned();
-    Ok(headers)
+    let identified = parser::mail::identify(&file)
+        .await
+        .map_err(|error| match error.code.as_str() {
+            codes::UNAVAILABLE => ApiError::Internal(error.message),
+            _ => invalid(
+                "file",
+                format!("{error}; to submit it as it is, give --media {UNKNOWN_MEDIA}"),
+            ),
+        })?;
+    let Some(kind) = identified.media.as_deref().or(declared) else {
+        UNKNOWN_MEDIA.clone_into(media);
+        return Ok(None);
+    };
+    kind.clone_into(media);
+    identified.headers.map(Some).map_err(|why| invalid("file", why))
 }
 
 #[cfg(test)]

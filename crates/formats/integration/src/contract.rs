@@ -127,6 +127,18 @@ fn lookups() -> [Contract; 4] {
         &["field", "values"],
     );
     let event = json!({"type": "object", "properties": {"class_uid": count(), "time": count()}, "required": ["class_uid", "time"]});
+    let reputation = |name: &str, schema: Value, required: &[&str]| {
+        let fields = json!({
+            "verdict": one_of(&["malicious", "suspicious", "benign", "unknown"]),
+            "score": {"type": "integer", "minimum": 0, "maximum": 100},
+            "tags": list(&text()),
+            "last_seen_ms": count(),
+            "link": text(),
+            name: schema,
+        });
+        object(fields, required)
+    };
+    let entry = reputation("indicator", json!({}), &["indicator", "verdict", "score"]);
     [
         Contract::new(
             PREFLIGHT,
@@ -144,19 +156,10 @@ fn lookups() -> [Contract; 4] {
             "intel.lookup",
             Effect::Reads,
             object(
-                json!({"type": one_of(&["ip", "domain", "url", "email", "sha256"]), "value": text()}),
+                json!({"type": one_of(&["ip", "domain", "url", "email", "sha256"]), "value": text(), "hosts": list(&text())}),
                 &["type", "value"],
             ),
-            object(
-                json!({
-                    "verdict": one_of(&["malicious", "suspicious", "benign", "unknown"]),
-                    "score": {"type": "integer", "minimum": 0, "maximum": 100},
-                    "tags": list(&text()),
-                    "last_seen_ms": count(),
-                    "link": text(),
-                }),
-                &["verdict", "score"],
-            ),
+            reputation("entries", list(&entry), &["verdict", "score"]),
         ),
         Contract::new(
             "events.search",

@@ -2,12 +2,14 @@
 
 use std::net::IpAddr;
 
+use serde::{Deserialize, Serialize};
+
 use crate::report::{Forwarded, Suspect};
 use crate::tree::Budget;
 use crate::{MailError, byte_text, lines, mbox, outlook};
 
 /// The traces of a mail's delivery.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct Delivery {
     /// The addresses of all `From` headers.
     pub from: Vec<String>,
@@ -22,7 +24,7 @@ pub struct Delivery {
 }
 
 /// The client that a `Received` header names.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hop {
     /// The address that the server saw.
     pub ip: IpAddr,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use values::first_bytes;
 
@@ -18,7 +18,7 @@ const MAIL_ATTACHMENTS_MAX: usize = 100;
 const ADDRESS_BYTES: usize = 320;
 
 /// The output of `email.parse`. Links and attachments include those of attached mails.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct Examined {
     /// Empty if there is none.
     pub subject: String,
@@ -58,7 +58,7 @@ pub struct Examined {
 }
 
 /// An attached file.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct Attachment {
     /// The SHA-256 of the content.
     pub id: String,
@@ -74,10 +74,10 @@ pub struct Attachment {
 }
 
 /// A value with its type in STIX 2.1.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct Observable {
     #[serde(rename = "type")]
-    kind: &'static str,
+    kind: String,
     value: String,
 }
 
@@ -235,7 +235,7 @@ impl Content {
             .chain(hosts)
             .chain(urls.iter().map(|url| ("url", url.as_str())));
         all.map(|(kind, value)| Observable {
-            kind,
+            kind: kind.to_owned(),
             value: first_bytes(value, 4096).to_owned(),
         })
         .collect()

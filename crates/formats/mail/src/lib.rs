@@ -22,7 +22,7 @@ mod tree;
 
 use std::borrow::Cow;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 pub use delivery::{Delivery, Hop, delivery};
 pub use examine::{Attachment, Examined, Observable, examine};
@@ -44,7 +44,7 @@ const ADDRESSES_MAX: usize = 50;
 const HEADER_CHARS_MAX: usize = 1_000;
 
 /// The decoded headers of a mail. Serialized, they are `event.email`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Headers {
     /// The first sender.
     pub from: Option<String>,

@@ -2,7 +2,7 @@
 
 mod quoted;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use self::quoted::Quoted;
 use crate::tree::{Budget, Fields, File, Mail};
@@ -16,7 +16,7 @@ const FORWARD_PREFIXES: &[&str] = &[
 ];
 
 /// How the examined mail was forwarded.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Forwarded {
     /// The file is the mail itself.

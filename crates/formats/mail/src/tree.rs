@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use mail_parser::parsers::MessageStream;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::html::Page;
 use crate::{Headers, MailError, byte_text, mbox, mime, outlook, recognize, rfc822};
@@ -39,7 +39,7 @@ pub(crate) struct File {
 }
 
 /// A header field, unfolded and decoded.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Field {
     /// The name as written.
     pub name: String,

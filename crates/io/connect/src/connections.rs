@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 use toml::Table;
 
 use crate::config::{ConnectionConfig, Keys, missing_files};
-use crate::http::{self, Account, Download, Endpoint};
+use crate::http::{self, Account};
 use crate::{Call, CallError, ConfigError, Connector, Setup, codes};
 
 /// Published integrations by name: each compiled, or why this version cannot compile it. They hide those of the library.
@@ -255,21 +255,6 @@ impl Connections {
     /// Carries out an action over a connection of any kind.
     pub async fn call(&self, name: &str, call: &Call<'_>) -> Result<Value, CallError> {
         self.provider(name, call.action)?.call(call).await
-    }
-
-    /// [`Endpoint::download`] over a connection that speaks HTTP.
-    pub async fn download(
-        &self,
-        name: &str,
-        path: &str,
-        etag: Option<&str>,
-        bytes_max: usize,
-    ) -> Result<Option<Download>, CallError> {
-        let endpoint = match &self.find(name)?.backend {
-            Backend::Integration(account) => account.endpoint.clone(),
-            Backend::Module(_) => self.module::<Endpoint>(name)?,
-        };
-        endpoint.download(path, etag, bytes_max).await
     }
 
     fn find(&self, name: &str) -> Result<&Connection, CallError> {

@@ -5,11 +5,13 @@
 //!
 //! # Invariants
 //! - Addresses come from the configuration only. No playbook, integration or response leads a request to another origin.
+//!   Only the download of a list follows redirects, and takes no credentials along.
+//! - Mails and lists are parsed only by [`parser`], in a confined child.
 //! - A secret is read when it is used, so it can change without a restart. It is never part of a log, error or output.
 //! - A [`CallError`] says whether the call may have had an effect.
 //! - The crate knows nothing of runs and tasks. The caller limits a call's time by dropping its future.
 //!
-//! Absent on purpose: redirects, the proxies of the environment, a cookie store.
+//! Absent on purpose: the proxies of the environment, a cookie store.
 
 pub mod clamd;
 mod config;
@@ -25,6 +27,7 @@ mod ldap;
 pub mod list;
 mod mail_login;
 mod mail_server;
+pub mod parser;
 mod polling;
 mod postgres;
 mod redact;
@@ -38,7 +41,6 @@ pub use connector::{Call, Connector, NOTIFY};
 pub use deadline::ReadDeadline;
 pub(crate) use error::error_chain;
 pub use error::{CallError, codes};
-pub use http::Download;
 pub use polling::watch_polling;
 pub use secret::SecretFile;
 pub(crate) use transport::CONNECT_MAX;

@@ -5,21 +5,17 @@ use std::hash::Hash;
 use std::time::Instant;
 
 use mail::Delivery;
-use mail_auth::common::crypto::Algorithm;
-use mail_auth::dkim::DkimError;
 use mail_auth::dmarc::Policy;
 use mail_auth::dmarc::verify::DmarcParameters;
 use mail_auth::hickory_resolver::proto::rr::RecordType;
 use mail_auth::{
-    AuthenticatedMessage, DkimOutput, DkimResult, DmarcResult, DnsError, Error, Parameters, ResolverCache,
-    SpfOutput, SpfResult, Txt,
+    AuthenticatedMessage, DmarcResult, DnsError, Error, Parameters, ResolverCache, SpfOutput, SpfResult, Txt,
 };
 use serde::Serialize;
 
+use super::dkim::{Checked, DKIM_SIGNATURES_MAX};
 use super::{Dns, spf};
-
-/// Each signature costs a query and a pass over the body.
-const DKIM_SIGNATURES_MAX: usize = 10;
+use crate::CallError;
 
 /// The results, in the words of RFC 8601.
 #[derive(Debug, Default, Serialize)]
@@ -40,7 +36,10 @@ pub struct Authentication {
 
 impl Dns {
     /// Checks the sender against today's records. A resolver that fails gives `temperror`.
-    pub async fn authenticate(&self, delivery: &Delivery) -> Authentication {
+    ///
+    /// # Errors
+    /// The child that checks the signatures did not finish.
+    pub async fn authenticate(&self, delivery: &Delivery) -> Result<Authentication, CallError> {
         let mut result = Authentication {
             domain: delivery
                 .from
@@ -53,17 +52,27 @@ impl Dns {
         let text = delivery
             .signed_text
             .as_deref()
-            .filter(|_| delivery.signatures <= DKIM_SIGNATURES_MAX);
-        let mut message = text.and_then(AuthenticatedMessage::parse).unwrap_or_default();
+            .filter(|_| (1..=DKIM_SIGNATURES_MAX).contains(&delivery.signatures));
+        let checked = match text {
+            Some(text) => self.check_dkim(text).await?,
+            None => Vec::new(),
+        };
+        result.add_dkim(delivery, &checked);
+        let signers: Vec<_> = checked.iter().map(Checked::signature).collect();
+        let signatures: Vec<_> = checked
+            .iter()
+            .zip(&signers)
+            .map(|(one, signer)| one.output(signer))
+            .collect();
         // DMARC must judge the sender that `email.parse` reports.
-        message.from.clone_from(&delivery.from);
-        let signatures = self.authenticator.verify_dkim(&message).await;
-        let signatures: Vec<_> = signatures.into_iter().map(without_weak_pass).collect();
-        result.add_dkim(delivery, &signatures);
+        let message = AuthenticatedMessage {
+            from: delivery.from.clone(),
+            ..AuthenticatedMessage::default()
+        };
         if delivery.from.len() != 1 || result.domain.is_empty() {
             result.dmarc = "permerror";
             result.note("DMARC: the mail does not have exactly one valid sender");
-            return result;
+            return Ok(result);
         }
         let is_complete = spf.is_some() && (delivery.signed_text.is_some() || delivery.signatures == 0);
         let (spf_domain, spf) = spf.unwrap_or_default();
@@ -98,7 +107,7 @@ impl Dns {
             Policy::Quarantine => "quarantine",
             Policy::None | Policy::Unspecified => "none",
         });
-        result
+        Ok(result)
     }
 
     /// The checked domain and the outcome. None if the headers do not allow the check.
@@ -158,47 +167,18 @@ impl Dns {
     }
 }
 
-/// The library passes signatures that use SHA-1 (RFC 8301) or leave out `From` (RFC 6376, 6.1.1).
-fn without_weak_pass(output: DkimOutput<'_>) -> DkimOutput<'_> {
-    let error = match output
-        .signature()
-        .filter(|_| *output.result() == DkimResult::Pass)
-    {
-        Some(signature) if signature.a == Algorithm::RsaSha1 => Error::Dkim(DkimError::UnsupportedAlgorithm),
-        Some(signature) if !signature.h.iter().any(|name| name.eq_ignore_ascii_case("from")) => {
-            Error::NoHeadersFound
-        }
-        _ => return output,
-    };
-    DkimOutput::perm_err(error)
-}
-
 impl Authentication {
     /// Adds a note, cut to the length that the output allows.
     pub fn note(&mut self, text: &str) {
         self.notes.push(values::first_chars(text, 500).to_owned());
     }
 
-    fn add_dkim(&mut self, delivery: &Delivery, signatures: &[DkimOutput<'_>]) {
+    fn add_dkim(&mut self, delivery: &Delivery, signatures: &[Checked]) {
         let mut words = Vec::new();
-        for output in signatures {
-            let domain = output
-                .signature()
-                .map_or("an unknown domain", |signature| &signature.d);
-            let (word, error) = match output.result() {
-                DkimResult::Pass => ("pass", None),
-                // The library calls a changed body neutral. RFC 6376, 6.1.3 calls it a failure.
-                DkimResult::Fail(error)
-                | DkimResult::Neutral(error @ Error::Dkim(DkimError::FailedBodyHashMatch)) => {
-                    ("fail", Some(error))
-                }
-                DkimResult::Neutral(error) => ("neutral", Some(error)),
-                DkimResult::PermError(error) => ("permerror", Some(error)),
-                DkimResult::TempError(error) => ("temperror", Some(error)),
-                DkimResult::None => continue,
-            };
-            words.push(word);
-            match error {
+        for checked in signatures {
+            let domain = checked.domain.as_deref().unwrap_or("an unknown domain");
+            words.push(checked.result.as_str());
+            match &checked.error {
                 Some(error) => self.note(&format!("DKIM of {domain}: {error}")),
                 None => self.dkim_domains.push(domain.to_owned()),
             }
@@ -247,29 +227,4 @@ impl ResolverCache<Box<str>, Txt> for SkippedName {
     }
 
     fn insert(&self, _: Box<str>, _: Txt, _: Instant) {}
-}
-
-#[cfg(test)]
-mod tests {
-    use mail_auth::dkim::Signature;
-
-    use super::*;
-
-    #[test]
-    fn a_signature_must_be_strong_and_cover_the_sender() {
-        for (a, header, passes) in [
-            (Algorithm::RsaSha256, "From", true),
-            (Algorithm::RsaSha256, "To", false),
-            (Algorithm::RsaSha1, "From", false),
-        ] {
-            let h = vec![header.to_owned()];
-            let signature = Signature {
-                a,
-                h,
-                ..Signature::default()
-            };
-            let output = without_weak_pass(DkimOutput::pass().with_signature(&signature));
-            assert_eq!(*output.result() == DkimResult::Pass, passes, "{signature:?}");
-        }
-    }
 }

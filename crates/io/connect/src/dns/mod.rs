@@ -2,6 +2,7 @@
 
 mod authenticate;
 mod block_list;
+pub(crate) mod dkim;
 mod list_codes;
 mod spf;
 

@@ -192,6 +192,24 @@ impl Session<'_> {
     }
 }
 
+/// A client like that of the endpoint, without its certificate.
+pub(super) fn anonymous_client(
+    endpoint: &Endpoint,
+    setup: &Setup<'_>,
+    proxy: Option<&Url>,
+) -> Result<Client, ConfigError> {
+    let transport = &crate::Transport {
+        cert_file: None,
+        key_file: None,
+        ..setup.transport.clone()
+    };
+    client(
+        &Setup { transport, ..*setup },
+        proxy,
+        endpoint.proxy_login.as_ref(),
+    )
+}
+
 pub(super) fn client(
     setup: &Setup<'_>,
     proxy: Option<&Url>,

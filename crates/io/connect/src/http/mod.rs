@@ -3,6 +3,7 @@
 mod auth;
 mod call;
 mod config;
+mod download;
 mod driver;
 mod endpoint;
 mod oauth;
@@ -11,20 +12,20 @@ mod path;
 mod rate;
 mod response;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod tokens;
 
 use async_trait::async_trait;
-use reqwest::header::{ETAG, IF_NONE_MATCH};
-use reqwest::{Method, StatusCode};
+use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 pub(crate) use self::config::{Config, IntegrationConfig};
+pub(crate) use self::download::{Download, Downloader};
 pub(crate) use self::driver::Account;
 pub use self::endpoint::Endpoint;
 pub(crate) use self::oauth::Config as OAuthConfig;
-use self::response::{read_body, status_error};
+use self::response::status_error;
 pub(crate) use self::tokens::Tokens;
 use crate::{Call, CallError, Connector, NOTIFY};
 
@@ -32,15 +33,6 @@ use crate::{Call, CallError, Connector, NOTIFY};
 pub const KIND: &str = "http";
 /// The action that sends any request.
 pub(crate) const ACTION: &str = "http.call";
-
-/// A complete body.
-#[derive(Debug)]
-pub struct Download {
-    /// The content.
-    pub body: Vec<u8>,
-    /// Names this version in the next download.
-    pub etag: Option<String>,
-}
 
 #[async_trait]
 impl Connector for Endpoint {
@@ -79,33 +71,6 @@ impl Connector for Endpoint {
 }
 
 impl Endpoint {
-    /// Fetches a path beneath the URL, or the URL itself if the path is empty. None: `etag` is still current.
-    pub async fn download(
-        &self,
-        path: &str,
-        etag: Option<&str>,
-        bytes_max: usize,
-    ) -> Result<Option<Download>, CallError> {
-        let mut session = self.session()?;
-        let url = match path {
-            "" => session.base.clone(),
-            path => path::beneath(&session.base, path)?,
-        };
-        let mut request = session.request(Method::GET, url);
-        if let Some(etag) = etag {
-            request = request.header(IF_NONE_MATCH, etag);
-        }
-        let response = session.send(request, true).await?;
-        match response.status() {
-            StatusCode::NOT_MODIFIED if etag.is_some() => Ok(None),
-            StatusCode::OK => Ok(Some(Download {
-                etag: response::header(&response, ETAG).map(str::to_owned),
-                body: read_body(response, bytes_max, true).await?,
-            })),
-            _ => Err(status_error(&response, true)),
-        }
-    }
-
     /// Delivers a message to a webhook.
     async fn post_message(&self, call: &Call<'_>) -> Result<Value, CallError> {
         #[derive(Deserialize)]

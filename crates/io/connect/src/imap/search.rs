@@ -13,7 +13,7 @@ use super::identity::Identity;
 use super::reading::{Fetched, Gap, HEADERS_BYTES_MAX};
 use super::session::{Session, UIDS_PER_COMMAND};
 use super::{FAILED_LOGINS_MAX, IMAP_SESSIONS_MAX, Imap, require_listed};
-use crate::{Call, CallError, codes};
+use crate::{Call, CallError, codes, parser};
 
 /// The gaps that an output names.
 const UNSEARCHED_NAMED_MAX: usize = 20;
@@ -231,8 +231,15 @@ impl Query {
         since_ms: i64,
     ) -> Vec<(Fetched, mail::Headers)> {
         let mut matching = BTreeMap::new();
-        for message in session.headers(uids, COMPARED).await {
-            let headers = mail::headers(&message.content).unwrap_or_default();
+        let messages = session.headers(uids, COMPARED).await;
+        let contents: Vec<&[u8]> = messages.iter().map(|message| &message.content[..]).collect();
+        for (message, headers) in messages
+            .iter()
+            .zip(parser::mail::headers_of_each(&contents).await)
+        {
+            let Some(headers) = session.pass_message(message.uid, headers) else {
+                continue;
+            };
             if message.received.as_millisecond() >= since_ms && self.matches(&headers) {
                 matching.insert(message.uid, headers);
             } else if message.content.len() as u64 >= HEADERS_BYTES_MAX {

@@ -50,7 +50,7 @@ pub struct Answer {
     pub(crate) maybe_unread: bool,
     #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// The error in words, or why the list is stale.
+    /// The error in words, why the list is stale, or a warning about the match.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
     #[serde(skip)]
@@ -112,6 +112,28 @@ impl Answer {
         answer.link.take_if(|link| link.len() > TEXT_BYTES);
         answer.last_seen_ms.take_if(|ms| *ms < 0);
         Ok(answer)
+    }
+
+    /// Adds what the provider says of an entry that covers the value. The worst entry decides.
+    pub(crate) fn add_match(&mut self, entry: Answer, matched: &str) {
+        if self.matched.is_none() || (entry.verdict, entry.score) > (self.verdict, self.score) {
+            (self.verdict, self.score) = (entry.verdict, entry.score).max((self.verdict, self.score));
+            self.matched = Some(values::first_bytes(matched, TEXT_BYTES).to_owned());
+            self.message = super::warn_of_private(matched);
+            self.link = entry.link;
+        }
+        self.last_seen_ms = self.last_seen_ms.max(entry.last_seen_ms);
+        for tag in entry.tags {
+            if self.tags.len() < TAGS_KEPT && !self.tags.contains(&tag) {
+                self.tags.push(tag);
+            }
+        }
+    }
+
+    /// Says that the value may be among those that were not read.
+    pub(crate) fn mark_incomplete(&mut self, why: &str) {
+        self.error = Some(super::INCOMPLETE.to_owned());
+        self.message = Some(values::first_bytes(why, TEXT_BYTES).to_owned());
     }
 
     pub(super) fn failure(error: CallError) -> Answer {

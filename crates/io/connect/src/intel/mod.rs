@@ -4,6 +4,7 @@ mod cache;
 mod finding;
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -71,12 +72,32 @@ impl Question {
         }
     }
 
+    /// The host or the mail domain of the value, and for a name its parents. An entry with one of them covers the value.
+    fn hosts(&self) -> Vec<String> {
+        let host = match self.kind {
+            Kind::Email => self.value.rsplit('@').next().map(str::to_owned),
+            _ => self.host(),
+        };
+        let parent = |name: &String| {
+            let (_, parent) = name.split_once('.').filter(|_| name.parse::<IpAddr>().is_err())?;
+            parent.contains('.').then(|| parent.to_owned())
+        };
+        std::iter::successors(host, parent).collect()
+    }
+
     fn sha256(&self) -> String {
         match self.kind {
             Kind::Sha256 => self.value.clone(),
             _ => hex::encode(Sha256::digest(&self.value)),
         }
     }
+}
+
+/// The warning for an entry that includes private addresses.
+pub(crate) fn warn_of_private(entry: &str) -> Option<String> {
+    indicators::is_private(entry).then(|| {
+        format!("warning: the entry {entry} includes private addresses, which your own hosts may have")
+    })
 }
 
 /// Makes look-ups. A clone shares the stored answers.
@@ -124,22 +145,17 @@ impl Intel {
     ) -> Result<Answer, CallError> {
         let key = format!("{provider}/{}/{}", question.kind.name(), question.sha256());
         let call = async {
-            let parameters = json!({"type": question.kind.name(), "value": question.value});
+            let parameters =
+                json!({"type": question.kind.name(), "value": question.value, "hosts": question.hosts()});
             // A server that honours the key would give its old answer to the same key.
             let idempotency_key = &format!("{key}/{}", jiff::Timestamp::now().as_nanosecond());
-            Answer::read(
-                &connections
-                    .call(
-                        provider,
-                        &Call {
-                            action: ACTION,
-                            parameters: &parameters,
-                            idempotency_key,
-                            read_deadline: crate::ReadDeadline::default(),
-                        },
-                    )
-                    .await?,
-            )
+            let call = Call {
+                action: ACTION,
+                parameters: &parameters,
+                idempotency_key,
+                read_deadline: crate::ReadDeadline::default(),
+            };
+            list::entries::judge(&connections.call(provider, &call).await?, question).await
         };
         // A stored answer is the provider's too.
         connections.check_allowed(provider)?;

@@ -7,7 +7,8 @@ use std::time::Duration;
 use serde::Deserialize;
 
 use super::List;
-use super::loader::{Loader, MANIFEST, Source};
+use super::feed::MANIFEST;
+use super::loader::{Loader, Source};
 use crate::config::{deserialize, split_off};
 use crate::{ConfigError, Connector, ModuleConfig, Setup, Transport, http};
 
@@ -101,7 +102,7 @@ impl ModuleConfig for Config {
     fn build(&self, setup: &Setup<'_>) -> Result<Arc<dyn Connector>, ConfigError> {
         let source = match &self.keys.file {
             Some(file) => Source::File(setup.home.join(file)),
-            None => Source::Url(Box::new(http::Endpoint::new(&self.http, setup)?)),
+            None => Source::Url(Box::new(http::Downloader::new(&self.http, setup)?)),
         };
         let loader = match self.is_feed {
             true => Loader::feed(source),

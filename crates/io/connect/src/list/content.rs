@@ -2,49 +2,64 @@
 
 use indicators::{Indicator, Kind, Set};
 use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
 
 use crate::intel::Question;
+use crate::parser::{self, Files, Job, only};
 use crate::{CallError, codes};
 
-#[derive(Debug, Default)]
-pub(super) struct Content {
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Content {
     /// None if there are no indicators.
+    #[serde(skip)]
     set: Option<Set>,
     pub indicators: usize,
     /// Values that look like indicators and were not taken.
     pub unread: usize,
-    /// The place of the first of them.
+    /// The first of them, with its place and the reason.
     pub first_unread: Option<String>,
+    /// The first entry that includes private addresses.
+    pub first_private: Option<String>,
     /// The title of a feed's event.
     pub title: Option<String>,
-    /// When the first indicator expires. The file must then be read again, even if it is unchanged.
+    /// When the next indicator expires or becomes valid. The file must then be read again, even if it is unchanged.
     pub expires_at: Option<Timestamp>,
     is_json: bool,
 }
 
-impl Content {
-    /// Reads a file in any format of the crate `indicators`.
-    pub fn read(body: &[u8], columns: &[String], now: Timestamp) -> Result<Content, CallError> {
+/// Reads a file in any format of the crate `indicators`. It makes the set, unless the list is empty.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ReadList {
+    pub columns: Vec<String>,
+    pub now: Timestamp,
+}
+
+impl Job for ReadList {
+    const NAME: &'static str = "list";
+    type Output = Result<Content, String>;
+
+    fn run(self, files: &[Vec<u8>], made: &mut Files) -> Self::Output {
+        let body = only(files);
         let start = values::text::decode_lossy(&body[..body.len().min(1024)]).to_ascii_lowercase();
         let start = values::text::skip_bom(&start).trim_start();
         // The links and addresses of an error page would pass for indicators.
         if start.starts_with('<') {
-            return Err(garbled("it is a web page or XML"));
+            return Err("it is a web page or XML".into());
         }
-        let mut list = indicators::List::valid_at(now);
-        let report = list.read(body, columns).map_err(garbled)?;
+        let mut list = indicators::List::valid_at(self.now);
+        let report = list
+            .read(body, &self.columns)
+            .map_err(|error| error.to_string())?;
         let is_structured = matches!(report.format, "stix" | "misp");
         let is_only_comments = report.comments > 0 && report.left_out_total + report.unread_total == 0;
         if list.is_empty() && !is_structured && !is_only_comments {
-            return Err(garbled(
-                "it has no indicator; a list that is meant to be empty needs a comment line",
-            ));
+            return Err("it has no indicator; a list that is meant to be empty needs a comment line".into());
         }
         if report.format == "text" && list.unread() > list.len() {
-            return Err(garbled("most of its values cannot be read"));
+            return Err("most of its values cannot be read".into());
         }
         if list.of(Kind::Cidr).iter().any(|network| network.ends_with("/0")) {
-            return Err(garbled("it lists every address"));
+            return Err("it lists every address".into());
         }
         // For a hunt, the reader falls back to the attributes without this flag. They are no reason to block.
         if report
@@ -54,23 +69,36 @@ impl Content {
         {
             list = indicators::List::default();
         }
-        let set = match list.is_empty() {
-            true => None,
-            false => Some(Set::decode(list.encode().map_err(garbled)?).map_err(garbled)?),
-        };
+        if !list.is_empty() {
+            made.push(list.encode().map_err(|error| error.to_string())?);
+        }
+        let first_unread = report.unread.first().filter(|_| list.unread() > 0);
         Ok(Content {
-            set,
+            set: None,
             indicators: list.len(),
             unread: list.unread(),
-            first_unread: report
-                .unread
-                .first()
-                .filter(|_| list.unread() > 0)
-                .map(|entry| entry.place.clone()),
+            first_unread: first_unread
+                .map(|entry| format!("{} (`{}`: {})", entry.place, entry.text, entry.reason)),
+            first_private: report.first_private.filter(|_| !list.is_empty()),
             title: None,
             expires_at: report.expires_at,
             is_json: is_structured || report.format == "json",
         })
+    }
+}
+
+impl Content {
+    /// Has a confined child read the file.
+    pub async fn read(
+        job: &impl Job<Output = Result<Content, String>>,
+        body: &[u8],
+    ) -> Result<Content, CallError> {
+        let (content, made) = parser::run(job, &[body]).await?;
+        let mut content = content.map_err(garbled)?;
+        if let Some(bytes) = made.into_iter().next() {
+            content.set = Some(super::blocking(|| Set::decode(bytes).map_err(garbled)).await?);
+        }
+        Ok(content)
     }
 
     /// Refuses a successor that looks like an error message or a file that was cut off.
@@ -91,29 +119,33 @@ impl Content {
         Ok(())
     }
 
-    /// The entry that is the value, or that covers its `host` or its mail domain.
     pub fn find(&self, question: &Question, host: Option<&str>) -> Option<Indicator> {
-        let (set, value) = (self.set.as_ref()?, question.value.as_str());
-        let find_host = |host: &str| match host.parse() {
-            Ok(address) => set.find_address(address).into_iter().next(),
-            Err(_) => std::iter::successors(Some(host), |name| Some(name.split_once('.')?.1))
-                .find_map(|name| set.find(Kind::Domain, name.as_bytes())),
-        };
-        let itself = match question.kind {
-            values::Kind::Sha256 => set.find(Kind::Sha256, &hex::decode(value).ok()?),
-            values::Kind::Email => set
-                .find(Kind::Email, value.as_bytes())
-                .or_else(|| find_host(value.rsplit_once('@')?.1)),
-            // This also finds a listed URL that a redirector wraps. A domain that the URL only mentions does not count.
-            values::Kind::Url if set.has(Kind::Url) => set.find(Kind::Url, value.as_bytes()).or_else(|| {
-                set.find_in_text(value.as_bytes())
-                    .into_iter()
-                    .find(|found| found.kind == Kind::Url)
-            }),
-            _ => None,
-        };
-        itself.or_else(|| find_host(host?))
+        find(self.set.as_ref()?, question, host)
     }
+}
+
+/// The entry that is the value, or that covers its `host` or its mail domain.
+pub(super) fn find(set: &Set, question: &Question, host: Option<&str>) -> Option<Indicator> {
+    let value = question.value.as_str();
+    let find_host = |host: &str| match host.parse() {
+        Ok(address) => set.find_address(address).into_iter().next(),
+        Err(_) => std::iter::successors(Some(host), |name| Some(name.split_once('.')?.1))
+            .find_map(|name| set.find(Kind::Domain, name.as_bytes())),
+    };
+    let itself = match question.kind {
+        values::Kind::Sha256 => set.find(Kind::Sha256, &hex::decode(value).ok()?),
+        values::Kind::Email => set
+            .find(Kind::Email, value.as_bytes())
+            .or_else(|| find_host(value.rsplit_once('@')?.1)),
+        // This also finds a listed URL that a redirector wraps. A domain that the URL only mentions does not count.
+        values::Kind::Url if set.has(Kind::Url) => set.find(Kind::Url, value.as_bytes()).or_else(|| {
+            set.find_in_text(value.as_bytes())
+                .into_iter()
+                .find(|found| found.kind == Kind::Url)
+        }),
+        _ => None,
+    };
+    itself.or_else(|| find_host(host?))
 }
 
 pub(super) fn garbled(why: impl ToString) -> CallError {
@@ -129,7 +161,17 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Result<Content, CallError> {
-        Content::read(text.as_bytes(), &[], "2026-06-01T00:00:00Z".parse().unwrap())
+        read_at(text.as_bytes(), "2026-06-01T00:00:00Z".parse().unwrap())
+    }
+
+    fn read_at(body: &[u8], now: Timestamp) -> Result<Content, CallError> {
+        let job = ReadList {
+            columns: Vec::new(),
+            now,
+        };
+        tokio::runtime::Runtime::new()
+            .unwrap()
+            .block_on(Content::read(&job, body))
     }
 
     fn find(content: &Content, kind: &str, value: &str) -> String {
@@ -215,12 +257,57 @@ mod tests {
         assert_eq!((commented.indicators, commented.expires_at), (1, stix.expires_at));
         let text = format!("\u{feff}{}", json!({"type": "bundle", "objects": objects}));
         let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        assert_eq!(Content::read(&utf16, &[], Timestamp::MAX).unwrap().indicators, 0);
+        assert_eq!(read_at(&utf16, Timestamp::MAX).unwrap().indicators, 0);
         assert_eq!(stix.expires_at, "2027-01-01T00:00:00Z".parse().ok());
 
         let event =
             json!({"Event": {"Attribute": [{"type": "ip-dst", "value": "192.0.2.3", "to_ids": false}]}});
         assert_eq!(read(&event.to_string()).unwrap().indicators, 0);
+    }
+
+    #[tokio::test]
+    async fn the_test_of_a_list_warns_of_unread_and_private_entries() {
+        let files = [("list", "192.0.2.1\n10.0.0.0/8\n192.0.2.300\n")];
+        let tool = crate::http::tests::mock::Tool::with_files("kind = 'list'\nfile = 'list'", &files);
+        let detail = tool.preflight().await.unwrap();
+        assert!(
+            detail.contains("line 3 (`192.0.2.300`") && detail.contains("10.0.0.0/8"),
+            "{detail}"
+        );
+        let answer = tool
+            .call("intel.lookup", json!({"type": "ip", "value": "10.1.1.1"}))
+            .await
+            .unwrap();
+        assert!(answer["message"].to_string().contains("private"), "{answer}");
+    }
+
+    #[tokio::test]
+    async fn a_broken_entry_of_a_feed_does_not_keep_the_others_out() {
+        let uuid = "5e8f0b0a-0000-4000-8000-000000000001";
+        let manifest = json!({uuid: {"timestamp": 1}, "generated": "today"}).to_string();
+        let event =
+            json!({"Event": {"Attribute": [{"type": "ip-dst", "value": "192.0.2.3", "to_ids": true}]}});
+        let files = [
+            ("manifest.json", manifest.as_str()),
+            (&format!("{uuid}.json"), &event.to_string()),
+        ];
+        let tool =
+            crate::http::tests::mock::Tool::with_files("kind = 'list'\nfile = 'manifest.json'", &files);
+        assert!(
+            tool.preflight()
+                .await
+                .unwrap_err()
+                .message
+                .contains("`generated`")
+        );
+        let answer = tool
+            .call("intel.lookup", json!({"type": "ip", "value": "192.0.2.3"}))
+            .await
+            .unwrap();
+        assert!(
+            answer["verdict"] == "malicious" && answer["stale"] == true,
+            "{answer}"
+        );
     }
 
     #[test]

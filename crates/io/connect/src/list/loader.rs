@@ -9,27 +9,28 @@ use std::time::Duration;
 use futures::StreamExt;
 use indicators::INDICATORS_MAX;
 use jiff::Timestamp;
-use serde::Deserialize;
-use serde_json::Value;
-use values::text::decode_lossy;
 
 use super::blocking;
-use super::content::{Content, garbled};
-use crate::http::Endpoint;
-use crate::{CallError, Download, codes};
+use super::content::{Content, ReadList, garbled};
+use super::feed::{Listing, MANIFEST, ReadEvent, ReadManifest};
+use crate::http::{Download, Downloader};
+use crate::{CallError, codes, parser};
 
-/// The index of a MISP feed.
-pub(super) const MANIFEST: &str = "manifest.json";
 /// A list, or one file of a feed.
 const INTEL_FILE_BYTES_MAX: usize = 100 << 20;
 /// How long one file may take.
 const INTEL_DOWNLOAD_MAX: Duration = Duration::from_secs(120);
 const FEED_EVENTS_MAX: usize = 20_000;
 const CONCURRENT_DOWNLOADS: usize = 4;
+/// The errors that say nothing of the other events of a feed.
+#[rustfmt::skip]
+const OF_ONE_EVENT: [&str; 7] = [
+    codes::BAD_ANSWER, codes::NOT_FOUND, codes::TOO_LARGE, codes::TIMEOUT, "crashed", "limit_cpu", "limit_memory",
+];
 
 pub(super) enum Source {
     File(PathBuf),
-    Url(Box<Endpoint>),
+    Url(Box<Downloader>),
 }
 
 pub(super) struct Loader {
@@ -49,13 +50,6 @@ enum Layout {
 
 /// The events of a feed by UUID, each with its entry in the manifest.
 type Events = BTreeMap<String, (Listing, Arc<Content>)>;
-
-#[derive(Deserialize)]
-struct Listing {
-    info: Option<String>,
-    /// Changes with the event. MISP writes it as a number or as text.
-    timestamp: Value,
-}
 
 impl Loader {
     pub fn single(source: Source, columns: Vec<String>, may_shrink: bool) -> Loader {
@@ -106,7 +100,7 @@ impl Loader {
                 content,
             } => {
                 let columns = columns.clone();
-                let new = blocking(move || Content::read(&body, &columns, now)).await?;
+                let new = Content::read(&ReadList { columns, now }, &body).await?;
                 if let Some(old) = content {
                     old.check_successor(&new, *may_shrink || has_expired)?;
                 }
@@ -119,8 +113,8 @@ impl Loader {
 }
 
 async fn load_feed(source: &Source, manifest: Vec<u8>, events: &mut Events) -> Result<(), CallError> {
-    let mut listed = blocking(move || read_manifest(&manifest)).await?;
-    events.retain(|uuid, _| listed.contains_key(uuid));
+    let (mut listed, broken) = read_manifest(&manifest).await?;
+    events.retain(|uuid, _| listed.contains_key(uuid) || broken.contains(uuid));
     listed.retain(|uuid, new| {
         events
             .get(uuid)
@@ -130,7 +124,12 @@ async fn load_feed(source: &Source, manifest: Vec<u8>, events: &mut Events) -> R
     let mut loading = futures::stream::iter(listed)
         .map(|(uuid, listing)| async move { (load_event(source, &uuid).await, uuid, listing) })
         .buffer_unordered(CONCURRENT_DOWNLOADS);
-    let mut result = Ok(());
+    let mut result = broken.first().map_or(Ok(()), |name| {
+        let name = values::first_chars(name, 40);
+        Err(garbled(format!(
+            "the entry `{name}` of {MANIFEST} is not that of an event"
+        )))
+    });
     while let Some((content, uuid, listing)) = loading.next().await {
         match content {
             Ok(mut content) => {
@@ -145,9 +144,7 @@ async fn load_feed(source: &Source, manifest: Vec<u8>, events: &mut Events) -> R
                 events.insert(uuid, (listing, Arc::new(content)));
             }
             // One broken event does not keep the others out. A server in trouble is left alone.
-            Err(error)
-                if [codes::BAD_ANSWER, codes::NOT_FOUND, codes::TOO_LARGE].contains(&error.code.as_str()) =>
-            {
+            Err(error) if OF_ONE_EVENT.contains(&error.code.as_str()) => {
                 result = Err(CallError {
                     message: format!("event {uuid}: {error}"),
                     ..error
@@ -159,44 +156,39 @@ async fn load_feed(source: &Source, manifest: Vec<u8>, events: &mut Events) -> R
     result
 }
 
-fn read_manifest(body: &[u8]) -> Result<BTreeMap<String, Listing>, CallError> {
-    // The names become paths.
-    let is_uuid =
-        |name: &String| name.len() == 36 && name.bytes().all(|byte| byte == b'-' || byte.is_ascii_hexdigit());
-    match serde_json::from_str::<BTreeMap<String, Listing>>(&decode_lossy(body)) {
-        Ok(listed) if listed.len() > FEED_EVENTS_MAX => Err(CallError::failed(
-            codes::TOO_LARGE,
-            format!("the feed has more than {FEED_EVENTS_MAX} events"),
-        )),
-        Ok(listed) if !listed.is_empty() && listed.keys().all(is_uuid) => Ok(listed),
-        Ok(_) => Err(garbled(format!(
-            "{MANIFEST} does not list the events of a MISP feed by their UUIDs"
-        ))),
-        Err(error) => Err(garbled(format!(
-            "{MANIFEST} does not list the events of a MISP feed: {error}"
-        ))),
+/// The events, and the names of the entries that are not valid.
+async fn read_manifest(body: &[u8]) -> Result<(BTreeMap<String, Listing>, Vec<String>), CallError> {
+    let entries = parser::run(&ReadManifest, &[body]).await?.0.map_err(garbled)?;
+    if entries.len() > FEED_EVENTS_MAX {
+        let message = format!("the feed has more than {FEED_EVENTS_MAX} events");
+        return Err(CallError::failed(codes::TOO_LARGE, message));
     }
+    let (mut listed, mut broken) = (BTreeMap::new(), Vec::new());
+    for (name, entry) in entries {
+        // The names become paths.
+        let is_uuid = name.len() == 36 && name.bytes().all(|byte| byte == b'-' || byte.is_ascii_hexdigit());
+        match entry.filter(|_| is_uuid) {
+            Some(listing) => listed.extend([(name, listing)]),
+            None => broken.push(name),
+        }
+    }
+    if listed.is_empty() {
+        return Err(garbled(format!(
+            "{MANIFEST} does not list the events of a MISP feed by their UUIDs"
+        )));
+    }
+    Ok((listed, broken))
 }
 
 async fn load_event(source: &Source, uuid: &str) -> Result<Content, CallError> {
-    #[derive(Deserialize)]
-    #[serde(rename_all = "PascalCase")]
-    struct File {
-        event: Event,
-    }
-    #[derive(Default, Deserialize)]
-    #[serde(default, rename_all = "PascalCase")]
-    struct Event {
-        attribute: Vec<serde::de::IgnoredAny>,
-        object: Vec<serde::de::IgnoredAny>,
-    }
     let download = source.fetch(Some(&format!("{uuid}.json")), None).await?;
     let body = download.map(|download| download.body).unwrap_or_default();
-    blocking(move || match serde_json::from_str(&decode_lossy(&body)) {
-        Ok(File { event }) if event.attribute.is_empty() && event.object.is_empty() => Ok(Content::default()),
-        Ok(_) => Content::read(&body, &[], Timestamp::now()),
-        Err(error) => Err(garbled(format!("it is not a MISP event: {error}"))),
-    })
+    Content::read(
+        &ReadEvent {
+            now: Timestamp::now(),
+        },
+        &body,
+    )
     .await
 }
 

@@ -4,7 +4,9 @@
 //! and each answer then says that it is stale.
 
 mod config;
-mod content;
+pub(crate) mod content;
+pub(crate) mod entries;
+pub(crate) mod feed;
 mod loader;
 
 use std::sync::Arc;
@@ -123,19 +125,18 @@ impl Loaded {
         };
         let unread = self.parts.iter().find_map(|part| part.first_unread.as_ref());
         let unread = unread.filter(|_| hits.is_empty() && !accept_unread).map(|place| {
-            format!(
-                "the list has unread values, first at {place}; `cordon hunt --dry-run FILE` names them. \
-                 Correct them, or set accept_unread = true"
-            )
+            format!("the list has unread values; correct them, or set accept_unread = true. The first is at {place}")
         });
+        let matched = hits.first().map(|(_, indicator)| indicator.value.clone());
+        let private = matched.as_deref().and_then(intel::warn_of_private);
         Ok(Answer {
             maybe_unread: unread.is_some(),
             verdict: Some(verdict),
             score: Some(score),
             tags: hits.iter().filter_map(|(part, _)| part.title.clone()).collect(),
-            matched: hits.into_iter().next().map(|(_, indicator)| indicator.value),
+            matched,
             stale: problem.is_some(),
-            message: problem.map(|problem| problem.message).or(unread),
+            message: problem.map(|problem| problem.message).or(unread).or(private),
             ..Answer::default()
         })
     }
@@ -187,8 +188,20 @@ impl Connector for List {
         let loaded = self.refresh().await;
         let indicators: usize = loaded.parts.iter().map(|part| part.indicators).sum();
         let unread: usize = loaded.parts.iter().map(|part| part.unread).sum();
-        let summary =
+        let mut summary =
             format!("the list is fresh; indicators: {indicators}, values that were not read: {unread}");
+        if let Some(first) = loaded.parts.iter().find_map(|part| part.first_unread.as_ref()) {
+            summary += &format!(", first at {first}");
+            if !self.accept_unread {
+                summary += "; warning: answers without a match are incomplete until you correct them, or set accept_unread = true";
+            }
+        }
+        let private = loaded.parts.iter().find_map(|part| part.first_private.as_deref());
+        summary.extend(
+            private
+                .and_then(intel::warn_of_private)
+                .map(|warning| format!("; {warning}")),
+        );
         loaded.problem().map_or(Ok(summary), Err)
     }
 }

@@ -146,6 +146,10 @@ impl Tool {
         self.connections.call("tool", &call).await
     }
 
+    pub(crate) async fn preflight(&self) -> Result<String, CallError> {
+        self.connections.get("tool")?.preflight().await
+    }
+
     pub async fn send(&self, method: &str) -> Result<Value, CallError> {
         self.call("http.call", json!({"method": method, "path": "/x"}))
             .await

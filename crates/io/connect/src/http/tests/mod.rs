@@ -2,7 +2,7 @@
 
 mod credentials;
 mod integrations;
-mod mock;
+pub(crate) mod mock;
 
 use std::time::Duration;
 
@@ -106,8 +106,17 @@ async fn a_call_beyond_the_rate_is_not_sent() {
 async fn a_download_is_whole_or_an_error() {
     let whole = answer(200, &["etag: \"v1\""], "0123456789");
     let mock = Mock::start(&[whole.clone(), answer(304, &[], ""), whole, half_a_body()]).await;
-    let tool = Tool::new(&mock.url, "");
-    let get = |etag, bytes_max| tool.connections.download("tool", "", etag, bytes_max);
+    let config = super::Config {
+        url: Some(mock.url.clone()),
+        ..super::Config::default()
+    };
+    let setup = crate::Setup {
+        name: "tool",
+        home: ".".as_ref(),
+        transport: &crate::Transport::default(),
+    };
+    let downloader = super::Downloader::new(&config, &setup).unwrap();
+    let get = |etag, bytes_max| downloader.download("", etag, bytes_max);
     let first = get(None, 10).await.unwrap().unwrap();
     assert_eq!(first.body, b"0123456789");
     assert!(get(first.etag.as_deref(), 10).await.unwrap().is_none());
