@@ -5,6 +5,7 @@ summary: Looks a value up among the STIX indicators of a TAXII 2.1 collection
 tried_against: medallion 3.0. The examples are model-written after its answers.
 settings:
   collection: {about: the id of the collection}
+  accept_unread: {about: "ignores patterns with LIKE or MATCHES, which otherwise make an answer without a match incomplete", default: false}
 headers: {Accept: application/taxii+json;version=2.1}
 error_message: ${coalesce(response.json.description, response.json.title)}
 errors:  # An empty collection is `{}`, so only the type shows that a TAXII server answered.
@@ -18,11 +19,20 @@ preflight:
       method: GET
       path: /collections/${settings.collection}/
       errors: [{when: "!response.json.can_read", code: denied, message: the account cannot read the collection}]
+    objects: {method: GET, path: "/collections/${settings.collection}/objects/", query: {"match[type]": indicator, limit: 1}}
   output: {detail: "the collection `${steps.collection.title}` can be read"}
 
 actions:
   intel.lookup:
     steps:
+      hosts: {result: "${coalesce(with.hosts, [])}"}
+      # A pattern that covers the value has one of these texts. A URL may be within a redirector's link.
+      marks:
+        result: >-
+          ${[with.value.lowerAscii()] + steps.hosts + (with.type != "url" ? []
+            : with.value.lowerAscii().replace("%2f", "/").split("//").map(s, s.extract("^[a-z0-9-]+[.][a-z0-9.-]+")).filter(s, s != null))}
+      # A network that holds an address begins like it.
+      starts: {result: '${steps.hosts.filter(h, canonical("ip", h) != null).map(h, h.extract("^[^.:]*[.:]"))}'}
       found:
         method: GET
         path: /collections/${settings.collection}/objects/
@@ -33,29 +43,34 @@ actions:
             next: ${coalesce(response.json.next)}
             added_after: '${has(response.json.next) ? null : response.headers["x-taxii-date-added-last"]}'
           max: 1000
-        # A pattern counts if it is comparisons joined by OR, one of which names the value or its network.
+        # This only keeps the output small: it drops the patterns that cannot cover the value. Cordon compares the others.
         result: >-
-          ${coalesce(response.json.objects, []).filter(i,
-            coalesce(i.pattern_type) == "stix" && !i.pattern.matches(" (AND|FOLLOWEDBY|REPEATS) ")
-            && i.pattern.split(" OR ")
-              .map(c, c.extract("(?i)(?:value|SHA-?256'?) *(?:=|ISSUBSET) *'(.*)'")).filter(v, v != null)
-              .exists(v, canonical(with.type, v.replace("\\'", "'").replace("\\\\", "\\")) == with.value
-                || with.type == "ip" && v.contains("/") && canonical("cidr", v) != null && v.containsIP(with.value)))}
-      valid:
+          ${coalesce(response.json.objects, []).filter(i, coalesce(i.pattern_type, "stix") == "stix"
+            && [i.pattern.lowerAscii().replace("[.]", ".")].exists(p,
+              steps.marks.exists(m, p.contains(m))
+              || steps.starts.exists(s, p.contains(s) && (s.endsWith(":") || p.matches("/([0-9]|[12][0-9]|3[01])[^0-9]|[0-9]-[0-9]")))
+              || p.matches("[^ -~\\s]|[[({](dot|at|[.@])[])}]|/[0-7]'")
+              || !settings.accept_unread && p.matches("value +(like|matches) ")))}
+      # An exit node of Tor, for example, is listed without being malicious.
+      scored:
         result: >-
-          ${steps.found.filter(i, !coalesce(i.revoked, false) && !("benign" in coalesce(i.indicator_types, []))
-            && unixMillis(i.valid_from) <= call.now_ms && (!has(i.valid_until) || unixMillis(i.valid_until) > call.now_ms))}
-      score: {result: "${([0] + steps.valid.map(i, coalesce(i.confidence, 75))).max()}"}
+          ${steps.found.map(i, {"i": i, "score": [coalesce(i.confidence, 75),
+            size(coalesce(i.indicator_types, [])) > 0 && i.indicator_types.all(t, t in ["anonymization", "anomalous-activity"]) ? 50 : 100].min()})}
     output:
-      verdict: '${steps.score >= 70 ? "malicious" : size(steps.valid) > 0 ? "suspicious" : "unknown"}'
-      score: ${steps.score}
-      tags: ${steps.valid.map(i, coalesce(i.labels, [])).flatten().distinct().take(64)}
+      verdict: unknown
+      score: 0
+      entries: >-
+        ${steps.scored.map(s, {
+          "indicator": {"type": "indicator", "pattern": s.i.pattern, "revoked": coalesce(s.i.revoked),
+            "valid_from": coalesce(s.i.valid_from), "valid_until": coalesce(s.i.valid_until),
+            "indicator_types": coalesce(s.i.indicator_types, []) + coalesce(s.i.labels, []).filter(l, l == "benign")},
+          "verdict": s.score >= 70 ? "malicious" : "suspicious", "score": s.score, "tags": coalesce(s.i.labels, []).take(12)})}
 
 examples:
   a network on the second page:
     action: intel.lookup
     settings: {collection: c1}
-    with: {type: ip, value: 192.0.2.66}
+    with: {type: ip, value: 192.0.2.66, hosts: [192.0.2.66]}
     exchanges:
       - request: {method: GET, path: /collections/c1/objects/, query: {"match[type]": indicator}}
         response: {headers: &taxii {Content-Type: application/taxii+json;version=2.1}, json: {more: true, next: p2, objects: []}}
@@ -69,24 +84,27 @@ examples:
                 valid_from: &past "2025-01-01T00:00:00Z"
                 confidence: 85
                 labels: [brute-force]
-    output: {verdict: malicious, score: 85, tags: [brute-force]}
-  revoked, expired, negated and partial matches do not count:
+    output: {entries: [{verdict: malicious, score: 85, tags: [brute-force]}]}
+  only patterns that may cover the value are passed on:
     action: intel.lookup
     settings: {collection: c1}
-    with: {type: ip, value: 192.0.2.6}
+    with: {type: ip, value: 192.0.2.6, hosts: [192.0.2.6]}
     exchanges:
       - request: {method: GET}
         response:
           headers: *taxii
           json:
             objects:
-              - {pattern_type: stix, valid_from: *past, pattern: "[ipv4-addr:value = '192.0.2.6']", revoked: true}
-              - {pattern_type: stix, valid_from: *past, pattern: "[ipv4-addr:value = '192.0.2.6']", valid_until: *past}
-              - {pattern_type: stix, valid_from: *past, pattern: "[ipv4-addr:value != '192.0.2.6']"}
-              - {pattern_type: stix, valid_from: *past, pattern: "[ipv4-addr:value = '192.0.2.66']"}
-              - {pattern_type: stix, valid_from: *past, pattern: "[process:pid = 1] AND [ipv4-addr:value = '192.0.2.6']"}
-    output: {verdict: unknown, score: 0}
+              - {pattern_type: stix, pattern: "[ipv4-addr:value = '192.0.2.6']", revoked: true, valid_until: *past}
+              - {pattern_type: stix, pattern: "[ipv4-addr:value = '192.0.2.7/32']"}
+              - {pattern_type: yara, pattern: "rule x { strings: $a = \"192.0.2.6\" condition: $a }"}
+              - pattern_type: stix
+                pattern: "[network-traffic:dst_ref.type = 'ipv4-addr' AND network-traffic:dst_ref.value = '192.0.2.6']"
+                indicator_types: [anonymization]
+    output: {entries: [{indicator: {revoked: true, valid_until: *past}}, {verdict: suspicious, score: 50}]}
   the collection can be read:
     action: preflight
     settings: {collection: c1}
-    exchanges: [{request: {method: GET, path: /collections/c1/}, response: {headers: *taxii, json: {title: Bad, can_read: true}}}]
+    exchanges:
+      - {request: {method: GET, path: /collections/c1/}, response: {headers: *taxii, json: {title: Bad, can_read: true}}}
+      - {request: {method: GET, path: /collections/c1/objects/}, response: {headers: *taxii, json: {}}}

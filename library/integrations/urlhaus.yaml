@@ -28,10 +28,12 @@ actions:
           url: '${steps.resource == "url" ? with.value : null}'
           host: '${steps.resource == "host" ? with.value : null}'
           sha256_hash: '${steps.resource == "payload" ? with.value : null}'
-      score:  # Large shared hosts serve malware too, so a host is only suspicious.
+      # Large shared hosts serve malware too. And URLhaus keeps whatever a listed URL served, also harmless files.
+      score:
         result: >-
-          ${steps.report.query_status == "no_results" ? 0 : steps.resource != "host" ? 100
-          : steps.report.urls.exists(u, u.url_status == "online") ? 70 : 30}
+          ${steps.report.query_status == "no_results" ? 0 : steps.resource == "url" ? 100
+          : steps.resource == "host" ? (steps.report.urls.exists(u, u.url_status == "online") ? 70 : 30)
+          : coalesce(steps.report.signature) != null || double(coalesce(steps.report.virustotal.percent, 0)) >= 10.0 ? 100 : 30}
     output:
       verdict: '${steps.score == 100 ? "malicious" : steps.score > 0 ? "suspicious" : "unknown"}'
       score: ${steps.score}
@@ -51,6 +53,16 @@ examples:
     with: {type: domain, value: example.org}
     exchanges: [{request: {method: POST, path: /v1/host/}, response: {json: {query_status: ok, urls: [{url_status: offline}]}}}]
     output: {verdict: suspicious, score: 30}
+  a file that no scanner knows as malware:
+    action: intel.lookup
+    with: &file {type: sha256, value: ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb}
+    exchanges: [{request: {method: POST, path: /v1/payload/}, response: {json: {query_status: ok, signature: null, virustotal: null}}}]
+    output: {verdict: suspicious, score: 30}
+  a file that many scanners detect:
+    action: intel.lookup
+    with: *file
+    exchanges: [{request: {method: POST}, response: {json: {query_status: ok, virustotal: {result: 17 / 69, percent: "24.64"}}}}]
+    output: {verdict: malicious, score: 100}
   not listed:
     action: intel.lookup
     with: {type: ip, value: 192.0.2.1}
