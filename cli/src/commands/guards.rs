@@ -41,6 +41,7 @@ pub async fn restrict(out: Output, client: &mut Client, args: RestrictConnection
         ..Default::default()
     };
     let request = v1::SetPolicyRequest {
+        signed: None,
         change: Some(v1::Policy {
             guards: Some(guards),
             ..Default::default()
