@@ -142,6 +142,25 @@ fn signed_by_the_requester_in_a_team_of_one() {
 }
 
 #[test]
+fn signed_with_a_key_that_has_a_passphrase() {
+    let mut computer = cluster(0);
+    let run = start_kill(&mut computer);
+    until_asked(&computer, 1);
+    let unlocked = |line: &str| {
+        let mut command = computer.command(line);
+        let output = command.env("CORDON_PASSPHRASE", "secret").output().unwrap();
+        assert!(output.status.success(), "{line}: {output:?}");
+    };
+    unlocked("auth passphrase");
+    // It makes a new key, which keeps the passphrase and the mark.
+    unlocked("up");
+    computer.refused("approval approve 1 --reason seen", 7, "has a passphrase");
+    unlocked("approval approve 1 --reason seen");
+    unlocked(&format!("run watch {run}"));
+    assert!(!is_alive(&mut computer));
+}
+
+#[test]
 fn signed_by_two_marked_approvers_and_not_by_others() {
     let mut computer = cluster(2);
     for (name, mark) in [("ann", "--approver"), ("ben", "--approver"), ("cy", "")] {

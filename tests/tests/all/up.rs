@@ -24,7 +24,7 @@ impl Computer {
         }
     }
 
-    fn command(&self, line: &str) -> Command {
+    pub fn command(&self, line: &str) -> Command {
         let mut command = Command::new(executable());
         command
             .args(line.split_whitespace())
