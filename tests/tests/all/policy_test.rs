@@ -14,7 +14,8 @@ use crate::support::{desk::Desk, on_loopback};
 /// Each command that calls the cluster, with the arguments that change the answer.
 const LINES: &str = include_str!("policy_test.txt");
 /// Codes and words of refusals that `policy test` foresees, but that do not exit with 5.
-const REFUSALS: [&str; 4] = [
+const REFUSALS: [&str; 5] = [
+    "--host: there is no agent",
     "own_role",
     "approval_late",
     "approval_repeated",
@@ -172,6 +173,7 @@ fn write_files(world: &World) -> Result<()> {
             "marker.yar",
             "rule marker { strings: $a = \"marker\" condition: $a }",
         ),
+        ("agent.deb", "!<arch>\ndebian-binary"),
         ("iocs.txt", "192.0.2.1\n"),
         ("event.json", "{\"what\": 1}\n"),
         (
