@@ -135,9 +135,9 @@ impl Operators {
         };
         let asked = self.control.query(|state| {
             let approval = state.approval(id)?;
-            let run = state.run(&approval.run)?;
-            let form = match &run.declared(approval.step).kind {
-                Kind::Ask { form, .. } => form.clone(),
+            let run = state.run(&approval.run);
+            let form = match run.map(|run| &run.declared(approval.step).kind) {
+                Some(Kind::Ask { form, .. }) => form.clone(),
                 _ => BTreeMap::new(),
             };
             let defaults = approval
@@ -147,7 +147,7 @@ impl Operators {
             Some((form, defaults))
         });
         let (form, defaults) = asked.await?.ok_or_else(|| not_found("approval", id))?;
-        // A gate has no form. The state machine refuses this kind of answer for it.
+        // A gate or a change has no form. The state machine refuses this kind of answer for them.
         let Some(defaults) = defaults else {
             return Ok(given);
         };
