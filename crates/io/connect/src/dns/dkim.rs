@@ -11,7 +11,9 @@ use mail_auth::common::parse::TxtRecordParser as _;
 use mail_auth::common::resolver::ToFqdn as _;
 use mail_auth::common::verify::{DomainKey, VerifySignature as _};
 use mail_auth::dkim::{DkimError, Signature};
+use mail_auth::hickory_resolver::TokioResolver;
 use mail_auth::hickory_resolver::config::{ResolveHosts, ResolverConfig, ResolverOpts};
+use mail_auth::hickory_resolver::net::runtime::TokioRuntimeProvider;
 use mail_auth::hickory_resolver::proto::op::ResponseCode;
 use mail_auth::hickory_resolver::proto::rr::{Name, RData, RecordType};
 use mail_auth::{
@@ -142,10 +144,7 @@ impl Job for Verify {
             .into_iter()
             .map(|(name, records)| (name.into(), key(records)));
         let keys = Keys(keys.collect());
-        let mut options = ResolverOpts::default();
-        options.use_hosts_file = ResolveHosts::Never;
-        let verifier = MessageAuthenticator::new(ResolverConfig::from_name_servers(Vec::new()), options);
-        let verifier = verifier.map_err(|error| error.to_string())?;
+        let verifier = offline_verifier().map_err(|error| error.to_string())?;
         let verifying = verifier.verify_dkim(Parameters::new(&message).with_txt_cache(&keys));
         let outputs = verifying
             .now_or_never()
@@ -153,6 +152,22 @@ impl Job for Verify {
         let outputs = outputs.into_iter().map(without_weak_pass);
         Ok(outputs.filter_map(|output| Checked::of(&output)).collect())
     }
+}
+
+/// The library verifies only with a resolver. This one has no server, and opens no file for hosts or authorities.
+fn offline_verifier() -> Result<MessageAuthenticator, Box<dyn std::error::Error>> {
+    let mut options = ResolverOpts::default();
+    options.use_hosts_file = ResolveHosts::Never;
+    let tls =
+        rustls::ClientConfig::builder_with_provider(rustls::crypto::aws_lc_rs::default_provider().into())
+            .with_safe_default_protocol_versions()?
+            .with_root_certificates(rustls::RootCertStore::empty())
+            .with_no_client_auth();
+    let config = ResolverConfig::from_name_servers(Vec::new());
+    let resolver = TokioResolver::builder_with_config(config, TokioRuntimeProvider::default());
+    Ok(MessageAuthenticator(
+        resolver.with_options(options).with_tls_config(tls).build()?,
+    ))
 }
 
 /// The first record that is a key, or why there is none.
