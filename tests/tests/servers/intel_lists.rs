@@ -47,7 +47,8 @@ async fn check_formats(cordon: &Cordon) -> Result<()> {
     let listed = lookup(cordon, "ip", "127.0.67.200", "ips").await?;
     assert_eq!(
         listed["answers"],
-        json!([{"provider": "ips", "verdict": "malicious", "score": 100, "matched": "127.0.67.0/24"}])
+        json!([{"provider": "ips", "verdict": "malicious", "score": 100, "matched": "127.0.67.0/24",
+            "message": "warning: the entry 127.0.67.0/24 includes private addresses, which your own hosts may have"}])
     );
     let unlisted = lookup(cordon, "ip", "127.0.68.1", "ips").await?;
     assert!(

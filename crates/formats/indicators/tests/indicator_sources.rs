@@ -755,6 +755,7 @@ fn a_line_that_is_not_understood_is_unread() {
             "192.0.2.1 !line 2",
         ),
         ("Item # 1: 192.0.2.1", "192.0.2.1"),
+        ("192.0.2.1\nYour ID: $H", "192.0.2.1 !line 2"),
     ]);
 }
 

@@ -85,7 +85,14 @@ impl Reader {
             }
             Role::Value(_) => level = SuspicionLevel::Prose,
             Role::Context | Role::Unsupported if names::suspicion(label) == SuspicionLevel::Exempt => {
-                out.leave_out(&place, line, UNSUPPORTED);
+                // An id may be the hash of a sample.
+                let id = words(text).next().filter(|_| role == Role::Context);
+                match id.and_then(suspects::first_hash) {
+                    Some(hash) => {
+                        out.mark_unread(&place, &hash, "if it is a file's hash, write `hash: VALUE`")
+                    }
+                    None => out.leave_out(&place, line, UNSUPPORTED),
+                }
                 text = text.split_once(' ').unwrap_or_default().1;
                 extract(&place, text, Hint::Any, SuspicionLevel::Unmistakable, out);
                 return;
