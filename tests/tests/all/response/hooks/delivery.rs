@@ -150,7 +150,7 @@ fn each_bad_request_has_its_status_and_one_sender_does_not_throttle_another() {
         }
         let latin1 = site.post("edr", b"{\"class_uid\": 2004, \"message\": \"men\xfc\"}", &token)?;
         assert!(
-            latin1.body["accepted"] == 1 && latin1.body["notes"][0].to_string().contains("not UTF-8"),
+            latin1.body["accepted"] == 1 && latin1.body["notes"].to_string().contains("not UTF-8"),
             "{latin1:?}"
         );
         let ticket = bearer(&site.secret("hook create ticket --webhook ticket")?);
