@@ -125,6 +125,16 @@ cases:
       approvals: {isolate: {status: expired, escalated: true}}
       took: {at_least: 20m}
 
+  a host that is not chosen, or has no backup, does not hold back the others:
+    fakes:
+      backups: [{host: a2, error: not_found}, {output: {host: a1, snapshots: *snapshots, skipped: []}}]
+      restore: [{host: a2, error: not_found}, {output: {host: a1, restored_from: "2026-01-03T03:00:00Z"}}]
+    people: {choose_restore: {by: bea, fill: {point: "2026-01-04T00:00:00Z", hosts: [a1, a2]}, reason: a3 is sound}}
+    expect:
+      run: failed
+      steps: {backups: {hosts: {a1: succeeded, a2: failed, a3: skipped}}}
+      asked: [{step: restore, host: a1, times: 1}, {step: restore, host: a2, with: {snapshots: []}}, {step: restore, host: a3, times: 0}]
+
   nothing is restored when somebody says so:
     people: {choose_restore: {by: bea, deny: the backups are lost}}
     expect: {run: failed, approvals: {choose_restore: denied}, steps: {restore: skipped, report: succeeded}}

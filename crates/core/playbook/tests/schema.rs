@@ -110,7 +110,7 @@ fn slips_are_refused() {
         (RANSOMWARE, "on_failure: continue", "on_failure: ignore"),
         (RANSOMWARE, "needs: [isolate.done]", "needs: [isolate.ended]"),
         (RANSOMWARE, "\"slack:#incidents\"", "\"smoke:#incidents\""),
-        (RANSOMWARE, "version: 4\n", ""),
+        (RANSOMWARE, "version: 5\n", ""),
         (RANSOMWARE, "on_conflict: drop_item", "on_conflict: drop"),
         (
             RANSOMWARE,
