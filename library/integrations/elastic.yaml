@@ -147,7 +147,7 @@ examples:
             hits:
               total: {value: 2}
               hits:
-                - {_id: r1Vx7ZMBk2sT0fR9bM2d, _source: {kibana.alert.rule.threat: none}, fields: *success}
+                - {_id: r1Vx7ZMBk2sT0fR9bM2d, _source: {kibana: none}, fields: *success}
                 - _id: &id 9f2c41d07be35a86c1d4f09e2b7a6c5d8e3f1a0b4c7d9e6f2a5b8c1d3e0f7a4b
                   _source: {kibana.alert.severity: high, host: {name: [web-1, web-2]}, user: {name: alice}}
                   fields: {"@timestamp": ["2026-01-01T00:00:00Z"], rule.name: [Miner]}

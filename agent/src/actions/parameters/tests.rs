@@ -59,7 +59,7 @@ fn read(action: &str, parameters: &Value) -> Result<(), String> {
     let reader: fn(&Value) -> Result<(), String> = match action {
         "account.disable" | "account.enable" => typed::<account::Account>,
         "artifact.quarantine" | "artifact.release" => typed::<artifact::Quarantine>,
-        "backup.restore" => typed::<backup::Restore<Timestamp>>,
+        "backup.plan" | "backup.restore" => typed::<backup::Restore<Timestamp>>,
         "email.authenticate" | "email.parse" => typed::<email::Examine>,
         "events.search" => typed::<events::Search>,
         "file.collect" => typed::<file::Collect<FilePath>>,

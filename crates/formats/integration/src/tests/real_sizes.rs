@@ -120,7 +120,7 @@ fn searches_of_a_siem_read_every_page_and_count_what_they_cannot_read() {
         let hit = |number: u64| {
             let (id, time) = (format!("{number:020}"), "2026-01-01T00:00:00Z");
             let source = match number {
-                300 => json!({"kibana.alert.rule.threat": "none"}),
+                300 => json!({"kibana": "none"}),
                 _ => {
                     json!({"id": id, "timestamp": time, "rule": {"level": 3}, "full_log": "x".repeat(2_000)})
                 }
