@@ -80,7 +80,8 @@ pub(crate) fn report_waiting(out: Output, mut error: CliError) -> Result<u8> {
         out.one("", &Waiting::new(id))?;
         error.hint = Some(format!(
             "not done yet: the change is applied once the approvers have run `cordon approval approve \
-             {id} --reason ...`; `cordon user grant NAME approver` appoints an approver"
+             {id} --reason ...`; `cordon user grant NAME approver` appoints an approver, and `cordon policy sign` \
+             asks for fewer"
         ));
     }
     Err(error)

@@ -164,7 +164,7 @@ async fn hosts_are_isolated_and_released_by_the_library() {
             ),
             (
                 "playbook: un-isolate",
-                r#"{"approve_all":false,"hosts":["web-1"],"reason":"cleaned-up"}"#
+                r#"{"hosts":["web-1"],"reason":"cleaned-up","approve_all":false}"#
             ),
         ]
     );
