@@ -35,10 +35,17 @@ async fn deliver(server: &Server, maildir: &str, count: usize) -> Result<()> {
     Ok(())
 }
 
-async fn reconfigure(server: &Server, lines: &str) -> Result<()> {
+/// Dovecot reloads in the background, so this waits until it announces the new namespace's prefix.
+async fn reconfigure(server: &Server, lines: &str, prefix: &str) -> Result<()> {
     std::fs::write(server.path("more.conf"), lines)?;
     server.shell(&format!("{DOVEADM} reload")).await?;
-    Ok(())
+    let ask = "curl -sS --noproxy '*' -u soc@corp.example:pw --login-options AUTH=PLAIN -X NAMESPACE imap://$ADDRESS";
+    eventually("the new namespace", async || {
+        let namespaces = server.shell(ask).await?;
+        ensure!(namespaces.contains(prefix), "{namespaces}");
+        Ok(())
+    })
+    .await
 }
 
 fn publish_trigger(world: &World, cordon: &Cordon) -> Result<()> {
@@ -100,6 +107,7 @@ fn mail_servers_with_a_prefix_get_folders_below_it() {
         reconfigure(
             &server,
             "namespace inbox {\n prefix = INBOX.\n separator = .\n}\n",
+            "INBOX.",
         )
         .await?;
         let toml = format!(
@@ -157,7 +165,7 @@ fn mail_servers_are_read_past_closed_folders_and_unreadable_mails() {
              mail_plugins = acl\nplugin {{\n acl = vfile\n acl_user = %u\n master_user = %u\n}}\n",
             server.path("public").display()
         );
-        reconfigure(&server, &public).await?;
+        reconfigure(&server, &public, "Public/").await?;
         let master = master(&world, &server)?;
         let toml = format!(
             "[connections]
