@@ -1,7 +1,7 @@
 # Finds miners by what they run and by their files, keeps them and what starts them again, ends them when people agree, and looks two
 # minutes later whether they came back. Where they did, the host is isolated if so asked, and stays so.
 playbook: cryptominer
-version: 4
+version: 5
 info: {attack: [T1496, T1053.003, T1543.002], category: impact, impact: 50, owner: soc, description: Find miners and end them and what brings them back}
 inputs:
   hosts:   {type: list<host>, min: 1, max: 100, distinct: true}

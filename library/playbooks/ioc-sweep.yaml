@@ -1,7 +1,7 @@
 # Looks over the fleet for files by hash and by YARA rules. Changes nothing: without `collect` it only observes. It goes in waves and
 # stops when ten or more hosts fail and more fail than answer, so that a bad rule does not go over the whole fleet.
 playbook: ioc-sweep
-version: 4
+version: 5
 info: {category: threat-hunting, impact: 10, owner: soc, description: Find files by hash and YARA rules over the fleet}
 inputs:
   hosts:     {type: list<host>, min: 1, max: 10000, distinct: true}

@@ -2,7 +2,7 @@
 # bytes on all the others. A host that is away or fails holds up no other. People are asked about critical hosts, about hosts with little
 # evidence, and once many are isolated. Isolation outlives the run: `un-isolate` ends it.
 playbook: ransomware-contain
-version: 6
+version: 7
 info: {attack: [T1486], category: malware, impact: 80, owner: soc, description: Contain ransomware where it is and find where else it was}
 inputs:
   hosts:        {type: list<host>, min: 1, max: 10000, distinct: true}

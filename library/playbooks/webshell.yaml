@@ -1,7 +1,7 @@
 # Finds web shells in the folders of web servers, and shells that a web server started; keeps both as evidence, ends the shells when
 # people agree, and isolates where so asked. Isolation outlives the run: somebody else still knows the way in.
 playbook: webshell
-version: 4
+version: 5
 info: {attack: [T1505.003, T1190, T1059], category: persistence, impact: 70, owner: soc, description: Find web shells and what they started}
 inputs:
   hosts:   {type: list<host>, min: 1, max: 250, distinct: true}
