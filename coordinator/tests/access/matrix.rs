@@ -178,6 +178,13 @@ fn request(path: &str, caller: &str, cluster_id: &str, site: &objects::Site) -> 
             from_item: 0,
         }
         .encode_to_vec(),
+        // The malformed request id ends the call before it matters who asked for the approval.
+        "WithdrawApproval" => v1::WithdrawApprovalRequest {
+            id: site.approval,
+            request_id: "-".into(),
+            ..Default::default()
+        }
+        .encode_to_vec(),
         "Submit" => v1::SubmitChunk {
             header: Some(Default::default()),
             ..Default::default()
