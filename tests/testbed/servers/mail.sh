@@ -5,7 +5,7 @@
 # The master user opens any mailbox: log in as "user01@corp.example*sweeper" with the password "sweep".
 # OAuth: http://ADDRESS:8081/token gives tokens for every mailbox to the client "cordon" with the secret "app-secret".
 # Emptying DIR/tokens revokes them.
-# Lines in DIR/more.conf are added to Dovecot's configuration by: doveadm -c DIR/dovecot.conf reload
+# The setting DOVECOT_CONF has further lines for Dovecot's configuration.
 # Clients trust DIR/ca.pem. To look inside: doveadm -c DIR/dovecot.conf search -A mailbox INBOX
 # Debian packages: dovecot-imapd dovecot-lmtpd libnet-ssleay-perl postfix swaks
 . "$(dirname "$0")/common.sh"
@@ -107,7 +107,7 @@ service auth {
     port = 12345
   }
 }
-!include_try $DIR/more.conf
+${DOVECOT_CONF:-}
 CONF
 # A token names the application, and not a mailbox, as in Exchange Online.
 cat >oauth2.conf <<CONF

@@ -6,7 +6,7 @@ use testbed::World;
 use testbed::servers::{Recipe, Server};
 
 use crate::harness::{Cordon, eventually, on_loopback};
-use crate::mailboxes::{DOVEADM, expect_mails, roll_back, run_step};
+use crate::mailboxes::{expect_mails, roll_back, run_step};
 
 const PEOPLE: &str = "mailboxes = ['user01@corp.example', 'user02@corp.example']";
 const REPORTS: &str = "submission = 'report', report_mailbox = 'phish-report@corp.example', poll = '200ms'";
@@ -33,19 +33,6 @@ async fn deliver(server: &Server, maildir: &str, count: usize) -> Result<()> {
     );
     server.shell(&script).await?;
     Ok(())
-}
-
-/// Dovecot reloads in the background, so this waits until it announces the new namespace's prefix.
-async fn reconfigure(server: &Server, lines: &str, prefix: &str) -> Result<()> {
-    std::fs::write(server.path("more.conf"), lines)?;
-    server.shell(&format!("{DOVEADM} reload")).await?;
-    let ask = "curl -sS --noproxy '*' -u soc@corp.example:pw --login-options AUTH=PLAIN -X NAMESPACE imap://$ADDRESS";
-    eventually("the new namespace", async || {
-        let namespaces = server.shell(ask).await?;
-        ensure!(namespaces.contains(prefix), "{namespaces}");
-        Ok(())
-    })
-    .await
 }
 
 fn publish_trigger(world: &World, cordon: &Cordon) -> Result<()> {
@@ -103,13 +90,11 @@ fn mail_servers_take_oauth_tokens_and_a_revoked_one_is_replaced() {
 #[test]
 fn mail_servers_with_a_prefix_get_folders_below_it() {
     on_loopback(async |mut world| {
-        let server = Server::start(&mut world, Recipe::Mail).await?;
-        reconfigure(
-            &server,
-            "namespace inbox {\n prefix = INBOX.\n separator = .\n}\n",
-            "INBOX.",
-        )
-        .await?;
+        let settings = [(
+            "DOVECOT_CONF",
+            "namespace inbox {\n prefix = INBOX.\n separator = .\n}",
+        )];
+        let server = Server::start_with(&mut world, Recipe::Mail, &settings).await?;
         let toml = format!(
             "[connections]\nmail = {{{}, {PEOPLE}, {REPORTS}, purge_folder = 'Held/back'}}",
             master(&world, &server)?
@@ -144,7 +129,10 @@ fn mail_servers_with_a_prefix_get_folders_below_it() {
 #[test]
 fn mail_servers_are_read_past_closed_folders_and_unreadable_mails() {
     on_loopback(async |mut world| {
-        let server = Server::start(&mut world, Recipe::Mail).await?;
+        let public = "namespace public {\n type = public\n prefix = Public/\n separator = /\n \
+                      location = maildir:%h/../../public\n subscriptions = no\n}\n\
+                      mail_plugins = acl\nplugin {\n acl = vfile\n acl_user = %u\n master_user = %u\n}";
+        let server = Server::start_with(&mut world, Recipe::Mail, &[("DOVECOT_CONF", public)]).await?;
         for (maildir, count) in [
             ("mail/user01@corp.example", 3),
             ("mail/user02@corp.example", 1),
@@ -160,12 +148,6 @@ fn mail_servers_are_read_past_closed_folders_and_unreadable_mails() {
                  && chmod 0 mail/{user01,phish-report}@corp.example/cur/1.eve*",
             )
             .await?;
-        let public = format!(
-            "namespace public {{\n type = public\n prefix = Public/\n separator = /\n location = maildir:{}\n subscriptions = no\n}}\n\
-             mail_plugins = acl\nplugin {{\n acl = vfile\n acl_user = %u\n master_user = %u\n}}\n",
-            server.path("public").display()
-        );
-        reconfigure(&server, &public, "Public/").await?;
         let master = master(&world, &server)?;
         let toml = format!(
             "[connections]

@@ -8,7 +8,7 @@ use testbed::servers::{Recipe, Server};
 
 use crate::harness::{Cordon, Finished, eventually, on_loopback};
 
-pub const DOVEADM: &str = "doveadm -c $DIR/dovecot.conf";
+const DOVEADM: &str = "doveadm -c $DIR/dovecot.conf";
 
 /// Runs a playbook whose only step is `only`.
 pub async fn run_step(cordon: &Cordon, action: &str, with: &Value) -> Result<Finished> {
