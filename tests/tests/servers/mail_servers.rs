@@ -27,7 +27,7 @@ fn master(world: &World, server: &Server) -> Result<String> {
 async fn deliver(server: &Server, maildir: &str, count: usize) -> Result<()> {
     let script = format!(
         r#"mkdir -p "$DIR/{maildir}"/{{cur,new,tmp}} && for n in $(seq {count}); do
-             printf 'From: eve@example.net\nSubject: Pay %s\n\nnow\n' "$n" >"$DIR/{maildir}/cur/$n.eve:2,"
+             printf 'Delivered-To: {maildir}\nFrom: eve@example.net\nSubject: Pay %s\n\nnow\n' "$n" >"$DIR/{maildir}/cur/$n.eve:2,"
            done && chown -R mail:mail "$DIR/{top}""#,
         top = maildir.split('/').next().unwrap_or_default()
     );
