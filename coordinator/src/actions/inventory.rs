@@ -71,7 +71,7 @@ pub(super) async fn find(context: &Context, task: &Task<'_>) -> Result<Value, Ca
         };
         let mut others: Found = serde_json::from_value(answer).map_err(malformed)?;
         context.view_for(task, |_, _, view| {
-            others.hosts.retain(|host| view.has_device(&host.name))
+            others.hosts.retain(|host| view.has_device(&host.name));
         })?;
         found.merge(others);
     }

@@ -194,7 +194,7 @@ async fn receipts(context: &Context, key: TaskKey, name: &str) -> Vec<Receipt> {
         match read(context, digest).await {
             Ok(receipt) => receipts.push(receipt),
             Err(error) => {
-                tracing::warn!(%digest, error, "a receipt cannot be read, so its messages are moved again")
+                tracing::warn!(%digest, error, "a receipt cannot be read, so its messages are moved again");
             }
         }
     }

@@ -241,10 +241,8 @@ impl CredentialService for Certifier {
         request: Request<v1::FinishLoginRequest>,
     ) -> Result<Response<v1::FinishLoginReply>, Status> {
         let addr = source(&request)?.ip();
-        Ok(Response::new(
-            self.limited(addr, self.finish(request.into_inner(), addr))
-                .await?,
-        ))
+        let finish = Box::pin(self.finish(request.into_inner(), addr));
+        Ok(Response::new(self.limited(addr, finish).await?))
     }
 
     async fn renew_program(

@@ -139,7 +139,7 @@ fn read_details(place: &str, name: &str, value: &Value, out: &mut Collector<'_>)
             }
         }
         Value::Object(fields) if describes_hosting(fields) => {
-            out.leave_out(&place, &value.to_string(), HOSTER)
+            out.leave_out(&place, &value.to_string(), HOSTER);
         }
         Value::Object(fields) if names::suspicion(name) != SuspicionLevel::Exempt => {
             for (name, value) in fields {

@@ -89,7 +89,7 @@ impl Reader {
                 let id = words(text).next().filter(|_| role == Role::Context);
                 match id.and_then(suspects::first_hash) {
                     Some(hash) => {
-                        out.mark_unread(&place, &hash, "if it is a file's hash, write `hash: VALUE`")
+                        out.mark_unread(&place, &hash, "if it is a file's hash, write `hash: VALUE`");
                     }
                     None => out.leave_out(&place, line, UNSUPPORTED),
                 }

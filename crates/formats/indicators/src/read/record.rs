@@ -112,7 +112,7 @@ impl Layout {
             let Some(text) = cell(index) else { continue };
             match (group.iter().find(|(chosen, _)| *chosen == index), kind) {
                 _ if self.is_automatic && text.parse().is_ok_and(is_hosters) => {
-                    out.leave_out(place, text, HOSTER)
+                    out.leave_out(place, text, HOSTER);
                 }
                 (None, _) => {
                     let is_flag = EXCLUDING_FLAGS.iter().any(|flag| name.eq_ignore_ascii_case(flag));

@@ -71,7 +71,7 @@ pub(super) fn read(place: &str, objects: &[Value], out: &mut Collector<'_>) {
                 out.leave_out(&place, text, "only the indicators of a bundle give a verdict");
             }
             (Err(error), _) | (_, Err(error)) => {
-                out.mark_unread(&place, text, format_args!("its validity: {error}"))
+                out.mark_unread(&place, text, format_args!("its validity: {error}"));
             }
             (Ok(Some(false)), _) => out.leave_out(&place, text, "not valid yet"),
             (_, Ok(Some(true))) => out.leave_out(&place, text, "expired"),

@@ -123,10 +123,12 @@ impl Job for NameKeys {
     }
 }
 
+type TxtRecords = Vec<Vec<u8>>;
+
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Verify {
     /// Each name with its TXT records, or with the resolver's failure.
-    keys: Vec<(String, Result<Vec<Vec<u8>>, String>)>,
+    keys: Vec<(String, Result<TxtRecords, String>)>,
 }
 
 impl Job for Verify {

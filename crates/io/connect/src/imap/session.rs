@@ -120,7 +120,7 @@ impl<'a> Session<'a> {
         self.open = None;
         let completion = self
             .send(&command, &mut |response| {
-                read_uid_validity(response, &mut uid_validity)
+                read_uid_validity(response, &mut uid_validity);
             })
             .await?;
         require_ok(&command, &completion)?;
@@ -263,7 +263,7 @@ impl<'a> Session<'a> {
             let mut uid_validity = 0;
             let completion = wire
                 .run(&open.command, None, &mut |response| {
-                    read_uid_validity(response, &mut uid_validity)
+                    read_uid_validity(response, &mut uid_validity);
                 })
                 .await?;
             require_ok(&open.command, &completion)?;

@@ -134,7 +134,7 @@ impl State {
             AccessCommand::SetPolicy { change, reason } => return self.set_policy(change, reason, ctx),
             AccessCommand::SetSignedPolicy(signed) => self.set_signed_policy(signed, ctx)?,
             AccessCommand::WithdrawRequest { approval, reason } => {
-                self.withdraw_request(*approval, reason, ctx)?
+                self.withdraw_request(*approval, reason, ctx)?;
             }
             AccessCommand::Revoke { revocation, is_new } => self.revoke(revocation, *is_new, ctx)?,
             AccessCommand::StopAll { reason } => self.stop_all(reason, ctx)?,
