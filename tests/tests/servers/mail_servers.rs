@@ -200,7 +200,7 @@ fn mail_servers_are_read_past_closed_folders_and_unreadable_mails() {
             .await?;
         eventually("a run for each report", async || {
             let runs = cordon.cli(&["run", "list"])?;
-            ensure!(runs.matches("reported").count() == 3, "{runs}");
+            ensure!(runs.matches("reported v1").count() == 3, "{runs}");
             Ok(())
         })
         .await
