@@ -18,7 +18,7 @@ preflight:
     move:  # No message has this GUID. The command still opens the purge folder.
       method: POST
       path: /doveadm/v1
-      json: [[move, {user: "${steps.users[0]}", destinationMailbox: "${settings.purge_folder}", query: [guid, cordon-test]}, move]]
+      json: [[move, {user: "${steps.users[0]}", destinationMailbox: "${settings.purge_folder}", query: [mailbox, INBOX, guid, cordon-test]}, move]]
       errors:
         - when: response.json[0][0] == "error"
           code: refused

@@ -94,7 +94,9 @@ async fn search_one(
         if !findings.truncated || findings.events.len() >= criteria.limit {
             return Ok(findings);
         }
-        if limit == FOUND_EVENTS_MAX || findings.searched < limit as u64 {
+        // Unread records count against the other system's limit too.
+        let has_no_more = findings.searched < limit as u64 && findings.incomplete.is_none();
+        if limit == FOUND_EVENTS_MAX || has_no_more {
             let unread = findings
                 .incomplete
                 .map_or(String::new(), |why| format!("; {why}"));

@@ -110,16 +110,12 @@ fn a_campaign_is_found_purged_across_leaders_and_restored() {
             "more than one piece was repeated: {moves}"
         );
 
-        cordon.cli(&[
-            "run",
-            "rollback",
-            &run,
-            "--confirm",
-            "--reason",
-            "false alarm",
-            "--watch",
-        ])?;
-        assert!(tenant.lock().unwrap().purged.is_empty());
+        cordon.cli(&["run", "rollback", &run, "--confirm", "--reason", "false alarm"])?;
+        eventually("the restore", async || {
+            ensure!(tenant.lock().unwrap().purged.is_empty());
+            Ok(())
+        })
+        .await?;
         let tasks = cordon
             .operator
             .tasks(&cordon.operator.ended(&run, RUN_MAX).await?)
