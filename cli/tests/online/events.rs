@@ -142,7 +142,6 @@ async fn no_piece_of_broken_json_becomes_an_event() {
         ("  {'piece':1},\n  {'piece':2}\n ]\n}\n{}", "{}", "lines 1 to 4"),
         ("{\n 'a':1\n{\n}", "{}", "lines 1 to 2"),
         ("[{}, ", "", "not a list"),
-        ("[{'a':1,'a':2}]", "", "`a` is given twice"),
     ] {
         let (events, said) = arrived(text.replace('\'', "\"")).await;
         assert_eq!(events, expected, "{text}");
@@ -151,4 +150,11 @@ async fn no_piece_of_broken_json_becomes_an_event() {
             "{text}: {said}"
         );
     }
+}
+
+/// The cluster refuses a repeated name. Parsing the item here would hide one of its two values from that check.
+#[tokio::test]
+async fn list_item_with_a_repeated_name_is_sent_as_written() {
+    let (events, _) = arrived(r#"[{"a":1,"a":2}, {}]"#.to_owned()).await;
+    assert_eq!(events, "{'a':1,'a':2}|{}");
 }
