@@ -251,7 +251,7 @@ async fn reload_of_a_bad_file_changes_nothing_and_names_what_check_names() {
             "raft.tick: unknown",
             "leader.node_lost_ms",
             "no-chain",
-            "connections: a:",
+            "connections.a.url:",
             "no-secret",
         ] {
             assert!(said.contains(problem), "{problem}: {said}");
