@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use cel::common::ast::{EntryExpr, Expr, operators};
+use cel::common::ast::{CallExpr, EntryExpr, Expr, operators};
 use serde_json::Value;
 
 use super::shape::Shape;
@@ -76,6 +76,8 @@ pub fn reads_whole_names(expression: &Expression) -> bool {
                 nodes.push((&select.operand, is_whole));
             }
             Expr::List(list) => nodes.extend(list.elements.iter().map(|item| (item, is_whole))),
+            // A name equals a literal in all its spellings or in none.
+            Expr::Call(call) if compares_field_with_literal(call) => {}
             Expr::Call(call) => {
                 let is_whole = is_whole && JOINING.contains(&call.func_name.as_str());
                 let operands = call.target.as_deref().into_iter().chain(&call.args);
@@ -104,4 +106,16 @@ pub fn reads_whole_names(expression: &Expression) -> bool {
         }
     }
     reads_names
+}
+
+fn compares_field_with_literal(call: &CallExpr) -> bool {
+    matches!(call.func_name.as_str(), operators::EQUALS | operators::NOT_EQUALS)
+        && call
+            .args
+            .iter()
+            .any(|operand| matches!(operand.expr, Expr::Literal(_)))
+        && call
+            .args
+            .iter()
+            .any(|operand| super::program::path_of(operand).is_some())
 }
