@@ -120,7 +120,7 @@ mod tests {
     #[test]
     fn missing_and_removed_packages_are_named() {
         let listed = "installed curl\ninstalled iproute2\ninstalled nftables\ninstalled openssl\ninstalled python3\n\
-                      installed haproxy\nconfig-files restic\n";
+                      installed faketime\ninstalled haproxy\nconfig-files restic\n";
         check_packages(&[Recipe::Haproxy], listed).unwrap();
         let error = check_packages(&[Recipe::Haproxy, Recipe::Restic], listed)
             .unwrap_err()
