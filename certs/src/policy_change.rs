@@ -87,7 +87,7 @@ mod tests {
         for (statement, signature) in [
             (b"no approver".to_vec(), signed.signature.clone()),
             (signed.statement.clone(), without_context),
-            (signed.statement.clone(), Vec::new()),
+            (signed.statement, Vec::new()),
         ] {
             assert!(!SignedChange { statement, signature }.is_signed_by(&roots));
         }
