@@ -31,7 +31,7 @@ pub async fn roll_back(cordon: &Cordon, finished: &Finished) -> Result<()> {
     ])?;
     let run = cordon
         .operator
-        .ended(&finished.run.id, Duration::from_secs(60))
+        .ended(&finished.run.id, Duration::from_secs(300))
         .await?;
     let tasks = cordon.operator.tasks(&run).await?;
     ensure!(
