@@ -17,6 +17,7 @@ mod filter;
 mod host_collect;
 mod host_info;
 mod host_isolate;
+mod host_query;
 mod host_release;
 mod host_run;
 mod missing;
@@ -53,6 +54,7 @@ const SUPPORTED: &[&str] = &[
     "host.collect",
     "host.info",
     "host.isolate",
+    "host.query",
     "host.release",
     "host.run",
     #[cfg(feature = "yara")]
@@ -84,6 +86,7 @@ pub async fn run(action: &str, context: Context) -> Result<serde_json::Value, Ac
         "host.collect" => host_collect::run(context).await,
         "host.info" => host_info::run(context).await,
         "host.isolate" => host_isolate::run(context).await,
+        "host.query" => host_query::run(context).await,
         "host.release" => host_release::run(context).await,
         "host.run" => host_run::run(context).await,
         #[cfg(feature = "yara")]

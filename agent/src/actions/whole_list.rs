@@ -83,6 +83,10 @@ impl<T: Serialize> LongList<T> {
                 Err(item) => self.spill(&item),
             },
         };
+        self.count(kept)
+    }
+
+    fn count(&mut self, kept: std::io::Result<()>) -> bool {
         match kept {
             Ok(()) => self.entries += 1,
             Err(error) => {
@@ -140,6 +144,20 @@ impl<T: Serialize> LongList<T> {
             whole,
             truncated,
         })
+    }
+}
+
+impl LongList<serde_json::Value> {
+    /// As [`LongList::push`]. Only the items of the answer become trees of JSON.
+    pub(crate) fn push_as_json(&mut self, item: &impl Serialize) -> bool {
+        let kept = match &mut self.whole {
+            Some(whole) if self.entries < self.entries_max => whole.add(item),
+            _ => match serde_json::to_value(item) {
+                Ok(item) => return self.push(item),
+                Err(error) => Err(error.into()),
+            },
+        };
+        self.count(kept)
     }
 }
 

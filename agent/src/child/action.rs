@@ -40,6 +40,7 @@ const IN_A_CHILD: &[&str] = &[
     "file.find",
     "file.hash",
     "host.info",
+    "host.query",
     "process.list",
     "scan.indicators",
 ];

@@ -69,6 +69,7 @@ fn read(action: &str, parameters: &Value) -> Result<(), String> {
         "host.collect" => typed::<catalogue::host::Collect<FilePath>>,
         "host.info" => typed::<Value>,
         "host.isolate" => typed::<catalogue::host::Isolate<Allowed>>,
+        "host.query" => typed::<catalogue::query::Query<FilePath>>,
         "host.release" => typed::<catalogue::host::Release>,
         "host.run" => typed::<catalogue::host::Run>,
         "host.scan" => typed::<catalogue::host::Scan<FilePath>>,

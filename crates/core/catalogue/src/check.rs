@@ -8,6 +8,7 @@ use values::Kind;
 
 use crate::host::ALLOWED_PATTERN;
 use crate::net::{ADDRESS_PATTERN, parse_address};
+use crate::query::{SINCE, Since};
 use crate::schema::{
     BASE64_PATTERN, DURATION_PATTERN, HOST_PATTERN, NAME_PATTERN, PATH_PATTERN, PERCENT_PATTERN,
     REQUEST_PATH_PATTERN, RULESET_PATTERN, SHA256_PATTERN, SIZE_PATTERN, TIMESTAMP_PATTERN,
@@ -214,6 +215,7 @@ fn parse(schema: &Value, value: &Value) -> Result<(), String> {
         (Some("timestamp"), _) => values::parse(Kind::Timestamp, text)
             .map(drop)
             .map_err(|error| error.to_string()),
+        (Some(SINCE), _) => Since::parse(text).map(drop),
         (Some("glob"), _) => values::glob::parse(text).map(drop),
         (_, Some(ADDRESS_PATTERN)) => parse_address(text).map(drop),
         // The entries without a dot or a colon are words.

@@ -5,6 +5,7 @@
 //! everywhere.
 //!
 //! - `host`, `file`, `scan`, `indicators`, `process`: actions on hosts, one file for each noun.
+//! - `query`, [`table`]: the action that reads a host's tables, and their columns.
 //! - `artifact`, `email`, `events`, `http`, `incident`, `intel`, `inventory`, `mail`: actions
 //!   of the coordinators, on what they store or over a connection to another system.
 //! - `account`, `backup`, `identity`, `net`: actions on hosts or over a connection. `placement` says how the two differ.
@@ -46,9 +47,11 @@ pub mod net;
 mod parameters;
 mod placement;
 pub mod process;
+pub mod query;
 mod reach;
 pub mod scan;
 pub mod schema;
+pub mod table;
 mod typed;
 pub mod units;
 
@@ -155,7 +158,7 @@ pub struct Action {
 }
 
 /// Sorted by name, for the binary search in `find`. A test checks the order.
-static ALL: [Action; 35] = [
+static ALL: [Action; 36] = [
     account::disable(),
     account::enable(),
     artifact::quarantine(),
@@ -172,6 +175,7 @@ static ALL: [Action; 35] = [
     host::collect(),
     host::info(),
     host::isolate(),
+    query::query(),
     host::release(),
     host::run(),
     host::scan(),
@@ -250,6 +254,9 @@ impl Action {
     pub fn check_parameters(&self, parameters: &Value) -> Vec<String> {
         let mut findings = self.schemas().check_parameters(parameters);
         typed::add_causes(self.parameters_schema(), parameters, &mut findings);
+        if findings.is_empty() && self.name == "host.query" {
+            findings = query::check(parameters);
+        }
         findings
     }
 

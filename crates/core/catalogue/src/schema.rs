@@ -141,6 +141,14 @@ pub(crate) fn secrets() -> Value {
     )
 }
 
+/// The container in which a task looks.
+pub(crate) fn container() -> Value {
+    about(
+        filled_text(256),
+        "Look in this container instead of the host: its name, or the beginning of its id. Paths are as the container sees them.",
+    )
+}
+
 /// Evidence with a list that is too long for an answer. It continues the first required list of the same object.
 pub(crate) fn whole_list() -> Value {
     about(

@@ -5,6 +5,7 @@
 //! | [`confined`], [`walk`], [`hashing`] | opens, lists and hashes files within the roots of the host's policy |
 //! | [`mounts`], [`symlinks`], [`patterns`] | the mount table, the targets of links, globs |
 //! | [`process`], [`descendants`], [`sockets`] | processes, their children, their connections |
+//! | [`table`] | the tables of `host.query` |
 //! | [`firewall`] | nft, the network's links, and live connections |
 //! | [`boot`], [`privileges`] | this boot and its clock; what the kernel lets the agent do |
 //! | [`tool`], [`threads`], [`lock`] | runs the host's programs, and calls that may never return; locks folders |

@@ -10,12 +10,14 @@ use std::fs::File;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
 
 use rustix::fs::{FileType, Mode, OFlags, Stat, fstat, fstatfs};
 use rustix::io::Errno;
 
 use super::mounts;
 use super::resolve::{self, Mounts};
+use super::symlinks::target_beneath;
 use crate::error::Refusal;
 
 /// The folders that actions on files may look into.
@@ -23,6 +25,8 @@ use crate::error::Refusal;
 pub struct Fence {
     roots: Vec<PathBuf>,
     mounts: mounts::Mounts,
+    /// The folder that `/` stands for, if that is not the host's root. `roots` is then only `/`.
+    top: Option<Arc<OwnedFd>>,
 }
 
 /// An open regular file, and what `fstat` said when it was opened.
@@ -56,6 +60,43 @@ impl Fence {
         Fence {
             roots,
             mounts: mounts::Mounts::read(),
+            top: None,
+        }
+    }
+
+    /// A fence around another system, whose root is this folder. No path and no link leads out of it.
+    ///
+    /// # Errors
+    /// A code, see [`code`].
+    pub fn beneath(folder: &Path) -> Result<Self, Refusal> {
+        let flags = OFlags::PATH | OFlags::DIRECTORY | OFlags::CLOEXEC;
+        let top = rustix::fs::open(folder, flags, Mode::empty()).map_err(code)?;
+        Ok(Fence {
+            roots: vec![PathBuf::from("/")],
+            mounts: mounts::Mounts::default(),
+            top: Some(Arc::new(top)),
+        })
+    }
+
+    /// The path that is left when all links are followed. Opening it checks it against the roots.
+    ///
+    /// # Errors
+    /// `not_found`, also for a loop of links.
+    pub fn resolve(&self, path: &Path) -> Result<PathBuf, Refusal> {
+        self.target_of(path).map(|(real, _)| real).ok_or("not_found")
+    }
+
+    /// See [`super::symlinks::target_of`].
+    pub(crate) fn target_of(&self, path: &Path) -> Option<(PathBuf, bool)> {
+        target_beneath(&self.on_host(Path::new("/")), path, self.mounts.remote())
+    }
+
+    /// A name by which this process reaches a path that has no links.
+    pub(crate) fn on_host(&self, path: &Path) -> PathBuf {
+        match &self.top {
+            Some(top) => PathBuf::from(format!("/proc/self/fd/{}", top.as_raw_fd()))
+                .join(path.strip_prefix("/").unwrap_or(path)),
+            None => path.to_owned(),
         }
     }
 
@@ -125,14 +166,21 @@ impl Fence {
             .max_by_key(|root| root.as_os_str().len())
             .ok_or("outside_policy")?;
         self.mounts.check(&path)?;
-        let start = resolve::open_root(root).map_err(code)?;
+        let opened;
+        let start = match &self.top {
+            Some(top) => top.as_fd(),
+            None => {
+                opened = resolve::open_root(root).map_err(code)?;
+                opened.as_fd()
+            }
+        };
         let below = path.strip_prefix(root).map_err(|_| "outside_policy")?;
         let below = if below.as_os_str().is_empty() {
             Path::new(".")
         } else {
             below
         };
-        resolve::open_beneath(start.as_fd(), below, flags, Mounts::Cross).map_err(code)
+        resolve::open_beneath(start, below, flags, Mounts::Cross).map_err(code)
     }
 }
 

@@ -12,5 +12,6 @@ pub mod process;
 mod resolve;
 pub mod sockets;
 pub mod symlinks;
+pub mod table;
 pub mod tool;
 pub mod walk;

@@ -42,6 +42,10 @@ pub struct Mount {
     pub kind: String,
     /// What is mounted: a device, `server:/export`, ...
     pub source: String,
+    /// The folder of the file system that is mounted.
+    pub root: PathBuf,
+    /// The options of the mount.
+    pub options: String,
 }
 
 /// A snapshot of the mounts visible to this thread.
@@ -159,10 +163,12 @@ fn responds(point: &Path) -> bool {
 fn parse(text: &[u8]) -> Vec<Mount> {
     let parse_line = |line: &[u8]| {
         let mut fields = line.split(|byte| *byte == b' ');
-        let point = fields.nth(4)?;
+        let (root, point, options) = (fields.nth(3)?, fields.next()?, fields.next()?);
         let mut rest = fields.skip_while(|field| *field != b"-").skip(1);
         Some(Mount {
             point: PathBuf::from(OsString::from_vec(unescape(point))),
+            root: PathBuf::from(OsString::from_vec(unescape(root))),
+            options: String::from_utf8_lossy(options).into_owned(),
             kind: String::from_utf8_lossy(rest.next()?).into_owned(),
             source: String::from_utf8_lossy(&unescape(rest.next().unwrap_or_default())).into_owned(),
         })

@@ -10,6 +10,12 @@ const FOLLOWED_MAX: usize = 40;
 /// Returns the resolved target of `link` and whether it is under one of the `remote` mounts, where links are not
 /// followed. Returns `None` if the link cannot be resolved.
 pub fn target_of(link: &Path, remote: &[PathBuf]) -> Option<(PathBuf, bool)> {
+    target_beneath(Path::new("/"), link, remote)
+}
+
+/// As [`target_of`], for a system whose root is the folder `top`. All other paths are as seen from there.
+pub(crate) fn target_beneath(top: &Path, link: &Path, remote: &[PathBuf]) -> Option<(PathBuf, bool)> {
+    let outside = |path: &Path| top.join(path.strip_prefix("/").unwrap_or(path));
     let mut real = PathBuf::from("/");
     let mut left: VecDeque<OsString> = names(link).collect();
     let mut followed = 0;
@@ -22,7 +28,7 @@ pub fn target_of(link: &Path, remote: &[PathBuf]) -> Option<(PathBuf, bool)> {
         if remote.iter().any(|mount| real.starts_with(mount)) {
             continue;
         }
-        let Ok(target) = std::fs::read_link(&real) else {
+        let Ok(target) = std::fs::read_link(outside(&real)) else {
             continue;
         };
         followed += 1;
@@ -39,7 +45,7 @@ pub fn target_of(link: &Path, remote: &[PathBuf]) -> Option<(PathBuf, bool)> {
         }
     }
     let is_remote = remote.iter().any(|mount| real.starts_with(mount));
-    (is_remote || real.exists()).then_some((real, is_remote))
+    (is_remote || outside(&real).exists()).then_some((real, is_remote))
 }
 
 fn names(path: &Path) -> impl Iterator<Item = OsString> {

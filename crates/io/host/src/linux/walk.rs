@@ -17,7 +17,6 @@ use rustix::fs::{AtFlags, Dir, FileType, Stat, statat};
 use tokio_util::sync::CancellationToken;
 
 use super::confined::{self, Fence, RegularFile};
-use super::symlinks::target_of;
 use crate::error::{ActionError, Refusal};
 use crate::missing::MissingTargets;
 use crate::patterns::Patterns;
@@ -111,7 +110,7 @@ pub fn walk(
     let real: Vec<PathBuf> = narrowed
         .iter()
         .flat_map(|(_, starts, _)| starts)
-        .filter_map(|start| Some(target_of(start, fence.mounts().remote())?.0))
+        .filter_map(|start| Some(fence.target_of(start)?.0))
         .collect();
     for (wanted, starts, mut refusal) in narrowed {
         let mut is_seen = false;
@@ -134,12 +133,12 @@ pub fn walk(
 
 /// Whether a symlink points to a folder outside `roots`. Links to an ancestor of a root are ignored, because they do
 /// not indicate where data is. A remote target is assumed to be a folder.
-fn leads_outside(link: &Path, roots: &[PathBuf], remote: &[PathBuf]) -> bool {
-    target_of(link, remote).is_some_and(|(target, is_remote)| {
+fn leads_outside(link: &Path, roots: &[PathBuf], fence: &Fence) -> bool {
+    fence.target_of(link).is_some_and(|(target, is_remote)| {
         !roots
             .iter()
             .any(|root| target.starts_with(root) || root.starts_with(&target))
-            && (is_remote || target.is_dir())
+            && (is_remote || fence.on_host(&target).is_dir())
     })
 }
 
@@ -170,9 +169,9 @@ fn walk_one(
     let root_len = path.len() + 1;
     let visited_before = walked.visited;
     // Use the mount table: probing a folder could trigger an automount and block on its server.
-    let remote = fence.mounts().remote();
-    let mounted =
-        target_of(root, remote).map_or_else(BTreeMap::new, |(real, _)| fence.mounts().beneath(&real));
+    let mounted = fence
+        .target_of(root)
+        .map_or_else(BTreeMap::new, |(real, _)| fence.mounts().beneath(&real));
     let mut levels = vec![Level {
         dir,
         path_len: path.len(),
@@ -269,7 +268,7 @@ fn walk_one(
                         })),
                         FileType::Symlink
                             if walked.links < LINKS_MAX
-                                && leads_outside(Path::new(OsStr::from_bytes(&path)), roots, remote) =>
+                                && leads_outside(Path::new(OsStr::from_bytes(&path)), roots, fence) =>
                         {
                             walked.links += 1;
                             visit(Step::Problem(&path, "link_outside"))

@@ -1,0 +1,105 @@
+//! `host.query`: the rows of one table of [`host::table`].
+
+use std::cell::LazyCell;
+use std::os::unix::ffi::OsStrExt;
+
+use catalogue::query::Since;
+use catalogue::schema::LISTING_LENGTH_MAX;
+use host::ActionError;
+use host::confined::{Fence, RegularFile};
+use host::table::{self, Gaps, Query, SecretCheck, Sink};
+use host::threads::blocking;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
+use super::whole_list::{LongList, WholeList};
+use super::{missing, parameters};
+use crate::context::Context;
+use crate::guard::Secrets;
+
+type Parameters = catalogue::query::Query<parameters::FilePath>;
+
+#[derive(Debug, Serialize)]
+struct Output {
+    table: String,
+    rows: Vec<Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    whole_list: Option<WholeList>,
+    gaps: Vec<FileProblem>,
+    complete: bool,
+    truncated: bool,
+}
+
+/// Runs the action.
+///
+/// # Errors
+/// `incomplete`, with the partial output, if something that the query names could not be read.
+pub async fn run(context: Context) -> Result<Value, ActionError> {
+    let parameters: Parameters = parameters::parse(context.parameters.clone())?;
+    let (table, missing) = (parameters.table.clone(), parameters.missing);
+    let (rows, gaps) = blocking({
+        let context = context.clone();
+        move || read(parameters, &context)
+    })
+    .await?;
+    let mut named = Listing::of_problems();
+    for gap in &gaps.all {
+        named.push(FileProblem::new(gap.path.as_os_str().as_bytes(), gap.code));
+    }
+    let rows = rows
+        .finish(&context, "host.query/rows.jsonl", named.truncated())
+        .await?;
+    let output = Output {
+        table,
+        complete: gaps.all.is_empty() && !rows.is_incomplete(),
+        truncated: rows.truncated,
+        rows: rows.items,
+        whole_list: rows.whole,
+        gaps: named.into_items(),
+    };
+    missing::end(missing, &gaps.missing, output)
+}
+
+fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, Gaps), ActionError> {
+    let mut rows = LongList::new(LISTING_LENGTH_MAX as usize, LISTS_BYTES_MAX - ERRORS_BYTES_MAX);
+    let fence = Fence::new(&context.environment.roots);
+    let secret_paths = context.environment.secret_paths.as_deref();
+    // Tables of the kernel open no file, and should not pay for the search.
+    let secrets = LazyCell::new(|| Secrets::find(secret_paths, &fence));
+    let check = |path: &[u8], opened: RegularFile| secrets.check(path, opened);
+    if parameters.container.is_some() {
+        return Err(ActionError::new(
+            "unsupported",
+            "this agent cannot enter containers",
+        ));
+    }
+    let query = Query {
+        fence: fence.clone(),
+        include: parameters.include,
+        paths: parameters.paths.into_iter().map(|path| path.0).collect(),
+        depth: parameters.depth,
+        changed_since_ms: parameters.changed_since.map(time_ms).transpose()?,
+        equals: parameters.equals,
+        secrets: secret_paths.map(|_| &check as SecretCheck<'_>),
+        cancel: context.cancel.clone(),
+    };
+    let gaps = table::read(&parameters.table, &query, &mut rows)?;
+    Ok((rows, gaps))
+}
+
+fn time_ms(since: Since) -> Result<i64, ActionError> {
+    match since {
+        Since::Ago(span) => Ok(program::now_ms().saturating_sub(span.as_millis() as u64) as i64),
+        Since::At(time) => time
+            .parse()
+            .map(|time: jiff::Timestamp| time.as_millisecond())
+            .map_err(|error| ActionError::new("invalid_parameters", format!("`changed_since`: {error}"))),
+    }
+}
+
+impl Sink for LongList<Value> {
+    fn take(&mut self, row: &impl Serialize) -> bool {
+        self.push_as_json(row)
+    }
+}

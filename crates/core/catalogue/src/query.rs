@@ -1,0 +1,159 @@
+//! `host.query`: reads one [table](crate::table) of a host.
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use serde::de::Error;
+use serde::{Deserialize, Deserializer};
+use serde_json::{Map, Value, json};
+
+use crate::parameters::{Missing, parameters};
+use crate::schema::{
+    about, between, boolean, container, given_file, list, listing, map, missing, object, one_of, path_errors,
+    secrets, some, whole_list,
+};
+use crate::table::{self, TEXT_BYTES_MAX};
+use crate::{Action, Impact, RunsOn};
+
+/// The values of `include`: columns that are costly or private.
+pub const INCLUDE: &[&str] = &["hash", "environment", "open_files", "libraries"];
+
+/// The parameters that only some tables take.
+const OF_SOME_TABLES: [&str; 4] = ["paths", "depth", "changed_since", "container"];
+
+pub(crate) const fn query() -> Action {
+    Action {
+        name: "host.query",
+        summary: "Reads a table of the host, such as its sockets or processes. Runs no program of the host.",
+        success: "The table was read. If `complete` is false, `gaps` names what could not be read, or the table was too long. The task fails with `incomplete` if one of `paths` or the `container` could not be read, unless `missing: allow`.",
+        impact: Impact::Observe,
+        inverse: None,
+        idempotent: true,
+        urgent: false,
+        runs_on: RunsOn::Agent,
+        opt_in: false,
+        platforms: &["linux"],
+        default_timeout_ms: 900_000,
+        parameters: Query::schema,
+        output,
+        schemas: OnceLock::new(),
+    }
+}
+
+parameters! {
+    /// The parameters of `host.query`.
+    pub struct Query<File> {
+        /// Which table.
+        table: String => table_name(),
+        /// Columns that are costly or private, and so only read on request.
+        include: Vec<String> = Vec::new() => list(one_of(INCLUDE), INCLUDE.len() as u64),
+        /// Where to look, for tables of files.
+        paths: Vec<File> = Vec::new() => some(given_file()),
+        /// How many levels of folders are read beneath `paths`.
+        depth: Option<usize> = None => between(0, 128),
+        /// Only files whose mtime or ctime is later than this: a time, or a duration before now.
+        changed_since: Option<Since> = None => json!({"type": "string", "title": SINCE, "maxLength": 64}),
+        container: Option<String> = None => container(),
+        /// Only rows in which each of these columns has one of its values, such as `{state: [listen]}`.
+        equals: BTreeMap<String, Vec<Value>> = BTreeMap::new() => map(some(cell())),
+        secrets: bool = false => secrets(),
+        missing: Missing = Missing::Fail => missing(),
+    }
+}
+
+/// The title of the schema of a [`Since`].
+pub(crate) const SINCE: &str = "time or duration";
+
+/// A moment in the past.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Since {
+    /// This long before now.
+    Ago(Duration),
+    /// A time in RFC 3339.
+    At(String),
+}
+
+impl Since {
+    pub(crate) fn parse(text: &str) -> Result<Since, String> {
+        match crate::parse_duration(text) {
+            Ok(ms) => Ok(Since::Ago(Duration::from_millis(ms))),
+            Err(_) => values::parse(values::Kind::Timestamp, text)
+                .map(|time| Since::At(time.text))
+                .map_err(|_| {
+                    "must be a duration such as `7d`, or a time such as `2026-01-31T12:00:00Z`".to_owned()
+                }),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Since {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        Since::parse(&String::deserialize(from)?).map_err(Error::custom)
+    }
+}
+
+/// Finds parameters that do not fit the chosen table. The schema has accepted them.
+pub(crate) fn check(parameters: &Value) -> Vec<String> {
+    let Some(table) = parameters["table"].as_str().and_then(table::find) else {
+        return Vec::new();
+    };
+    let name = table.name;
+    let mut findings = Vec::new();
+    for parameter in OF_SOME_TABLES {
+        if parameters.get(parameter).is_some() && !table.takes.contains(&parameter) {
+            findings.push(format!("`{parameter}`: the table `{name}` does not take it"));
+        }
+    }
+    let included = parameters["include"].as_array().into_iter().flatten();
+    for extra in included.filter_map(Value::as_str) {
+        if !table.takes.contains(&extra) {
+            findings.push(format!("`include`: the table `{name}` has no `{extra}`"));
+        }
+    }
+    for (given, values) in parameters["equals"].as_object().into_iter().flatten() {
+        let mut values = values.as_array().into_iter().flatten();
+        match table.column(given) {
+            Some(column) if values.all(|value| column.kind.takes(value)) => {}
+            Some(column) => findings.push(format!(
+                "`equals.{given}`: the column has the type {}",
+                column.kind.as_str()
+            )),
+            None => {
+                let columns: Vec<_> = table.columns.iter().map(|column| column.name).collect();
+                findings.push(format!(
+                    "`equals`: the table `{name}` has no column `{}`; it has {}",
+                    values::first_chars(given, 64),
+                    columns.join(", ")
+                ));
+            }
+        }
+    }
+    findings
+}
+
+fn table_name() -> Value {
+    one_of(&Vec::from_iter(table::all().iter().map(|table| table.name)))
+}
+
+fn cell() -> Value {
+    json!({"title": "cell", "type": ["string", "integer", "boolean"], "maxLength": TEXT_BYTES_MAX})
+}
+
+fn output() -> Value {
+    let columns = table::all().iter().flat_map(|table| table.columns);
+    let columns: Map<String, Value> = columns
+        .map(|column| (column.name.to_owned(), column.kind.schema()))
+        .collect();
+    object(
+        json!({
+            "table": table_name(),
+            "rows": about(listing(object(columns.into(), &[])), "Each row has columns of its table."),
+            "whole_list": whole_list(),
+            "gaps": about(path_errors(), "What could not be read or parsed, and why."),
+            "complete": about(boolean(), "Whether there is no gap, and every row is in `rows` or in `whole_list`."),
+            "truncated": boolean(),
+        }),
+        &["table", "rows", "gaps", "complete", "truncated"],
+    )
+}

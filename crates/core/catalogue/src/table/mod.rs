@@ -1,0 +1,135 @@
+//! The tables of a host, which `host.query` reads. One file declares each table with `table!`.
+//!
+//! The declaration gives the struct of a row, which the crate `host` fills, and the table's [`Column`]s, from which the
+//! output's schema and `docs/reference/tables.md` are made. A column's name has one type in all tables.
+
+mod cell;
+pub mod mounts;
+
+use serde::Serialize;
+use serde_json::Value;
+
+pub use cell::{Cell, Kind, LIST_BYTES_MAX, LIST_LENGTH_MAX, TEXT_BYTES_MAX};
+
+/// Sorted by name.
+static ALL: &[&Table] = &[
+    // One line for each table.
+    mounts::Mount::TABLE,
+];
+
+/// A table of a host.
+#[derive(Debug)]
+pub struct Table {
+    /// The value of the parameter `table`.
+    pub name: &'static str,
+    /// What a row is, for people.
+    pub summary: &'static str,
+    /// Which of `paths`, `depth`, `changed_since` and `container` it takes, and which values of `include`.
+    pub takes: &'static [&'static str],
+    /// In the order in which they are shown.
+    pub columns: &'static [Column],
+}
+
+/// A column of a table.
+#[derive(Debug)]
+pub struct Column {
+    /// As in osquery, where that has the column.
+    pub name: &'static str,
+    /// The type of its cells.
+    pub kind: Kind,
+    /// Its meaning, for people.
+    pub about: &'static str,
+    /// Whether a narrow list shows it.
+    pub is_default: bool,
+    /// Whether a row may lack it.
+    pub is_optional: bool,
+}
+
+/// A row of one table. `table!` implements it.
+pub trait Row: Serialize {
+    /// The table.
+    const TABLE: &'static Table;
+
+    /// Whether the cell of this column has this value.
+    fn has(&self, column: &str, value: &Value) -> bool;
+
+    /// Shortens the cells that exceed their limit, and passes the name of each to `shortened`.
+    fn shorten(&mut self, shortened: &mut dyn FnMut(&'static str));
+}
+
+/// All tables, sorted by name.
+pub fn all() -> &'static [&'static Table] {
+    ALL
+}
+
+/// Finds a table by its name.
+pub fn find(name: &str) -> Option<&'static Table> {
+    ALL.iter().copied().find(|table| table.name == name)
+}
+
+impl Table {
+    /// Finds a column by its name.
+    pub fn column(&self, name: &str) -> Option<&'static Column> {
+        self.columns.iter().find(|column| column.name == name)
+    }
+}
+
+/// The name of a field without the `r#` of a keyword.
+const fn column_name(field: &'static str) -> &'static str {
+    match field.as_bytes() {
+        [b'r', b'#', ..] => field.split_at(2).1,
+        _ => field,
+    }
+}
+
+/// Declares a table: see `mounts.rs`. A field is `NAME: TYPE`, with `= shown` if a narrow list shows it.
+///
+/// Doc comments are the texts that users see. A type is a [`Cell`]. A row leaves out the cells that are `None`.
+macro_rules! table {
+    (
+        $(#[doc = $summary:literal])+
+        pub struct $row:ident in $name:literal takes [$($takes:literal),*] {
+            $($(#[doc = $about:literal])+ $field:ident: $type:ty $(= $shown:ident)?,)+
+        }
+    ) => {
+        $(#[doc = $summary])+
+        #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
+        pub struct $row {
+            $(
+                $(#[doc = $about])+
+                #[serde(skip_serializing_if = "crate::table::Cell::is_absent")]
+                pub $field: $type,
+            )+
+        }
+
+        impl $crate::table::Row for $row {
+            const TABLE: &'static $crate::table::Table = &$crate::table::Table {
+                name: $name,
+                summary: concat!($($summary),+).trim_ascii(),
+                takes: &[$($takes),*],
+                columns: &[$($crate::table::Column {
+                    name: $crate::table::column_name(stringify!($field)),
+                    kind: <$type as $crate::table::Cell>::KIND,
+                    about: concat!($($about),+).trim_ascii(),
+                    is_default: matches!(stringify!($($shown)?).as_bytes(), b"shown"),
+                    is_optional: <$type as $crate::table::Cell>::IS_OPTIONAL,
+                }),+],
+            };
+
+            fn has(&self, column: &str, value: &serde_json::Value) -> bool {
+                $(if column == $crate::table::column_name(stringify!($field)) {
+                    return $crate::table::Cell::has(&self.$field, value);
+                })+
+                false
+            }
+
+            fn shorten(&mut self, shortened: &mut dyn FnMut(&'static str)) {
+                $(if $crate::table::Cell::shorten(&mut self.$field) {
+                    shortened($crate::table::column_name(stringify!($field)));
+                })+
+            }
+        }
+    };
+}
+
+use table;

@@ -1,0 +1,77 @@
+//! The tables of `host.query`, one in each file. `catalogue::table` declares their rows.
+//!
+//! A table is a function `read(&Query, &mut Rows<ITS_ROW>) -> Result<(), Stop>`, with a line in [`read`]. It runs no
+//! program. It opens the host's files only through the [`Query`], so it also works on a container or on a folder of a
+//! test. Whatever it cannot read or parse is a gap.
+
+pub mod mounts;
+mod query;
+mod rows;
+
+use serde::Serialize;
+
+pub use query::{Query, SecretCheck};
+pub use rows::{Gap, Gaps, Rows, Stop};
+
+use crate::{ActionError, ExactPath};
+
+/// The function that reads a table.
+pub type Reader<R> = fn(&Query<'_>, &mut Rows<'_, R>) -> Result<(), Stop>;
+
+/// Takes the rows of any table.
+pub trait Sink {
+    /// Takes a row. False: it is full.
+    fn take(&mut self, row: &impl Serialize) -> bool;
+}
+
+/// Reads the table of this name into `sink`.
+///
+/// # Errors
+/// `cancelled`, `unsupported` for an unknown table, or the table's own.
+pub fn read(table: &str, query: &Query<'_>, sink: &mut impl Sink) -> Result<Gaps, ActionError> {
+    match table {
+        "mounts" => each(mounts::read, query, |row| sink.take(&row)),
+        _ => Err(ActionError::new(
+            "unsupported",
+            format!("this agent has no table {table:?}: upgrade it"),
+        )),
+    }
+}
+
+/// Passes each row of a table to `take`, until that returns false.
+///
+/// # Errors
+/// `cancelled`, or the table's own.
+pub fn each<R: catalogue::table::Row>(
+    reader: Reader<R>,
+    query: &Query<'_>,
+    mut take: impl FnMut(R) -> bool,
+) -> Result<Gaps, ActionError> {
+    let mut rows = Rows::new(query, &mut take);
+    match reader(query, &mut rows) {
+        Err(Stop::Failed(error)) => Err(error),
+        _ if query.cancel.is_cancelled() => Err(ActionError::cancelled()),
+        Ok(()) | Err(Stop::Full) => Ok(rows.into_gaps()),
+    }
+}
+
+/// All rows of a table.
+///
+/// # Errors
+/// As [`each`].
+pub fn collect<R: catalogue::table::Row>(
+    reader: Reader<R>,
+    query: &Query<'_>,
+) -> Result<(Vec<R>, Gaps), ActionError> {
+    let mut rows = Vec::new();
+    let gaps = each(reader, query, |row| {
+        rows.push(row);
+        true
+    })?;
+    Ok((rows, gaps))
+}
+
+/// Bytes as the text of a cell. Those that are not UTF-8 become `\xHH`.
+pub fn text(bytes: &[u8]) -> String {
+    ExactPath::new(bytes).path
+}

@@ -1,0 +1,91 @@
+//! What a table is asked, and its way to the files.
+
+use std::collections::BTreeMap;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+use tokio_util::sync::CancellationToken;
+
+use crate::Refusal;
+use crate::confined::{Fence, RegularFile};
+
+/// Passes on a file that was opened by this path, or refuses it as `secret`.
+pub type SecretCheck<'a> = &'a dyn Fn(&[u8], RegularFile) -> Result<RegularFile, Refusal>;
+
+/// A question to a table.
+pub struct Query<'a> {
+    /// The files of the host or of a container. All paths are as seen from its root.
+    pub fence: Fence,
+    /// The costly or private columns that are wanted.
+    pub include: Vec<String>,
+    /// Where to look. Empty: in the table's usual places.
+    pub paths: Vec<PathBuf>,
+    /// How many levels of folders are read beneath `paths`.
+    pub depth: Option<usize>,
+    /// Only files whose mtime or ctime is this or later, in milliseconds since 1970.
+    pub changed_since_ms: Option<i64>,
+    /// The values that a row must have. [`super::Rows`] applies it.
+    pub equals: BTreeMap<String, Vec<Value>>,
+    /// None: the task may read secrets.
+    pub secrets: Option<SecretCheck<'a>>,
+    /// Fires when the task ends.
+    pub cancel: CancellationToken,
+}
+
+impl Query<'_> {
+    /// Asks for all rows, with the usual columns.
+    pub fn new(fence: Fence) -> Self {
+        Query {
+            fence,
+            include: Vec::new(),
+            paths: Vec::new(),
+            depth: None,
+            changed_since_ms: None,
+            equals: BTreeMap::new(),
+            secrets: None,
+            cancel: CancellationToken::new(),
+        }
+    }
+
+    /// Whether `include` has this value.
+    pub fn includes(&self, extra: &str) -> bool {
+        self.include.iter().any(|included| included == extra)
+    }
+
+    /// Whether a row with this cell can be wanted. A table asks it to save work.
+    pub fn wants<T>(&self, column: &str, cell: T) -> bool
+    where
+        Value: PartialEq<T>,
+    {
+        self.equals
+            .get(column)
+            .is_none_or(|values| values.iter().any(|value| *value == cell))
+    }
+
+    /// Opens a file whose content a row may show. Links are followed within the root. The policy applies to their
+    /// target, so a link in place of `~/.profile` reveals no secret.
+    ///
+    /// # Errors
+    /// `secret`, or as [`Fence::open_file`].
+    pub fn open(&self, path: &Path) -> Result<RegularFile, Refusal> {
+        let opened = self.open_unshown(path)?;
+        match self.secrets {
+            Some(check) => check(path.as_os_str().as_bytes(), opened),
+            None => Ok(opened),
+        }
+    }
+
+    /// As [`Query::open`], also for a secret file. No row may show its content, only facts such as its hash.
+    ///
+    /// # Errors
+    /// As [`Fence::open_file`].
+    pub fn open_unshown(&self, path: &Path) -> Result<RegularFile, Refusal> {
+        match self.fence.open_file(path) {
+            Err("symlink" | "invalid_path" | "outside_policy") => {
+                self.fence.open_file(&self.fence.resolve(path)?)
+            }
+            opened => opened,
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! Where a table puts its rows and its gaps.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+
+use catalogue::table::Row;
+use serde_json::Value;
+use tokio_util::sync::CancellationToken;
+
+use super::Query;
+use crate::{ActionError, MissingTargets, Refusal};
+
+/// The most gaps that are remembered. An output names fewer, and says that there are more.
+const GAPS_MAX: usize = 10_000;
+
+/// Why a table ends early.
+#[derive(Debug)]
+pub enum Stop {
+    /// No more rows are taken.
+    Full,
+    /// The task fails.
+    Failed(ActionError),
+}
+
+impl From<ActionError> for Stop {
+    fn from(error: ActionError) -> Self {
+        Stop::Failed(error)
+    }
+}
+
+/// Something that could not be read or parsed.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Gap {
+    /// A file, or the name of another source.
+    pub path: PathBuf,
+    /// `denied`, `malformed`, `too_large`, ...
+    pub code: Refusal,
+}
+
+/// What a table lacks.
+#[derive(Debug, Default)]
+pub struct Gaps {
+    /// Each gap once.
+    pub all: BTreeSet<Gap>,
+    /// Those of them that the query named.
+    pub missing: MissingTargets,
+}
+
+/// The rows of a table, while it is read.
+pub struct Rows<'a, R> {
+    equals: &'a BTreeMap<String, Vec<Value>>,
+    cancel: &'a CancellationToken,
+    take: &'a mut dyn FnMut(R) -> bool,
+    gaps: Gaps,
+}
+
+impl Gaps {
+    /// Notes something that could not be read or parsed.
+    pub fn add(&mut self, path: impl AsRef<Path>, code: Refusal) {
+        if self.all.len() < GAPS_MAX {
+            let path = path.as_ref().to_owned();
+            self.all.insert(Gap { path, code });
+        }
+    }
+
+    /// Notes a gap that the query named. The task then fails, unless it has `missing: allow`.
+    pub fn add_missing(&mut self, path: impl AsRef<Path>, code: Refusal) {
+        self.missing.add_path(path.as_ref().as_os_str().as_bytes(), code);
+        self.add(path, code);
+    }
+}
+
+impl<'a, R: Row> Rows<'a, R> {
+    pub(super) fn new(query: &'a Query<'_>, take: &'a mut dyn FnMut(R) -> bool) -> Self {
+        Rows {
+            equals: &query.equals,
+            cancel: &query.cancel,
+            take,
+            gaps: Gaps::default(),
+        }
+    }
+
+    /// Adds a row, if the query wants it. A cell that is too long is cut, and its column becomes a gap.
+    ///
+    /// # Errors
+    /// The table must end.
+    pub fn push(&mut self, mut row: R) -> Result<(), Stop> {
+        if self.cancel.is_cancelled() {
+            return Err(ActionError::cancelled().into());
+        }
+        let mut wanted = self.equals.iter();
+        if !wanted.all(|(column, values)| values.iter().any(|value| row.has(column, value))) {
+            return Ok(());
+        }
+        row.shorten(&mut |column| self.gaps.add(format!("column {column}"), "too_long"));
+        if (self.take)(row) { Ok(()) } else { Err(Stop::Full) }
+    }
+
+    /// See [`Gaps::add`].
+    pub fn gap(&mut self, path: impl AsRef<Path>, code: Refusal) {
+        self.gaps.add(path, code);
+    }
+
+    /// See [`Gaps::add_missing`].
+    pub fn missing(&mut self, path: impl AsRef<Path>, code: Refusal) {
+        self.gaps.add_missing(path, code);
+    }
+
+    /// The gaps, for code that serves several tables.
+    pub fn gaps(&mut self) -> &mut Gaps {
+        &mut self.gaps
+    }
+
+    pub(super) fn into_gaps(self) -> Gaps {
+        self.gaps
+    }
+}
