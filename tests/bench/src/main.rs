@@ -18,6 +18,7 @@ mod fanout;
 mod fleet;
 mod mail;
 mod memory;
+mod neighbour;
 mod plan;
 mod scan;
 mod search;
@@ -80,6 +81,15 @@ enum Bench {
         /// Length of the chain.
         #[arg(long, default_value_t = 500)]
         steps: usize,
+    },
+    /// The p99 of a fan-out while one agent floods the coordinators, beside the p99 without it.
+    Neighbour {
+        /// Agents, with the hostile one.
+        #[arg(long, default_value_t = 1_000)]
+        agents: usize,
+        /// Runs with the flood, and as many without.
+        #[arg(long, default_value_t = 9)]
+        rounds: usize,
     },
     /// A fleet that attaches all at once.
     Attach {
@@ -226,6 +236,7 @@ fn main() -> anyhow::Result<ExitCode> {
                 disk::run(3)?;
                 steps::chain(steps).await
             }
+            Bench::Neighbour { agents, rounds } => Box::pin(neighbour::run(agents, rounds)).await,
             Bench::Attach { agents } => attach::run(agents).await,
             Bench::Memory {
                 agents,

@@ -145,6 +145,12 @@ impl Swarm {
         self.settings.times.spread_ms = 0;
     }
 
+    /// Takes an agent out of the swarm before it starts. Returns its id and its credentials.
+    pub fn take_one(&mut self) -> anyhow::Result<(String, ClientTls)> {
+        let member = self.members.pop().context("the swarm has no agents")?;
+        Ok((member.identity.spiffe().id().to_owned(), member.tls))
+    }
+
     /// The number of agents.
     pub fn len(&self) -> usize {
         self.members.len()
