@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use catalogue::RunsOn;
 use program::config::{Problem, Table};
+use values::config::single_entry;
 
 use crate::addresses::check_endpoint;
 use crate::backup::Repository;
@@ -164,7 +165,9 @@ fn loose_access(path: &Path) -> std::io::Result<Option<String>> {
 fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
     let state_dir = beside(file, top.required("state_dir"));
     let named = top
-        .list("coordinators", |endpoint: &String| check_endpoint(endpoint))
+        .list("coordinators", |endpoint: &String| {
+            single_entry(endpoint).and(check_endpoint(endpoint))
+        })
         .filter(|named| !named.is_empty());
     let names_coordinators = named.is_some();
     let coordinators = named.unwrap_or_else(|| enrolled_coordinators(&state_dir));
@@ -180,7 +183,9 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
     });
     let sources = top.table("sources", |table| SourcePolicy {
         files: table.list("files", any).unwrap_or_default(),
-        journal: table.list("journal", any).unwrap_or_default(),
+        journal: table
+            .list("journal", |name: &String| single_entry(name))
+            .unwrap_or_default(),
         lines_per_second_max: table.optional("lines_per_second_max"),
     });
     let backups = top.table("backup", |all| {
@@ -195,7 +200,9 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
         roots: table
             .list("roots", |root: &PathBuf| check_root(root))
             .unwrap_or_default(),
-        protected_users: table.list("protected_users", any).unwrap_or_default(),
+        protected_users: table
+            .list("protected_users", |name: &String| single_entry(name))
+            .unwrap_or_default(),
         backups,
         isolation_allow,
         isolation_ttl_max: ttl_max,
@@ -254,6 +261,7 @@ fn any<T>(_: &T) -> Result<(), String> {
 }
 
 fn check_root(root: &Path) -> Result<(), String> {
+    single_entry(&root.to_string_lossy())?;
     match root.is_absolute() {
         true => Ok(()),
         false => Err(format!("{} is not an absolute path", root.display())),
@@ -384,6 +392,23 @@ hots = "web"
         for (problem, start) in problems.iter().zip(expected) {
             assert!(problem.starts_with(start), "{problem}");
         }
+    }
+
+    #[test]
+    fn entries_that_share_their_quotes_are_refused() {
+        for keys in [
+            "coordinators = ['a:1, b:1']",
+            "[policy]\nprotected_users = ['root,backup']",
+            "[policy]\nroots = ['/srv, /home']",
+            "[sources]\njournal = ['sshd, sudo']",
+            "[sources]\nfiles = ['/var/log/a,/var/log/b']",
+            "[signatures]\nrequired = 1\noperator_root = 'operators.pem'\nsecret_paths = ['*.kdbx, *.ppk']",
+        ] {
+            let error = load(&format!("state_dir = 's'\n{keys}")).unwrap_err();
+            assert!(error.to_string().contains("its own quotes"), "{error}");
+        }
+        let paths = "[policy]\nroots = ['/srv/Smith, Ann']\n[sources]\nfiles = ['/var/log/{a,b}']";
+        load(&format!("state_dir = 's'\n{paths}")).unwrap();
     }
 
     #[test]

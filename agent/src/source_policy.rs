@@ -26,6 +26,7 @@ impl TryFrom<String> for FilePattern {
     type Error = String;
 
     fn try_from(pattern: String) -> Result<FilePattern, String> {
+        values::config::single_entry(&pattern)?;
         if !pattern.starts_with('/') {
             return Err(format!("{pattern} is not an absolute path"));
         }

@@ -1,4 +1,4 @@
-//! Durations and sizes in configuration files, for `#[serde(deserialize_with)]`.
+//! Values in configuration files: entries of lists, and durations and sizes for `#[serde(deserialize_with)]`.
 //!
 //! A number counts in the unit that the key names. Text has its own unit.
 
@@ -8,6 +8,21 @@ use serde::de::{Deserializer, Error, Unexpected, Visitor};
 
 use crate::duration::DAY_MS;
 use crate::{parse_duration, parse_size};
+
+/// Checks an entry of a list of names or paths. `["a, b"]` would otherwise protect or allow neither of the two.
+///
+/// # Errors
+/// The entry is several. A path may have a comma, unless another path follows it.
+pub fn single_entry(entry: &str) -> Result<(), String> {
+    let is_next = |part: &str| !entry.starts_with('/') || part.trim_start().starts_with('/');
+    if !entry.split(',').skip(1).any(is_next) {
+        return Ok(());
+    }
+    let parts: Vec<&str> = entry.split(',').map(str::trim).collect();
+    Err(format!(
+        "{entry:?} is one entry; put each in its own quotes: {parts:?}"
+    ))
+}
 
 /// Reads `5000` or `"5s"`.
 ///

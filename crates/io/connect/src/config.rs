@@ -80,6 +80,14 @@ impl ConfigError {
         }
     }
 
+    /// A check for [`ModuleConfig::check`]: each entry of the key's list is one name.
+    pub(crate) fn unless_single(key: &str, entries: &[String]) -> Result<(), ConfigError> {
+        let checked = entries
+            .iter()
+            .try_for_each(|entry| values::config::single_entry(entry));
+        checked.map_err(|problem| ConfigError::new(key, problem))
+    }
+
     /// A check for [`ModuleConfig::check`]: the key has this problem unless `holds`.
     pub(crate) fn unless(holds: bool, key: &str, problem: impl Into<String>) -> Result<(), ConfigError> {
         holds.then_some(()).ok_or_else(|| ConfigError::new(key, problem))

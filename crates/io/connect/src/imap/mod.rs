@@ -126,6 +126,8 @@ impl ModuleConfig for Config {
             has_login.then_some(()).ok_or_else(no_login),
             Secret::check(self.password_file.as_deref(), self.oauth.as_ref(), transport),
             self.reports().map(drop),
+            ConfigError::unless_single("mailboxes", &self.mailboxes),
+            ConfigError::unless_single("reporter_domains", &self.reporter_domains),
             ConfigError::unless(
                 has_mailboxes,
                 "mailboxes",
