@@ -73,6 +73,13 @@ impl Daemon {
         run_to_end(&mut self.cluster.operator(0).await, run).await.status
     }
 
+    async fn problems(&self) -> String {
+        let operator = self.cluster.operator(0).await;
+        let request = v1::ClusterStatusRequest {};
+        let status = retry(async || operator.clone().cluster_status(request).await).await;
+        status.members[0].problems.join("; ")
+    }
+
     async fn connections(&self) -> Vec<String> {
         let operator = self.cluster.operator(0).await;
         let listed = retry(async || {
@@ -259,6 +266,8 @@ async fn reload_of_a_bad_file_changes_nothing_and_names_what_check_names() {
     }
     assert_eq!(daemon.connections().await, ["kept"]);
 
+    assert!(daemon.problems().await.contains("could not reload"));
+
     let _taken = TcpListener::bind(daemon.address(7443)).unwrap();
     assert!(daemon.reload(&hooks).contains("cannot listen for hooks"));
     assert_eq!(daemon.connections().await, ["kept"]);
@@ -266,6 +275,21 @@ async fn reload_of_a_bad_file_changes_nothing_and_names_what_check_names() {
     let status = daemon.reload("[raft]\ntick_ms = 20");
     assert_eq!(status, "STATUS=configuration reloaded; restart to apply [raft]");
     assert_eq!(daemon.connections().await, [""; 0]);
+    assert!(!daemon.problems().await.contains("could not reload"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn recipient_of_approvals_without_a_connection_is_a_problem_of_its_coordinator() {
+    let daemon = Daemon::start();
+    let recipients = "[approvals]\nnotify = ['log:soc', 'webhook:chat']\n";
+    daemon.apply(recipients);
+    let problems = daemon.problems().await;
+    assert!(
+        problems.contains("cannot tell webhook:chat of approvals"),
+        "{problems}"
+    );
+    daemon.apply(&format!("{recipients}[connections.chat]\nurl = 'https://a.test'"));
+    assert!(!daemon.problems().await.contains("cannot tell"));
 }
 
 #[test]

@@ -29,6 +29,18 @@ pub(crate) async fn announce_approvals(context: &Context) {
         .await;
 }
 
+/// A problem for each recipient to which no connection of this node sends. `check` cannot tell, because the
+/// connection's integration may be one that the cluster holds.
+pub(crate) fn unreachable_recipients(context: &Context) -> Vec<String> {
+    let recipients = context.config.borrow().approvals.notify.clone();
+    let connections = context.connections();
+    let problem = |to: String| {
+        let error = notify::route(&connections, &to).err()?;
+        Some(format!("it cannot tell {to} of approvals: {}", error.message))
+    };
+    recipients.into_iter().filter_map(problem).collect()
+}
+
 /// Ends when the recipient is no longer configured.
 async fn serve(context: &Context, to: &str) {
     let mut pause = RETRY_PAUSE_MIN;

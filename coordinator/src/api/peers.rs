@@ -10,8 +10,7 @@ use proto::v1::forward_reply::Result as Forwarded;
 use proto::v1::peer_service_server::PeerService;
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::actions::connection_tests::ConnectionTests;
-use crate::actions::outbox::Outbox;
+use crate::actions::{self, announcements};
 use crate::api::auth::{self, Caller};
 use crate::control::{Control, SubmitError};
 use crate::error::{ApiError, invalid};
@@ -27,21 +26,26 @@ pub(crate) struct Peers {
     cluster: uuid::Uuid,
     pub(super) control: Control,
     evidence: Evidence,
-    outbox: Outbox,
-    connection_tests: ConnectionTests,
+    actions: actions::Context,
     size_bytes_max: u64,
 }
 
 /// What this node says about itself.
-pub(super) fn health(control: &Control, connection_tests: &ConnectionTests) -> v1::HealthReply {
-    let failing = connection_tests.failing().into_iter();
+pub(super) fn health(actions: &actions::Context) -> v1::HealthReply {
+    let mut problems = actions.control.problems();
+    if actions.config.borrow().has_failed_reload {
+        problems
+            .push("it could not reload its configuration: run `cordon-coordinator check` there".to_owned());
+    }
+    problems.extend(announcements::unreachable_recipients(actions));
+    let failing = actions.connection_tests.failing().into_iter();
     let failing = failing.map(|failing| v1::FailingConnection {
         name: failing.name,
         error_code: failing.code,
         tested_at_ms: failing.tested_at.0,
     });
     v1::HealthReply {
-        problems: control.problems(),
+        problems,
         version: env!("CORDON_VERSION").into(),
         failing_connections: failing.collect(),
     }
@@ -49,20 +53,12 @@ pub(super) fn health(control: &Control, connection_tests: &ConnectionTests) -> v
 
 impl Peers {
     /// Creates the service.
-    pub fn new(
-        cluster: uuid::Uuid,
-        control: Control,
-        evidence: Evidence,
-        outbox: Outbox,
-        connection_tests: ConnectionTests,
-        size_bytes_max: u64,
-    ) -> Peers {
+    pub fn new(cluster: uuid::Uuid, actions: actions::Context, size_bytes_max: u64) -> Peers {
         Peers {
             cluster,
-            control,
-            evidence,
-            outbox,
-            connection_tests,
+            control: actions.control.clone(),
+            evidence: actions.evidence.clone(),
+            actions,
             size_bytes_max,
         }
     }
@@ -183,7 +179,7 @@ impl PeerService for Peers {
 
     async fn health(&self, request: Request<v1::HealthRequest>) -> Result<Response<v1::HealthReply>, Status> {
         self.check(&request, &request.get_ref().cluster_id)?;
-        Ok(Response::new(health(&self.control, &self.connection_tests)))
+        Ok(Response::new(health(&self.actions)))
     }
 
     async fn get_delivery(
@@ -192,7 +188,7 @@ impl PeerService for Peers {
     ) -> Result<Response<v1::GetDeliveryReply>, Status> {
         let asked = request.get_ref();
         self.check(&request, &asked.cluster_id)?;
-        let delivery = self.outbox.answer(&asked.message_id, asked.term);
+        let delivery = self.actions.outbox.answer(&asked.message_id, asked.term);
         Ok(Response::new(v1::GetDeliveryReply {
             under_way: delivery == Delivery::UnderWay,
             done: delivery == Delivery::Done,

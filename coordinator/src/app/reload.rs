@@ -25,6 +25,11 @@ impl Node {
                 status
             }
             Err(problems) => {
+                // Nothing else has changed, so nobody is woken.
+                self.config.send_if_modified(|config| {
+                    Arc::make_mut(config).has_failed_reload = true;
+                    false
+                });
                 let status = format!("reload failed, the previous configuration stays in force:\n{problems}");
                 tracing::error!("{status}");
                 status

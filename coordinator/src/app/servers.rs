@@ -111,10 +111,7 @@ fn agent_routes(node: &Node) -> Routes {
 fn peer_routes(node: &Node, config: &Config, replication: RaftService) -> Routes {
     let peers = Arc::new(Peers::new(
         config.cluster,
-        node.control.clone(),
-        node.evidence.clone(),
-        node.actions.outbox.clone(),
-        node.actions.connection_tests.clone(),
+        node.actions.clone(),
         config.evidence.size_bytes_max,
     ));
     let events = EventStoreServiceServer::from_arc(peers.clone());

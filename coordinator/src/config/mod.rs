@@ -29,6 +29,8 @@ pub(crate) const STORE_BYTES_MIN: u64 = 64 << 20;
 pub struct Config {
     /// The folder that holds `identity/`, `roots/` and `issuers/`. By default it is that of the file.
     pub home: PathBuf,
+    /// Whether the file has changed since, and could not be reloaded.
+    pub has_failed_reload: bool,
     /// The data folder.
     pub data: PathBuf,
     /// This node's raft id.
@@ -319,6 +321,10 @@ enroll = "0.0.0.0:7403"
                 "unknown field `tokenurl`",
             ),
             ("kind = 'ldap'\ntoken_file = 'x'", "unknown field `token_file`"),
+            (
+                "kind = 'imap'\nmailboxes = ['a@x.test, b@x.test']",
+                "its own quotes",
+            ),
             ("kind = 'okta'\nurl = 'http://a.test'", "allow_plain"),
         ] {
             let text = problems(&[("[node]", &format!("[connections.tool]\n{keys}\n[node]"))]);

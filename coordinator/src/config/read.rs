@@ -14,7 +14,7 @@ use engine::command::NodeInfo;
 use engine::id::{AgentId, NodeId};
 use program::config::Table;
 use serde::Deserialize as _;
-use values::config::{bytes, days, milliseconds};
+use values::config::{bytes, days, milliseconds, single_entry};
 
 use super::{Agents, Approvals, Config, EventLimits, Evidence, Leader, Listen, Raft, STORE_BYTES_MIN};
 use crate::actions::notify::CHANNELS;
@@ -47,6 +47,7 @@ pub(super) fn config(top: &mut Table<'_>, folder: &Path) -> Config {
         (node, name, table.optional("join").unwrap_or_default())
     });
     Config {
+        has_failed_reload: false,
         data,
         node,
         name,
@@ -214,7 +215,7 @@ fn disk(table: &mut Table<'_>) -> DiskLimits {
 
 fn approvals(table: &mut Table<'_>) -> Approvals {
     let notify = table.list("notify", |to: &String| match to.split_once(':') {
-        Some((kind, address)) if CHANNELS.contains(&kind) && !address.is_empty() => Ok(()),
+        Some((kind, address)) if CHANNELS.contains(&kind) && !address.is_empty() => single_entry(to),
         _ => Err(format!(
             "{to:?} is not a valid recipient; expected KIND:ADDRESS with one of {}",
             CHANNELS.join(", ")

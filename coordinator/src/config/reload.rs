@@ -15,14 +15,16 @@ impl Config {
         // No `..` here: whoever adds a key must decide whether it can change.
         let Config {
             home,
+            has_failed_reload,
             data,
             node,
             name,
             join,
             cluster,
             trust_domain,
-            admin,
-            approvers,
+            // These two count only when the cluster is founded, so no restart would apply them.
+            admin: _,
+            approvers: _,
             members,
             listen,
             mut hooks,
@@ -51,8 +53,6 @@ impl Config {
             ("node.join", join != self.join),
             ("cluster.id", cluster != self.cluster),
             ("cluster.trust_domain", trust_domain != self.trust_domain),
-            ("cluster.admin", admin != self.admin),
-            ("cluster.approvers", approvers != self.approvers),
             ("[[cluster.member]]", members != self.members),
             ("[listen]", listen != self.listen),
             ("hooks.listen", is_port_held),
@@ -66,6 +66,7 @@ impl Config {
             .into_iter()
             .filter_map(|(key, is_changed)| is_changed.then_some(key));
         let config = Config {
+            has_failed_reload,
             hooks,
             login,
             events,

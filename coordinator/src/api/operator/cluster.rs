@@ -55,7 +55,7 @@ impl Operators {
         }
         let this = self.control.node().0;
         let mut health = self.peers.health(self.control.raft().peer_patience()).await;
-        let own = crate::api::peers::health(&self.control, &self.actions.connection_tests);
+        let own = crate::api::peers::health(&self.actions);
         health.insert(NodeId(this), own);
         let raft = self.control.raft().status();
         let leads = raft.leader == Some(this);
