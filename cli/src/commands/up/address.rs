@@ -31,7 +31,14 @@ pub fn of_this_computer() -> Result<String> {
     });
     // Only Linux has this file. Elsewhere no interface is preferred.
     let routes = std::fs::read_to_string("/proc/net/route").unwrap_or_default();
-    choose(addresses.collect(), &routes).map(|address| address.to_string())
+    let address = choose(addresses.collect(), &routes)?;
+    if address.is_loopback() {
+        crate::commands::warn(&[format!(
+            "this computer has no network address, so the cluster is made at {address}, where no other host reaches \
+             it: for a fleet, connect it and run `cordon up --context NAME` with another folder"
+        )]);
+    }
+    Ok(address.to_string())
 }
 
 fn choose(mut addresses: Vec<(&str, Ipv4Addr)>, routes: &str) -> Result<Ipv4Addr> {
