@@ -379,7 +379,9 @@ fn in_words(approval: &view::Approval) -> String {
         false => step(approval, &mut say),
     }
     say(String::new());
-    who_must_answer(approval, &mut say);
+    if approval.status == "waiting" {
+        who_must_answer(approval, &mut say);
+    }
     if !approval.note.is_empty() {
         say(format!("Note: {}.", approval.note));
     }
