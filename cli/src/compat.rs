@@ -37,3 +37,11 @@ pub fn barred(approval: &Approval) -> &str {
         barred => barred,
     }
 }
+
+/// An older coordinator refuses a call that it does not know.
+pub fn lacks_call(error: &client::Error) -> bool {
+    match error.code.as_deref() {
+        Some(code) => code == "not_allowed",
+        None => error.kind == client::ErrorKind::Internal,
+    }
+}

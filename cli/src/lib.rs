@@ -7,7 +7,8 @@
 //! | `demo` | a whole deployment on one computer, and a response through it |
 //! | `compat` | what only older coordinators and older programs need |
 //! | `flags` | a refusal of the cluster, reworded with the flag that caused it |
-//! | `output` | tables and JSON; untrusted text escaped |
+//! | `help` | the first page of the help, grouped by task |
+//! | `output` | tables, CSV and JSON; untrusted text escaped |
 //! | `error`, `exit_codes` | what happened, why, how to fix it, and the code for scripts |
 //!
 //! The crate `client` talks to the cluster. The command keeps no state but its configuration file: the cluster makes
@@ -21,20 +22,22 @@ pub mod demo;
 mod error;
 mod exit_codes;
 mod flags;
+mod help;
 mod output;
 
 use std::process::ExitCode;
 
-use clap::{CommandFactory, Parser};
+use clap::{CommandFactory, FromArgMatches};
 
 use crate::args::Cli;
 
 /// Runs the command line of this process and returns the exit code.
 pub fn main() -> ExitCode {
-    if let Some(code) = hidden() {
+    if let Some(code) = hidden().or_else(commands::complete_if_asked) {
         return code;
     }
-    let cli = match Cli::try_parse() {
+    let given = help::grouped(command()).try_get_matches();
+    let cli = match given.and_then(|given| Cli::from_arg_matches(&given)) {
         Ok(cli) => cli,
         Err(problem) => {
             // clap prints help to standard output and errors to standard error. If that fails, the exit code remains.

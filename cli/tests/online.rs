@@ -6,6 +6,8 @@ mod access;
 mod approvals;
 #[path = "online/builds.rs"]
 mod builds;
+#[path = "online/doctor.rs"]
+mod doctor;
 #[path = "online/events.rs"]
 mod events;
 #[path = "online/explain.rs"]
@@ -212,7 +214,7 @@ macro_rules! unasked {
             }
 
             async fn list_runs(&self, _: Request<ListRunsRequest>) -> Result<Response<ListRunsReply>, Status> {
-                Ok(Response::new(ListRunsReply { runs: self.script.runs.clone(), next_before_id: String::new() }))
+                Ok(Response::new(ListRunsReply { runs: self.script.runs.clone(), ..ListRunsReply::default() }))
             }
 
             async fn settle_task(&self, request: Request<SettleTaskRequest>) -> Result<Response<ControlRunReply>, Status> {
@@ -328,6 +330,7 @@ unasked! {
     add_member(AddMemberRequest) -> AddMemberReply;
     remove_member(RemoveMemberRequest) -> RemoveMemberReply;
     transfer_leader(TransferLeaderRequest) -> TransferLeaderReply;
+    find_ids(FindIdsRequest) -> FindIdsReply;
     get_agent(GetAgentRequest) -> Agent;
     set_agent_labels(SetAgentLabelsRequest) -> Agent;
     confirm_agent(ConfirmAgentRequest) -> Agent;

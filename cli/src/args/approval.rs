@@ -4,6 +4,9 @@ use clap::{Args, Subcommand};
 
 use super::example;
 
+/// Stands for `last` until the cluster has named the newest request.
+pub const LAST_APPROVAL: u64 = u64::MAX;
+
 #[derive(Debug, Subcommand)]
 pub enum Approval {
     /// List pending approvals and questions, the newest first.
@@ -22,7 +25,10 @@ pub enum Approval {
     },
     /// Show a request: its effect on each host, who has answered, and how many answers are missing.
     #[command(after_help = example("cordon approval show 7"))]
-    Show { id: u64 },
+    Show {
+        #[arg(value_parser = approval_id)]
+        id: u64,
+    },
     /// Approve a request. It may need other approvers too.
     ///
     /// If its hosts demand signatures, this shows the tasks and signs them with your key. On a terminal it asks first.
@@ -41,6 +47,7 @@ pub enum Approval {
     /// Take your own request back. Its tasks fail as if they were denied.
     #[command(after_help = example(r#"cordon approval withdraw 7 --reason "wrong host""#))]
     Withdraw {
+        #[arg(value_parser = approval_id)]
         id: u64,
         /// The reason. It is recorded with your name.
         #[arg(long)]
@@ -63,6 +70,7 @@ pub enum Approval {
 
 #[derive(Debug, Args)]
 pub(crate) struct AnswerArgs {
+    #[arg(value_parser = approval_id)]
     pub id: u64,
     /// The reason. It is recorded with your name.
     #[arg(long)]
@@ -70,4 +78,13 @@ pub(crate) struct AnswerArgs {
     /// The binding that `show` printed. Any other one is refused [default: the current binding]
     #[arg(long, value_name = "HASH")]
     pub binding: Option<String>,
+}
+
+fn approval_id(text: &str) -> Result<u64, &'static str> {
+    match text.eq_ignore_ascii_case("last") {
+        true => Ok(LAST_APPROVAL),
+        false => text
+            .parse()
+            .map_err(|_| "write the number that `cordon approval list` shows, or `last`"),
+    }
 }

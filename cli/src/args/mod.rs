@@ -31,7 +31,7 @@ pub(crate) use self::{
     guards::*, hook::*, hunt::*, incident::*, integration::*, playbook::*, policy::*, ruleset::*, run::*,
     source::*, up::*, user::*,
 };
-use crate::output::Format;
+use crate::output::Choice;
 
 /// Fleet-wide incident response that survives the loss of a coordinator.
 #[derive(Debug, Parser)]
@@ -52,7 +52,7 @@ pub(crate) struct Cli {
 pub(crate) struct Global {
     /// The output format.
     #[arg(short, long, global = true, value_enum, default_value = "table")]
-    pub output: Format,
+    pub output: Choice,
     /// The context of the configuration file to use.
     #[arg(long, global = true, env = "CORDON_CONTEXT", value_name = "NAME")]
     pub context: Option<String>,
@@ -105,6 +105,11 @@ pub enum Command {
     /// says when the cluster is stopped, when roles are off, and when a coordinator or agent runs an unoptimised
     /// build. It needs no role. See docs/guides/operations.md#a-coordinator-with-a-bad-disk-or-a-wrong-clock.
     Status,
+    /// Check your certificate and clock, the way to each coordinator, and the versions.
+    ///
+    /// Each problem comes with its fix. The exit code is 0 if there are at most warnings. If the cluster cannot be
+    /// asked at all, it is the code that any command would give; otherwise it is 1.
+    Doctor,
     /// List and manage agents.
     #[command(subcommand)]
     Agent(Agent),
@@ -186,6 +191,9 @@ pub enum Command {
     #[cfg(feature = "demo")]
     Demo(crate::demo::Args),
     /// Print a completion script for a shell.
+    ///
+    /// In bash, zsh and fish, it also completes hosts, runs, evidence, playbooks and actions. For that it asks the
+    /// cluster, unless your key has a passphrase. The packages install these scripts.
     #[command(after_help = example("cordon completions bash > /etc/bash_completion.d/cordon"))]
     Completions { shell: clap_complete::Shell },
     /// Write a man page for each command into a folder.

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
 
-use super::example;
+use super::{example, time::moment_ms};
 
 #[derive(Debug, Subcommand)]
 pub enum Run {
@@ -16,15 +16,8 @@ pub enum Run {
     #[command(after_help = example(r#"cordon run start library:ioc-sweep --input 'hosts=["web-1","web-2"]' --input rules=@rules.yar --watch"#))]
     Start(Start),
     /// List runs, the newest first.
-    #[command(after_help = example("cordon run list --active"))]
-    List {
-        /// The maximum number of runs.
-        #[arg(long, default_value_t = 50)]
-        limit: u32,
-        /// Only runs that have not ended.
-        #[arg(long)]
-        active: bool,
-    },
+    #[command(after_help = example("cordon run list --active\ncordon run list --host web-2 --status failed --since 2h"))]
+    List(ListRuns),
     /// Show a run with its steps.
     ///
     /// Also shows the approvals that it waits for, the state of a rollback, and which of its hosts are isolated now.
@@ -86,6 +79,30 @@ pub enum Run {
     Replay { id: String },
     #[command(flatten)]
     RunCommand(RunCommand),
+}
+
+#[derive(Debug, Args)]
+pub struct ListRuns {
+    /// The maximum number of runs.
+    #[arg(long, default_value_t = 50)]
+    pub limit: u32,
+    /// Only runs that have not ended.
+    #[arg(long)]
+    pub active: bool,
+    /// Only runs with one of these hosts among their targets.
+    #[arg(long = "host", value_name = "HOST", value_delimiter = ',', value_parser = NonEmptyStringValueParser::new())]
+    pub hosts: Vec<String>,
+    /// Only runs with one of these statuses.
+    #[arg(long = "status", value_name = "STATUS", value_delimiter = ',', value_parser = [
+        "running", "paused", "cancelling", "rolling_back", "succeeded", "failed", "cancelled",
+    ])]
+    pub statuses: Vec<String>,
+    /// Only runs that started at this time or later: RFC 3339, a date (00:00 UTC), or how long ago, such as `2h`.
+    #[arg(long, value_name = "TIME", value_parser = moment_ms)]
+    pub since: Option<u64>,
+    /// Only runs that started before this time.
+    #[arg(long, value_name = "TIME", value_parser = moment_ms)]
+    pub until: Option<u64>,
 }
 
 #[derive(Debug, Args)]

@@ -10,7 +10,7 @@ use crate::{
     compat,
     error::{CliError, Result},
     exit_codes,
-    output::Output,
+    output::{Output, column},
 };
 
 client::view! {
@@ -45,7 +45,13 @@ pub fn run(out: Output, command: &Action) -> Result<u8> {
 
 fn list(out: Output) -> Result<()> {
     let actions: Vec<Summary> = view::list(catalogue::all());
-    let columns = ["action", "impact", "runs on", "undone by", "what it does"];
+    let columns = [
+        column::name("action"),
+        column::text("impact"),
+        column::text("runs on").extra(),
+        column::text("undone by").extra(),
+        column::text("what it does"),
+    ];
     out.list(&actions, columns, |action| {
         [
             action.name,
@@ -75,19 +81,76 @@ fn describe(out: Output, name: &str) -> Result<()> {
         (
             "timeout",
             format!(
-                "{} ms unless the playbook says otherwise",
-                action.default_timeout_ms
+                "{} unless the playbook says otherwise",
+                catalogue::format_duration(action.default_timeout_ms)
             ),
         ),
     ]);
-    for (title, schema) in [
-        ("Parameters", action.parameters_schema()),
-        ("Output", action.output_schema()),
-    ] {
-        let pretty = serde_json::to_string_pretty(schema).unwrap_or_default();
-        text.push_str(&format!("\n{title} (JSON Schema):\n{pretty}\n"));
+    text += &format!("\n{}", parameters(out, action));
+    if let Some(example) = action.example() {
+        text += &format!("\nExample, as a step of a playbook:\n{}", step(action, &example));
+    }
+    let output = out.wrapped(&action.output_fields(), ["output", "type", "meaning"], |field| {
+        [field.name.clone(), field.kind.clone(), field.description.clone()]
+    });
+    text += &format!("\n{output}");
+    if out.terminal && !out.wide {
+        text += "\n`-o wide` also shows the JSON Schemas, with nested fields and limits.\n";
+    } else {
+        for (title, schema) in [
+            ("Parameters", action.parameters_schema()),
+            ("Output", action.output_schema()),
+        ] {
+            text += &format!("\n{title} (JSON Schema):\n{schema:#}\n");
+        }
     }
     out.one(&text, &Description::new(action))
+}
+
+fn parameters(out: Output, action: &catalogue::Action) -> String {
+    let parameters = action.parameters();
+    if parameters.is_empty() {
+        return "It has no parameters.\n".to_owned();
+    }
+    let columns = ["parameter", "type", "required", "meaning"];
+    let mut text = out.wrapped(&parameters, columns, |parameter| {
+        let name = parameter.name.as_str();
+        let required = match action.runs_on {
+            _ if parameter.required => "yes",
+            RunsOn::Either if action.on_hosts().required.contains(&name) => "on hosts",
+            RunsOn::Either if action.over_connection().required.contains(&name) => "without hosts",
+            _ => "",
+        };
+        [name, &parameter.kind, required, &parameter.description].map(str::to_owned)
+    });
+    if let Some(ways) = action.parameters_schema()["anyOf"].as_array() {
+        let way = |way: &Value| {
+            let names = way["required"].as_array().into_iter().flatten();
+            names.filter_map(Value::as_str).collect::<Vec<_>>().join(" and ")
+        };
+        text += &format!(
+            "Give at least: {}.\n",
+            ways.iter().map(way).collect::<Vec<_>>().join(", or ")
+        );
+    }
+    text
+}
+
+/// A step in YAML, of which JSON is a part.
+fn step(action: &catalogue::Action, parameters: &Value) -> String {
+    let mut text = format!("  do: {}\n", action.name);
+    if action.runs_on != RunsOn::Coordinator {
+        text += "  targets: hosts\n";
+    }
+    if let Some(parameters) = parameters.as_object().filter(|all| !all.is_empty()) {
+        text += "  with:\n";
+        text.extend(
+            parameters
+                .iter()
+                .map(|(name, value)| format!("    {name}: {value}\n")),
+        );
+    }
+    text
 }
 
 fn runs_on(action: &catalogue::Action) -> String {

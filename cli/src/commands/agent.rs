@@ -14,7 +14,7 @@ use crate::{
     args::{Agent, PlanArgs, Start},
     error::{CliError, Result},
     exit_codes,
-    output::{Format, Output, clean, moment, print_stderr},
+    output::{Format, Output, clean, column, moment, print_stderr},
 };
 
 /// Agents per page.
@@ -170,7 +170,9 @@ async fn confirm_all(out: Output, client: &mut Client, ids: Vec<String>) -> Resu
         let agent = client.call(Api::confirm_agent, &request).await?;
         confirmed.push(view::Agent::new(&agent));
     }
-    out.list(&confirmed, ["confirmed"], |agent| [agent.id.clone()])
+    out.list(&confirmed, [column::name("confirmed")], |agent| {
+        [agent.id.clone()]
+    })
 }
 
 /// Every agent, or those that are online, isolated or both, page by page.
@@ -196,15 +198,15 @@ pub async fn all(client: &mut Client, online_only: bool, isolated_only: bool) ->
 async fn list(out: Output, client: &mut Client, online_only: bool, isolated_only: bool) -> Result<()> {
     let agents = all(client, online_only, isolated_only).await?;
     let columns = [
-        "id",
-        "state",
-        "node",
-        "version",
-        "labels",
-        "tasks",
-        "signatures",
-        "last attached",
-        "alarm",
+        column::name("id"),
+        column::status("state"),
+        column::text("node").extra(),
+        column::text("version").extra(),
+        column::text("labels"),
+        column::text("tasks").extra(),
+        column::text("signatures").extra(),
+        column::time("last attached"),
+        column::text("alarm"),
     ];
     out.list(&agents, columns, |agent| {
         let state = match (agent.revoked, agent.online) {

@@ -7,7 +7,7 @@ use crate::{
     args::Allowlist,
     error::Result,
     exit_codes,
-    output::{Output, clean, moment},
+    output::{Output, clean, column, moment},
 };
 
 #[derive(serde::Serialize)]
@@ -53,12 +53,21 @@ async fn set(out: Output, client: &mut Client, values: Vec<String>, reason: Opti
 async fn list(out: Output, client: &mut Client) -> Result<()> {
     let reply = client.call(Api::list_allowed, &ListAllowedRequest {}).await?;
     let entries: Vec<view::AllowedValue> = view::list(&reply.entries);
-    out.list(&entries, ["value", "added", "by", "reason"], |entry| {
+    out.list(
+        &entries,
         [
-            entry.value.clone(),
-            moment(entry.added_at_ms),
-            entry.added_by.clone(),
-            entry.reason.clone(),
-        ]
-    })
+            column::text("value"),
+            column::time("added"),
+            column::text("by"),
+            column::text("reason"),
+        ],
+        |entry| {
+            [
+                entry.value.clone(),
+                moment(entry.added_at_ms),
+                entry.added_by.clone(),
+                entry.reason.clone(),
+            ]
+        },
+    )
 }

@@ -16,7 +16,7 @@ use crate::{
     compat,
     error::{CliError, Result},
     exit_codes,
-    output::{Format, Output, clean, moment, plural},
+    output::{Format, Output, clean, column, moment, plural},
 };
 
 /// Approvals per page.
@@ -131,7 +131,16 @@ async fn list(out: Output, client: &mut Client, all: bool, run_id: &str, limit: 
         }
         before_id = page.next_before_id;
     }
-    let columns = ["id", "status", "run", "step", "for", "asks", "missing", "left"];
+    let columns = [
+        column::name("id"),
+        column::status("status"),
+        column::id("run"),
+        column::text("step").extra(),
+        column::text("for"),
+        column::text("asks"),
+        column::text("missing"),
+        column::text("left"),
+    ];
     out.list(&approvals, columns, |approval| {
         [
             approval.id.to_string(),
@@ -255,6 +264,12 @@ fn typed(name: &str, kind: &str, text: &str) -> Result<Value> {
 
 /// Streams pending requests until it is stopped, and reconnects if a node fails.
 async fn watch(mut out: Output, client: &mut Client) -> Result<()> {
+    if out.format == Format::Csv {
+        return Err(
+            CliError::new(exit_codes::USAGE, "`approval watch` cannot print CSV")
+                .with_hint("use `-o jsonl`, or `cordon approval list -o csv`"),
+        );
+    }
     // The stream never ends, so it cannot be one JSON document.
     if out.format == Format::Json {
         out.format = Format::Jsonl;

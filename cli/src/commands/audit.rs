@@ -8,7 +8,7 @@ use crate::{
     compat,
     error::{CliError, Result},
     exit_codes,
-    output::{Format, Output, moment, print_stderr},
+    output::{Format, Output, column, moment, print_stderr},
 };
 
 /// Records per page.
@@ -28,12 +28,7 @@ pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8>
         since,
         until,
     } = command;
-    if since.zip(until).is_some_and(|(since, until)| since >= until) {
-        return Err(
-            CliError::new(exit_codes::USAGE, "`--since` must be before `--until`")
-                .with_hint("a date means 00:00 UTC: for one whole day, give the next day as --until"),
-        );
-    }
+    super::check_span(since, until)?;
     let is_filtered = person.is_some() || host.is_some() || action.is_some() || since.or(until).is_some();
     let filter = ListAuditRequest {
         run_id: run,
@@ -56,7 +51,14 @@ pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8>
     }
     let records: Vec<view::AuditRecord> = view::list(&found.records);
     let columns = [
-        "sequence", "at", "who", "what", "action", "hosts", "whom", "detail",
+        column::name("sequence"),
+        column::time("at"),
+        column::text("who"),
+        column::name("what"),
+        column::text("action").extra(),
+        column::text("hosts"),
+        column::id("whom").extra(),
+        column::text("detail").extra(),
     ];
     out.list(&records, columns, |record| row(record, &filter.host))?;
     if newest && found.records.len() as u32 == limit {

@@ -11,7 +11,7 @@ use crate::{
     args::Cluster,
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, plural},
+    output::{Output, clean, column, plural},
 };
 
 /// The effect of an unoptimised build, and the remedy.
@@ -129,7 +129,15 @@ async fn status(out: Output, client: &mut Client) -> Result<()> {
         ("committed", cluster.committed_index.to_string()),
     ]);
     let columns = [
-        "name", "raft id", "role", "peer", "matched", "applied", "asked", "clock", "version",
+        column::name("name"),
+        column::text("raft id"),
+        column::status("role"),
+        column::text("peer"),
+        column::text("matched").extra(),
+        column::text("applied").extra(),
+        column::text("asked").extra(),
+        column::text("clock"),
+        column::text("version"),
     ];
     let table = out.rows(&cluster.members, columns, |member| {
         [
@@ -146,12 +154,11 @@ async fn status(out: Output, client: &mut Client) -> Result<()> {
             short_version(&member.version),
         ]
     });
-    let mut text = format!("{head}\n{table}");
     let mut notes = problems(&cluster.members);
     notes.extend(connection_problems(&cluster));
     notes.extend(unoptimised(&cluster.unoptimised).map(|who| format!("unoptimised (*): {who}")));
-    text.extend(notes.iter().map(|line| clean(line) + "\n"));
-    out.one(&text, &cluster)
+    let notes: String = notes.iter().map(|line| clean(line) + "\n").collect();
+    out.list_within(&format!("{head}\n"), &table, &notes, &cluster)
 }
 
 /// What is wrong with the members, one a line.

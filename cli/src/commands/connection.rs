@@ -10,7 +10,7 @@ use crate::{
     args::{Connection, Global},
     error::Result,
     exit_codes,
-    output::{Output, clean},
+    output::{Output, clean, column},
 };
 
 /// Longer than a coordinator waits for the other system.
@@ -38,14 +38,23 @@ async fn list(out: Output, client: &mut Client) -> Result<u8> {
         .await?;
     let view = |connection| view::Connection::new(connection, &reply.coordinator);
     let connections: Vec<_> = reply.connections.iter().map(view).collect();
-    out.list(&connections, ["name", "kind", "provides", "problem"], |one| {
+    out.list(
+        &connections,
         [
-            one.name.clone(),
-            one.kind.clone(),
-            one.actions.join(" "),
-            one.problem.clone(),
-        ]
-    })?;
+            column::name("name"),
+            column::text("kind"),
+            column::text("provides"),
+            column::text("problem"),
+        ],
+        |one| {
+            [
+                one.name.clone(),
+                one.kind.clone(),
+                one.actions.join(" "),
+                one.problem.clone(),
+            ]
+        },
+    )?;
     Ok(exit_codes::OK)
 }
 

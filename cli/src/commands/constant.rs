@@ -11,7 +11,7 @@ use crate::{
     args::Constant,
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean},
+    output::{Output, clean, column},
 };
 
 pub async fn run(out: Output, client: &mut Client, command: Constant) -> Result<u8> {
@@ -141,7 +141,9 @@ async fn set(client: &mut Client, name: &str, value_json: String) -> Result<view
 async fn list(out: Output, client: &mut Client) -> Result<()> {
     let reply = client.call(Api::list_constants, &ListConstantsRequest {}).await?;
     let constants: Vec<view::Constant> = view::list(&reply.constants);
-    out.list(&constants, ["name", "value"], |constant| {
-        [constant.name.clone(), constant.value.text.clone()]
-    })
+    out.list(
+        &constants,
+        [column::name("name"), column::text("value")],
+        |constant| [constant.name.clone(), constant.value.text.clone()],
+    )
 }

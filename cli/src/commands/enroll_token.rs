@@ -10,7 +10,7 @@ use crate::{
     args::EnrollToken,
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, moment},
+    output::{Output, clean, column, moment},
 };
 
 pub async fn run(out: Output, client: &mut Client, command: EnrollToken) -> Result<u8> {
@@ -118,7 +118,14 @@ async fn list(out: Output, client: &mut Client) -> Result<()> {
         .call(Api::list_enroll_tokens, &ListEnrollTokensRequest {})
         .await?;
     let tokens: Vec<view::Token> = view::list(&reply.tokens);
-    let columns = ["id", "used", "expires", "revoked", "labels", "by"];
+    let columns = [
+        column::name("id"),
+        column::text("used"),
+        column::time("expires"),
+        column::text("revoked"),
+        column::text("labels"),
+        column::text("by").extra(),
+    ];
     out.list(&tokens, columns, |token| {
         [
             token.id.clone(),

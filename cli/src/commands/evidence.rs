@@ -19,7 +19,7 @@ use crate::{
     args::Evidence,
     error::{CliError, Result},
     exit_codes,
-    output::{Output, moment, size},
+    output::{Output, column, moment, size},
 };
 
 client::view! {
@@ -50,7 +50,15 @@ pub async fn run(out: Output, client: &mut Client, command: Evidence) -> Result<
 async fn list(out: Output, client: &mut Client, request: ListEvidenceRequest) -> Result<u8> {
     let reply = client.call(Api::list_evidence, &request).await?;
     let records: Vec<view::Evidence> = view::list(&reply.records);
-    let columns = ["sha256", "size", "agent", "collected", "copies", "note", "path"];
+    let columns = [
+        column::id("sha256"),
+        column::text("size"),
+        column::text("agent"),
+        column::time("collected"),
+        column::text("copies").extra(),
+        column::text("note"),
+        column::text("path"),
+    ];
     out.list(&records, columns, |record| {
         [
             record.sha256.clone(),
@@ -78,7 +86,7 @@ async fn verify(out: Output, client: &mut Client, sha256: String) -> Result<u8> 
     let request = VerifyEvidenceRequest { sha256 };
     let reply = client.call(Api::verify_evidence, &request).await?;
     let found = view::Verification::new(&reply, request.sha256);
-    let table = out.rows(
+    let table = out.wrapped(
         &found.copies,
         ["node", "present", "verified", "problem"],
         |copy| {

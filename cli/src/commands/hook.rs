@@ -8,7 +8,7 @@ use crate::{
     args::{CreateHook, Hook, HookCredential},
     error::{CliError, Result},
     exit_codes,
-    output::{Output, moment, print_stderr},
+    output::{Output, column, moment, print_stderr},
 };
 
 /// A credential as the API takes it.
@@ -131,12 +131,12 @@ async fn rotate(
 async fn list(out: Output, client: &mut Client) -> Result<()> {
     let hooks = fetch(client).await?;
     let columns = [
-        "name",
-        "format",
-        "credential",
-        "events",
-        "last event",
-        "last problem on this coordinator",
+        column::name("name"),
+        column::text("format"),
+        column::text("credential").extra(),
+        column::text("events"),
+        column::time("last event"),
+        column::text("last problem on this coordinator"),
     ];
     out.list(&hooks, columns, |hook| {
         let overlap = hook

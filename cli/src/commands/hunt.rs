@@ -51,7 +51,11 @@ pub(super) fn run(out: Output, global: &Global, args: &Hunt) -> Result<u8> {
     }
     with_client(global, async |client| {
         let id = match &args.run {
-            Some(id) => id.clone(),
+            Some(id) => {
+                let mut id = id.clone();
+                super::ids::run(client, &mut id).await?;
+                id
+            }
             None => start(client, args, list).await?,
         };
         let mut run = runs::get(client, id.clone()).await?;

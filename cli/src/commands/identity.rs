@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// How long before its end a certificate of the offline CA is warned of. Its renewal takes another person.
-const WARN_AHEAD: Duration = Duration::from_secs(14 * 24 * 3600);
+pub const WARN_AHEAD: Duration = Duration::from_secs(14 * 24 * 3600);
 
 client::view! {
     struct Renewal(leaf: &Leaf, renewed: bool) {

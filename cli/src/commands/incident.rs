@@ -10,7 +10,7 @@ use crate::{
     args::Incident,
     error::{CliError, Result},
     exit_codes,
-    output::{Format, Output, clean, moment, print_stderr},
+    output::{Format, Output, clean, column, moment, print_stderr},
 };
 
 /// The pieces of evidence that `show` prints for people.
@@ -71,7 +71,14 @@ async fn list(out: Output, client: &mut Client, mut request: v1::ListIncidentsRe
         incidents.extend(page.incidents.iter().map(view::Incident::new));
     }
     let columns = [
-        "id", "opened", "status", "severity", "priority", "category", "owner", "title",
+        column::name("id"),
+        column::time("opened"),
+        column::status("status"),
+        column::text("severity"),
+        column::text("priority").extra(),
+        column::text("category").extra(),
+        column::text("owner"),
+        column::text("title"),
     ];
     out.list(&incidents, columns, |incident| {
         let incident = incident.clone();
@@ -219,14 +226,14 @@ async fn accuracy(out: Output, client: &mut Client, since_ms: Option<u64>) -> Re
         .await?;
     let playbooks: Vec<view::Accuracy> = view::list(&reply.playbooks);
     let columns = [
-        "playbook",
-        "precision",
-        "true",
-        "false",
-        "benign",
-        "duplicate",
-        "inconclusive",
-        "open",
+        column::name("playbook"),
+        column::text("precision"),
+        column::text("true"),
+        column::text("false"),
+        column::text("benign"),
+        column::text("duplicate").extra(),
+        column::text("inconclusive").extra(),
+        column::text("open"),
     ];
     out.list(&playbooks, columns, |counts| {
         [

@@ -15,7 +15,7 @@ use crate::{
     args::{self, Global},
     error::{CliError, Result},
     exit_codes,
-    output::{Format, Output, clean, plural},
+    output::{Format, Output, clean, column, plural},
 };
 
 const KIND: &str = "integration";
@@ -121,16 +121,25 @@ fn list(out: Output, published: &[proto::v1::Document]) -> Result<u8> {
     let summary =
         |(name, (text, version))| Summary::new(name, integration::compile(text).ok().as_ref(), version);
     let all: Vec<Summary> = all.into_iter().map(summary).collect();
-    out.list(&all, ["name", "from", "actions", "what it does"], |one| {
-        let from = one
-            .version
-            .map_or("library".to_owned(), |version| format!("version {version}"));
-        let summary = one
-            .summary
-            .as_deref()
-            .unwrap_or("(this version of `cordon` cannot read it)");
-        [one.name.clone(), from, one.actions.join(", "), summary.to_owned()]
-    })?;
+    out.list(
+        &all,
+        [
+            column::name("name"),
+            column::text("from"),
+            column::text("actions").extra(),
+            column::text("what it does"),
+        ],
+        |one| {
+            let from = one
+                .version
+                .map_or("library".to_owned(), |version| format!("version {version}"));
+            let summary = one
+                .summary
+                .as_deref()
+                .unwrap_or("(this version of `cordon` cannot read it)");
+            [one.name.clone(), from, one.actions.join(", "), summary.to_owned()]
+        },
+    )?;
     Ok(exit_codes::OK)
 }
 

@@ -1,19 +1,11 @@
-//! `completions` and `manual`: the help of the command line, for shells and for `man`.
+//! `manual`: the help of the command line, for `man`.
 
 use std::path::Path;
 
 use crate::{
     error::{CliError, Result},
     exit_codes,
-    output::Output,
 };
-
-pub fn completions(out: Output, shell: clap_complete::Shell) -> Result<u8> {
-    let mut script = Vec::new();
-    clap_complete::generate(shell, &mut crate::command(), "cordon", &mut script);
-    out.print(&String::from_utf8_lossy(&script))?;
-    Ok(exit_codes::OK)
-}
 
 /// Writes `cordon.1`, `cordon-agent-list.1` and so on.
 pub fn pages(dir: &Path) -> Result<u8> {

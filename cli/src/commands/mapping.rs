@@ -16,7 +16,7 @@ use crate::{
     args::{self, Global},
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, plural, print_stderr},
+    output::{Output, clean, column, plural, print_stderr},
 };
 
 const KIND: &str = "mapping";
@@ -129,12 +129,20 @@ fn list(out: Output, published: &[Document]) -> Result<u8> {
     }
     let summary = |(name, (version, summary))| Summary::new(name, version, summary);
     let all: Vec<Summary> = all.into_iter().map(summary).collect();
-    out.list(&all, ["name", "version", "summary"], |one| {
-        let version = one
-            .version
-            .map_or("built in".to_owned(), |version| version.to_string());
-        [one.name.clone(), version, one.summary.clone()]
-    })?;
+    out.list(
+        &all,
+        [
+            column::name("name"),
+            column::text("version"),
+            column::text("summary"),
+        ],
+        |one| {
+            let version = one
+                .version
+                .map_or("built in".to_owned(), |version| version.to_string());
+            [one.name.clone(), version, one.summary.clone()]
+        },
+    )?;
     Ok(exit_codes::OK)
 }
 

@@ -8,9 +8,11 @@ mod audit;
 mod cacao;
 mod certificate;
 mod cluster;
+mod completion;
 mod confirm;
 mod connection;
 mod constant;
+mod doctor;
 mod documents;
 mod enroll_token;
 mod event;
@@ -20,6 +22,7 @@ mod guards;
 mod hook;
 mod hunt;
 mod identity;
+mod ids;
 mod incident;
 mod inputs;
 mod installer;
@@ -44,6 +47,7 @@ mod rollback;
 mod ruleset;
 mod run;
 mod run_commands;
+mod run_list;
 mod signing;
 mod source;
 mod status;
@@ -60,6 +64,7 @@ use std::collections::HashMap;
 
 use client::{Client, Context, view::Labels};
 
+pub use self::completion::run_if_asked as complete_if_asked;
 use crate::{
     args::{Cli, Command, Global},
     error::{CliError, Result},
@@ -91,32 +96,33 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Policy(command) => policy::run(out, global, command),
         Command::Stop(args) => online(global, stop::run, args),
         Command::Status => with_client(global, async |client| status::run(out, client).await),
-        Command::Agent(command) => online(global, agent::run, command),
-        Command::EnrollToken(command) => online(global, enroll_token::run, command),
+        Command::Doctor => doctor::run(out, global),
+        Command::Agent(command) => online_with_ids(global, agent::run, command),
+        Command::EnrollToken(command) => online_with_ids(global, enroll_token::run, command),
         Command::Playbook(command) => playbook::run(out, global, command),
         Command::Explain { code } => explain::run(out, code.as_deref()),
         Command::Action(command) => action::run(out, &command),
         Command::Hunt(args) => hunt::run(out, global, &args),
-        Command::Run(command) => online(global, run::run, command),
+        Command::Run(command) => online_with_ids(global, run::run, command),
         Command::Event(command) => online(global, event::run, command),
         Command::Source(command) => online(global, source::run, command),
         Command::Hook(command) => online(global, hook::run, command),
         Command::Mapping(command) => mapping::run(out, global, command),
-        Command::Trigger(command) => online(global, trigger::run, command),
-        Command::Evidence(command) => online(global, evidence::run, command),
+        Command::Trigger(command) => online_with_ids(global, trigger::run, command),
+        Command::Evidence(command) => online_with_ids(global, evidence::run, command),
         Command::Ruleset(command) => online(global, ruleset::run, command),
         Command::Cluster(command) => online(global, cluster::run, command),
-        Command::Audit(command) => online(global, audit::run, command),
-        Command::Approval(command) => online(global, approval::run, command),
+        Command::Audit(command) => online_with_ids(global, audit::run, command),
+        Command::Approval(command) => online_with_ids(global, approval::run, command),
         Command::Role(command) => online(global, role::run, command),
-        Command::Incident(command) => online(global, incident::run, command),
+        Command::Incident(command) => online_with_ids(global, incident::run, command),
         Command::Allowlist(command) => online(global, allowlist::run, command),
         Command::Constant(command) => online(global, constant::run, command),
         Command::Connection(command) => connection::run(out, global, command),
         Command::Integration(command) => integration::run(out, global, command),
         #[cfg(feature = "demo")]
         Command::Demo(args) => Ok(crate::demo::run(&args)),
-        Command::Completions { shell } => manual::completions(out, shell),
+        Command::Completions { shell } => completion::script(out, shell),
         Command::Manual { dir } => manual::pages(&dir),
     }
 }
@@ -129,6 +135,19 @@ fn online<A>(
 ) -> Result<u8> {
     let out = Output::new(global.output);
     with_client(global, async |client| command(out, client, args).await)
+}
+
+/// As [`online`], after short ids and `last` in the arguments were replaced by whole ids.
+fn online_with_ids<A: ids::HasIds>(
+    global: &Global,
+    command: impl AsyncFnOnce(Output, &mut Client, A) -> Result<u8>,
+    mut args: A,
+) -> Result<u8> {
+    let out = Output::new(global.output);
+    with_client(global, async |client| {
+        args.expand_ids(client).await?;
+        command(out, client, args).await
+    })
 }
 
 /// Reads the configuration, and runs `work` with a client of the cluster.
@@ -192,6 +211,17 @@ fn key_values(given: &[String]) -> Result<HashMap<String, String>> {
         }
     }
     Ok(map)
+}
+
+/// Checks `--since` against `--until`.
+fn check_span(since: Option<u64>, until: Option<u64>) -> Result<()> {
+    if since.zip(until).is_some_and(|(since, until)| since >= until) {
+        return Err(
+            CliError::new(exit_codes::USAGE, "`--since` must be before `--until`")
+                .with_hint("a date means 00:00 UTC: for one whole day, give the next day as --until"),
+        );
+    }
+    Ok(())
 }
 
 /// Labels for a table's cell, in order.

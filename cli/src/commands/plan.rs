@@ -197,7 +197,7 @@ fn in_words(out: Output, plan: &view::Plan) -> String {
 }
 
 fn targets(out: Output, plan: &view::Plan) -> String {
-    out.rows(
+    out.wrapped(
         &plan.targets,
         ["targets", "hosts", "offline", "critical", "which"],
         |set| {
@@ -219,7 +219,7 @@ fn targets(out: Output, plan: &view::Plan) -> String {
 
 fn steps(out: Output, plan: &view::Plan) -> String {
     let columns = ["step", "does", "on", "impact", "waits for", "undone by"];
-    out.rows(&plan.steps, columns, |step| {
+    out.wrapped(&plan.steps, columns, |step| {
         let name = match step.finally {
             true => format!("{} (finally)", step.name),
             false => step.name.clone(),

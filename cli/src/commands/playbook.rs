@@ -71,7 +71,10 @@ pub fn run(out: Output, global: &Global, command: Playbook) -> Result<u8> {
         } => with_client(global, async |client| {
             let yaml = published::text(client, &playbook).await?;
             let run = match run {
-                Some(id) => Some(super::run::get(client, id).await?),
+                Some(mut id) => {
+                    super::ids::run(client, &mut id).await?;
+                    Some(super::run::get(client, id).await?)
+                }
                 None => None,
             };
             graph(out, &playbook, &yaml, format, run.as_ref())

@@ -10,11 +10,11 @@ use super::playbook;
 use crate::{
     error::{CliError, Result},
     exit_codes,
-    output::{Format, Output, clean, moment, print_stderr},
+    output::{Format, Output, clean, column, moment, print_stderr},
 };
 
 /// The prefix of a published playbook's name.
-const PUBLISHED: &str = "published:";
+pub const PUBLISHED: &str = "published:";
 
 client::view! {
     struct Text(name: &str, text: &str) {
@@ -54,7 +54,13 @@ pub async fn list(out: Output, client: &mut Client, name: &str) -> Result<u8> {
     let playbooks: Vec<view::Playbook> = view::list(&reply.playbooks);
     out.list(
         &playbooks,
-        ["name", "version", "published", "by", "note"],
+        [
+            column::name("name"),
+            column::text("version"),
+            column::time("published"),
+            column::text("by"),
+            column::text("note"),
+        ],
         |one| {
             [
                 one.name.clone(),

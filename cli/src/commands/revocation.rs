@@ -9,7 +9,7 @@ use crate::{
     args::Revoke,
     error::Result,
     exit_codes,
-    output::{Output, clean, moment},
+    output::{Output, clean, column, moment},
 };
 
 client::view! {
@@ -54,7 +54,13 @@ pub async fn list(out: Output, client: &mut Client) -> Result<u8> {
         .call(Api::list_revocations, &ListRevocationsRequest {})
         .await?;
     let revocations: Vec<view::ListedRevocation> = view::list(&reply.revocations);
-    let columns = ["whose", "certificates", "revoked", "by", "reason"];
+    let columns = [
+        column::name("whose"),
+        column::text("certificates"),
+        column::time("revoked"),
+        column::text("by").extra(),
+        column::text("reason"),
+    ];
     out.list(&revocations, columns, |listed| {
         [
             format!("{} {}", listed.revocation.party, listed.revocation.id),

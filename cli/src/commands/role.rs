@@ -7,7 +7,7 @@ use crate::{
     args::Role,
     error::Result,
     exit_codes,
-    output::{Output, clean},
+    output::{Output, clean, column},
 };
 
 client::view! {
@@ -47,7 +47,7 @@ pub async fn run(out: Output, client: &mut Client, command: Role) -> Result<u8> 
 async fn list(out: Output, client: &mut Client) -> Result<()> {
     let reply = client.call(Api::list_roles, &ListRolesRequest {}).await?;
     let bindings: Vec<view::RoleBinding> = view::list(&reply.bindings);
-    let columns = ["operator", "role"];
+    let columns = [column::name("operator"), column::name("role")];
     out.list(&bindings, columns, |binding| {
         [binding.operator_id.clone(), binding.role.clone()]
     })

@@ -112,24 +112,24 @@ fn plan_text(out: Output, plan: &view::Rollback) -> String {
         };
         for task in &undo.tasks {
             let step = format!("{}/{}", undo.step, task.item);
-            rows.push(vec![step, by.to_owned(), task.agent_id.clone(), with(undo, task)]);
+            rows.push([step, by.to_owned(), task.agent_id.clone(), with(undo, task)]);
         }
         let more = undo.tasks_total as usize - undo.tasks.len().min(undo.tasks_total as usize);
         if more > 0 {
             let more = format!("and {} more", plural(more as u32, "task"));
-            rows.push(vec![undo.step.clone(), by.to_owned(), String::new(), more]);
+            rows.push([undo.step.clone(), by.to_owned(), String::new(), more]);
         }
         if undo.to_come > 0 {
             let more = format!(
                 "and up to {} more, if started before the run stops",
                 plural(undo.to_come, "task")
             );
-            rows.push(vec![undo.step.clone(), by.to_owned(), String::new(), more]);
+            rows.push([undo.step.clone(), by.to_owned(), String::new(), more]);
         }
     }
     match rows.is_empty() {
         true => "There is nothing to undo.\n".to_owned(),
-        false => out.table(&["undoes", "by", "agent", "with"], &rows),
+        false => out.wrapped(&rows, ["undoes", "by", "agent", "with"], Clone::clone),
     }
 }
 

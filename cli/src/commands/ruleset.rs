@@ -11,7 +11,7 @@ use crate::{
     args::Ruleset,
     error::{CliError, Result},
     exit_codes,
-    output::{Output, moment},
+    output::{Output, column, moment},
 };
 
 const KIND: &str = "ruleset";
@@ -50,14 +50,24 @@ async fn list(out: Output, client: &mut Client) -> Result<u8> {
             &documents::fetch(client, KIND, &listed.name).await?,
         ));
     }
-    out.list(&sets, ["name", "version", "sha256", "published", "by"], |set| {
+    out.list(
+        &sets,
         [
-            set.name.clone(),
-            set.version.to_string(),
-            set.sha256.clone(),
-            moment(set.published_at_ms),
-            set.published_by.clone(),
-        ]
-    })?;
+            column::name("name"),
+            column::text("version"),
+            column::id("sha256"),
+            column::time("published"),
+            column::text("by"),
+        ],
+        |set| {
+            [
+                set.name.clone(),
+                set.version.to_string(),
+                set.sha256.clone(),
+                moment(set.published_at_ms),
+                set.published_by.clone(),
+            ]
+        },
+    )?;
     Ok(exit_codes::OK)
 }

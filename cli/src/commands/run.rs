@@ -1,9 +1,9 @@
-//! `run start|list|show|watch`. The other subcommands are in `run_commands`, `why` and `timeline`.
+//! `run start|show|watch`. The other subcommands are in `run_list`, `run_commands`, `why` and `timeline`.
 
 use std::collections::BTreeSet;
 
 use client::{Api, Client, request_id, view};
-use proto::v1::{GetRunRequest, ListRunsRequest, ListTasksRequest, StartRunRequest};
+use proto::v1::{GetRunRequest, ListTasksRequest, StartRunRequest};
 use serde_json::Value;
 
 use super::{
@@ -19,10 +19,10 @@ use crate::{
     args::{Run, Start},
     error::{CliError, Result},
     exit_codes,
-    output::{Format, Output, clean, moment, plural, print_stderr},
+    output::{Format, Output, clean, column, moment, plural, print_stderr},
 };
 
-/// Runs or tasks per page.
+/// Tasks per page.
 const PAGE: u32 = 200;
 
 client::view! {
@@ -37,7 +37,7 @@ client::view! {
 pub async fn run(out: Output, client: &mut Client, command: Run) -> Result<u8> {
     match command {
         Run::Start(args) => start(out, client, args).await,
-        Run::List { limit, active } => list(out, client, limit, active).await,
+        Run::List(args) => super::run_list::list(out, client, args).await,
         Run::Show { id, tasks } => show(out, client, id, tasks).await,
         Run::Watch { id } => watch(out, client, &id).await,
         Run::Timeline { id, after, limit } => timeline::timeline(out, client, id, after, limit).await,
@@ -94,7 +94,7 @@ pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> 
     );
 
     // `-o json` prints one document. With --watch, that is the ended run.
-    if !(args.watch && out.format == Format::Json) {
+    if !(args.watch && matches!(out.format, Format::Csv | Format::Json)) {
         out.one(&text, &reply)?;
     }
     if args.watch {
@@ -167,47 +167,6 @@ fn confirm(plan: &view::Plan) -> Result<()> {
     }
 }
 
-async fn list(out: Output, client: &mut Client, limit: u32, active_only: bool) -> Result<u8> {
-    let mut runs = Vec::new();
-    let mut before_id = String::new();
-    while (runs.len() as u32) < limit {
-        let request = ListRunsRequest {
-            limit: PAGE.min(limit - runs.len() as u32),
-            before_id,
-            active_only,
-        };
-        let page = client.call(Api::list_runs, &request).await?;
-        runs.extend(page.runs.iter().map(view::Run::new));
-        if page.next_before_id.is_empty() {
-            break;
-        }
-        before_id = page.next_before_id;
-    }
-    let columns = [
-        "id", "playbook", "status", "by", "started", "ended", "begun by", "reason",
-    ];
-    out.list(&runs, columns, |run| {
-        [
-            run.id.clone(),
-            format!("{} v{}", run.playbook, run.version),
-            format!("{}{}{}", run.status, in_doubt(run), rollback_text(run)),
-            run.requester.clone(),
-            moment(run.created_at_ms),
-            moment(run.ended_at_ms),
-            run.parent
-                .as_ref()
-                .map(|parent| parent.run_id.clone())
-                .or_else(|| Some(format!("trigger {}", run.trigger.as_ref()?.id)))
-                .unwrap_or_default(),
-            match run.waits.first() {
-                Some(approval) if run.reason.is_empty() => format!("waits for approval {}", approval.id),
-                _ => run.reason.clone(),
-            },
-        ]
-    })?;
-    Ok(exit_codes::OK)
-}
-
 /// Fetches the current state of a run.
 ///
 /// # Errors
@@ -267,24 +226,33 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
     for hosts in &run.left_out {
         text.push_str(&out.fields(&[("left out", hosts.clone())]));
     }
-    let steps = out.rows(&run.steps, ["step", "does", "status", "tasks"], |step| {
-        let name = match (step.finally, step.about.as_str()) {
-            (true, _) => format!("{} (finally)", step.name),
-            (false, "") => step.name.clone(),
-            (false, about) => format!("{} (about {about})", step.name),
-        };
-        let what = if step.action.is_empty() {
-            step.kind.clone()
-        } else {
-            step.action.clone()
-        };
+    let steps = out.rows(
+        &run.steps,
         [
-            name,
-            what,
-            step.status.clone(),
-            counts_text(step).trim().to_owned(),
-        ]
-    });
+            column::name("step"),
+            column::text("does"),
+            column::status("status"),
+            column::text("tasks"),
+        ],
+        |step| {
+            let name = match (step.finally, step.about.as_str()) {
+                (true, _) => format!("{} (finally)", step.name),
+                (false, "") => step.name.clone(),
+                (false, about) => format!("{} (about {about})", step.name),
+            };
+            let what = if step.action.is_empty() {
+                step.kind.clone()
+            } else {
+                step.action.clone()
+            };
+            [
+                name,
+                what,
+                step.status.clone(),
+                counts_text(step).trim().to_owned(),
+            ]
+        },
+    );
     text.push('\n');
     text.push_str(&steps);
     for approval in &run.waits {
@@ -292,7 +260,14 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
         text.push('\n');
     }
     if !run.children.is_empty() {
-        let columns = ["began run", "playbook", "status", "step", "item", "attempt"];
+        let columns = [
+            column::id("began run"),
+            column::text("playbook"),
+            column::status("status"),
+            column::text("step"),
+            column::text("item"),
+            column::text("attempt"),
+        ];
         text.push('\n');
         text.push_str(&out.rows(&run.children, columns, child_row));
         let more = run.children_total as usize - run.children.len().min(run.children_total as usize);
@@ -301,7 +276,14 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
         }
     }
     if with_tasks {
-        let columns = ["task", "for", "agent", "status", "attempts", "error"];
+        let columns = [
+            column::name("task"),
+            column::text("for"),
+            column::text("agent"),
+            column::status("status"),
+            column::text("attempts").extra(),
+            column::text("error"),
+        ];
         text.push('\n');
         text.push_str(&out.rows(&tasks, columns, task_row));
     }
@@ -360,16 +342,6 @@ pub(crate) fn rollback_text(run: &view::Run) -> &'static str {
 /// Whether a rollback failed to undo something.
 pub(crate) fn is_left_undone(run: &view::Run) -> bool {
     ["failed", "incomplete"].contains(&run.rollback.as_str())
-}
-
-/// The number of unsettled `unknown` tasks of an ended run, as a suffix of its status.
-fn in_doubt(run: &view::Run) -> String {
-    let over = run.ended_at_ms > 0 && run.rollback.is_empty();
-    let tasks = run.steps.iter().map(|step| &step.tasks);
-    match tasks.map(|tasks| tasks.unknown).sum::<u32>() {
-        unknown if over && unknown > 0 => format!(", {unknown} unknown"),
-        _ => String::new(),
-    }
 }
 
 /// The trigger, and the hash of its event.

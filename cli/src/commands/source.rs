@@ -11,7 +11,7 @@ use crate::{
     args::LogSource,
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, moment, print_stderr},
+    output::{Output, clean, column, moment, print_stderr},
 };
 
 const KIND: &str = "source";
@@ -57,13 +57,13 @@ async fn fetch(client: &mut Client, name: &str) -> Result<Vec<v1::LogSource>> {
 
 fn list(out: Output, sources: &[view::Source]) -> Result<()> {
     let columns = [
-        "name",
-        "version",
-        "log",
-        "mapping",
-        "following",
-        "events",
-        "losses",
+        column::name("name"),
+        column::text("version").extra(),
+        column::text("log"),
+        column::text("mapping"),
+        column::text("following"),
+        column::text("events"),
+        column::text("losses"),
     ];
     out.list(sources, columns, |source| {
         [
@@ -80,13 +80,13 @@ fn list(out: Output, sources: &[view::Source]) -> Result<()> {
 
 fn show(out: Output, source: &view::SourceWithHosts) -> Result<()> {
     let columns = [
-        "host",
-        "state",
-        "last batch",
-        "lines",
-        "events",
-        "unreadable",
-        "losses",
+        column::name("host"),
+        column::status("state"),
+        column::time("last batch"),
+        column::text("lines"),
+        column::text("events"),
+        column::text("unreadable"),
+        column::text("losses"),
     ];
     let row = |host: &view::SourceHost| {
         [

@@ -130,11 +130,11 @@ async fn submit_mbox(
         };
         exit_code = exit_code.max(report.exit_code);
         match out.format {
-            Format::Json => all.push(report.json),
+            Format::Csv | Format::Json => all.push(report.json),
             _ => out.one(&format!("{}: {}", clean(&file), report.text), &report.json)?,
         }
     }
-    if let Format::Json = out.format {
+    if let Format::Csv | Format::Json = out.format {
         out.many(&all)?;
     }
     Ok(exit_code)

@@ -14,7 +14,7 @@ use super::run::{get, item_value};
 use crate::{
     error::Result,
     exit_codes,
-    output::{Output, moment, print_stderr},
+    output::{Output, column, moment, print_stderr},
 };
 
 /// Tasks per page.
@@ -57,15 +57,25 @@ pub async fn timeline(out: Output, client: &mut Client, id: String, after: u64, 
     let places = places(client, &run.id).await?;
     let entry = |record: view::AuditRecord| Entry::new(&record, record.detail.value(), &places);
     let entries: Vec<Entry> = records.iter().map(view::AuditRecord::new).map(entry).collect();
-    out.list(&entries, ["sequence", "at", "who", "step", "what"], |entry| {
+    out.list(
+        &entries,
         [
-            entry.sequence.to_string(),
-            moment(entry.at_ms),
-            entry.who.clone(),
-            entry.step.clone(),
-            entry.what.clone(),
-        ]
-    })?;
+            column::text("sequence").extra(),
+            column::time("at"),
+            column::text("who"),
+            column::text("step"),
+            column::text("what"),
+        ],
+        |entry| {
+            [
+                entry.sequence.to_string(),
+                moment(entry.at_ms),
+                entry.who.clone(),
+                entry.step.clone(),
+                entry.what.clone(),
+            ]
+        },
+    )?;
     if next_after > 0 {
         print_stderr(format_args!("there is more: go on with --after {next_after}"));
     }

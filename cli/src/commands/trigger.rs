@@ -10,7 +10,7 @@ use crate::{
     args,
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, moment},
+    output::{Output, clean, column, moment},
 };
 
 pub async fn run(out: Output, client: &mut Client, command: args::Trigger) -> Result<u8> {
@@ -34,14 +34,14 @@ async fn all(client: &mut Client, playbook: &str) -> Result<Vec<Trigger>> {
 async fn list(out: Output, client: &mut Client, playbook: Option<String>) -> Result<()> {
     let triggers = all(client, playbook.as_deref().unwrap_or_default()).await?;
     let columns = [
-        "id",
-        "on",
-        "state",
-        "matched",
-        "runs",
-        "seen before",
-        "no run",
-        "what",
+        column::name("id"),
+        column::text("on"),
+        column::status("state"),
+        column::text("matched"),
+        column::text("runs"),
+        column::text("seen before").extra(),
+        column::text("no run"),
+        column::text("what"),
     ];
     out.list(&triggers, columns, |trigger| {
         [

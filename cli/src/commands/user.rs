@@ -11,7 +11,7 @@ use crate::{
     args::User,
     error::Result,
     exit_codes,
-    output::{Output, clean, moment, print_stderr},
+    output::{Output, clean, column, moment, print_stderr},
 };
 
 /// The notice about roles in a cluster without an admin.
@@ -125,15 +125,25 @@ pub async fn whoami(out: Output, client: &mut Client) -> Result<u8> {
 async fn list(out: Output, client: &mut Client) -> Result<u8> {
     let reply = client.call(Api::list_users, &ListUsersRequest {}).await?;
     let users: Vec<view::User> = view::list(&reply.users);
-    out.list(&users, ["person", "roles", "scope", "revoked", "kind"], |user| {
+    out.list(
+        &users,
         [
-            user.id.clone(),
-            roles_text(user),
-            scope_text(user),
-            yes(user.revoked),
-            kind_text(user),
-        ]
-    })?;
+            column::name("person"),
+            column::text("roles"),
+            column::text("scope"),
+            column::text("revoked"),
+            column::text("kind"),
+        ],
+        |user| {
+            [
+                user.id.clone(),
+                roles_text(user),
+                scope_text(user),
+                yes(user.revoked),
+                kind_text(user),
+            ]
+        },
+    )?;
     if reply.roles_off {
         print_stderr(format_args!("note: roles are {ROLES_OFF}"));
     }

@@ -251,7 +251,7 @@ impl View {
         for text in held.into_iter().chain([next]) {
             match self.out.format {
                 Format::Table => self.line(&text)?,
-                Format::Json | Format::Jsonl => print_stderr(clean(&text)),
+                Format::Csv | Format::Json | Format::Jsonl => print_stderr(clean(&text)),
             }
         }
         Ok(())
@@ -295,7 +295,7 @@ impl View {
                     rollback_text(run)
                 ))?;
             }
-            Format::Json => self.out.one("", run)?,
+            Format::Csv | Format::Json => self.out.one("", run)?,
             Format::Jsonl => {}
         }
         // A failed rollback fails the command, even after a successful run.

@@ -164,7 +164,7 @@ async fn until_interrupted(args: &Args, story: &Story, reality: IsolationSupport
     tokio::select! {
         result = Box::pin(play(args, story, reality)) => match result {
             Ok(outcome) => {
-                let json = output::Output::new(output::Format::Json);
+                let json = output::Output::new(output::Choice::Json);
                 if args.json && let Err(error) = json.line(&outcome.json) {
                     story.problem(&error.to_string());
                     return error.exit_code;

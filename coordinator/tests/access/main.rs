@@ -5,6 +5,7 @@ mod clients;
 mod common;
 mod events;
 mod guards;
+mod ids;
 mod matrix;
 mod objects;
 mod raw;

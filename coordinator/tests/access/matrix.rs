@@ -58,7 +58,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         ) => "responder scoped",
         (_, "PublishPlaybook" | "SendEvents" | "Submit" | "SetTrigger") => "responder",
         (_, "CreateHook" | "RotateHook" | "DeleteHook") => "admin",
-        (_, "ListHooks") => "viewer responder scoped approver admin",
+        (_, "ListHooks" | "FindIds") => "viewer responder scoped approver admin",
         (_, "TestEvents") => "viewer responder approver admin",
         (_, "StopAll") => "responder scoped admin",
         (_, "LiftStop") => "responder admin",

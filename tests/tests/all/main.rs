@@ -19,6 +19,7 @@ mod enrolment;
 mod leader_kill;
 mod licences;
 mod limits;
+mod lists;
 mod long_list_failover;
 mod odd_evidence;
 mod plan;

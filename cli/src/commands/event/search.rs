@@ -11,12 +11,12 @@ use crate::{
     args::SearchEvents,
     error::Result,
     exit_codes,
-    output::{Output, clean, moment, print_stderr},
+    output::{Format, Output, clean, column, moment, print_stderr},
 };
 
 /// Longer than the coordinator's own limit for a search.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(70);
-const CELL_CHARS_MAX: usize = 100;
+const EXAMPLE_CHARS_MAX: usize = 100;
 /// How many events are read to explain an empty result.
 const SAMPLE_EVENTS: u32 = 100;
 /// Each column shows the first of its fields that an event has.
@@ -60,22 +60,22 @@ pub async fn run(out: Output, client: &mut Client, args: SearchEvents) -> Result
     let found = view::EventSearch::new(&reply);
     let (events, incomplete) = (&found.events, &found.incomplete);
 
-    let mut text = String::new();
-    if !events.is_empty() {
-        let columns: Vec<_> = ["time"]
-            .into_iter()
-            .chain(COLUMNS.map(|(name, _)| name))
-            .collect();
-        text = out.table(&columns, &events.iter().map(row).collect::<Vec<_>>());
+    let mut table = String::new();
+    if !events.is_empty() || out.format == Format::Csv {
+        let texts = COLUMNS.map(|(name, _)| column::text(name));
+        let columns: Vec<_> = [column::time("time")].into_iter().chain(texts).collect();
+        let missing = if out.format == Format::Csv { "" } else { "-" };
+        let rows: Vec<_> = events.iter().map(|event| row(event, missing)).collect();
+        table = out.table(&columns, &rows);
     }
-    text += &match reply.truncated && incomplete.is_none() {
+    let summary = match reply.truncated && incomplete.is_none() {
         true => format!(
             "These are the newest {}. There are more: raise --limit, or narrow the search.\n",
             events.len()
         ),
         false => format!("Found {} of {} searched.\n", events.len(), reply.searched),
     };
-    out.one(&text, &found)?;
+    out.list_within("", &table, &summary, &found)?;
     let Some(reason) = incomplete else {
         if events.is_empty() && reply.searched > 0 && request.connections.is_empty() {
             explain_empty_result(client, request).await;
@@ -122,19 +122,19 @@ fn mismatches(requirement: &Requirement<'_>, sample: &[Value]) -> Vec<String> {
             "the newest events have no `event.{field}`; `-o json` without --where shows their fields"
         )],
         (Some(example), Some(wanted)) if !wanted.iter().any(has_type_of) => vec![format!(
-            "`event.{field}` is compared with another type; its values look like {:.CELL_CHARS_MAX$}",
+            "`event.{field}` is compared with another type; its values look like {:.EXAMPLE_CHARS_MAX$}",
             example.to_string()
         )],
         _ => Vec::new(),
     }
 }
 
-fn row(event: &Value) -> Vec<String> {
+fn row(event: &Value, missing: &str) -> Vec<String> {
     let cells = COLUMNS.map(|(_, fields)| {
         let text = fields.iter().find_map(|field| event.pointer(field)?.as_str());
-        values::first_chars(text.unwrap_or("-"), CELL_CHARS_MAX).to_owned()
+        text.unwrap_or(missing).to_owned()
     });
-    [engine::events::time_ms(event).map_or_else(|| "-".to_owned(), moment)]
+    [engine::events::time_ms(event).map_or_else(|| missing.to_owned(), moment)]
         .into_iter()
         .chain(cells)
         .collect()

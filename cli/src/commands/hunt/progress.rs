@@ -63,7 +63,9 @@ impl Progress {
                 match self.out.format {
                     _ if host.found() == 0 => {}
                     Format::Table => bar.suspend(|| self.out.print(&matches::describe(&host)))?,
-                    Format::Json | Format::Jsonl => print_stderr(clean(&matches::heading(&host))),
+                    Format::Csv | Format::Json | Format::Jsonl => {
+                        print_stderr(clean(&matches::heading(&host)))
+                    }
                 }
             }
         }

@@ -89,6 +89,7 @@ fn a_plan_says_what_will_happen_where_and_who_must_agree() {
     let out = Output {
         format: Format::Table,
         terminal: false,
+        wide: false,
     };
     let columns = |text: &str| -> String {
         let words = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -147,6 +148,7 @@ fn many_hosts_are_counted_and_a_program_gets_all() {
     let out = Output {
         format: Format::Table,
         terminal: false,
+        wide: false,
     };
     let plan = view::Plan::new(&plan);
     let text = in_words(out, &plan);

@@ -7,7 +7,9 @@ use client::Api;
 use proto::v1::{TestPolicyReply, TestPolicyRequest};
 
 use self::{line::Line, rpcs::RPCS};
-use super::{agent, mapping::is_path, plan, playbook::LIBRARY, published::is_published, with_client};
+use super::{
+    agent, ids::HasIds, mapping::is_path, plan, playbook::LIBRARY, published::is_published, with_client,
+};
 use crate::{
     args::{Global, PlanArgs},
     error::{CliError, Result},
@@ -53,6 +55,7 @@ pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
     };
     with_client(&global, async |client| {
         let mut request = request(person, rpc, &line);
+        request.expand_ids(client).await?;
         if let Some(args) = planned(&line) {
             (request.playbook_yaml, request.inputs_json, request.stores) =
                 plan::read_only(client, &args).await?;

@@ -31,6 +31,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("policy test", Some("TestPolicy")),
     ("stop", Some("StopAll")),
     ("status", Some("Status")),
+    ("doctor", Some("Status")),
     ("agent list", Some("ListAgents")),
     ("agent show", Some("GetAgent")),
     ("agent label", Some("SetAgentLabels")),

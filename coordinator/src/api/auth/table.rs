@@ -26,6 +26,8 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/AddMember", Person(Administer)),
     ("/cordon.v1.OperatorService/RemoveMember", Person(Administer)),
     ("/cordon.v1.OperatorService/TransferLeader", Person(Administer)),
+    // The handler asks for more to find tokens.
+    ("/cordon.v1.OperatorService/FindIds", Person(View)),
     ("/cordon.v1.OperatorService/ListAgents", Person(View)),
     ("/cordon.v1.OperatorService/GetAgent", Person(View)),
     ("/cordon.v1.OperatorService/SetAgentLabels", Person(Administer)),

@@ -35,6 +35,7 @@ impl Operators {
             uncapped: super::guards::uncapped(state),
             stop: super::stop::in_force(state),
             tasks_stopping: state.emergency_stop().map_or(0, |_| state.tasks_in_flight()),
+            now_ms: self.control.raft().wall().0,
             time_ahead_ms: self.control.raft().ahead_ms().unwrap_or_default(),
         };
         Ok(self.control.local(reply))

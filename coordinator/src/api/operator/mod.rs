@@ -17,6 +17,7 @@ mod explain;
 mod guards;
 mod hooks;
 mod hosts;
+mod ids;
 mod incidents;
 mod live;
 mod plans;

@@ -1,12 +1,18 @@
 //! Runs: planned, then committed.
 
 use engine::id::{Digest, RunId};
+use engine::state::Run;
 use engine::{Command, Reply};
 use proto::v1;
 
+use super::hosts::LookupPurpose;
+use super::scope::Object;
 use super::{Operators, fill, not_found, page, parse};
 use crate::api::convert::{self, Detail};
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
+
+/// The most hosts by which a list of runs is filtered.
+const FILTER_HOSTS_MAX: usize = 100;
 
 impl Operators {
     pub(super) async fn start_run(
@@ -69,6 +75,23 @@ impl Operators {
             "" => None,
             id => Some(parse("before_id", id)?),
         };
+        if asked.hosts.len() > FILTER_HOSTS_MAX {
+            return Err(invalid("hosts", format!("name at most {FILTER_HOSTS_MAX} hosts")));
+        }
+        let mut hosts = Vec::new();
+        for name in &asked.hosts {
+            self.check_scope(&operator, Object::Host(name.clone())).await?;
+            hosts.push(self.agent_named(name, LookupPurpose::Looking).await?);
+        }
+        let is_wanted = |run: &&Run| {
+            let is_target = |host| run.targets.values().any(|set| set.binary_search(host).is_ok());
+            let is_status = |status: &String| status == run.status_name();
+            (!asked.active_only || !run.status.is_end())
+                && (asked.statuses.is_empty() || asked.statuses.iter().any(is_status))
+                && run.created_at.0 >= asked.since_ms
+                && (asked.until_ms == 0 || run.created_at.0 < asked.until_ms)
+                && (hosts.is_empty() || hosts.iter().any(is_target))
+        };
         let now = self.control.raft().now();
         let (runs, is_more) = self
             .control
@@ -77,7 +100,7 @@ impl Operators {
                     None => Box::new(state.runs_newest_first()),
                     Some(before) => Box::new(state.runs_before(before)),
                 };
-                let runs = runs.filter(|run| !asked.active_only || !run.status.is_end());
+                let runs = runs.filter(is_wanted);
                 let runs = runs.filter(|run| state.view_of(&operator).has_run(run));
                 let runs = runs.map(|run| convert::run(state, run, Detail::Listed, now));
                 fill(runs, page(asked.limit), |run| 512 + 256 * run.steps.len())
@@ -87,6 +110,7 @@ impl Operators {
         Ok(v1::ListRunsReply {
             next_before_id: last.map(|run| run.id.clone()).unwrap_or_default(),
             runs,
+            filtered: true,
         })
     }
 

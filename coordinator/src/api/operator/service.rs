@@ -95,6 +95,7 @@ service! {
     add_member(AddMemberRequest) -> AddMemberReply, [];
     remove_member(RemoveMemberRequest) -> RemoveMemberReply, [];
     transfer_leader(TransferLeaderRequest) -> TransferLeaderReply, [];
+    find_ids(FindIdsRequest) -> FindIdsReply, [];
     list_agents(ListAgentsRequest) -> ListAgentsReply, [];
     get_agent(GetAgentRequest) -> Agent, [Host(id)];
     set_agent_labels(SetAgentLabelsRequest) -> Agent, [Host(id)];

@@ -12,6 +12,7 @@
 //! - `reach`: what an action touches besides its targets, for scopes and caps.
 //! - `parameters`: declares an action's parameters once, as a schema and as the struct that its executor reads.
 //! - [`schema`]: the building blocks of the schemas, and what `action describe` shows of them.
+//! - `example`: valid parameters for each action, which `action describe` shows.
 //! - `check`: compiled validators, and their errors as text for people.
 //! - `typed`: the canonical spelling of hashes, addresses and other typed parameters.
 //! - [`units`]: durations and sizes as text.
@@ -33,6 +34,7 @@ pub mod backup;
 mod check;
 pub mod email;
 pub mod events;
+mod example;
 pub mod fault;
 pub mod file;
 pub mod host;
@@ -240,6 +242,11 @@ impl Action {
     /// The parameters, for people: required ones first, then by name.
     pub fn parameters(&self) -> Vec<Parameter> {
         schema::parameters_of(self.parameters_schema())
+    }
+
+    /// The fields of the output, for people, in the same order.
+    pub fn output_fields(&self) -> Vec<Parameter> {
+        schema::parameters_of(self.output_schema())
     }
 
     /// The values that parameters have where a playbook does not give them.

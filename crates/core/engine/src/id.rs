@@ -27,6 +27,13 @@ pub struct InvalidId {
 #[serde(transparent)]
 pub struct RunId(pub uuid::Uuid);
 
+impl RunId {
+    /// The bytes that lists show. They are the last ones, because the runs of one minute share their first.
+    pub fn short(&self) -> &[u8] {
+        &self.0.as_bytes()[12..]
+    }
+}
+
 /// A client's idempotency key: a repeated request gets the same reply.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]

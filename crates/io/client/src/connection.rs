@@ -164,6 +164,20 @@ impl Client {
         self.call(Api::status, &StatusRequest {}).await
     }
 
+    /// The status of one endpoint, over a new connection. It is tried only once.
+    ///
+    /// # Errors
+    /// The coordinator's answer, or why it could not be reached.
+    pub async fn probe(&self, endpoint: &str) -> Result<StatusReply> {
+        let member = member::find(&[endpoint.to_owned()], 0, &self.tls).await;
+        let mut api = member.map_err(|unusable| unusable.error)?.api;
+        match timeout(CALL_TIMEOUT, api.status(StatusRequest {})).await {
+            Ok(Ok(status)) => Ok(status.into_inner()),
+            Ok(Err(status)) => Err(Error::of_call(&self.tls, status).at(endpoint)),
+            Err(_) => Err(Error::new(ErrorKind::Unavailable, "it does not answer").at(endpoint)),
+        }
+    }
+
     /// Opens a stream at the first member that can serve. After [`ErrorKind::Unavailable`], here or from
     /// [`receive`](Client::receive), call [`move_on`](Client::move_on) and open the stream again.
     ///

@@ -1,0 +1,132 @@
+//! Which arguments of each command are ids. The matches are exhaustive, so that a new command must say.
+
+use client::Client;
+use proto::v1::TestPolicyRequest;
+
+use crate::{
+    args::{Agent, Approval, Audit, EnrollToken, Evidence, Incident, Run, RunCommand, Trigger},
+    commands::ids,
+    error::Result,
+};
+
+pub trait HasIds {
+    /// Replaces short ids and `last` by whole ids.
+    async fn expand_ids(&mut self, client: &mut Client) -> Result<()>;
+}
+
+impl HasIds for Run {
+    async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
+        match self {
+            Run::Start(_) => Ok(()),
+            Run::List(args) => ids::hosts(client, &mut args.hosts).await,
+            Run::Show { id, .. }
+            | Run::Watch { id }
+            | Run::Timeline { id, .. }
+            | Run::Explain { id, .. }
+            | Run::Replay { id } => ids::run(client, id).await,
+            Run::RunCommand(
+                RunCommand::Cancel { id, .. }
+                | RunCommand::Rollback { id, .. }
+                | RunCommand::Pause { id, .. }
+                | RunCommand::Resume { id }
+                | RunCommand::Retry { id, .. }
+                | RunCommand::Settle { id, .. },
+            ) => ids::run_to_change(client, id).await,
+        }
+    }
+}
+
+impl HasIds for Agent {
+    async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
+        match self {
+            Agent::List { .. } | Agent::Installer(_) => Ok(()),
+            Agent::Show { id } | Agent::Label { id, .. } => ids::host(client, id).await,
+            Agent::Isolate { hosts, .. } | Agent::Release { hosts, .. } => ids::hosts(client, hosts).await,
+            Agent::Revoke { id, .. } | Agent::Split { id, .. } => ids::host_for_good(client, id).await,
+            Agent::Confirm { ids: names, .. } => {
+                for name in names {
+                    ids::host_for_good(client, name).await?;
+                }
+                Ok(())
+            }
+        }
+    }
+}
+
+impl HasIds for EnrollToken {
+    async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
+        match self {
+            EnrollToken::Create { .. } | EnrollToken::List => Ok(()),
+            EnrollToken::Revoke { id } => ids::token(client, id).await,
+        }
+    }
+}
+
+impl HasIds for Evidence {
+    async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
+        match self {
+            Evidence::List { run, agent } => {
+                ids::run(client, run).await?;
+                ids::host(client, agent).await
+            }
+            Evidence::Get { sha256, .. } | Evidence::Verify { sha256 } => ids::evidence(client, sha256).await,
+        }
+    }
+}
+
+impl HasIds for Approval {
+    async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
+        match self {
+            Approval::Watch => Ok(()),
+            Approval::List { run, .. } => ids::run(client, run).await,
+            Approval::Show { id } | Approval::Withdraw { id, .. } => ids::approval(client, id).await,
+            Approval::Deny(say) => ids::approval(client, &mut say.id).await,
+            Approval::Approve { say, .. } | Approval::Answer { say, .. } => {
+                ids::approval_to_grant(client, &mut say.id).await
+            }
+        }
+    }
+}
+
+impl HasIds for Audit {
+    async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
+        let Audit::List { run, host, .. } = self;
+        ids::run(client, run).await?;
+        ids::hosts(client, host.as_mut_slice()).await
+    }
+}
+
+impl HasIds for Incident {
+    async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
+        match self {
+            Incident::List { .. } | Incident::Accuracy { .. } => Ok(()),
+            Incident::Show { id }
+            | Incident::Assign { id, .. }
+            | Incident::Note { id, .. }
+            | Incident::Task { id, .. }
+            | Incident::Close { id, .. }
+            | Incident::Report { id, .. } => ids::incident(client, id).await,
+        }
+    }
+}
+
+impl HasIds for Trigger {
+    async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
+        match self {
+            Trigger::List { .. } => Ok(()),
+            Trigger::Show { id } | Trigger::Disable { id, .. } | Trigger::Enable { id } => {
+                ids::trigger(client, id).await
+            }
+        }
+    }
+}
+
+impl HasIds for TestPolicyRequest {
+    async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
+        ids::hosts(client, &mut self.hosts).await?;
+        ids::run(client, &mut self.run_id).await?;
+        ids::evidence(client, &mut self.evidence_sha256).await?;
+        ids::incident(client, &mut self.incident_id).await?;
+        ids::approval(client, &mut self.approval_id).await
+    }
+}

@@ -1,0 +1,88 @@
+//! `run list`.
+
+use client::{Api, Client, view};
+use proto::v1::ListRunsRequest;
+
+use super::run::rollback_text;
+use crate::{
+    args::ListRuns,
+    error::{CliError, Result},
+    exit_codes,
+    output::{Format, Output, column, moment, print_stderr},
+};
+
+/// Runs per page.
+const PAGE: u32 = 200;
+
+pub async fn list(out: Output, client: &mut Client, args: ListRuns) -> Result<u8> {
+    super::check_span(args.since, args.until)?;
+    let is_filtered =
+        !args.hosts.is_empty() || !args.statuses.is_empty() || args.since.or(args.until).is_some();
+    let mut request = ListRunsRequest {
+        active_only: args.active,
+        hosts: args.hosts,
+        statuses: args.statuses,
+        since_ms: args.since.unwrap_or(0),
+        until_ms: args.until.unwrap_or(0),
+        ..ListRunsRequest::default()
+    };
+    let mut runs = Vec::new();
+    while (runs.len() as u32) < args.limit {
+        request.limit = PAGE.min(args.limit - runs.len() as u32);
+        let page = client.call(Api::list_runs, &request).await?;
+        if is_filtered && !page.filtered {
+            let what = format!("{} can filter runs only by --active", client.endpoint());
+            return Err(CliError::new(exit_codes::REFUSED, what).with_hint("upgrade that coordinator"));
+        }
+        runs.extend(page.runs.iter().map(view::Run::new));
+        request.before_id = page.next_before_id;
+        if request.before_id.is_empty() {
+            break;
+        }
+    }
+    let columns = [
+        column::id("id"),
+        column::text("playbook"),
+        column::status("status"),
+        column::text("by"),
+        column::time("started"),
+        column::time("ended").extra(),
+        column::id("begun by").extra(),
+        column::text("reason"),
+    ];
+    out.list(&runs, columns, row)?;
+    if out.format == Format::Table && !request.before_id.is_empty() {
+        print_stderr("There are older runs: raise --limit to see them.");
+    }
+    Ok(exit_codes::OK)
+}
+
+fn row(run: &view::Run) -> [String; 8] {
+    [
+        run.id.clone(),
+        format!("{} v{}", run.playbook, run.version),
+        format!("{}{}{}", run.status, in_doubt(run), rollback_text(run)),
+        run.requester.clone(),
+        moment(run.created_at_ms),
+        moment(run.ended_at_ms),
+        run.parent
+            .as_ref()
+            .map(|parent| parent.run_id.clone())
+            .or_else(|| Some(format!("trigger {}", run.trigger.as_ref()?.id)))
+            .unwrap_or_default(),
+        match run.waits.first() {
+            Some(approval) if run.reason.is_empty() => format!("waits for approval {}", approval.id),
+            _ => run.reason.clone(),
+        },
+    ]
+}
+
+/// The number of unsettled `unknown` tasks of an ended run, as a suffix of its status.
+fn in_doubt(run: &view::Run) -> String {
+    let over = run.ended_at_ms > 0 && run.rollback.is_empty();
+    let tasks = run.steps.iter().map(|step| &step.tasks);
+    match tasks.map(|tasks| tasks.unknown).sum::<u32>() {
+        unknown if over && unknown > 0 => format!(", {unknown} unknown"),
+        _ => String::new(),
+    }
+}

@@ -1,0 +1,223 @@
+//! Finds the objects that the beginning of an id, or `last`, may mean. Only objects within the caller's scope count.
+
+use std::collections::BTreeSet;
+
+use engine::State;
+use engine::access::Permission;
+use engine::command::incidents::IncidentId;
+use engine::id::{AgentId, Digest};
+use engine::names::NoHost;
+use engine::state::Run;
+use proto::v1::{self, FoundId};
+
+use super::Operators;
+use super::hosts::LookupPurpose;
+use crate::api::convert::{self, Detail};
+use crate::error::{ApiError, invalid};
+
+/// The most objects in one answer.
+const FOUND_MAX: usize = 200;
+/// The word for the newest object.
+const LAST: &str = "last";
+
+impl Operators {
+    pub(super) async fn find_ids(
+        &self,
+        operator: String,
+        asked: v1::FindIdsRequest,
+    ) -> Result<v1::FindIdsReply, ApiError> {
+        if asked.kind == "host" && !asked.to_complete {
+            // A name keeps its meaning, also outside the scope. Otherwise `db` could come to mean `db-2`.
+            match self.agent_named(&asked.text, LookupPurpose::Looking).await {
+                Ok(_) | Err(ApiError::Host(NoHost::Several { .. })) => return Ok(v1::FindIdsReply::default()),
+                Err(ApiError::Host(_)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        let text = asked.text.to_ascii_lowercase();
+        let prefix = (text != LAST).then_some(text.as_str());
+        let now = self.control.raft().now();
+        let find = |state: &State| -> Result<Vec<FoundId>, ApiError> {
+            Ok(match (asked.kind.as_str(), prefix) {
+                ("run", _) => runs(state, &operator, prefix),
+                ("host", _) => hosts(state, &operator, prefix, asked.to_complete),
+                ("evidence", _) => evidence(state, &operator, prefix),
+                ("token", _) => {
+                    state.permits(&operator, Permission::Administer)?;
+                    tokens(state, prefix)
+                }
+                ("approval", None) => {
+                    let view = state.view_of(&operator);
+                    let newest = state.approvals_newest_first().find(|one| view.has_approval(one));
+                    let newest = newest.map(|one| convert::approval(state, one, Detail::Listed, now));
+                    Vec::from_iter(newest.map(|one| found(one.id, one.sentence)))
+                }
+                ("incident", None) => {
+                    let mut all = state.incidents().before(IncidentId(u64::MAX));
+                    let newest = all.find(|one| state.incident_for(Some(&operator), one.id).is_ok());
+                    Vec::from_iter(newest.map(|one| found(one.id, one.title.clone())))
+                }
+                ("approval" | "incident", Some(_)) => {
+                    return Err(invalid(
+                        "text",
+                        "a number has no short form: give it whole, or `last`",
+                    ));
+                }
+                _ => {
+                    return Err(invalid(
+                        "kind",
+                        "write run, host, evidence, token, approval or incident",
+                    ));
+                }
+            })
+        };
+        let mut found = self.control.query(find).await??;
+        let more = found.len() > FOUND_MAX;
+        found.truncate(FOUND_MAX);
+        Ok(v1::FindIdsReply { found, more })
+    }
+}
+
+/// The newest first. `last` is never a child run, because a person thinks of the run that started the child.
+fn runs(state: &State, operator: &str, prefix: Option<&str>) -> Vec<FoundId> {
+    let digits = prefix.map(|prefix| prefix.replace('-', ""));
+    let fits = |run: &&Run| match &digits {
+        Some(digits) => begins_with(run.id.0.as_bytes(), digits) || begins_with(run.id.short(), digits),
+        None => run.parent.is_none(),
+    };
+    let view = state.view_of(operator);
+    let runs = state
+        .runs_newest_first()
+        .filter(fits)
+        .filter(|run| view.has_run(run));
+    let describe = |run: &Run| {
+        let by = run
+            .trigger
+            .as_ref()
+            .map_or(run.requester.as_str(), |_| "a trigger");
+        let about = format!("{}, {}, by {by}", run.manifest().playbook, run.status_name());
+        FoundId {
+            is_own: run.requester == operator && run.trigger.is_none(),
+            ..found(run.id, about)
+        }
+    };
+    runs.take(prefix.map_or(1, |_| FOUND_MAX + 1))
+        .map(describe)
+        .collect()
+}
+
+fn hosts(state: &State, operator: &str, prefix: Option<&str>, to_complete: bool) -> Vec<FoundId> {
+    let view = state.view_of(operator);
+    let agents = state.agents().filter(|agent| {
+        let fits = |prefix| match to_complete {
+            true => agent.id.as_str().starts_with(prefix),
+            false => is_short_for(prefix, &agent.id),
+        };
+        prefix.is_none_or(fits) && agent.revoked.is_none() && view.has_host(&agent.id)
+    });
+    let agents = match prefix {
+        Some(_) => agents.take(FOUND_MAX + 1).collect(),
+        None => Vec::from_iter(agents.max_by_key(|agent| agent.enrolled_at)),
+    };
+    let about = |is_online| if is_online { "online" } else { "offline" }.to_owned();
+    let agents = agents.into_iter();
+    agents
+        .map(|agent| found(&agent.id, about(agent.is_online())))
+        .collect()
+}
+
+/// A prefix must not end within a number: `web-1` is another host than `web-10`, also if there is no `web-1`.
+fn is_short_for(prefix: &str, id: &AgentId) -> bool {
+    let is_digit = |character: char| character.is_ascii_digit();
+    let rest = id.as_str().strip_prefix(prefix);
+    !prefix.is_empty() && rest.is_some_and(|rest| !(prefix.ends_with(is_digit) && rest.starts_with(is_digit)))
+}
+
+/// Content that came from several places counts once.
+fn evidence(state: &State, operator: &str, prefix: Option<&str>) -> Vec<FoundId> {
+    let view = state.view_of(operator);
+    let fits = |sha256: &Digest| prefix.is_none_or(|prefix| begins_with(&sha256.0, prefix));
+    let collected = state.evidence().rev();
+    let collected = collected.filter(|record| fits(&record.sha256) && view.has_custody(record));
+    let collected = collected.map(|record| {
+        let about = format!("{}:{}", record.agent, String::from_utf8_lossy(&record.path));
+        (record.collected_at, found(record.sha256, about))
+    });
+    let submitted = state.handed_in().rev();
+    let submitted = submitted.filter(|file| fits(&file.sha256) && view.has_submitted(file));
+    let submitted = submitted.map(|file| (file.received_at, found(file.sha256, file.file.clone())));
+    if prefix.is_none() {
+        let newest = collected
+            .take(1)
+            .chain(submitted.take(1))
+            .max_by_key(|(at, _)| *at);
+        return Vec::from_iter(newest.map(|(_, found)| found));
+    }
+    let mut seen = BTreeSet::new();
+    let all = collected.chain(submitted).map(|(_, found)| found);
+    all.filter(|found| seen.insert(found.id.clone()))
+        .take(FOUND_MAX + 1)
+        .collect()
+}
+
+fn tokens(state: &State, prefix: Option<&str>) -> Vec<FoundId> {
+    let tokens = match prefix {
+        Some(prefix) => {
+            let fitting = state.tokens().filter(|token| token.id.starts_with(prefix));
+            fitting.take(FOUND_MAX + 1).collect()
+        }
+        None => Vec::from_iter(state.tokens().max_by_key(|token| token.created_at)),
+    };
+    let tokens = tokens.into_iter();
+    tokens
+        .map(|token| found(&token.id, format!("made by {}", token.created_by)))
+        .collect()
+}
+
+/// Whether the bytes, written in hexadecimal, begin with these digits.
+fn begins_with(bytes: &[u8], digits: &str) -> bool {
+    let mut nibbles = bytes.iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
+    let mut digits = digits.chars().map(|digit| digit.to_digit(16));
+    digits.all(|digit| digit.is_some() && digit == nibbles.next().map(u32::from))
+}
+
+fn found(id: impl ToString, about: String) -> FoundId {
+    FoundId {
+        id: id.to_string(),
+        about,
+        is_own: false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn prefix_of_a_host_never_ends_within_a_number() {
+        let id: AgentId = "web-10-berlin".parse().unwrap();
+        for (prefix, fits) in [
+            ("w", true),
+            ("web-", true),
+            ("web-10", true),
+            ("web-1", false),
+            ("", false),
+        ] {
+            assert_eq!(is_short_for(prefix, &id), fits, "{prefix}");
+        }
+    }
+
+    #[test]
+    fn begins_with_compares_half_bytes() {
+        for (digits, fits) in [
+            ("", true),
+            ("a", true),
+            ("ab0", true),
+            ("ab1", false),
+            ("ab0c0", false),
+            ("ab0cx", false),
+        ] {
+            assert_eq!(begins_with(&[0xab, 0x0c], digits), fits, "{digits}");
+        }
+    }
+}
