@@ -59,7 +59,7 @@ fn fleet() -> Computer {
         assert_eq!(ended.status.success(), host == HOSTS[0], "{ended:?}");
     }
     computer.ok("playbook publish keep.yaml");
-    computer.ok("constant set formula =1+1");
+    computer.ok("allowlist add 198.51.100.0/24 --reason =1+1");
     computer
 }
 
@@ -105,10 +105,7 @@ fn lists_fit_a_terminal_and_are_whole_in_a_pipe() {
             "{list}"
         );
     }
-    assert_eq!(
-        computer.ok("constant list -o csv"),
-        "name,value\nformula,\"\"\"=1+1\"\"\"\n"
-    );
+    assert!(computer.ok("allowlist list -o csv").ends_with(",admin,'=1+1\n"));
     assert!(
         computer
             .ok("cluster status -o csv")

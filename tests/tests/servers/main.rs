@@ -17,4 +17,5 @@ mod lifetime;
 mod mail_files;
 mod mail_servers;
 mod mailboxes;
+mod shells;
 mod stories;
