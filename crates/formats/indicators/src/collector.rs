@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::str::FromStr as _;
 
 use crate::read::classify::{Candidate, Hint, UNRECOGNISED, classify, is_deliberate};
 use crate::read::suspects::{self, SuspicionLevel};
@@ -55,10 +56,7 @@ impl<'a> Collector<'a> {
             return Ok(None);
         };
         let time = values::parse(values::Kind::Timestamp, time).map_err(|error| error.to_string())?;
-        let time = time
-            .text
-            .parse::<jiff::Timestamp>()
-            .map_err(|error| error.to_string())?;
+        let time = jiff::Timestamp::from_str(&time.text).map_err(|error| error.to_string())?;
         if time > now {
             self.report.expires_at = Some(self.report.expires_at.map_or(time, |first| first.min(time)));
         }
@@ -72,11 +70,8 @@ impl<'a> Collector<'a> {
         self.list.unread.extend(values);
         entries.sort_by_key(|(position, _)| *position);
         self.report.unread_total = entries.len();
-        self.report.unread = entries
-            .into_iter()
-            .take(ENTRIES_MAX)
-            .map(|(_, entry)| entry)
-            .collect();
+        entries.truncate(ENTRIES_MAX);
+        self.report.unread = entries.into_iter().map(|(_, entry)| entry).collect();
         self.report
     }
 
@@ -112,12 +107,9 @@ impl<'a> Collector<'a> {
 
     pub(crate) fn add(&mut self, place: &dyn Display, candidate: Candidate) {
         if self.is_encoding_guessed && !candidate.was_ascii {
-            let entry = self.entry(
-                place,
-                &candidate.value,
-                "it is searched for as Windows-1252, which may be wrong; save the file as UTF-8",
-            );
-            self.insert_unread(&format!("the original of {}", candidate.value), entry);
+            let original = format!("the original of {}", candidate.value);
+            let reason = "it is searched for as Windows-1252, which may be wrong; save the file as UTF-8";
+            self.mark_unread_within(place, &original, &candidate.value, reason);
         }
         if candidate.kind == Kind::Url
             && let Some(hash) = suspects::linked_sample(&candidate.value)
@@ -157,11 +149,8 @@ impl<'a> Collector<'a> {
 
     pub(crate) fn leave_out_unflagged(&mut self, place: &dyn Display, text: &str) {
         self.has_unflagged = true;
-        self.leave_out(
-            place,
-            text,
-            "`to_ids` is off; `--column value` or `@FILE#value` takes it anyway",
-        );
+        let reason = "`to_ids` is off; `--column value` or `@FILE#value` takes it anyway";
+        self.leave_out(place, text, reason);
     }
 
     /// Leaves out a text if it is harmless. Otherwise its suspects are unread.
@@ -196,21 +185,15 @@ impl<'a> Collector<'a> {
     }
 
     /// Inspects the value of a column or field that is not read.
-    pub(crate) fn inspect_field(&mut self, place: &dyn Display, name: &str, text: &str) {
-        if suspects::is_possible(text) {
-            self.inspect_field_with(place, name, text, names::suspicion(name));
-        }
-    }
-
-    pub(crate) fn inspect_field_with(
+    pub(crate) fn inspect_field(
         &mut self,
         place: &dyn Display,
         name: &str,
         text: &str,
-        suspicion: SuspicionLevel,
+        level: SuspicionLevel,
     ) {
         let reason = format_args!("the column `{name}` is not read; `--column` chooses the columns");
-        self.inspect(place, text, suspicion, reason);
+        self.inspect(place, text, level, reason);
     }
 
     /// Records that an entry should be searched for, and is not.
@@ -237,13 +220,9 @@ impl<'a> Collector<'a> {
 
     fn entry(&self, place: &dyn Display, text: &str, reason: impl Display) -> LeftOut {
         let place = format!("{}{place}", self.part);
+        let place = if place.is_empty() { "top level" } else { &place };
         LeftOut {
-            place: if place.is_empty() {
-                "top level"
-            } else {
-                place.trim_end_matches(", ")
-            }
-            .to_owned(),
+            place: place.trim_end_matches(", ").to_owned(),
             text: values::first_chars(text.trim(), QUOTED_CHARS_MAX).to_owned(),
             reason: reason.to_string(),
         }

@@ -95,26 +95,16 @@ impl Set {
     /// The indicators that are this address, or a network that contains it.
     pub fn find_address(&self, address: IpAddr) -> Vec<Indicator> {
         let address = address.to_canonical();
-        let mut found = Vec::new();
-        if self.contains(Kind::Ip, &address_key(address)) {
-            found.push(Indicator {
-                kind: Kind::Ip,
-                value: address.to_string(),
-            });
-        }
-        for network in self
+        let is_listed = self.contains(Kind::Ip, &address_key(address));
+        let exact = is_listed.then(|| (Kind::Ip, address.to_string()));
+        let networks = self
             .prefixes
             .iter()
             .filter_map(|prefix| IpNet::new(address, *prefix).ok())
-        {
-            if self.contains(Kind::Cidr, &network_key(network)) {
-                found.push(Indicator {
-                    kind: Kind::Cidr,
-                    value: network.trunc().to_string(),
-                });
-            }
-        }
-        found
+            .filter(|network| self.contains(Kind::Cidr, &network_key(*network)))
+            .map(|network| (Kind::Cidr, network.trunc().to_string()));
+        let found = exact.into_iter().chain(networks);
+        found.map(|(kind, value)| Indicator { kind, value }).collect()
     }
 
     pub(crate) fn urls_starting_with(&self, prefix: &str) -> impl Iterator<Item = &[u8]> {

@@ -934,3 +934,111 @@ fn no_hash_of_a_file_is_dropped_in_silence() {
         );
     }
 }
+
+#[test]
+fn json_keys_are_read_or_unread() {
+    check(&[
+        (
+            r#"{"mail.a.example": {"n": 1}, "http://b.example/report": 2, "id@c.example": "x", "bad-host.rocks": "x"}"#,
+            "mail.a.example http://b.example/report id@c.example !top level",
+        ),
+        (r#"{"ip": "192.0.2.1", "a@b.example": 1}"#, "192.0.2.1 !top level"),
+        (r#"{"sha256": "$A", "meta": {"file.a.example": 1}}"#, "$A !.meta"),
+        (
+            r#"{"source.ip": "192.0.2.1", "event.id": 7, "event.action": "x", "@odata.type": "x"}"#,
+            "192.0.2.1",
+        ),
+        (
+            r#"{"@odata.nextLink": "https://r.example/2", "value": ["192.0.2.1"]}"#,
+            "192.0.2.1 !top level",
+        ),
+    ]);
+}
+
+#[test]
+fn a_part_of_a_name_is_not_taken_for_the_name() {
+    check(&[
+        (
+            "evil–c2[.]top\nevil*c2[.]top\na[.]co‑op[.]top",
+            "!line 1 !line 2 !line 3",
+        ),
+        ("<p>It calls evil—c2[.]top</p>", "!text, line 1"),
+        (
+            "C2→a[.]example get('b[.]example') C2–192.0.2.1",
+            "192.0.2.1 a.example b.example",
+        ),
+    ]);
+}
+
+#[test]
+fn references_excuse_only_their_own_links() {
+    check(&[
+        ("References\n\nhttps://r.example/1\n\nhttps://r.example/2", ""),
+        (
+            "References\nhttps://r.example/1\nURLs from which the loader was fetched\nhttps://a.example/x\n/tmp/x",
+            "!line 4 !line 5",
+        ),
+        (
+            "References\nhttps://r.example/1\nPayloads\nhttps://a.example/x",
+            "https://a.example/x",
+        ),
+        ("Note: it drops /tmp/x and mails a@b.example", "!line 1 !line 1"),
+    ]);
+}
+
+#[test]
+fn a_network_in_two_pieces_is_joined_or_unread() {
+    check(&[
+        ("- 192.0.2.4 to 192.0.2.7", "192.0.2.4/30"),
+        ("ip,note\n192.0.2.4 to 192.0.2.7,x", "192.0.2.4/30"),
+        ("Block 192.0.2.4 through 192.0.2.7", "192.0.2.4 192.0.2.7 !line 1"),
+        ("2001:db8::1 - 2001:db8::9", "2001:db8::1 2001:db8::9 !line 1"),
+        ("From 192.0.2.4 to 203.0.113.9", "192.0.2.4 203.0.113.9"),
+        (
+            "Block 192.0.2.128 /25 now\n203.0.113.0 24",
+            "192.0.2.128 203.0.113.0 !line 1 !line 2",
+        ),
+        (
+            "ip,mask\n192.0.2.128,25\n203.0.113.7,24",
+            "203.0.113.7 192.0.2.128/25",
+        ),
+        (
+            "192.0.2.0,24\n203.0.113.0,/24",
+            "192.0.2.0 203.0.113.0/24 !line 1",
+        ),
+        ("ip,port\n192.0.2.128,25", "192.0.2.128"),
+        (
+            r#"[{"prefix_length": 24, "network": "192.0.2.0"}]"#,
+            "192.0.2.0/24",
+        ),
+        (
+            r#"[{"first_ip": "192.0.2.4", "last_ip": "192.0.2.7"}]"#,
+            "192.0.2.4/30",
+        ),
+    ]);
+}
+
+#[test]
+fn two_slashes_hide_no_value() {
+    check(&[
+        (
+            "192.0.2.1 // 192.0.2.2\na.example // b.example",
+            "192.0.2.1 a.example !line 1 !line 2",
+        ),
+        ("192.0.2.1//192.0.2.2\n//a.example/x", "!line 1 !line 2"),
+        ("// 192.0.2.2\n192.0.2.1 // see https://r.example/1", "192.0.2.1"),
+        ("process: miner // stopped\nprocess: kw (stopped)", "kw miner"),
+    ]);
+}
+
+#[test]
+fn a_backslash_escapes_unless_it_separates_folders() {
+    check(&[
+        (
+            "a\\_b.example\nc\\[.\\]example\nhttp://d.example/a\\_b\n/tmp/a\\_b\nmy\\_file.exe",
+            "a_b.example c.example http://d.example/a_b /tmp/a_b my_file.exe",
+        ),
+        ("/tmp/a\\x2db\na.example\\b", "!line 1 !line 2"),
+        ("C:\\_a\\_b.exe\nAppData\\x.exe\n\\\\host\\x.exe\nHKCU\\Run", ""),
+    ]);
+}

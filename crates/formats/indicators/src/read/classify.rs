@@ -110,16 +110,12 @@ pub(crate) fn classify(text: &str, hint: Hint) -> Result<Candidate, &'static str
     {
         return hash;
     }
-    // A regular expression has `evil\.example`.
-    if hint != Hint::File
-        && text.contains("\\.")
-        && text.matches('\\').count() == text.matches("\\.").count()
-        && let Ok(candidate) = network(&text.replace('\\', ""))
-    {
-        return Ok(Candidate {
-            was_defanged: true,
-            ..candidate
-        });
+    // Markdown writes `a\_b`, a shell `a\ b`, and a regular expression `evil\.example`.
+    let is_escaped = |rest: &str| rest.chars().take(1).all(|c| c.is_ascii_punctuation() || c == ' ');
+    if text.contains('\\') && !is_windows_path(text) && text.split('\\').skip(1).all(is_escaped) {
+        let mut candidate = classify(&text.replace('\\', ""), hint)?;
+        candidate.was_defanged |= text.contains("\\.");
+        return Ok(candidate);
     }
     let refanged = values::refang(text);
     let was_defanged = refanged != text;
@@ -141,10 +137,7 @@ fn hash(text: &str) -> Option<Result<Candidate, &'static str>> {
     let digits = match text.split_once([':', '=']) {
         Some((label, digits)) if super::names::hint(label) == Some(Hint::Hash) => digits.trim(),
         // sha256sum marks a line with a backslash if it has escaped the name.
-        _ => text
-            .strip_prefix('\\')
-            .or(text.strip_prefix("0x"))
-            .unwrap_or(text),
+        _ => text.trim_start_matches('\\').trim_start_matches("0x"),
     };
     let (whole, tail) = digits.split_at(digits.bytes().take_while(u8::is_ascii_hexdigit).count());
     let is_cut = whole.len() >= 6 && (tail.starts_with("..") || tail.starts_with('…'));
@@ -210,31 +203,30 @@ pub(super) fn before_remark(text: &str) -> Option<&str> {
 }
 
 fn exact_file(text: &str) -> Result<Candidate, &'static str> {
-    let parts: Vec<&str> = text
-        .split('/')
-        .filter(|part| !matches!(*part, "" | "."))
-        .collect();
+    let parts = Vec::from_iter(text.split('/').filter(|part| !matches!(*part, "" | ".")));
+    let is_extension = |text: &str| EXTENSIONS.contains(&&*text.to_lowercase());
     match parts.as_slice() {
-        _ if text.contains('\\') || text.starts_with('%') || text.get(1..3) == Some(":/") => {
-            Err(WINDOWS_PATH)
-        }
-        _ if text.contains(['*', '?', '<', '…']) || has_any(text, &["/$", "/[", "/{", "/%"]) => {
+        _ if is_windows_path(text) => Err(WINDOWS_PATH),
+        _ if text.contains(['*', '?', '<', '…', '\\']) || has_any(text, &["/$", "/[", "/{", "/%"]) => {
             Err(PLACEHOLDER)
         }
-        [name]
-            if name
-                .strip_prefix('.')
-                .is_some_and(|rest| EXTENSIONS.contains(&&*rest.to_lowercase())) =>
-        {
-            Err(UNRECOGNISED)
-        }
-        _ if parts.is_empty() || parts.contains(&"..") || text.contains(char::is_control) => {
-            Err(UNRECOGNISED)
-        }
+        [name] if name.strip_prefix('.').is_some_and(is_extension) => Err(UNRECOGNISED),
+        [] => Err(UNRECOGNISED),
+        _ if parts.contains(&"..") || text.contains(char::is_control) => Err(UNRECOGNISED),
         _ if text.starts_with('/') => Ok(Candidate::new(Kind::Path, format!("/{}", parts.join("/")))),
         [name] => Ok(Candidate::new(Kind::Filename, *name)),
         _ => Err("a relative path; write the absolute path, or only the file's name"),
     }
+}
+
+/// In `evil\_c2.example` and `/tmp/a\x`, the backslash does not separate folders.
+fn is_windows_path(text: &str) -> bool {
+    let has_folder = text.split_once('\\').is_some_and(|(first, rest)| {
+        let is_folder = !first.contains('/') && !first.trim_start_matches('.').contains('.');
+        (first.len() == 2 && first.ends_with(':'))
+            || (is_folder && !rest.starts_with(['_', '-', '.', '[', '(', '*', '@', ' ', '/']))
+    });
+    has_folder || text.starts_with('%') || text.get(1..3) == Some(":/")
 }
 
 fn network(text: &str) -> Result<Candidate, &'static str> {
@@ -248,6 +240,7 @@ fn network(text: &str) -> Result<Candidate, &'static str> {
         return url(text);
     }
     if let Some((authority, rest)) = text.split_once('/') {
+        let rest = rest.trim_start_matches('/');
         let is_prefix = !rest.is_empty() && rest.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
         if is_prefix && authority.parse::<IpAddr>().is_ok() {
             return cidr(text);
@@ -298,15 +291,13 @@ fn has_any(text: &str, marks: &[&str]) -> bool {
     marks.iter().any(|mark| text.contains(mark))
 }
 
-/// Reads `192.0.2.10-192.0.2.20` and `192.0.2.10-20`. None: the text is no range.
-fn range(text: &str) -> Option<Result<Candidate, &'static str>> {
-    let (first, last) = text.split_once(['-', '–'])?;
-    let first: Ipv4Addr = first.parse().ok()?;
+/// Reads `192.0.2.10-192.0.2.20`, `192.0.2.10 to 192.0.2.20` and `192.0.2.10-20`. None: the text is no range.
+pub(super) fn range(text: &str) -> Option<Result<Candidate, &'static str>> {
+    let (first, last) = text.split_once(['-', '–']).or_else(|| text.split_once(" to "))?;
+    let first: Ipv4Addr = first.trim().parse().ok()?;
     let [a, b, c, d] = first.octets();
-    let last = last
-        .parse()
-        .or_else(|_| last.parse().map(|end| Ipv4Addr::new(a, b, c, end)))
-        .ok()?;
+    let short = || last.parse().map(|end| Ipv4Addr::new(a, b, c, end));
+    let last = last.trim().parse().or_else(|_| short()).ok()?;
     // A dash also stands between unrelated addresses.
     let is_block = d == 0 && last.octets()[3] == 255;
     if first > last || a == 0 || !(is_block || last.octets().starts_with(&[a, b])) {

@@ -6,13 +6,17 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value};
 use values::json::{Folded, unfold};
 
-use super::classify::{Hint, classify};
+use super::classify::{Candidate, Hint, classify};
 use super::names::{self, Role};
 use super::record::{HOSTER, Layout, exclusion};
-use super::suspects::{MAYBE_REFERENCE, SuspicionLevel};
+use super::suspects::{self, SuspicionLevel};
 use super::{Line, comment, misp, stix};
 use crate::collector::Collector;
 use crate::{Kind, ReadError};
+
+const FIELD_NAME: &str = "it is the name of a field; to search for it, put it on a line of its own";
+/// Fields that are true, or a link, if a server has further pages.
+const NEXT_PAGE: [&str; 5] = ["more", "next", "nextLink", "@odata.nextLink", "next_page"];
 
 /// `[2001:db8::1]` and `[Section]` begin text.
 fn is_json(text: &str) -> bool {
@@ -62,22 +66,16 @@ pub(super) fn read(
             }
             // In JSON Lines, a broken line does not stop the others.
             Some(Err(error)) if !has_prose && (is_one_line || has_whole_next_line(rest)) => {
-                let reason = format_args!(
-                    "its JSON is not valid: {}",
-                    error.to_string().replace(" line 1", "")
-                );
+                let reason = ReadError::Json(error.to_string().replace(" line 1", ""));
                 out.mark_unread(&Line(line), first, reason);
                 around.extend([&text[copied..offset], "\n"]);
                 (offset, line) = (offset + first.len(), line + 1);
                 copied = offset;
             }
             Some(Err(error)) if !has_prose => {
-                let (in_document, in_file) = (Line(error.line()), Line(error.line() + line - 1));
-                return Err(ReadError::Json(
-                    error
-                        .to_string()
-                        .replace(&in_document.to_string(), &in_file.to_string()),
-                ));
+                let [in_document, in_file] =
+                    [1, line].map(|first| Line(first + error.line() - 1).to_string());
+                return Err(ReadError::Json(error.to_string().replace(&in_document, &in_file)));
             }
             _ => {
                 has_prose = has_prose
@@ -115,11 +113,8 @@ fn has_whole_next_line(text: &str) -> bool {
 /// The document with which the text begins, and its length.
 fn first_document(text: &str) -> Option<serde_json::Result<(Value, usize)>> {
     let mut documents = serde_json::Deserializer::from_str(text).into_iter::<Folded>();
-    Some(
-        documents
-            .next()?
-            .map(|document| (document.0, documents.byte_offset())),
-    )
+    let first = documents.next()?;
+    Some(first.map(|document| (document.0, documents.byte_offset())))
 }
 
 /// Reads a field that describes an indicator. Only unmistakable values under names such as `sha256` are taken.
@@ -130,7 +125,7 @@ fn read_details(place: &str, name: &str, value: &Value, out: &mut Collector<'_>)
             match candidate.filter(|candidate| candidate.is_unmistakable()) {
                 Some(candidate) if candidate.kind == Kind::Cidr => out.leave_out(&place, text, HOSTER),
                 Some(candidate) => out.add(&place, candidate),
-                None => out.inspect_field(&place, name, text),
+                None => out.inspect_field(&place, name, text, names::suspicion(name)),
             }
         }
         Value::Array(items) => {
@@ -143,12 +138,37 @@ fn read_details(place: &str, name: &str, value: &Value, out: &mut Collector<'_>)
         }
         Value::Object(fields) if names::suspicion(name) != SuspicionLevel::Exempt => {
             for (name, value) in fields {
-                out.inspect(&place, name, SuspicionLevel::Unmistakable, "the name of a field");
+                inspect_key(place, name, out);
                 read_details(&format!("{place}.{name}"), name, value, out);
             }
         }
         _ => {}
     }
+}
+
+/// Accounts for the name of a field in a record. If the fields gave no value, the record may be a map of indicators.
+fn read_key(place: &str, name: &str, has_value: bool, out: &mut Collector<'_>) {
+    // `user.email` has the form of a domain, and `event.log` that of a file.
+    let is_certain = |key: &Candidate| match key.kind {
+        Kind::Domain => {
+            suspects::is_plausible_site(name, key) && !name.rsplit('.').take(1).any(names::is_known)
+        }
+        kind => kind != Kind::Filename,
+    };
+    match classify(name, Hint::Any) {
+        Ok(key) if key.is_unmistakable() || (!has_value && is_certain(&key)) => out.add(&place, key),
+        Ok(key) if !has_value => out.mark_unread_within(&place, &key.value, name, FIELD_NAME),
+        _ => inspect_key(place, name, out),
+    }
+}
+
+fn inspect_key(place: &str, name: &str, out: &mut Collector<'_>) {
+    let suspicion = match classify(name, Hint::Any) {
+        Ok(key) if key.kind != Kind::Domain => SuspicionLevel::Prose,
+        _ if name.ends_with(".id") => SuspicionLevel::Unmistakable,
+        _ => SuspicionLevel::Field,
+    };
+    out.inspect(&place, name, suspicion, FIELD_NAME);
 }
 
 /// Whether an object names a network or its owner, and no file.
@@ -216,36 +236,23 @@ impl Reader<'_> {
         if !is_automatic {
             self.fields.extend(fields.keys().cloned());
         }
-        let next_page = fields
-            .get("next")
-            .and_then(Value::as_str)
-            .is_some_and(|next| next.starts_with("http"));
-        if next_page || fields.get("more").is_some_and(|more| more == true) {
-            out.mark_unread(
-                &place,
-                "further pages",
-                "the server has more; fetch all pages, and remove `more` and `next`",
-            );
+        let is_set =
+            |value: &Value| value == true || value.as_str().is_some_and(|next| next.starts_with("http"));
+        if let Some(name) = NEXT_PAGE
+            .iter()
+            .find(|name| fields.get(**name).is_some_and(is_set))
+        {
+            let reason = format_args!("the server has more; fetch all pages, and remove `{name}`");
+            out.mark_unread(&place, "further pages", reason);
         }
         let kind = fields.get("type").and_then(Value::as_str);
         if matches!(kind, Some("meta" | "metadata")) && fields.values().all(|value| !value.is_array()) {
             let text = Value::Object(fields.clone()).to_string();
-            return out.skip(
-                &place,
-                &text,
-                SuspicionLevel::Unmistakable,
-                "it describes the list",
-            );
+            let reason = "it describes the list";
+            return out.skip(&place, &text, SuspicionLevel::Unmistakable, reason);
         }
         let (mut names, mut cells, mut nested) = (Vec::new(), Vec::<Cow<'_, str>>::new(), Vec::new());
         for (name, value) in fields {
-            if is_automatic && let Ok(key) = classify(name, Hint::Any) {
-                if key.is_unmistakable() {
-                    out.add(&place, key);
-                } else if names::role(name) == Role::Unknown {
-                    out.inspect(&place, name, SuspicionLevel::Field, MAYBE_REFERENCE);
-                }
-            }
             if value.is_array() || value.is_object() {
                 nested.push((name, value));
             } else {
@@ -274,16 +281,13 @@ impl Reader<'_> {
                 .for_each(|name| *name = "value".to_owned());
         }
         let layout = Layout::new(names, self.columns);
-        let was_read = !is_envelope && layout.read(&place, &cells, out);
+        let taken = out.taken();
+        let was_read = !is_envelope && layout.read(&place, &mut cells, out);
         for (index, cell) in cells.iter().enumerate().filter(|_| !was_read) {
             let is_open = is_automatic && !is_envelope && layout.roles[index] == Role::Unknown;
+            let is_sure = |value: &Candidate| value.is_unmistakable() || value.kind == Kind::Domain;
             match classify(cell, Hint::Any) {
-                Ok(value)
-                    if is_open
-                        && (value.is_unmistakable()
-                            || value.kind == Kind::Domain
-                            || hint == Some(Hint::Network)) =>
-                {
+                Ok(value) if is_open && (is_sure(&value) || hint == Some(Hint::Network)) => {
                     out.add(&place, value);
                     continue;
                 }
@@ -291,20 +295,22 @@ impl Reader<'_> {
                 Err(_) => {}
             }
             // The fields of an object that only wraps others describe those.
-            if is_automatic && nested.is_empty() {
-                layout.inspect_unread(&place, index, cell, out);
-            } else if is_automatic && layout.has_suspect(index, cell) {
-                out.inspect_field(&place, &layout.names[index], cell);
+            if is_automatic {
+                layout.inspect(&place, index, cell, nested.is_empty(), out);
             }
+        }
+        let has_value = out.taken() > taken;
+        for name in fields
+            .keys()
+            .filter(|name| is_automatic && suspects::is_possible(name))
+        {
+            read_key(place, name, has_value, out);
         }
         for (name, value) in nested {
             let hint = names::hint(name).unwrap_or_default();
+            let is_chosen = |column: &String| column.eq_ignore_ascii_case(name);
             let hint = match names::role(name) {
-                _ if !is_automatic => self
-                    .columns
-                    .iter()
-                    .any(|column| column.eq_ignore_ascii_case(name))
-                    .then_some(hint),
+                _ if !is_automatic => self.columns.iter().any(is_chosen).then_some(hint),
                 Role::Value(_) => Some(hint),
                 Role::Unknown if !was_read && !is_envelope => Some(hint),
                 Role::Context if !was_read && has_indicator_list(value) => Some(hint),

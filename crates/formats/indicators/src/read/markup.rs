@@ -123,7 +123,7 @@ pub(super) fn read_html(text: &str, out: &mut Collector<'_>, visit: Visitor<'_>)
                 visit(Token::Close(&local_name(&tag.name)))?;
             }
             html5gum::Token::String(piece) if !is_script => {
-                visit(Token::Text(&lossy(&piece).replace(['\u{a0}', '•', '—'], " ")))?;
+                visit(Token::Text(&lossy(&piece).replace(['\u{a0}', '•'], " ")))?;
             }
             // XHTML has CDATA, which HTML takes for a comment.
             html5gum::Token::Comment(comment) => {

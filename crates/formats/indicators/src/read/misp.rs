@@ -11,7 +11,7 @@ use super::flag;
 use super::record::skip_type;
 use crate::collector::Collector;
 
-const HASH_TYPES: &[&str] = &["md5", "sha1", "sha256"];
+pub(super) const HASH_TYPES: &[&str] = &["md5", "sha1", "sha256"];
 
 /// Whether it is an event, an object or an attribute.
 pub(super) fn is_misp(value: &Value) -> bool {
@@ -46,11 +46,8 @@ fn visit(place: &str, value: &Value, is_deleted: bool, out: &mut Collector<'_>) 
         (Some(kind), Some(text)) => take(&place, &kind.trim().to_lowercase(), text, out),
         _ if !is_misp(value) => {
             if !is_deleted && !value["value"].is_null() {
-                out.mark_unread(
-                    &place,
-                    &value.to_string(),
-                    "it has no type, or its value is not a text",
-                );
+                let reason = "it has no type, or its value is not a text";
+                out.mark_unread(&place, &value.to_string(), reason);
             }
         }
         _ => {
@@ -59,12 +56,8 @@ fn visit(place: &str, value: &Value, is_deleted: bool, out: &mut Collector<'_>) 
             let is_hashed_file = value["name"].is_string()
                 && attributes.any(|item| HASH_TYPES.iter().any(|kind| item["type"] == *kind));
             for list in ["Attribute", "Object"] {
-                for (index, item) in value[list]
-                    .as_array()
-                    .into_iter()
-                    .flat_map(|items| unfold(items))
-                    .enumerate()
-                {
+                let items = value[list].as_array().map_or(&[][..], Vec::as_slice);
+                for (index, item) in unfold(items).enumerate() {
                     let kind = item["type"].as_str().unwrap_or_default();
                     if is_hashed_file && kind.starts_with("sha") && !HASH_TYPES.contains(&kind) {
                         out.note(

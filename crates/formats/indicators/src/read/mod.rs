@@ -10,6 +10,7 @@ mod json;
 mod markup;
 mod misp;
 pub(crate) mod names;
+mod network;
 pub(crate) mod parts;
 pub(crate) mod prose;
 mod record;

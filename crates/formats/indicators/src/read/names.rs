@@ -92,12 +92,7 @@ pub(super) fn role(name: &str) -> Role {
     let has = |known: &[&str]| has_any(&words, known);
     if words == ["to", "ids"] {
         Role::ToIds
-    } else if words == ["process"]
-        || words == ["prozess"]
-        || words == ["exe"]
-        || words == ["process", "name"]
-        || words == ["ransom", "note"]
-    {
+    } else if ["process", "prozess", "exe", "process name", "ransom note"].contains(&&*words.join(" ")) {
         Role::Value(Hint::File)
     } else if words == ["observable", "key"] {
         Role::Type
@@ -198,6 +193,11 @@ fn describes_a_file(words: &[String]) -> bool {
 /// Whether a field has the reporting host's end of a connection.
 fn is_local_address(words: &[String]) -> bool {
     words == ["laddr"] || (has_any(words, &["local"]) && has_any(words, &["addr", "address", "ip"]))
+}
+
+/// Whether a name has one of these words.
+pub(super) fn has(name: &str, known: &[&str]) -> bool {
+    has_any(&words(name), known)
 }
 
 /// Whether a known word is among the words, also in the plural.

@@ -5,12 +5,12 @@
 use std::fmt::Display;
 use std::mem::take;
 
-use super::classify::{Candidate, Hint, UNRECOGNISED, before_remark, classify, is_deliberate};
+use super::classify::{Candidate, Hint, UNRECOGNISED, before_remark, classify, is_deliberate, range};
 use super::names::{self, Role};
 use super::record::{UNSUPPORTED, take_typed};
 use super::suspects::{self, MAYBE_NAME, MAYBE_REFERENCE, SuspicionLevel, classify_word};
 use super::words::{NAME_WORDS_MAX, joined, without_punctuation, words};
-use super::{Line, NAME_BESIDE_HASH, comment, spaced, tools};
+use super::{Line, NAME_BESIDE_HASH, comment, network, spaced, tools};
 use crate::Kind;
 use crate::collector::Collector;
 
@@ -22,8 +22,10 @@ const GREETINGS: [&str; 8] = ["egards", "Sincerely", "Grüße", "Grüßen", "han
 /// Reads lines, and remembers what earlier lines say about them.
 #[derive(Default)]
 pub(super) struct Reader {
-    /// The last heading, in lower case and without spaces.
-    heading: String,
+    /// Which values count under the last heading.
+    section: SuspicionLevel,
+    /// The last heading announces the names of files.
+    lists_files: bool,
     /// The present paragraph is the signature of a mail.
     is_signature: bool,
     /// The type of the present item of a list in YAML.
@@ -38,6 +40,13 @@ impl Reader {
     pub(super) fn read(&mut self, place: Line, line: &str, out: &mut Collector<'_>) {
         let (taken, indent) = (out.taken(), line.len() - line.trim_start().len());
         self.value_indent.take_if(|last| *last != indent);
+        // References end at the first other text. It may be a title or a heading, so the next links are unread.
+        if self.section == SuspicionLevel::Remark
+            && !line.contains("://")
+            && line.contains(char::is_alphabetic)
+        {
+            self.section = SuspicionLevel::Field;
+        }
         self.read_line(place, line, out);
         self.value_indent = (out.taken() > taken).then_some(indent);
     }
@@ -62,7 +71,7 @@ impl Reader {
         if let Some(item) = line.trim_start().strip_prefix("- ") {
             self.item_type = item.strip_prefix("type: ").map(str::to_owned);
         }
-        let line = joined(without_comment(line, out));
+        let line = joined(without_comment(place, line, out));
         let line = without_bullet(&line);
         if !line.contains(char::is_alphanumeric) || tools::read(place, line, out) {
             return;
@@ -124,22 +133,18 @@ impl Reader {
             && !line.ends_with(':')
             && !["<", "[", "```"].iter().any(|mark| line.starts_with(mark))
             && names::role(name) == Role::Unknown;
-        let lists_files = self.heading.contains("filenames");
         // A heading is `Network` or `NETWORK`, but never `XMRig`.
         let rest = || name.chars().skip(1);
         let is_title = name.starts_with(char::is_uppercase)
             && (!rest().any(char::is_uppercase) || !rest().any(char::is_lowercase));
         let is_plural = name.starts_with(char::is_uppercase) && name.ends_with(['s', 'S']);
-        if !is_name
-            || is_plural
-            || self.is_signature
-            || (is_title && !lists_files && self.value_indent.is_none())
-        {
+        let is_heading = is_plural || (is_title && !self.lists_files && self.value_indent.is_none());
+        if !is_name || is_heading || self.is_signature {
             if line.split_whitespace().count() <= LABEL_WORDS_MAX {
                 self.set_heading(line);
             }
             out.leave_out(&place, line, UNRECOGNISED);
-        } else if lists_files && !is_title {
+        } else if self.lists_files && !is_title {
             out.take(&place, name, Hint::File);
         } else {
             out.mark_unread(&place, name, MAYBE_NAME);
@@ -147,20 +152,21 @@ impl Reader {
     }
 
     fn set_heading(&mut self, text: &str) {
-        self.heading = text.to_lowercase().replace(|c: char| !c.is_alphabetic(), "");
+        let heading = text.to_lowercase().replace(|c: char| !c.is_alphabetic(), "");
+        let has = |word: &&str| heading.contains(word);
+        let cites = ["reference", "furtherreading", "seealso"].iter().any(has);
+        self.lists_files = has(&"filenames");
+        self.section = match cites || heading == "sources" || heading == "resources" {
+            true => SuspicionLevel::Remark,
+            false => SuspicionLevel::Prose,
+        };
     }
 
-    /// Which values count in the present section.
+    /// Which values count in the present line.
     fn level(&self) -> SuspicionLevel {
-        let has = |word: &&str| self.heading.contains(word);
-        if self.is_signature {
-            SuspicionLevel::Unmistakable
-        } else if ["reference", "furtherreading", "seealso"].iter().any(has)
-            || matches!(self.heading.as_str(), "sources" | "resources")
-        {
-            SuspicionLevel::Remark
-        } else {
-            SuspicionLevel::Prose
+        match self.is_signature {
+            true => SuspicionLevel::Unmistakable,
+            false => self.section,
         }
     }
 }
@@ -168,7 +174,8 @@ impl Reader {
 /// Accounts for each value in a text. False: it has none.
 ///
 /// A hash, an address or a defanged value is taken wherever it stands. Another value is taken if no ordinary word comes
-/// before it, and `level` is [`SuspicionLevel::Prose`]. Otherwise it is unread if it is a suspect at this level.
+/// before it, and `level` is [`SuspicionLevel::Prose`]. Otherwise it is unread. The only exceptions are the links
+/// among references ([`SuspicionLevel::Remark`]), and texts about the author ([`SuspicionLevel::Unmistakable`]).
 pub(crate) fn extract(
     place: &dyn Display,
     text: &str,
@@ -176,14 +183,27 @@ pub(crate) fn extract(
     level: SuspicionLevel,
     out: &mut Collector<'_>,
 ) -> bool {
-    let words = words(text).filter(|word| !matches!(*word, "and" | "is" | "are"));
+    if let Some(range) = range(&values::refang(text)) {
+        match range {
+            Ok(range) => out.add(place, range),
+            Err(reason) => out.mark_unread(place, text, reason),
+        }
+        return true;
+    }
+    let words = Vec::from_iter(words(text).filter(|word| !matches!(*word, "and" | "is" | "are")));
+    network::inspect_words(place, &words, out);
+    let suspicion = if level < SuspicionLevel::Remark {
+        level
+    } else {
+        SuspicionLevel::Prose
+    };
     let has_hash = text.split([' ', '\t', ',', ';', '|', '=']).any(|word| {
         word.len() >= 32 && classify_word(without_punctuation(word)).is_ok_and(|word| word.kind.is_hash())
     });
     let is_enumeration = text.contains([',', ';']);
     let (mut previous, mut first, mut has_value) = ("", None, false);
     let mut is_listed = level == SuspicionLevel::Prose;
-    for (index, mut word) in words.enumerate() {
+    for (index, mut word) in words.into_iter().enumerate() {
         let (mut before, mut value) = (take(&mut previous), classify_word(word));
         if let (Err(_), Some((key, rest))) = (&value, word.split_once('='))
             && key.chars().all(|c| c.is_alphanumeric() || c == '_')
@@ -196,7 +216,8 @@ pub(crate) fn extract(
             other => {
                 (previous, is_listed) = (word, false);
                 let reason = other.err().unwrap_or(UNRECOGNISED);
-                has_value |= !names_other_kind(before, word) && read_within(place, word, reason, level, out);
+                has_value |=
+                    !names_other_kind(before, word) && read_within(place, word, reason, suspicion, out);
                 continue;
             }
         };
@@ -220,14 +241,16 @@ pub(crate) fn extract(
             out.note(NAME_BESIDE_HASH);
         } else if value.is_unmistakable() || (is_listed && is_item) || is_announced() {
             out.add(place, value);
-        } else if suspects::is_cited(before, word) {
+        } else if suspects::is_cited(before, word)
+            || (level == SuspicionLevel::Remark && value.kind == Kind::Url)
+        {
             out.leave_out(place, word, "a reference");
         } else if word.contains(' ') {
             out.mark_unread_within(place, &value.value, word, MAYBE_REFERENCE);
         } else if level == SuspicionLevel::Prose && may_be_one_name(text, word, &value) {
             out.mark_unread_within(place, &value.value, text, MAYBE_REFERENCE);
         } else {
-            out.skip(place, word, level, MAYBE_REFERENCE);
+            out.skip(place, word, suspicion, MAYBE_REFERENCE);
         }
     }
     has_value
@@ -249,6 +272,10 @@ fn read_within(
     let has_value = !found.is_empty();
     for (piece, value) in found {
         match value {
+            Ok(value) if !value.kind.is_hash() && !value.kind.is_address() && is_cut_from(word, piece) => {
+                let reason = "only a part of it is a valid name; write the exact value";
+                out.mark_unread(place, values::first_bytes(word, 256), reason);
+            }
             // The host of an invalid URL may be harmless.
             Ok(value) if value.is_unmistakable() && reason == UNRECOGNISED => out.add(place, value),
             Ok(value) => out.mark_unread_within(place, &value.value, piece, MAYBE_REFERENCE),
@@ -256,6 +283,15 @@ fn read_within(
         }
     }
     has_value
+}
+
+/// Whether the characters around a slice of a word may belong to its name, as the dash in `evil–c2.example` does.
+fn is_cut_from(word: &str, piece: &str) -> bool {
+    let (before, rest) = word.split_at(piece.as_ptr().addr() - word.as_ptr().addr());
+    // A last star ends an emphasis.
+    let after = rest[piece.len()..].trim_end_matches('*');
+    let is_apart = |c: char| "\"'`()[]<>=:,;/.!?«»".contains(c) || (c > '―' && !"…−".contains(c));
+    !(before.chars().next_back().is_none_or(is_apart) && after.chars().next().is_none_or(is_apart))
 }
 
 /// Whether the word before makes a value a version or a fingerprint, such as an imphash.
@@ -272,36 +308,35 @@ fn may_be_one_name(text: &str, word: &str, value: &Candidate) -> bool {
     value.may_name_file() && text.ends_with(word) && text.split(' ').nth(NAME_WORDS_MAX).is_none()
 }
 
-/// A `#` also begins hashtags, headings and the items of numbered lists, and `!!` an exclamation.
+/// A `#` also begins hashtags, headings and the items of numbered lists, `!!` an exclamation, and `//` a link.
 fn read_comment(place: Line, line: &str, text: &str, out: &mut Collector<'_>) {
     out.report.comments += 1;
     note_hash_in_comment(text, out);
-    let is_hashtag = line.starts_with('#')
-        && text.starts_with(char::is_alphabetic)
-        && words(text)
-            .next()
-            .is_some_and(|word| classify_word(word).is_err());
-    if is_hashtag || line.starts_with("##") || line.starts_with("!!") {
-        let reason = "the line is read as a comment; remove its mark, or begin it with `# `";
+    let is_word = |word| classify_word(word).is_err();
+    let is_hashtag =
+        line.starts_with('#') && text.starts_with(char::is_alphabetic) && words(text).take(1).any(is_word);
+    let reason = "the line is read as a comment; remove its mark, or begin it with `# `";
+    if line.starts_with("//") && !text.starts_with(' ') {
+        out.inspect(&place, text, SuspicionLevel::Field, reason);
+    } else if is_hashtag || line.starts_with("##") || line.starts_with("!!") {
         out.inspect(&place, text, SuspicionLevel::Unmistakable, reason);
     }
 }
 
 /// Only a value has a comment: `item # 7` is part of a sentence.
-fn without_comment<'a>(line: &'a str, out: &mut Collector<'_>) -> &'a str {
-    let start = [" # ", "\t# ", " // "]
-        .iter()
-        .filter_map(|mark| line.find(mark))
-        .min();
-    let (content, comment) = line.split_at(start.unwrap_or(line.len()));
-    if comment.is_empty()
-        || words(content)
-            .last()
-            .is_none_or(|word| classify_word(word).is_err())
-    {
+fn without_comment<'a>(place: Line, line: &'a str, out: &mut Collector<'_>) -> &'a str {
+    let starts = [" # ", "\t# ", " // "].map(|mark| line.find(mark));
+    let (content, comment) = line.split_at(starts.into_iter().flatten().min().unwrap_or(line.len()));
+    let is_value = |word| classify_word(word).is_ok();
+    if comment.is_empty() || !words(content).last().is_some_and(is_value) {
         return line;
     }
     note_hash_in_comment(comment, out);
+    // People also separate values in this way.
+    if let Some(text) = comment.strip_prefix(" // ") {
+        let reason = "it is read as a comment; put it on a line of its own, or behind ` # `";
+        out.inspect(&place, text, SuspicionLevel::Prose, reason);
+    }
     content
 }
 
@@ -312,13 +347,10 @@ fn note_hash_in_comment(comment: &str, out: &mut Collector<'_>) {
 }
 
 fn begins_signature(line: &str) -> bool {
-    let end = line.trim_end().strip_suffix(',');
-    let greetings = if end.is_some() {
-        &GREETINGS[..]
-    } else {
-        &GREETINGS[..4]
+    let (end, greetings) = match line.trim_end().strip_suffix(',') {
+        Some(end) => (end, &GREETINGS[..]),
+        None => (line.trim_end(), &GREETINGS[..4]),
     };
-    let end = end.unwrap_or(line.trim_end());
     line == "-- " || (end.len() < 32 && greetings.iter().any(|word| end.ends_with(word)))
 }
 

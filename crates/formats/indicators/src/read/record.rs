@@ -1,5 +1,6 @@
 //! Chooses the fields that hold indicators, for a row of a table or an object in JSON.
 
+use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::fmt::Display;
 
@@ -8,7 +9,7 @@ use ipnet::IpNet;
 use super::classify::{Hint, classify};
 use super::names::{self, Role};
 use super::suspects::{self, SuspicionLevel};
-use super::{flag, misp};
+use super::{flag, misp, network};
 use crate::Kind;
 use crate::collector::Collector;
 
@@ -68,29 +69,28 @@ impl Layout {
     pub(super) fn read(
         &self,
         place: &dyn Display,
-        cells: &[impl AsRef<str>],
+        cells: &mut [Cow<'_, str>],
         out: &mut Collector<'_>,
     ) -> bool {
+        let network = network::join_fields(place, &self.names, cells, out).filter(|_| self.is_automatic);
         let cell = |index: usize| {
             cells
                 .get(index)
-                .map(|cell| cell.as_ref())
+                .map(|cell| &**cell)
                 .filter(|cell| !is_blank(cell))
         };
         let with_role = |wanted| self.roles.iter().position(|role| *role == wanted).and_then(cell);
-        let Some(group) = self
-            .groups
-            .iter()
-            .find(|group| group.iter().any(|(index, _)| cell(*index).is_some()))
-        else {
+        // An email address beside a network is its owner's.
+        let has_value = |index| cell(index).is_some_and(|text| network.is_none() || !text.contains('@'));
+        let fallback = Vec::from_iter(network.map(|index| (index, Hint::Network)));
+        let mut groups = self.groups.iter().chain([&fallback]);
+        let Some(group) = groups.find(|group| group.iter().any(|(index, _)| has_value(*index))) else {
             return false;
         };
         let to_ids = with_role(Role::ToIds).and_then(|text| flag::of_text(text, out));
         let is_off = to_ids == Some(false) && out.obeys_to_ids;
-        let exclusion = self
-            .is_automatic
-            .then(|| exclusion(&self.names, cells, out))
-            .flatten();
+        let exclusion = self.is_automatic.then(|| exclusion(&self.names, cells, out));
+        let exclusion = exclusion.flatten();
         // A hash or an `indicator` stands for the row's file. An address does not.
         let is_network_only = || {
             group
@@ -124,9 +124,9 @@ impl Layout {
                         continue;
                     }
                     if self.roles[index] == Role::Value(Hint::File) && is_network_only() {
-                        out.inspect_field_with(place, name, text, SuspicionLevel::Prose);
-                    } else if self.has_suspect(index, text) {
-                        out.inspect_field(place, name, text);
+                        out.inspect_field(place, name, text, SuspicionLevel::Prose);
+                    } else {
+                        self.inspect(place, index, text, false, out);
                     }
                 }
                 (Some(_), _) if is_off => out.leave_out_unflagged(place, text),
@@ -138,27 +138,23 @@ impl Layout {
         true
     }
 
-    /// Inspects a field of a record that gave no indicator. A file in an unknown field may be its only value.
-    pub(super) fn inspect_unread(
+    /// Inspects a field that is not read. If its record `is_empty` otherwise, a file in an unknown field may be its value.
+    pub(super) fn inspect(
         &self,
         place: &dyn Display,
         index: usize,
         text: &str,
+        is_empty: bool,
         out: &mut Collector<'_>,
     ) {
-        let suspicion = match self.suspicion(index) {
-            SuspicionLevel::Field => SuspicionLevel::Prose,
-            other => other,
-        };
-        out.inspect_field_with(place, &self.names[index], text, suspicion);
-    }
-
-    pub(super) fn has_suspect(&self, index: usize, text: &str) -> bool {
-        suspects::is_possible(text) && !suspects::find(text, self.suspicion(index)).is_empty()
-    }
-
-    fn suspicion(&self, index: usize) -> SuspicionLevel {
-        *self.suspicions[index].get_or_init(|| names::suspicion(&self.names[index]))
+        if suspects::is_possible(text) {
+            let name = &self.names[index];
+            let suspicion = match *self.suspicions[index].get_or_init(|| names::suspicion(name)) {
+                SuspicionLevel::Field if is_empty => SuspicionLevel::Prose,
+                other => other,
+            };
+            out.inspect_field(place, name, text, suspicion);
+        }
     }
 }
 
@@ -178,12 +174,12 @@ pub(super) fn is_column(column: &str, index: usize, name: &str) -> bool {
 /// Why a record says of itself that it is no indicator.
 pub(super) fn exclusion(
     names: &[String],
-    cells: &[impl AsRef<str>],
+    cells: &[Cow<'_, str>],
     out: &mut Collector<'_>,
 ) -> Option<&'static str> {
     let field = |wanted: &str| {
         let index = names.iter().position(|name| name.eq_ignore_ascii_case(wanted))?;
-        Some(cells.get(index)?.as_ref().to_ascii_lowercase())
+        Some(cells.get(index)?.to_ascii_lowercase())
     };
     // Defender and Falcon export allowed values too. In a firewall's log, `allow` means no such thing.
     if field("action").is_some_and(|action| action.starts_with("allow"))
@@ -200,11 +196,8 @@ pub(super) fn exclusion(
         "whitelisted",
     ];
     let is_harmless = |value: String| HARMLESS.contains(&value.replace(['_', '-'], " ").trim());
-    if ["verdict", "classification", "disposition"]
-        .into_iter()
-        .filter_map(field)
-        .any(is_harmless)
-    {
+    let verdicts = ["verdict", "classification", "disposition"];
+    if verdicts.into_iter().filter_map(field).any(is_harmless) {
         return Some("marked as harmless");
     }
     EXCLUDING_FLAGS
@@ -235,12 +228,8 @@ pub(super) fn skip_type(place: &dyn Display, kind: &str, text: &str, out: &mut C
         true => SuspicionLevel::Unmistakable,
         false => names::suspicion(kind).min(SuspicionLevel::Remark),
     };
-    out.skip(
-        place,
-        text,
-        suspicion,
-        format_args!("the type `{kind}` cannot be searched for"),
-    );
+    let reason = format_args!("the type `{kind}` cannot be searched for");
+    out.skip(place, text, suspicion, reason);
 }
 
 fn is_blank(cell: &str) -> bool {

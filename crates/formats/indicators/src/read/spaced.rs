@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use super::Line;
-use super::classify::{Hint, classify};
+use super::classify::{Hint, UNRECOGNISED, classify};
 use super::words::{ends_in_filename, without_punctuation};
 use crate::Kind;
 use crate::collector::Collector;
@@ -20,8 +20,9 @@ pub(super) fn read(place: Line, text: &str, is_file: bool, out: &mut Collector<'
     let name = first_name(text);
     // A remark may follow the name, so it is also taken up to the last word that is plainly a part of it.
     let plain = name.iter().rposition(|word| word.contains(['/', '.']));
+    let is_bare = classify(without_punctuation(name[0]), Hint::Any).is_err_and(|why| why == UNRECOGNISED);
     for length in [name.len(), plain.unwrap_or(0) + 1] {
-        if length > 1 || (name.len() > 1 && !is_path && !text.starts_with('"')) {
+        if length > 1 || (!is_path && !text.starts_with('"') && (name.len() > 1 || is_bare)) {
             out.take(&place, without_punctuation(&name[..length].join(" ")), Hint::File);
         }
     }

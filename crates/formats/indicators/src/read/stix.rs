@@ -9,6 +9,7 @@ use values::stix::{self, Pattern, Syntax};
 use super::NAME_BESIDE_HASH;
 use super::classify::Hint;
 use super::flag;
+use super::misp::HASH_TYPES;
 use super::record::UNSUPPORTED;
 use super::suspects::SuspicionLevel;
 use crate::collector::Collector;
@@ -93,19 +94,15 @@ fn read_object(place: &str, object: &Value, out: &mut Collector<'_>) {
     }
     match text("type") {
         "indicator" if !matches!(text("pattern_type"), "" | "stix") => {
-            out.mark_unread(
-                &place,
-                text("pattern"),
-                format_args!("a pattern in {}, not in STIX", text("pattern_type")),
-            );
+            let reason = format_args!("a pattern in {}, not in STIX", text("pattern_type"));
+            out.mark_unread(&place, text("pattern"), reason);
         }
         "indicator" => read_pattern(place, text("pattern"), out),
         "file" | "artifact" => match object["hashes"].as_object().filter(|hashes| !hashes.is_empty()) {
             None => out.take(&place, text("name"), Hint::File),
             Some(hashes) => {
-                let has_known = hashes
-                    .keys()
-                    .any(|algorithm| hint(&format!("file:hashes.{algorithm}")).is_some());
+                let hint = |algorithm: &String| hint(&format!("file:hashes.{algorithm}"));
+                let has_known = hashes.keys().any(|algorithm| hint(algorithm).is_some());
                 match text("name") {
                     "" => {}
                     _ if has_known => out.note(NAME_BESIDE_HASH),
@@ -113,7 +110,7 @@ fn read_object(place: &str, object: &Value, out: &mut Collector<'_>) {
                 }
                 for (algorithm, hash) in hashes {
                     let hash = hash.as_str().unwrap_or_default();
-                    match hint(&format!("file:hashes.{algorithm}")) {
+                    match hint(algorithm) {
                         Some(hint) => out.take(&place, hash, hint),
                         None if has_known => out.leave_out(&place, hash, UNSUPPORTED),
                         None => out.mark_unread(&place, hash, UNSUPPORTED),
@@ -130,11 +127,8 @@ fn read_object(place: &str, object: &Value, out: &mut Collector<'_>) {
         kind if NETWORK_TYPES.contains(&kind) => out.take(&place, text("value"), Hint::Network),
         kind if OTHER_OBSERVABLES.contains(&kind) => out.leave_out(&place, text("id"), UNSUPPORTED),
         kind if object["pattern"].is_string() || object["hashes"].is_object() => {
-            out.mark_unread(
-                &place,
-                &object.to_string(),
-                format_args!("`{kind}` is not a type of STIX"),
-            );
+            let reason = format_args!("`{kind}` is not a type of STIX");
+            out.mark_unread(&place, &object.to_string(), reason);
         }
         _ if !text("value").is_empty() => out.skip(&place, text("value"), SuspicionLevel::Field, UNSUPPORTED),
         _ => out.note("an object such as a report or a relationship holds no indicator"),
@@ -169,18 +163,15 @@ pub(super) fn read_pattern(place: &str, pattern: &str, out: &mut Collector<'_>) 
             hint => {
                 let text = format!("{path} {operator} {}", values.join(", "));
                 let is_other_hash = path.contains("hashes.");
+                let is_unsupported = path.starts_with("x509") || path.starts_with("mutex");
                 match hint {
                     _ if operator.starts_with(['N', '!']) => out.leave_out(&place, &text, "negated"),
                     Some(_) => out.mark_unread(&place, &text, "only =, IN and ISSUBSET can be searched for"),
                     None if is_other_hash && path.starts_with("file:") && !has_hash => {
                         out.mark_unread(&place, &text, UNSUPPORTED);
                     }
-                    None if is_other_hash
-                        || is_beside_hash
-                        || path.starts_with("x509")
-                        || path.starts_with("mutex") =>
-                    {
-                        out.leave_out(&place, &text, UNSUPPORTED);
+                    None if is_other_hash || is_beside_hash || is_unsupported => {
+                        out.leave_out(&place, &text, UNSUPPORTED)
                     }
                     None if path.starts_with("process:") => out.mark_unread(&place, &text, UNSUPPORTED),
                     None => out.skip(&place, &text, SuspicionLevel::Unmistakable, UNSUPPORTED),
@@ -195,10 +186,7 @@ fn hint(path: &str) -> Option<Hint> {
     let (kind, property) = path.split_once(':')?;
     if let Some((owner, algorithm)) = property.rsplit_once("hashes.") {
         let is_file = (matches!(kind, "file" | "artifact") && owner.is_empty()) || owner.ends_with("_ref.");
-        let is_known = matches!(
-            algorithm.to_lowercase().replace('-', "").as_str(),
-            "sha256" | "sha1" | "md5"
-        );
+        let is_known = HASH_TYPES.contains(&&*algorithm.to_lowercase().replace('-', ""));
         return (is_file && is_known).then_some(Hint::Hash);
     }
     let has_addresses = NETWORK_TYPES.contains(&kind) || matches!(kind, "network-traffic" | "email-message");

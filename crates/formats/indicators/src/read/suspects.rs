@@ -33,7 +33,7 @@ const SEPARATORS: &[fn(char) -> bool] = &[
 ];
 
 /// Which values are suspects. Each level includes those before it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum SuspicionLevel {
     /// None: ids, versions and fingerprints only resemble indicators.
     Exempt,
@@ -44,6 +44,7 @@ pub(crate) enum SuspicionLevel {
     /// Also a link on its own.
     Field,
     /// Email addresses, file names and paths.
+    #[default]
     Prose,
 }
 

@@ -1,10 +1,10 @@
 //! Tables: CSV, TSV and Markdown, with or without a header, a title and comments.
 
+use std::borrow::Cow;
 use std::cmp::Reverse;
-use std::net::Ipv4Addr;
 
 use super::cells::{Row, rows};
-use super::classify::{Hint, classify};
+use super::classify::{Candidate, Hint, classify};
 use super::names::{self, Role};
 use super::prose;
 use super::record::{Layout, is_column};
@@ -31,25 +31,16 @@ pub(super) fn delimiter(text: &str, columns: &[String]) -> Option<char> {
         }
         let has_header = header(&sample, columns).is_some_and(|at| sample[at].cells.len() > 1);
         let width = data().next_back().map_or(0, |row| row.cells.len());
-        let regular = data()
-            .filter(|row| row.cells.len() == width && has_indicator(row))
-            .count();
-        // Hosts files may have tabs, and plain enumerations have commas.
-        // A title above them changes nothing.
-        let has_other_cells = data()
+        let regular = data().filter(|row| row.cells.len() == width && has_indicator(row));
+        let regular = regular.count();
+        // Hosts files may have tabs, and plain enumerations have commas. A title above them changes nothing.
+        let is_value = |cell: &str| classify(cell, Hint::Any).is_ok_and(|value| value.kind != Kind::Url);
+        let mut cells = data()
             .filter(|row| row.cells.len() > 1)
-            .flat_map(|row| &row.cells)
-            .any(|cell| {
-                !cell.is_empty()
-                    && classify(cell, Hint::Any)
-                        .ok()
-                        .is_none_or(|value| value.kind == Kind::Url)
-            });
-        let is_hosts_file = data().any(|row| {
-            ["0.0.0.0\t", "127.0.0.1\t"]
-                .iter()
-                .any(|start| row.text.starts_with(start))
-        });
+            .flat_map(|row| &row.cells);
+        let has_other_cells = cells.any(|cell| !cell.is_empty() && !is_value(cell));
+        let is_hosts_file =
+            data().any(|row| matches!(row.text.split_once('\t'), Some(("0.0.0.0" | "127.0.0.1", _))));
         let is_regular =
             width > 1 && regular > 1 && 2 * regular > data().count() && has_other_cells && !is_hosts_file;
         (has_header || is_regular || !columns.is_empty()).then_some((has_header, wide, delimiter))
@@ -68,30 +59,14 @@ pub(super) fn read(
     out: &mut Collector<'_>,
 ) -> Result<(), ReadError> {
     let sample: Vec<_> = rows(text, delimiter).take(SAMPLE_ROWS).collect();
-    let header = header(&sample, columns);
+    let header = header(&sample, columns).or_else(|| sample.iter().take(1).position(is_unknown_header));
     let mut layout = first_layout(&sample, header, columns)?;
     let mut prose = prose::Reader::default();
-    let suspicion = if columns.is_empty() {
-        SuspicionLevel::Field
-    } else {
-        SuspicionLevel::Exempt
+    let suspicion = match columns {
+        [] => SuspicionLevel::Field,
+        _ => SuspicionLevel::Exempt,
     };
-    let range = range_columns(&sample).filter(|_| columns.is_empty());
-    if let Some(at) = range
-        && sample.iter().any(|row| block_column(row) == Some(at))
-        && layout.roles.get(at) == Some(&Role::Unknown)
-        && !layout.groups.iter().flatten().any(|(index, _)| *index == at)
-    {
-        // An address or a link beside a block of addresses is its owner's. It remains as a fallback.
-        layout.groups.insert(0, vec![(at, Hint::Network)]);
-    }
     for (index, mut row) in rows(text, delimiter).enumerate() {
-        if let Some([first, last]) = range.and_then(|at| row.cells.get_mut(at..at + 2))
-            && classify(first, Hint::Any).is_ok_and(|value| value.kind == Kind::Ip)
-            && !last.is_empty()
-        {
-            (*first, *last) = (format!("{first}-{last}").into(), "".into());
-        }
         let is_title = header.is_some_and(|header| index < header);
         let is_prose = row.cells.len() == 1 && columns.is_empty();
         if header == Some(index) {
@@ -100,74 +75,29 @@ pub(super) fn read(
             prose.read(row.line, row.text, out);
         } else if is_title {
             let is_labelled = is_name(&row.cells[0]) && names::role(&row.cells[0]) == Role::Context;
-            let suspicion = if is_labelled {
-                suspicion.min(SuspicionLevel::Unmistakable)
-            } else {
-                suspicion
+            let suspicion = match is_labelled {
+                true => suspicion.min(SuspicionLevel::Unmistakable),
+                false => suspicion,
             };
             out.skip(&row.line, row.text, suspicion, "above the header of the table");
-        } else if index == 0 && header.is_none() && is_unknown_header(&row) {
-            out.skip(
-                &row.line,
-                row.text,
-                suspicion,
-                "it is taken for the header of the table",
-            );
         } else if is_further_header(&row, &layout, columns) {
             layout = Layout::new(names_of(&row), columns);
         } else {
-            if !layout.read(&row.line, &row.cells, out) {
+            let was_read = layout.read(&row.line, &mut row.cells, out);
+            if !was_read {
                 out.leave_out(&row.line, row.text, "no value in a column of indicators");
-                let cells = row.cells.iter().take(layout.names.len()).enumerate();
-                for (index, cell) in cells.filter(|_| columns.is_empty()) {
-                    layout.inspect_unread(&row.line, index, cell, out);
-                }
             }
-            for cell in row
-                .cells
-                .iter()
-                .skip(layout.names.len())
-                .filter(|cell| !cell.is_empty())
-            {
-                out.skip(
-                    &row.line,
-                    cell,
-                    SuspicionLevel::Prose,
-                    "the row has more cells than the header",
-                );
+            for (index, cell) in row.cells.iter().enumerate().filter(|(_, cell)| !cell.is_empty()) {
+                if index >= layout.names.len() {
+                    let reason = "the row has more cells than the header";
+                    out.skip(&row.line, cell, SuspicionLevel::Prose, reason);
+                } else if !was_read && columns.is_empty() {
+                    layout.inspect(&row.line, index, cell, true, out);
+                }
             }
         }
     }
     Ok(())
-}
-
-/// The first of two columns such as `Start` and `End`, which may hold ranges of addresses.
-fn range_columns(sample: &[Row<'_>]) -> Option<usize> {
-    let has = |cell: &str, word| cell.to_lowercase().contains(word);
-    let mut headers = sample.iter().take_while(|row| !has_indicator(row));
-    headers
-        .find_map(|row| {
-            row.cells
-                .windows(2)
-                .position(|pair| has(&pair[0], "start") && has(&pair[1], "end"))
-        })
-        .or_else(|| {
-            // Without such a header, all rows must have a block in the same place, as those of DShield do.
-            let mut blocks = sample
-                .iter()
-                .filter(|row| !row.is_comment && has_indicator(row))
-                .map(block_column);
-            let first = blocks.next()?;
-            first.filter(|_| blocks.all(|block| block == first))
-        })
-}
-
-/// The first of two cells such as `192.0.2.0` and `192.0.2.255`.
-fn block_column(row: &Row<'_>) -> Option<usize> {
-    let octets = |cell: &str| cell.parse().ok().map(|address: Ipv4Addr| address.octets());
-    row.cells.windows(2).position(|pair| {
-        matches!((octets(&pair[0]), octets(&pair[1])), (Some([first, .., 0]), Some([last, .., 255])) if first == last)
-    })
 }
 
 /// The index of the header: the row of names that fits best, before the data.
@@ -184,45 +114,28 @@ fn header(sample: &[Row<'_>], columns: &[String]) -> Option<usize> {
             continue;
         }
         let is_chosen = |cell: &str| columns.iter().any(|column| column.eq_ignore_ascii_case(cell));
+        let count = |test: &dyn Fn(&str) -> bool| row.cells.iter().filter(|cell| test(cell)).count();
         let Some(next) = sample[index + 1..].iter().find(|next| !next.is_comment) else {
             // An export without results has only its header.
-            if best.is_none() && row.cells.iter().any(|cell| is_chosen(cell)) {
+            if best.is_none() && count(&is_chosen) > 0 {
                 return Some(index);
             }
             break;
         };
-        let known = row
-            .cells
-            .iter()
-            .filter(|cell| is_chosen(cell) || (is_name(cell) && names::role(cell) != Role::Unknown))
-            .count();
-        let filled = row.cells.iter().filter(|cell| !cell.is_empty()).count();
+        let known = count(&|cell| is_chosen(cell) || (is_name(cell) && names::role(cell) != Role::Unknown));
         let fits =
             row.cells.len() == next.cells.len() || (!row.is_comment && known > 1 && next.cells.len() > 1);
-        let is_header = match filled {
-            1 => row.cells.iter().any(|cell| is_chosen(cell)),
+        let is_data = |row: &Row<'_>| !row.is_comment && row.cells.len() > 1 && has_indicator(row);
+        let is_header = match count(&|cell| !cell.is_empty()) {
+            1 => count(&is_chosen) > 0,
             // One known word may also be the type in a row of data.
-            _ => {
-                known > 1
-                    || (known == 1
-                        && !sample[..index]
-                            .iter()
-                            .any(|row| !row.is_comment && row.cells.len() > 1 && has_indicator(row)))
-            }
+            _ => known > 1 || (known == 1 && !sample[..index].iter().any(is_data)),
         };
         // A sentence with a comma is no header.
-        let is_sentence = 2 * row
-            .cells
-            .iter()
-            .filter(|cell| is_name(cell) || !cell.contains(' '))
-            .count()
-            <= row.cells.len()
+        let is_sentence = 2 * count(&|cell| is_name(cell) || !cell.contains(' ')) <= row.cells.len()
             || !suspects::find(row.text, SuspicionLevel::Unmistakable).is_empty();
-        if fits
-            && !is_sentence
-            && is_header
-            && best.is_none_or(|(_, most)| known > most || (known == most && row.is_after_gap))
-        {
+        let is_better = best.is_none_or(|(_, most)| known > most || (known == most && row.is_after_gap));
+        if fits && !is_sentence && is_header && is_better {
             best = Some((index, known));
         }
     }
@@ -243,7 +156,7 @@ fn is_unknown_header(row: &Row<'_>) -> bool {
         let mut letters = cell.chars();
         letters.next().is_some_and(char::is_uppercase) && letters.all(|c| c.is_lowercase() || c == ' ')
     };
-    row.cells.iter().all(|cell| is_title(cell))
+    !row.is_comment && row.cells.len() > 1 && row.cells.iter().all(|cell| is_title(cell))
 }
 
 /// Whether a row is the header of a further table in the same file.
@@ -260,21 +173,14 @@ fn is_further_header(row: &Row<'_>, layout: &Layout, columns: &[String]) -> bool
 }
 
 fn first_layout(sample: &[Row<'_>], header: Option<usize>, columns: &[String]) -> Result<Layout, ReadError> {
-    let data: Vec<_> = sample[header.map_or(0, |at| at + 1)..]
-        .iter()
-        .filter(|row| !row.is_comment)
-        .collect();
+    let below = &sample[header.map_or(0, |at| at + 1)..];
+    let data = Vec::from_iter(below.iter().filter(|row| !row.is_comment));
     let width = data.iter().map(|row| row.cells.len()).max().unwrap_or(0);
     let names = header.map_or_else(
         || (1..=width).map(|number| number.to_string()).collect(),
         |at| names_of(&sample[at]),
     );
-    let exists = |column: &&String| {
-        names
-            .iter()
-            .enumerate()
-            .any(|(index, name)| is_column(column, index, name))
-    };
+    let exists = |column: &&String| (0..names.len()).any(|index| is_column(column, index, &names[index]));
     if let Some(name) = columns.iter().find(|column| !exists(column)) {
         return Err(ReadError::NoColumn {
             name: name.clone(),
@@ -293,18 +199,11 @@ fn first_layout(sample: &[Row<'_>], header: Option<usize>, columns: &[String]) -
 fn find_type_column(layout: &mut Layout, data: &[&Row<'_>]) {
     let holds_types = |index: &usize| {
         let cells = cells_of(data, *index);
-        let types = cells
-            .iter()
-            .filter(|cell| is_name(cell) && names::hint(cell).is_some());
+        let count = |test: &dyn Fn(&str) -> bool| cells.iter().filter(|cell| test(cell)).count();
+        let is_type = |cell: &str| is_name(cell) && names::hint(cell).is_some();
         match layout.roles[*index] {
-            Role::Unknown => 2 * types.filter(|cell| !cell.contains(' ')).count() > cells.len(),
-            Role::Value(Hint::Any) => {
-                types.count()
-                    > cells
-                        .iter()
-                        .filter(|cell| classify(cell, Hint::Any).is_ok())
-                        .count()
-            }
+            Role::Unknown => 2 * count(&|cell| is_type(cell) && !cell.contains(' ')) > cells.len(),
+            Role::Value(Hint::Any) => count(&is_type) > count(&|cell| classify(cell, Hint::Any).is_ok()),
             _ => false,
         }
     };
@@ -321,10 +220,8 @@ fn find_type_column(layout: &mut Layout, data: &[&Row<'_>]) {
 
 /// Chooses among columns whose names say nothing. A column of plain links is read only if there is no other.
 fn choose_by_content(layout: &mut Layout, data: &[&Row<'_>]) {
-    let has_named = layout
-        .roles
-        .iter()
-        .any(|role| matches!(role, Role::Value(hint) if *hint != Hint::File));
+    let is_named = |role: &Role| matches!(role, Role::Value(hint) if *hint != Hint::File);
+    let has_named = layout.roles.iter().any(is_named);
     let (mut chosen, mut others) = (Vec::new(), Vec::new());
     for (index, name) in layout.names.iter().enumerate() {
         // `Source` is a reference, unless it holds addresses.
@@ -334,51 +231,29 @@ fn choose_by_content(layout: &mut Layout, data: &[&Row<'_>]) {
             continue;
         }
         let cells = cells_of(data, index);
-        let values: Vec<_> = cells
-            .iter()
-            .filter_map(|cell| classify(cell, Hint::Any).ok())
-            .collect();
-        let has_addresses = is_endpoint && values.iter().all(|value| value.kind.is_address());
+        let values = Vec::from_iter(cells.iter().filter_map(|cell| classify(cell, Hint::Any).ok()));
+        let all = |test: fn(&Candidate) -> bool| values.iter().all(test);
+        let has_addresses = is_endpoint && all(|value| value.kind.is_address());
         if values.is_empty() || (layout.roles[index] != Role::Unknown && !has_addresses) {
             continue;
         }
         let is_full = 2 * values.len() >= cells.len();
         let follows_type =
             index > 0 && layout.roles[index - 1] == Role::Type && chosen.is_empty() && others.is_empty();
-        let is_first_name = index == 0
-            && values
-                .iter()
-                .all(|value| matches!(value.kind, Kind::Domain | Kind::Email));
-        let is_chosen = match has_named {
-            true => {
-                is_full
-                    && (has_addresses
-                        || values
-                            .iter()
-                            .all(|value| value.kind == Kind::Sha256 || value.was_defanged))
-            }
-            false => {
-                follows_type
-                    || (is_full && (is_first_name || values.iter().any(|value| value.is_unmistakable())))
-            }
+        let is_first_name = index == 0 && all(|value| matches!(value.kind, Kind::Domain | Kind::Email));
+        let is_certain = match has_named {
+            true => has_addresses || all(|value| value.kind == Kind::Sha256 || value.was_defanged),
+            false => is_first_name || values.iter().any(Candidate::is_unmistakable),
         };
-        if is_chosen {
+        if (is_full && is_certain) || (follows_type && !has_named) {
             chosen.push((index, Hint::Any));
         } else {
-            others.push((
-                is_full,
-                values.iter().any(|value| value.kind != Kind::Url),
-                Reverse(index),
-            ));
+            others.push((is_full, !all(|value| value.kind == Kind::Url), Reverse(index)));
         }
     }
     if chosen.is_empty() && layout.groups.is_empty() {
-        chosen.extend(
-            others
-                .into_iter()
-                .max()
-                .map(|(.., Reverse(index))| (index, Hint::Any)),
-        );
+        let best = others.into_iter().max();
+        chosen.extend(best.map(|(.., Reverse(index))| (index, Hint::Any)));
     }
     match layout.groups.first_mut() {
         Some(named) if has_named => named.extend(chosen),
@@ -388,24 +263,16 @@ fn choose_by_content(layout: &mut Layout, data: &[&Row<'_>]) {
 
 fn cells_of<'a>(data: &[&'a Row<'_>], index: usize) -> Vec<&'a str> {
     let cells = data.iter().filter_map(|row| row.cells.get(index));
-    cells
-        .map(|cell| &**cell)
-        .filter(|cell| !cell.is_empty())
-        .collect()
+    Vec::from_iter(cells.map(|cell| &**cell).filter(|cell| !cell.is_empty()))
 }
 
 /// A column without a name is called by its number.
 fn names_of(row: &Row<'_>) -> Vec<String> {
-    let cells = row.cells.iter().enumerate();
-    cells
-        .map(|(index, cell)| {
-            if cell.is_empty() {
-                (index + 1).to_string()
-            } else {
-                cell.to_string()
-            }
-        })
-        .collect()
+    let name = |(number, cell): (usize, &Cow<'_, str>)| match cell.is_empty() {
+        true => number.to_string(),
+        false => cell.to_string(),
+    };
+    (1..).zip(&row.cells).map(name).collect()
 }
 
 fn is_name(cell: &str) -> bool {

@@ -81,12 +81,8 @@ fn read_blocklist_rule(place: Line, line: &str, out: &mut Collector<'_>) -> bool
         let octets: Vec<_> = address.rsplit('.').collect();
         out.take(&place, &format!("{}/{length}", octets.join(".")), Hint::Network);
     } else if is_zone_header {
-        out.skip(
-            &place,
-            line,
-            SuspicionLevel::Unmistakable,
-            "the header of a DNS zone",
-        );
+        let reason = "the header of a DNS zone";
+        out.skip(&place, line, SuspicionLevel::Unmistakable, reason);
     } else {
         return false;
     }

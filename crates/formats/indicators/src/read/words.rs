@@ -80,7 +80,7 @@ pub(super) fn without_punctuation(mut word: &str) -> &str {
     word
 }
 
-/// Makes one word of `evil [.] example` and of `192.0.2.1 - 192.0.2.9`, and two of `name<http://link>`.
+/// Makes one word of `evil [.] example`, and two of `name<http://link>`.
 pub(crate) fn joined(line: &str) -> Cow<'_, str> {
     let mut line = Cow::Borrowed(line);
     if line.contains(' ') {
@@ -93,17 +93,6 @@ pub(crate) fn joined(line: &str) -> Cow<'_, str> {
                 line = pieces.join(mark).into();
             }
         }
-        for dash in [" - ", " – "] {
-            if line.contains(dash) {
-                let pieces: Vec<_> = line.split(dash).collect();
-                let mut whole = pieces[0].to_owned();
-                for pair in pieces.windows(2) {
-                    let is_range = is_address(words(pair[0]).last()) && is_address(words(pair[1]).next());
-                    whole.extend([if is_range { "-" } else { dash }, pair[1]]);
-                }
-                line = whole.into();
-            }
-        }
     }
     for (link, apart) in [("<http", " <http"), ("<mailto:", " <"), ("](http", "] (http")] {
         if line.contains(link) {
@@ -111,10 +100,6 @@ pub(crate) fn joined(line: &str) -> Cow<'_, str> {
         }
     }
     line
-}
-
-fn is_address(word: Option<&str>) -> bool {
-    word.is_some_and(|word| values::refang(word).parse::<Ipv4Addr>().is_ok())
 }
 
 /// The value of a line that is only `evil dot example`, or an address with spaces around its dots.
