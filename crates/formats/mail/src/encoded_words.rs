@@ -13,6 +13,31 @@ struct Word<'a> {
     rest: &'a str,
 }
 
+/// Escapes the bytes beyond ASCII within words. They are in the charset of their word, not in that of the header.
+pub(crate) fn escape_raw_bytes(headers: &[u8]) -> Vec<u8> {
+    let mut pieces: Vec<Vec<u8>> = headers.split(|byte| *byte == b'?').map(Vec::from).collect();
+    for at in 4..pieces.len() {
+        if let [before, _charset, encoding, text, after] = &mut pieces[at - 4..=at]
+            && before.ends_with(b"=")
+            && encoding.eq_ignore_ascii_case(b"q")
+            && after.starts_with(b"=")
+        {
+            let escape = |byte: &u8| match byte.is_ascii() {
+                true => vec![*byte],
+                false => format!("={byte:02X}").into_bytes(),
+            };
+            *text = text.iter().flat_map(escape).collect();
+        }
+    }
+    pieces.join(&b'?')
+}
+
+/// Whether the text of a header has lost characters, or still has a word that could not be decoded.
+pub(crate) fn is_undecoded(text: &str) -> bool {
+    let is_word = |rest: &str| matches!(rest.split('?').nth(1), Some("B" | "b" | "Q" | "q"));
+    text.contains('\u{fffd}') || text.split("=?").skip(1).any(is_word)
+}
+
 /// The headers, with each run of encoded words in one charset as a single word.
 pub(crate) fn join(headers: &str) -> String {
     let mut joined = String::with_capacity(headers.len());

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use values::first_bytes;
 
+use crate::encoded_words::is_undecoded;
 use crate::links::Links;
 use crate::report::{Forwarded, Suspect};
 use crate::tree::{Body, Budget, Field, Mail};
@@ -93,6 +94,7 @@ pub fn examine(file: &[u8], is_report: bool) -> Result<Examined, MailError> {
         doubt,
         ..
     } = Suspect::read(file, is_report, &mut budget)?;
+    let doubt = doubt.or_else(|| doubt_about_headers(&mail));
     mail.headers.notes.extend(doubt.map(str::to_owned));
     let mut content = Content::default();
     content.collect(&mut mail, &mut budget);
@@ -148,6 +150,20 @@ pub fn examine(file: &[u8], is_report: bool) -> Result<Examined, MailError> {
             .collect(),
         truncated: !budget.omissions.is_empty(),
     })
+}
+
+/// Why a mail program may show another sender or subject, so that a search for these would miss the copies.
+fn doubt_about_headers(Mail { headers, fields, .. }: &Mail) -> Option<&'static str> {
+    let senders = BTreeSet::from_iter(&headers.from_all);
+    let is_valid = |address: &&String| values::parse(values::Kind::Email, address).is_ok();
+    if senders.len() != 1 || !senders.iter().all(is_valid) {
+        Some("the mail does not have exactly one valid sender's address")
+    } else if BTreeSet::from_iter(fields.all("Subject")).len() > 1 {
+        Some("the mail has several subjects")
+    } else {
+        let is_undecoded = headers.subject.as_deref().is_some_and(is_undecoded);
+        is_undecoded.then_some("a mail program may show another subject")
+    }
 }
 
 #[derive(Default)]

@@ -7,7 +7,8 @@ use crate::encoded_words;
 
 /// The name in a part's headers, which end with an empty line.
 pub(crate) fn of(head: &[u8]) -> Option<String> {
-    let text = values::text::decode_lossy(head).replace("\r\n", "\n");
+    let head = encoded_words::escape_raw_bytes(head);
+    let text = values::text::decode_lossy(&head).replace("\r\n", "\n");
     let text = text.replace("\n ", " ").replace("\n\t", " ");
     let header = |name: &str| {
         let mut values = text.lines().filter_map(|line| line.split_once(':'));

@@ -10,7 +10,7 @@ use mail_parser::{HeaderName, MessageParser, MimeHeaders as _};
 
 use crate::html::Page;
 use crate::tree::{Body, Budget, Mail};
-use crate::{HEADERS_BYTES_MAX, file_name, lines, rfc822};
+use crate::{HEADERS_BYTES_MAX, RFC822, encoded_words, file_name, lines, rfc822};
 
 /// What the headers of a part say about its content.
 #[derive(Default)]
@@ -28,7 +28,15 @@ struct Content {
 }
 
 /// Adds the bodies and attachments of a part to the mail. False: no further part of this level can be read.
-pub(crate) fn read_part(part: &[u8], mail: &mut Mail, depth: usize, budget: &mut Budget) -> bool {
+///
+/// `default_media` counts if the part declares no type.
+pub(crate) fn read_part(
+    part: &[u8],
+    default_media: &str,
+    mail: &mut Mail,
+    depth: usize,
+    budget: &mut Budget,
+) -> bool {
     if !budget.admits_part(depth) {
         return false;
     }
@@ -38,7 +46,10 @@ pub(crate) fn read_part(part: &[u8], mail: &mut Mail, depth: usize, budget: &mut
             "only the first {HEADERS_BYTES_MAX} bytes of the headers are read"
         ));
     }
-    let content = Content::of(head).unwrap_or_default();
+    let mut content = Content::of(head).unwrap_or_default();
+    if content.media.is_empty() {
+        default_media.clone_into(&mut content.media);
+    }
     if content.is_contradictory {
         budget.omit("a part declares several types or encodings, and is read in only one");
     }
@@ -46,13 +57,18 @@ pub(crate) fn read_part(part: &[u8], mail: &mut Mail, depth: usize, budget: &mut
     if let Some(boundary) = content.boundary.as_ref().filter(|_| is_multipart)
         && let Some((_, mut rest)) = next_delimiter(body, boundary)
     {
+        let child_media = if content.media == "multipart/digest" {
+            RFC822
+        } else {
+            ""
+        };
         while let Some(text) = rest {
             let (child, after) = next_delimiter(text, boundary).unwrap_or_else(|| {
                 budget.omit("the mail is cut off: a multipart has no end");
                 (text, None)
             });
             rest = after;
-            if !read_part(child, mail, depth + 1, budget) {
+            if !read_part(child, child_media, mail, depth + 1, budget) {
                 break;
             }
         }
@@ -77,7 +93,7 @@ pub(crate) fn read_part(part: &[u8], mail: &mut Mail, depth: usize, budget: &mut
         if content
             .name
             .as_ref()
-            .is_some_and(|name| name.contains('\u{fffd}'))
+            .is_some_and(|name| encoded_words::is_undecoded(name))
         {
             budget.omit("the name of an attachment has characters that cannot be decoded");
         }

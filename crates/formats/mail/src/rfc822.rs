@@ -75,10 +75,7 @@ pub(crate) fn headers(text: &[u8]) -> Option<Headers> {
     if from_all.len() < count(&HeaderName::From) {
         notes.push("the mail has a From header without an address".to_owned());
     }
-    if message
-        .subject()
-        .is_some_and(|subject| subject.contains('\u{fffd}'))
-    {
+    if message.subject().is_some_and(encoded_words::is_undecoded) {
         notes.push("the mail's Subject has characters that cannot be decoded".to_owned());
     }
     Some(Headers {
@@ -112,7 +109,8 @@ pub(crate) fn decoded(block: &[u8]) -> String {
         Some(decode) if std::str::from_utf8(line).is_err() || line.contains(&0x1b) => decode(line),
         _ => values::text::decode_lossy(line).into_owned(),
     };
-    let text: String = lines(block).map(decode).map(standard_spelling).collect();
+    let block = encoded_words::escape_raw_bytes(block);
+    let text: String = lines(&block).map(decode).map(standard_spelling).collect();
     encoded_words::join(&text)
 }
 

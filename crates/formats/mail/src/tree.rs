@@ -71,7 +71,7 @@ impl Mail {
             fields: Fields::read(text),
             ..Mail::default()
         };
-        mime::read_part(text, &mut mail, depth, budget);
+        mime::read_part(text, "", &mut mail, depth, budget);
         Ok(mail)
     }
 

@@ -337,6 +337,46 @@ fn a_report_of_several_mails_is_ambiguous() {
 }
 
 #[test]
+fn raw_bytes_in_an_encoded_word_have_its_charset() {
+    let word = b"=?koi8-r?Q?\xf3\xde=C5\xd4.txt?=";
+    let mail = [
+        &b"From: a@example.net\r\nSubject: Gr\xfc\xdfe "[..],
+        word,
+        b"\r\nContent-Disposition: attachment; filename=\"",
+        word,
+        b"\"\r\n\r\ntext",
+    ];
+    let mail = examine(&mail.concat(), false).unwrap();
+    assert_eq!(mail.subject, "Grüße Счет.txt");
+    assert_eq!(mail.attachments[0].name, "Счет.txt");
+    assert!(!mail.ambiguous && !mail.truncated);
+}
+
+#[test]
+fn a_doubtful_sender_or_subject_is_ambiguous() {
+    for head in [
+        "From: a@example.net, b@example.org",
+        "From: <a@example.net> <b@example.org>",
+        "From: a@example.net b@example.org",
+        "From: a@example.net\r\nFrom: b@example.org",
+        "From: a@example.net\r\nSubject: a\r\nSubject: b",
+        "From: a@example.net\r\nSubject: =?utf-8?Q?=FC?=",
+        "From: a@example.net\r\nSubject: =?utf-8?B?aGFüsbG8=?=",
+    ] {
+        assert!(read(&format!("{head}\r\n\r\ntext"), false).ambiguous, "{head}");
+    }
+    assert!(!read(&format!("{HEAD}\r\ntext"), false).ambiguous);
+}
+
+#[test]
+fn a_digest_holds_mails_that_declare_no_type() {
+    let inner = format!("\r\n{HEAD}Content-Disposition: attachment; filename=a.exe\r\n\r\nMZ");
+    let digest = multipart(HEAD, &[&inner]).replace("/mixed", "/digest");
+    let names = Vec::from_iter(read(&digest, false).attachments.into_iter().map(|file| file.name));
+    assert_eq!(names, ["a.exe", "attached.eml"]);
+}
+
+#[test]
 fn a_wrapped_subject_is_joined() {
     let start = "Action required: your December payslip is ready and must be";
     for (rest, expected) in [

@@ -39,7 +39,7 @@ impl Message<'_> {
                 let media = self.text(&attachment, ATTACHMENT_MEDIA)?.unwrap_or_default();
                 // Outlook keeps a signed mail as one attachment with all its parts.
                 if media.eq_ignore_ascii_case("multipart/signed") {
-                    crate::mime::read_part(&content, &mut mail, depth + 1, budget);
+                    crate::mime::read_part(&content, "", &mut mail, depth + 1, budget);
                 }
                 mail.attach(name, media.to_ascii_lowercase(), content, depth, budget);
             } else if self.0.is_stream(format!("{embedded}/{}", super::PROPERTIES)) {
