@@ -31,12 +31,12 @@ examples:
   an alert:
     action: notify
     settings: {labels: {team: soc}}
-    with: {severity: high, subject: Blocked, text: Blocked, key: run/tell/0}
+    with: {severity: high, subject: Blocked, text: Blocked, key: &key 019b76da-a800-7c31-9f4e-52d08b6ae1c7/tell/0}
     exchanges:
       - request:
           method: POST
           path: /api/v2/alerts
-          json: [{labels: {team: soc, severity: high, message: run/tell/0}, endsAt: "2026-01-01T01:00:00Z"}]
+          json: [{labels: {team: soc, severity: high, message: *key}, endsAt: "2026-01-01T01:00:00Z"}]
         response: {status: 200}
   it answers:
     action: preflight

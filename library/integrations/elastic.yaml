@@ -105,7 +105,7 @@ examples:
   logins from one address on one host:
     action: events.search
     with:
-      {class: authentication, class_uid: 3002, since_ms: 1, until_ms: 2, limit: 1,
+      {class: authentication, class_uid: 3002, since_ms: 1767139200000, until_ms: 1767225600000, limit: 1,
        filter: [{field: src_endpoint.ip, values: [192.0.2.66]}, {field: status_id, values: [1]}, {field: device.hostname, values: [db-1]}]}
     exchanges:
       - request:
@@ -137,7 +137,7 @@ examples:
       truncated: true
   an alert is read as a hook reads it, and one that cannot be read is counted:
     action: events.search
-    with: &alerts {class: detection_finding, class_uid: 2004, since_ms: 1, until_ms: 2, limit: 10, filter: []}
+    with: &alerts {class: detection_finding, class_uid: 2004, since_ms: 1767139200000, until_ms: 1767225600000, limit: 1000, filter: []}
     exchanges:
       - request: {method: POST, path: /.alerts-security.alerts-%2A/_search}
         response:
@@ -164,5 +164,5 @@ examples:
     exchanges: [{request: {method: POST}, response: {json: {hits: {total: {value: 10000}}}}}, {request: {method: POST}, response: {status: 404}}]
   a field that is not mapped is not an empty result:
     action: events.search
-    with: {class: authentication, class_uid: 3002, since_ms: 1, until_ms: 2, limit: 1, filter: [{field: src_endpoint.port, values: [22]}]}
+    with: {class: authentication, class_uid: 3002, since_ms: 1767139200000, until_ms: 1767225600000, limit: 1, filter: [{field: src_endpoint.port, values: [22]}]}
     error: unsupported

@@ -75,14 +75,14 @@ examples:
     exchanges:
       - &login
         request: {method: POST, path: /auth, json: {username: admin, password: <password>}}
-        response: {headers: {Set-Cookie: GLEWLWYD2_SESSION_ID=c00kie; Path=/; HttpOnly}}
+        response: {headers: {Set-Cookie: GLEWLWYD2_SESSION_ID=sPCAJGpiPSWIxWqEJ1dSh3A65KhFHgQ9mV8ejwr8O9eKFtYdpNlFvHARHiULmpDuPJMK7XWRkoToc4veTtrRxo7t2aS701WmJnY7BsGTdxAwjXr5txkLDbXE0YBkEDQQ; Path=/; HttpOnly}}
       - &enabled
-        request: {method: GET, path: /user/alice, headers: {Cookie: GLEWLWYD2_SESSION_ID=c00kie}}
+        request: {method: GET, path: /user/alice, headers: {Cookie: GLEWLWYD2_SESSION_ID=sPCAJGpiPSWIxWqEJ1dSh3A65KhFHgQ9mV8ejwr8O9eKFtYdpNlFvHARHiULmpDuPJMK7XWRkoToc4veTtrRxo7t2aS701WmJnY7BsGTdxAwjXr5txkLDbXE0YBkEDQQ}}
         response: {json: {username: alice, scope: [g_profile], enabled: true}}
       - request: {method: GET, path: /delegate/alice/profile/session}
-        response: {json: [{session_hash: a/b+c=, enabled: true}, {session_hash: old, enabled: false}]}
-      - {request: {method: DELETE, path: /delegate/alice/profile/session/a%2Fb%2Bc%3D}, response: {}}
-      - {request: {method: GET}, response: {json: [{session_hash: a/b+c=, enabled: false}]}}
+        response: {json: [{session_hash: &hash hn4ssE9aBNy/9WSUBpejynOqvylAlV+ibKc2wTgEJTA=, enabled: true}, {session_hash: xEW2Te5kggZn2ozgifHWcIBZxptyFF8Nl0wAvKfGeLQ=, enabled: false}]}
+      - {request: {method: DELETE, path: /delegate/alice/profile/session/hn4ssE9aBNy%2F9WSUBpejynOqvylAlV%2BibKc2wTgEJTA%3D}, response: {}}
+      - {request: {method: GET}, response: {json: [{session_hash: *hash, enabled: false}]}}
       - &logout {request: {method: DELETE, path: /auth}, response: {}}
     output: {revoked: 1}
   an unknown user:

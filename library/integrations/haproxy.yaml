@@ -54,20 +54,20 @@ examples:
     action: net.block
     with: {address: "2001:db8::1", ttl: 1h}
     exchanges:
-      - &none {request: {method: GET}, response: {json: {now: 1000, entry: "0:"}}}
-      - request: {method: PUT, path: "/blocks/2001:db8::1", json: {entry: "4601:c018c41c1afaf2c0"}}
-        response: {json: {now: 1000, entry: "4601:c018c41c1afaf2c0"}}
-    output: {blocked: true, was_blocked: false, until_ms: 4601000}
+      - &none {request: {method: GET}, response: {json: {now: 1767225600, entry: "0:"}}}
+      - request: {method: PUT, path: "/blocks/2001:db8::1", json: {entry: "1767229201:c018c41c1afaf2c0"}}
+        response: {json: {now: 1767225600, entry: "1767229201:c018c41c1afaf2c0"}}
+    output: {blocked: true, was_blocked: false, until_ms: 1767229201000}
   a longer block stays:
     action: net.block
     with: {address: 192.0.2.66, ttl: 1h}
     exchanges:
-      - &other {request: {method: GET, path: /blocks/192.0.2.66}, response: {json: {now: 1000, entry: "9000:other"}}}
-      - {request: {method: PUT, json: {entry: "9000:other"}}, response: {json: {now: 1000, entry: "9000:other"}}}
-    output: {was_blocked: true, until_ms: 9000000}
+      - &other {request: {method: GET, path: /blocks/192.0.2.66}, response: {json: {now: 1767225600, entry: "1767312000:5e0b7d94a3c2f681"}}}
+      - {request: {method: PUT, json: {entry: "1767312000:5e0b7d94a3c2f681"}}, response: {json: {now: 1767225600, entry: "1767312000:5e0b7d94a3c2f681"}}}
+    output: {was_blocked: true, until_ms: 1767312000000}
   a block is lifted:
     action: net.unblock
     with: {address: 192.0.2.66}
-    exchanges: [*other, {request: {method: DELETE, path: /blocks/192.0.2.66}, response: {json: {now: 1000, entry: "0:"}}}]
+    exchanges: [*other, {request: {method: DELETE, path: /blocks/192.0.2.66}, response: {json: {now: 1767225600, entry: "0:"}}}]
     output: {unblocked: true, was_blocked: true}
   it answers: {action: preflight, exchanges: [*none]}

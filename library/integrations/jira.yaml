@@ -94,26 +94,26 @@ examples:
   a new issue:
     action: incident.open
     settings: &settings {project: SEC}
-    with: &incident {incident: INC-1, dedupe_key: cordon-1a-INC-1, title: Ransomware, category: malware, severity: high}
+    with: &incident {incident: INC-1, dedupe_key: cordon-8b6ae1c7-INC-1, title: Ransomware, category: malware, severity: high}
     exchanges:
-      - request: {method: GET, path: /rest/api/2/search/jql, query: {jql: labels = "cordon-1a-INC-1" ORDER BY created ASC}}
+      - request: {method: GET, path: /rest/api/2/search/jql, query: {jql: labels = "cordon-8b6ae1c7-INC-1" ORDER BY created ASC}}
         response: {json: {issues: []}}
-      - request: {method: POST, json: {fields: {project: {key: SEC}, summary: "INC-1: Ransomware", labels: [cordon-1a-INC-1, malware]}}}
-        response: {status: 201, json: {key: SEC-7}}
-    output: {id: SEC-7, url: "https://api.example/browse/SEC-7"}
+      - request: {method: POST, json: {fields: {project: {key: SEC}, summary: "INC-1: Ransomware", labels: [cordon-8b6ae1c7-INC-1, malware]}}}
+        response: {status: 201, json: {key: SEC-4821}}
+    output: {id: SEC-4821, url: "https://api.example/browse/SEC-4821"}
   a repeat finds the issue:
     action: incident.open
     settings: *settings
     with: *incident
-    exchanges: [{request: {method: GET}, response: {json: {issues: [{key: SEC-7}]}}}]
-    output: {id: SEC-7}
+    exchanges: [{request: {method: GET}, response: {json: {issues: [{key: SEC-4821}]}}}]
+    output: {id: SEC-4821}
   an issue is closed:
     action: incident.update
     settings: *settings
-    with: {incident: SEC-7, note: Restored, status: closed}
+    with: {incident: SEC-4821, note: Restored, status: closed}
     exchanges:
-      - {request: {method: GET, path: /rest/api/2/issue/SEC-7/comment}, response: {json: {comments: []}}}
-      - {request: {method: POST, path: /rest/api/2/issue/SEC-7/comment}, response: {status: 201, json: {id: "1"}}}
+      - {request: {method: GET, path: /rest/api/2/issue/SEC-4821/comment}, response: {json: {comments: []}}}
+      - {request: {method: POST, path: /rest/api/2/issue/SEC-4821/comment}, response: {status: 201, json: {id: "1048213"}}}
       - request: {method: GET}
         response: {json: {fields: {status: {statusCategory: {key: new}}}, transitions: [{id: "31", name: Done}]}}
       - {request: {method: POST, json: {transition: {id: "31"}}}, response: {status: 204}}

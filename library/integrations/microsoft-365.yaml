@@ -150,9 +150,9 @@ examples:
       - request: {method: GET, path: /v1.0/users, query: {$filter: null}}
         response:
           json:
-            "@odata.nextLink": https://api.example/v1.0/users?$skiptoken=2
+            "@odata.nextLink": https://api.example/v1.0/users?$skiptoken=RFNwdAIAAQAAA-34d5XLdxkgiG7fxEuQ_tL3QwR15J4FrcAGeGMUgnwsLgtFU8ayz3nxjfLfoFNT_GYaH3vQVYHVthYM7DmhhIbuK0rg4HUsAxD-IukqrR1U
             value: [&ann {userPrincipalName: a@corp.example, mail: ann.lee@corp.example}, {userPrincipalName: robot@corp.example, mail: null}]
-      - request: {method: GET, query: {$skiptoken: 2}}
+      - request: {method: GET, query: {$skiptoken: RFNwdAIAAQAAA-34d5XLdxkgiG7fxEuQ_tL3QwR15J4FrcAGeGMUgnwsLgtFU8ayz3nxjfLfoFNT_GYaH3vQVYHVthYM7DmhhIbuK0rg4HUsAxD-IukqrR1U}}
         response: {json: {value: [{userPrincipalName: b@corp.example, mail: b@corp.example}]}}
       - request:
           method: POST
@@ -181,7 +181,7 @@ examples:
       truncated: true
   a recipient's mailbox is found by an address, and asked again while it is busy:
     action: mail.search
-    with: {message_id: <1@evil.example>, recipient: ann.lee@corp.example, within: 1d}
+    with: {message_id: <20251231100000.4F3A91C0D7B2E865@mail.evil.example>, recipient: ann.lee@corp.example, within: 1d}
     exchanges:
       - request:
           method: GET

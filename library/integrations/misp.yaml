@@ -55,10 +55,10 @@ examples:
         response:
           json:
             response:
-              Attribute: [{type: ip-dst|port, value: 192.0.2.66|443, to_ids: true, event_id: "7", timestamp: "1767225600", Tag: [{name: "tlp:amber"}]}]
+              Attribute: [{type: ip-dst|port, value: 192.0.2.66|443, to_ids: true, event_id: "48213", timestamp: "1767225600", Tag: [{name: "tlp:amber"}]}]
       - &last {request: {method: POST, json: {page: 2}}, response: {json: {response: {Attribute: []}}}}
     output:
-      entries: [{indicator: {value: 192.0.2.66|443}, verdict: malicious, tags: ["tlp:amber"], link: "https://api.example/events/view/7"}]
+      entries: [{indicator: {value: 192.0.2.66|443}, verdict: malicious, tags: ["tlp:amber"], link: "https://api.example/events/view/48213"}]
   context does not count:
     action: intel.lookup
     with: {type: domain, value: www.example.org, hosts: [www.example.org, example.org]}

@@ -42,16 +42,16 @@ actions:
 examples:
   a page:
     action: notify
-    with: {severity: P1, text: Ransomware on web-1, key: run/page/0}
+    with: {severity: P1, text: Ransomware on web-1, key: &key 019b76da-a800-7c31-9f4e-52d08b6ae1c7/page/0}
     exchanges:
       - request:
           method: POST
           path: /v2/enqueue
-          json: {routing_key: <routing_key>, dedup_key: run/page/0, payload: {summary: Ransomware on web-1, severity: critical}}
-        response: {status: 202, json: {status: success, message: Event processed, dedup_key: run/page/0}}
+          json: {routing_key: <routing_key>, dedup_key: *key, payload: {summary: Ransomware on web-1, severity: critical}}
+        response: {status: 202, json: {status: success, message: Event processed, dedup_key: *key}}
   a wrong key:
     action: notify
-    with: {text: hello, key: k}
+    with: {text: hello, key: *key}
     exchanges:
       - request: {method: POST, json: {payload: {severity: error}}}
         response: {status: 400, body: Invalid routing key}

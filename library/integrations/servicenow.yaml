@@ -71,17 +71,17 @@ actions:
 examples:
   an ignored condition does not pass for the record:
     action: incident.open
-    with: &incident {incident: INC-1, dedupe_key: k1, title: Ransomware, category: malware, severity: critical}
+    with: &incident {incident: INC-1, dedupe_key: cordon-8b6ae1c7-INC-1, title: Ransomware, category: malware, severity: critical}
     exchanges:
-      - request: {method: GET, path: /api/now/table/incident, query: {correlation_id: k1}}
+      - request: {method: GET, path: /api/now/table/incident, query: {correlation_id: cordon-8b6ae1c7-INC-1}}
         response: {json: {result: [{sys_id: eec18eac8d758b1eba52d3c10d39adca, number: INC0010001, correlation_id: ""}]}}
-      - request: {method: POST, json: {correlation_id: k1, short_description: "INC-1: Ransomware", impact: "1", urgency: "1"}}
+      - request: {method: POST, json: {correlation_id: cordon-8b6ae1c7-INC-1, short_description: "INC-1: Ransomware", impact: "1", urgency: "1"}}
         response: {status: 201, json: {result: {sys_id: ee8bc163c82eee18733288c7d4ac636a, number: INC0010007}}}
     output: {id: INC0010007, url: "https://api.example/incident.do?sys_id=ee8bc163c82eee18733288c7d4ac636a"}
   a repeat finds the record:
     action: incident.open
     with: *incident
-    exchanges: [&found {request: {method: GET}, response: {json: {result: [{sys_id: ee8bc163c82eee18733288c7d4ac636a, number: INC0010007, correlation_id: k1}]}}}]
+    exchanges: [&found {request: {method: GET}, response: {json: {result: [{sys_id: ee8bc163c82eee18733288c7d4ac636a, number: INC0010007, correlation_id: cordon-8b6ae1c7-INC-1}]}}}]
     output: {id: INC0010007}
   a record is resolved:
     action: incident.update

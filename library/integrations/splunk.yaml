@@ -92,7 +92,7 @@ examples:
   a user name cannot add a command:
     action: events.search
     with: &search
-      {class: authentication, class_uid: 3002, since_ms: 1000, until_ms: 2000, limit: 10,
+      {class: authentication, class_uid: 3002, since_ms: 1767139200000, until_ms: 1767225600000, limit: 1000,
        filter: [{field: src_endpoint.ip, values: [192.0.2.66]}, {field: user.name, values: ['x" | delete']}, {field: status_id, values: [2]},
                 {field: device.hostname, values: [db-1]}]}
     exchanges:
@@ -102,15 +102,15 @@ examples:
           path: /services/search/jobs
           form:
             search: >-
-              search (index=* tag=authentication) (src_ip="192.0.2.66" OR src="192.0.2.66") (dest="db-1") action=failure | head 11
+              search (index=* tag=authentication) (src_ip="192.0.2.66" OR src="192.0.2.66") (dest="db-1") action=failure | head 1001
               | eval ms=floor(_time*1000) | table ms action user src src_ip dest signature severity
         response: {status: 201, json: {sid: "1767225600.48213"}}
       - {request: {method: GET, path: /services/search/jobs/1767225600.48213}, response: {status: 204}}
       - request: {method: GET}
         response: {json: {entry: [{content: {isDone: true, isFailed: false, isFinalized: false, messages: [], resultCount: 1}}]}}
       - request: {method: GET, path: /services/search/v2/jobs/1767225600.48213/results}
-        response: {json: {results: [{ms: "1500", action: failure, user: [alice, root], src: 192.0.2.66}]}}
-    output: {events: [{time: 1500, status_id: 2, user: {name: alice}, src_endpoint: {ip: 192.0.2.66}}], truncated: false}
+        response: {json: {results: [{ms: "1767225599500", action: failure, user: [alice, root], src: 192.0.2.66}]}}
+    output: {events: [{time: 1767225599500, status_id: 2, user: {name: alice}, src_endpoint: {ip: 192.0.2.66}}], truncated: false}
   a missing indexer is not an empty result:
     action: events.search
     with: *search
@@ -126,5 +126,5 @@ examples:
       - {request: {method: POST, form: {exec_mode: oneshot}}, response: {json: {results: []}}}
   a field that is not mapped is not an empty result:
     action: events.search
-    with: {class: authentication, class_uid: 3002, since_ms: 1, until_ms: 2, limit: 1, filter: [{field: src_endpoint.port, values: [22]}]}
+    with: {class: authentication, class_uid: 3002, since_ms: 1767139200000, until_ms: 1767225600000, limit: 1, filter: [{field: src_endpoint.port, values: [22]}]}
     error: unsupported

@@ -69,12 +69,12 @@ actions:
 examples:
   a network on the second page:
     action: intel.lookup
-    settings: {collection: c1}
+    settings: &settings {collection: 4c1e8f52-73ab-4d09-b6e4-0f9a2d57c381}
     with: {type: ip, value: 192.0.2.66, hosts: [192.0.2.66]}
     exchanges:
-      - request: {method: GET, path: /collections/c1/objects/, query: {"match[type]": indicator}}
-        response: {headers: &taxii {Content-Type: application/taxii+json;version=2.1}, json: {more: true, next: p2, objects: []}}
-      - request: {method: GET, query: {"match[type]": indicator, next: p2}}
+      - request: {method: GET, path: /collections/4c1e8f52-73ab-4d09-b6e4-0f9a2d57c381/objects/, query: {"match[type]": indicator}}
+        response: {headers: &taxii {Content-Type: application/taxii+json;version=2.1}, json: {more: true, next: &next e07b3a96-2d58-4c1f-8a74-b95c60d1f2e3, objects: []}}
+      - request: {method: GET, query: {"match[type]": indicator, next: *next}}
         response:
           headers: *taxii
           json:
@@ -87,7 +87,7 @@ examples:
     output: {entries: [{verdict: malicious, score: 85, tags: [brute-force]}]}
   only patterns that may cover the value are passed on:
     action: intel.lookup
-    settings: {collection: c1}
+    settings: *settings
     with: {type: ip, value: 192.0.2.6, hosts: [192.0.2.6]}
     exchanges:
       - request: {method: GET}
@@ -104,7 +104,7 @@ examples:
     output: {entries: [{indicator: {revoked: true, valid_until: *past}}, {verdict: suspicious, score: 50}]}
   the collection can be read:
     action: preflight
-    settings: {collection: c1}
+    settings: *settings
     exchanges:
-      - {request: {method: GET, path: /collections/c1/}, response: {headers: *taxii, json: {title: Bad, can_read: true}}}
-      - {request: {method: GET, path: /collections/c1/objects/}, response: {headers: *taxii, json: {}}}
+      - {request: {method: GET, path: /collections/4c1e8f52-73ab-4d09-b6e4-0f9a2d57c381/}, response: {headers: *taxii, json: {title: Bad, can_read: true}}}
+      - {request: {method: GET, path: /collections/4c1e8f52-73ab-4d09-b6e4-0f9a2d57c381/objects/}, response: {headers: *taxii, json: {}}}

@@ -84,9 +84,21 @@ examples:
     settings: &settings {user: cordon}
     with: &restore {host: files-1, point: "2025-12-31T00:00:00Z"}
     exchanges:
-      - &login {request: {method: POST, path: /api/oauth2/token, form: {password: <password>}}, response: {json: {access_token: t0ken}}}
+      - &login
+        request: {method: POST, path: /api/oauth2/token, form: {password: <password>}}
+        response:
+          json:
+            access_token: "-HfgFqLDFnyj34PlNG0bBhoL7BBVzkW3KbGB.jeeGv-HW3qWzLLp_6-3W_xRKsOA_6FEIxicKcZ1XIZX6FYLbfvVhIBAOCPBYlT8\
+              PEmy6NhKR76g2pzH1BqCa2886Cm2wDF_RSvWQ0oObS4vBg_aKSAzk7qdsG7BwsPRdwjISkd1tLZhPg3foUnlNoOE9IpzzcVAncaK\
+              MkMjU4RxmJp7c6ztN.qu1WAiRN8hZwF-XA8vaC7F-gL9WLfemnomS2tmNbPZd_ZSOkLYyc4byttZEb4h4AApRbpul1IwV46GSprDQZFL"
       - &objects
-        request: {method: GET, path: /api/v1/backupObjects, headers: {Authorization: Bearer t0ken}}
+        request:
+          method: GET
+          path: /api/v1/backupObjects
+          headers:
+            Authorization: "Bearer -HfgFqLDFnyj34PlNG0bBhoL7BBVzkW3KbGB.jeeGv-HW3qWzLLp_6-3W_xRKsOA_6FEIxicKcZ1XIZX6FYLbfvVhIBAOCPBYlT8\
+              PEmy6NhKR76g2pzH1BqCa2886Cm2wDF_RSvWQ0oObS4vBg_aKSAzk7qdsG7BwsPRdwjISkd1tLZhPg3foUnlNoOE9IpzzcVAncaK\
+              MkMjU4RxmJp7c6ztN.qu1WAiRN8hZwF-XA8vaC7F-gL9WLfemnomS2tmNbPZd_ZSOkLYyc4byttZEb4h4AApRbpul1IwV46GSprDQZFL"
         response: {json: {data: [{id: 2d387ab9-8437-45f5-a8a8-7b031a086256, name: FILES-10}, {id: f1584b99-5a47-4098-aad7-5bb8d29e9734, name: FILES-1}]}}
       - &points
         request: {method: GET, query: {backupObjectIdFilter: f1584b99-5a47-4098-aad7-5bb8d29e9734}}

@@ -97,7 +97,7 @@ actions:
 examples:
   logins from one address:
     action: events.search
-    with: {class: authentication, class_uid: 3002, since_ms: 1, until_ms: 2, limit: 10, filter: [{field: src_endpoint.ip, values: [192.0.2.66]}]}
+    with: {class: authentication, class_uid: 3002, since_ms: 1767139200000, until_ms: 1767225600000, limit: 1000, filter: [{field: src_endpoint.ip, values: [192.0.2.66]}]}
     exchanges:
       - request:
           method: POST
@@ -118,12 +118,12 @@ examples:
     output: {events: [{time: 1767225600000, status_id: 2, user: {name: alice}, src_endpoint: {ip: 192.0.2.66}}], truncated: false}
   an alert:
     action: events.search
-    with: &alerts {class: detection_finding, class_uid: 2004, since_ms: 1, until_ms: 2, limit: 10, filter: []}
+    with: &alerts {class: detection_finding, class_uid: 2004, since_ms: 1767139200000, until_ms: 1767225600000, limit: 1000, filter: []}
     exchanges: [{request: {method: POST}, response: *one}]
     output: {events: [{severity_id: 2, finding_info: {title: Login failed}}]}
   the host is passed on, and a relayed alert is not about the manager:
     action: events.search
-    with: {class: detection_finding, class_uid: 2004, since_ms: 1, until_ms: 2, limit: 10, filter: [{field: device.hostname, values: [manager]}]}
+    with: {class: detection_finding, class_uid: 2004, since_ms: 1767139200000, until_ms: 1767225600000, limit: 1000, filter: [{field: device.hostname, values: [manager]}]}
     exchanges:
       - request: {method: POST, json: {query: {bool: {filter: [{}, {bool: {should: [{term: {agent.name: {value: manager}}}]}}]}}}}
         response:
@@ -140,11 +140,11 @@ examples:
   the indices exist: {action: preflight, exchanges: [{request: {method: POST}, response: {json: {hits: {total: {value: 2500000}}}}}]}
   a field that is not mapped is not an empty result:
     action: events.search
-    with: {class: authentication, class_uid: 3002, since_ms: 1, until_ms: 2, limit: 1, filter: [{field: src_endpoint.port, values: [22]}]}
+    with: {class: authentication, class_uid: 3002, since_ms: 1767139200000, until_ms: 1767225600000, limit: 1, filter: [{field: src_endpoint.port, values: [22]}]}
     error: unsupported
   a login after a brute force, by RDP or by a system user is a success:
     action: events.search
-    with: {class: authentication, class_uid: 3002, since_ms: 1, until_ms: 2, limit: 10, filter: [{field: status_id, values: [1]}]}
+    with: {class: authentication, class_uid: 3002, since_ms: 1767139200000, until_ms: 1767225600000, limit: 1000, filter: [{field: status_id, values: [1]}]}
     exchanges:
       - request:
           method: POST

@@ -2,23 +2,29 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use crate::{Call, Context, Input, Next, Request, Response, library};
 
 const COPIES: usize = 5_000;
+const COLLECTION: &str = "4c1e8f52-73ab-4d09-b6e4-0f9a2d57c381";
 
 /// Calls an action. `answer` gets each request with its JSON body.
 fn call(kind: &str, action: &str, with: &Value, mut answer: impl FnMut(&Request, &Value) -> Value) -> Value {
     let integration = library::find(kind).unwrap();
     let context = Context {
         url: "https://api.example".to_owned(),
-        settings: Default::default(),
-        secrets: BTreeMap::new(),
-        key: "k".to_owned(),
+        settings: Map::from_iter((kind == "taxii").then(|| ("collection".to_owned(), COLLECTION.into()))),
+        secrets: BTreeMap::from_iter((kind == "misp").then(|| ("api_key".to_owned(), "a".repeat(40)))),
+        key: "019b76da-a800-7c31-9f4e-52d08b6ae1c7/step/0".to_owned(),
         mapper: super::mapper(),
     };
     let mut call = Call::new(&integration, action, with, context).unwrap();
+    let media = if kind == "taxii" {
+        "application/taxii+json"
+    } else {
+        "application/json"
+    };
     let mut input = Input::Resume;
     loop {
         input = match call.advance(input, 1_767_225_600_000).unwrap() {
@@ -27,7 +33,7 @@ fn call(kind: &str, action: &str, with: &Value, mut answer: impl FnMut(&Request,
                     serde_json::from_slice(request.body.as_deref().unwrap_or_default()).unwrap_or_default();
                 Input::Response(Response {
                     status: 200,
-                    headers: Vec::new(),
+                    headers: vec![("content-type".to_owned(), media.to_owned())],
                     body: answer(&request, &body).to_string().into_bytes(),
                 })
             }
@@ -146,4 +152,82 @@ fn searches_of_a_siem_read_every_page_and_count_what_they_cannot_read() {
             );
         }
     }
+}
+
+#[test]
+fn dovecot_finds_purges_and_restores_a_campaign() {
+    let answer = |rows: Value, tag: &Value| json!(["doveadmResponse", rows, tag]);
+    let with = json!({"sender": "it-support@helpdesk.evil.example", "within": "7d"});
+    let found = call("dovecot", "mail.search", &with, |_, body| {
+        let commands = body.as_array().unwrap().iter();
+        Value::from_iter(commands.map(|command| {
+            let rows = match command[0] == "user" {
+                true => json!({"userList": Vec::from_iter((0..COPIES).map(mailbox))}),
+                false => json!([{
+                    "user": command[2], "mailbox": "INBOX", "guid": "1767225000.M482913P20417.mail-1", "flags": "",
+                    "date.received.unixtime": "1767225000", "hdr.from.address": with["sender"],
+                    "hdr.subject.utf8": "Action required: your password expires today",
+                }]),
+            };
+            answer(rows, &command[2])
+        }))
+    });
+    assert_eq!(found["truncated"], false);
+
+    let with = json!({"messages": found["messages"]});
+    for (action, counter, place) in [
+        ("mail.purge", "purged", "purged"),
+        ("mail.restore", "restored", "visible"),
+    ] {
+        let output = call("dovecot", action, &with, |_, body| {
+            let tags = body.as_array().unwrap().iter().map(|command| &command[2]);
+            let rows = |tag: &Value| Value::from_iter((tag == place).then(|| json!({"mailbox": "INBOX"})));
+            Value::from_iter(tags.map(|tag| answer(rows(tag), tag)))
+        });
+        assert_eq!(output, json!({counter: COPIES, "failed": []}));
+    }
+}
+
+#[test]
+fn splunk_returns_thousands_of_events_and_says_when_there_are_more() {
+    for total in [COPIES, COPIES + 1] {
+        let with = json!({"class": "authentication", "class_uid": 3002, "since_ms": 1, "until_ms": 2, "limit": COPIES, "filter": []});
+        let found = call("splunk", "events.search", &with, |request, _| {
+            let row = |number| json!({"ms": "1767225599500", "action": "failure", "user": mailbox(number), "src": "192.0.2.66"});
+            let job = json!({"isDone": true, "isFailed": false, "isFinalized": false, "messages": [], "resultCount": total});
+            match request.url.contains("/results") {
+                true => json!({"results": Vec::from_iter((0..total).map(row))}),
+                false => json!({"sid": "1767225600.48213", "entry": [{"content": job}]}),
+            }
+        });
+        assert_eq!(found["events"].as_array().unwrap().len(), COPIES);
+        assert_eq!(found["truncated"], total > COPIES);
+    }
+}
+
+#[test]
+fn lookups_reach_the_last_of_thousands_of_indicators() {
+    let with = json!({"type": "ip", "value": "198.18.19.135", "hosts": ["198.18.19.135"]});
+    let address = |number: usize| format!("198.18.{}.{}", number / 256, number % 256);
+    let mut numbers = 0..COPIES;
+    let found = call("taxii", "intel.lookup", &with, |_, _| {
+        let indicator = |number| json!({"pattern": format!("[ipv4-addr:value = '{}']", address(number))});
+        let objects = Vec::from_iter(numbers.by_ref().take(1_000).map(indicator));
+        json!({"objects": objects, "more": !numbers.is_empty(), "next": COLLECTION})
+    });
+    assert_eq!(found["entries"].as_array().unwrap().len(), 1);
+
+    // MISP answers with all networks that begin like the address.
+    let mut numbers = 0..COPIES;
+    let found = call("misp", "intel.lookup", &with, |_, _| {
+        let attribute = |number| {
+            let value = format!("{}/32", address(number));
+            json!({"type": "ip-dst", "value": value, "to_ids": true, "event_id": "48213", "timestamp": "1767225600"})
+        };
+        json!({"response": {"Attribute": Vec::from_iter(numbers.by_ref().take(500).map(attribute))}})
+    });
+    assert_eq!(
+        found["entries"][COPIES - 1]["indicator"]["value"],
+        "198.18.19.135/32"
+    );
 }
