@@ -26,7 +26,10 @@ pub trait Connector: Any + Send + Sync {
         false
     }
 
-    /// Connects and logs in, but changes nothing. Returns one line that says what was verified.
+    /// Logs in, and tries what the actions will need. Returns one line that says what was verified.
+    ///
+    /// It runs daily, so it must leave the system's data as it is. It may create what only Cordon uses, such as its
+    /// folders in a mailbox.
     async fn preflight(&self) -> Result<String, CallError>;
 }
 
