@@ -42,7 +42,9 @@ rules:
         src_url: ${item.alertWebUrl}
       # Of several devices, one may be the target and another the source. They are all in `evidences`.
       device: {hostname: "${size(hosts) == 1 ? hosts[0] : null}"}
-      metadata: {product: {name: Microsoft Defender}}
+      metadata:
+        product: {name: Microsoft Defender}
+        debug: "${'@odata.nextLink' in record ? ['the list has further pages: fetch and send them too'] : null}"
       unmapped:
         evidence: ${found}
         incidentId: ${item.incidentId}
@@ -68,6 +70,10 @@ examples:
     origin: model-written
     input: {value: [{id: da2, title: Malware, severity: High, status: Resolved, alertCreationTime: "2026-03-02T09:00:00Z", computerDnsName: web-1}]}
     events: [{activity_id: 3, severity_id: 1, device: {hostname: web-1}}]
+  - name: a page that is not the last
+    origin: model-written
+    input: {"@odata.nextLink": "https://api.example/alerts?$skip=1", value: [{title: Malware, severity: High, creationTime: "2026-03-02T09:00:00Z"}]}
+    events: [{severity_id: 5, metadata: {debug: ["the list has further pages: fetch and send them too"]}}]
   - name: a page of incidents of Defender XDR
     origin: model-written after the page "List incidents API" of Defender XDR
     input: |

@@ -56,7 +56,11 @@ rules:
         src_url: ${alert.url}
         analytic: {type_id: 1, uid: "${coalesce(alert.rule.rule_id, alert.rule.uuid)}"}
       device: {hostname: "${size(hosts) == 1 && !is_relayed ? hosts[0] : null}"}
-      metadata: {product: {name: Elastic Security}}
+      metadata:
+        product: {name: Elastic Security}
+        debug: >-
+          ${has(record.hits.hits) && coalesce(record.hits.total.value, 0) > size(record.hits.hits)
+          ? ['the search has further hits: fetch and send them too'] : null}
       unmapped: {host: "${item.host}", event: "${item.event}", tags: "${alert.rule.tags}", threshold_result: "${alert.threshold_result}"}
 
 examples:
@@ -94,3 +98,7 @@ examples:
           - dst_endpoint: {ip: 192.0.2.7}
           - user: {name: zoe}
           - user: {name: root}
+  - name: a search with more hits than it returns
+    origin: model-written
+    input: {hits: {total: {value: 11}, hits: [{_source: {kibana.alert.rule.name: Miner}}]}}
+    events: [{metadata: {debug: ["the search has further hits: fetch and send them too"]}}]

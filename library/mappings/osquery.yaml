@@ -10,8 +10,6 @@ rules:
     let:
       identifier: coalesce(record.hostIdentifier, record.hostname, '')
       uuid: identifier.extract('^[0-9A-Fa-f]{8}-[0-9A-Fa-f-]{27}$')
-      # Log shippers may have turned the seconds into milliseconds.
-      time: int(coalesce(record.unixTime, 0))
       row: item.columns
       # In tables of processes and their sockets, `path` and the hashes are those of the program.
       is_process: (has(row.cmdline) || has(row.pid)) && !has(row.target_path)
@@ -31,7 +29,7 @@ rules:
         file: "${is_process ? null : file}"
     event:
       activity_id: "${item.action == 'removed' ? 3 : 1}"
-      time: "${time == 0 ? null : time < 100000000000 ? time * 1000 : time}"
+      time: ${record.unixTime}
       # osquery does not rate its results. Triggers select by the query's name.
       severity_id: 1
       finding_info:

@@ -20,6 +20,9 @@ rules:
         lists[0].map(e, [coalesce(e.properties, e), coalesce(e.Host), coalesce(e.Account), coalesce(e.ImageFile), coalesce(e.ParentProcess)]
         + coalesce(e.FileHashes, e.ImageFile.FileHashes, [])).flatten().filter(e, e != null && coalesce(e['$ref']) == null)
       is_unread: size(lists[0]) == 0 && !(toJson(given) in ['[]', '"[]"', '""'])
+      issues: >-
+        (is_unread ? ['the entities are not a list, so they are only in `unmapped`'] : [])
+        + (has(record.nextLink) || '@odata.nextLink' in record ? ['the list has further pages: fetch and send them too'] : [])
       hosts: >-
         entities.filter(e, has(e.hostName) || has(e.HostName))
         .map(e, [coalesce(e.hostName, e.HostName), coalesce(e.dnsDomain, e.DnsDomain, '')].filter(part, part != '').join('.').lowerAscii()).distinct()
@@ -52,7 +55,7 @@ rules:
         src_url: "${coalesce(about.incidentUrl, about.IncidentUrl, about.alertLink, about.AlertLink)}"
       # Of several hosts, one may be the target and another the source. They are all in `evidences`.
       device: {hostname: "${size(hosts) == 1 ? hosts[0] : null}"}
-      metadata: {product: {name: Microsoft Sentinel}, debug: "${is_unread ? ['the entities are not a list, so they are only in `unmapped`'] : null}"}
+      metadata: {product: {name: Microsoft Sentinel}, debug: "${size(issues) > 0 ? issues : null}"}
       unmapped: {incidentNumber: "${coalesce(about.incidentNumber, about.IncidentNumber)}", entities: "${is_unread ? given : lists[0]}"}
 
 examples:
@@ -85,3 +88,7 @@ examples:
     origin: model-written
     input: {SystemAlertId: a9, Entities: web-1}
     events: [{unmapped: {entities: web-1}, metadata: {debug: ["the entities are not a list, so they are only in `unmapped`"]}}]
+  - name: a page that is not the last
+    origin: model-written
+    input: {nextLink: "https://api.example/incidents?$skipToken=1", value: [{properties: {incidentNumber: 32}}]}
+    events: [{metadata: {debug: ["the list has further pages: fetch and send them too"]}}]

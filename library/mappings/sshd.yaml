@@ -127,6 +127,12 @@ examples:
       Dec 25 11:46:52 vm auth.info sshd.pam[7]: Failed password for b from 192.0.2.1 port 9 ssh2
       Dec 25 11:46:52 sshd[7]: Failed password for c from 192.0.2.1 port 9 ssh2#015
     events: [{time: 1798199212000}, {device: {hostname: vm}}, {user: {name: c}}]
+  - name: colour codes of a terminal
+    origin: model-written
+    input: "\e[0;90mDec 25 11:46:52\e[0m vm sshd[7]: \e[01;31m\e[KFailed\e[m\e[K password for a from 192.0.2.1 port 9 ssh2\n\
+      Dec 25 11:46:52 vm sshd[7]: #033[31mFailed password for b from 192.0.2.1 port 9 ssh2#033[0m\n\
+      {\"MESSAGE\":\"Failed password for c from 192.0.2.1 port 9 ssh2\\u001b[0m\",\"SYSLOG_IDENTIFIER\":\"sshd\"}"
+    events: [{user: {name: a}}, {user: {name: b}}, {user: {name: c}}]
   - name: guesses against a server that takes only keys
     origin: model-written
     input: |

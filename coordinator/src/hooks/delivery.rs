@@ -85,6 +85,7 @@ impl Hooks {
         hook: &str,
         key: Digest,
         lines: Vec<Line>,
+        remembered: Vec<u64>,
     ) -> Result<Report, ApiError> {
         let mut report = Report::default();
         let (mut pending, mut origins) = (Vec::new(), Vec::new());
@@ -109,6 +110,12 @@ impl Hooks {
                 sender: Sender::Hook {
                     name: hook.to_owned(),
                     key,
+                    // A retry counts positions, so it must be mapped with the same memory until the last part is in.
+                    remembered: if length == pending.len() {
+                        remembered.clone()
+                    } else {
+                        Vec::new()
+                    },
                 },
                 events: pending.drain(..length).collect(),
             });

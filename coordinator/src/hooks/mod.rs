@@ -57,6 +57,8 @@ pub(crate) struct Hook {
     name: String,
     pub(crate) settings: HookSettings,
     credentials: Vec<HookCredential>,
+    /// What its mapping remembers of earlier requests.
+    recent: mapping::Recent,
     now: Timestamp,
 }
 
@@ -67,6 +69,7 @@ impl Hook {
             name: name.to_owned(),
             settings: hook.settings.clone(),
             credentials: hook.credentials(now).cloned().collect(),
+            recent: mapping::Recent::continuing(hook.remembered.keys()),
             now,
         })
     }

@@ -3,7 +3,6 @@
 use std::time::{Duration, Instant};
 
 use engine::time::Timestamp;
-use mapping::Recent;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
@@ -20,8 +19,6 @@ pub(super) struct Allowance {
     /// One permit for each byte.
     pub(super) memory: Semaphore,
     pub(super) unverified: Unverified,
-    /// What the hook's mapping remembers of earlier requests.
-    pub(super) recent: Mutex<Recent>,
     pub(super) last_problem: Mutex<Option<(Timestamp, String)>>,
 }
 
@@ -31,7 +28,6 @@ impl Default for Allowance {
             paid_at: Mutex::new(Instant::now()),
             memory: Semaphore::new(HOOK_IN_FLIGHT_BYTES_MAX),
             unverified: Unverified::default(),
-            recent: Mutex::default(),
             last_problem: Mutex::default(),
         }
     }

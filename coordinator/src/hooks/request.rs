@@ -252,7 +252,7 @@ impl Hooks {
             at_ms: hook.now.0 as i64,
             utc_offset_seconds: 0,
         };
-        let mut recent = allowance.recent.lock().clone();
+        let mut recent = hook.recent.clone();
         let read = move || {
             let body = if is_gzip { gunzip(&body)? } else { body };
             if body.trim_ascii().is_empty() {
@@ -266,8 +266,7 @@ impl Hooks {
         let read = self.intake.compute(read).await?;
         charge(read.as_ref().map_or(1, |(_, lines, _)| lines.len()))?;
         let (key, lines, recent) = read?;
-        *allowance.recent.lock() = recent;
-        Ok(self.deliver(&hook.name, key, lines).await?)
+        Ok(self.deliver(&hook.name, key, lines, recent.added()).await?)
     }
 
     /// The request for a webhook is kept only by its triggers.

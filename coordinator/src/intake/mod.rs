@@ -60,6 +60,8 @@ pub(crate) enum Sender {
     Hook {
         name: String,
         key: Digest,
+        /// The keys that the hook's mapping added to its memory.
+        remembered: Vec<u64>,
     },
     Host {
         agent: AgentId,
@@ -168,13 +170,18 @@ impl Intake {
         match &batch.sender {
             Sender::Operator { name, .. } => actor = Actor::Operator(name.clone()),
             Sender::Node { .. } => {}
-            Sender::Hook { name, key } => {
+            Sender::Hook {
+                name,
+                key,
+                remembered,
+            } => {
                 let events = batch.events.len() as u32;
                 command.delivery = Some(Delivery {
                     hook: name.clone(),
                     key: *key,
                     request,
                     events,
+                    remembered: remembered.clone(),
                 });
             }
             Sender::Host { progress, .. } => command.progress = Some(progress.clone()),
@@ -227,7 +234,7 @@ impl Batch {
     }
 
     fn earlier(&self, state: &State, request: RequestId, now: Timestamp) -> Option<PreviousReply> {
-        let Sender::Hook { name, key } = &self.sender else {
+        let Sender::Hook { name, key, .. } = &self.sender else {
             let reply = state.answer_to(&request)?.clone();
             return Some(PreviousReply {
                 request,

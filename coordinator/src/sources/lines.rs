@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::Refusal;
 use engine::command::SourceProgress;
 use engine::events::Event;
 use engine::id::AgentId;
 use engine::limits::EVENTS_MAX;
 use engine::names::{HostNames, Names};
 use engine::state::Agent;
+use engine::{Refusal, State};
 use mapping::{Mapping, Received, Recent};
 use serde_json::{Value, json};
 use tokio::time::Instant;
@@ -76,7 +76,7 @@ impl Sources {
         let mut mapper = Mapper {
             mapping,
             received,
-            recent: source.recent.lock().get(host).cloned().unwrap_or_default(),
+            recent: self.recent(source, host, batch.sequence).await?,
             host: agent.ok_or_else(|| Refusal::State(format!("there is no host {host}")))?,
             is_relay: source.definition.is_relay,
         };
@@ -100,6 +100,7 @@ impl Sources {
             unreadable: mapped.unreadable,
             loss: note(&batch.loss),
             problem: note(&batch.problem),
+            remembered: recent.added(),
         };
         match self.commit(progress.clone(), mapped.events).await {
             Err(error @ (ApiError::TooCostly { .. } | ApiError::Submit(SubmitError::TooLarge))) => {
@@ -112,8 +113,22 @@ impl Sources {
             }
             result => result?,
         }
-        source.recent.lock().insert(host.clone(), recent);
         Ok(None)
+    }
+
+    /// What the mapping remembers of the batches before the one with this number.
+    async fn recent(&self, source: &Published, host: &AgentId, sequence: u64) -> Result<Recent, ApiError> {
+        let read = |state: &State| {
+            let cursor = state.source_cursor(&source.definition.name, host);
+            cursor.map_or_else(Default::default, |cursor| {
+                (cursor.sequence, Recent::continuing(cursor.remembered.keys()))
+            })
+        };
+        match self.control.local(read) {
+            (applied, recent) if applied >= sequence => Ok(recent),
+            // Another coordinator took the last batch, and this one has not applied it yet.
+            _ => Ok(self.control.query(read).await?.1),
+        }
     }
 
     async fn commit(&self, progress: SourceProgress, events: Vec<Event>) -> Result<(), ApiError> {
@@ -151,10 +166,7 @@ impl Mapper {
     fn map_lines(&mut self, lines: &[String]) -> Mapped {
         let (mut mapped, mut bytes) = (Mapped::default(), 0);
         for line in lines {
-            let (events, mut unread) = match self.map_line(line) {
-                Ok(events) => (events, None),
-                Err(reason) => (Vec::new(), Some(reason)),
-            };
+            let (events, mut unread) = self.map_line(line);
             bytes += events.iter().map(|event| event.text.len()).sum::<usize>();
             if mapped.lines > 0
                 && (bytes > BATCH_EVENT_BYTES_MAX || mapped.events.len() + events.len() > EVENTS_MAX)
@@ -173,16 +185,20 @@ impl Mapper {
         mapped
     }
 
-    fn map_line(&mut self, line: &str) -> Result<Vec<Event>, String> {
-        let events = self.mapping.apply_after(&mut self.recent, line, self.received);
-        let events = events
-            .map_err(|error| error.to_string())?
-            .into_iter()
-            .map(|mut event| {
+    /// The events of a line, and its first problem.
+    fn map_line(&mut self, line: &str) -> (Vec<Event>, Option<String>) {
+        let (mut events, mut first_problem) = (Vec::new(), None);
+        for mapped in self.mapping.apply_after(&mut self.recent, line, self.received) {
+            let event = mapped.map_err(|error| error.to_string()).and_then(|mut event| {
                 self.set_device(&mut event);
                 engine::events::from_value(event).map_err(|problem| problem.to_string())
             });
-        events.collect()
+            match event {
+                Ok(event) => events.push(event),
+                Err(problem) => first_problem = first_problem.or(Some(problem)),
+            }
+        }
+        (events, first_problem)
     }
 
     /// Playbooks contain the device of an event, so a host can name another one only if the source trusts it. But a

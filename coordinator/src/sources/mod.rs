@@ -42,8 +42,6 @@ pub(crate) struct Published {
     pub definition: Definition,
     /// When each host may send its next batch.
     next_batch: Mutex<HashMap<AgentId, Instant>>,
-    /// What the mapping remembers of each host's earlier lines.
-    recent: Mutex<HashMap<AgentId, mapping::Recent>>,
 }
 
 impl Sources {
@@ -104,7 +102,6 @@ fn parse(document: &Document) -> Option<Arc<Published>> {
         version: document.version,
         definition: definition.ok()?,
         next_batch: Mutex::default(),
-        recent: Mutex::default(),
     }))
 }
 

@@ -99,3 +99,51 @@ async fn lines_count_once_and_belong_to_the_host_that_sent_them() {
         tonic::Code::PermissionDenied
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lines_of_one_attempt_count_once_across_coordinators() {
+    let cluster = Cluster::start(3);
+    let agent = cluster.enroll(0, "berlin").await;
+    let mut admin = cluster.operator(0).await;
+    let publish = v1::PublishDocumentRequest {
+        kind: "source".into(),
+        name: "logins".into(),
+        text: "{source: logins, hosts: {ids: [berlin]}, file: /var/log/auth.log, mapping: sshd}".into(),
+        ..Default::default()
+    };
+    retry(async || admin.publish_document(publish.clone()).await).await;
+
+    let closed = |port: u16| {
+        let (header, _) = LINE.split_once("Failed").unwrap();
+        format!("{header}Connection closed by authenticating user bob 192.0.2.9 port {port} [preauth]")
+    };
+    for (node, line) in [LINE.to_owned(), closed(22), closed(23)].into_iter().enumerate() {
+        let request = v1::SendLinesRequest {
+            source: "logins".into(),
+            version: 1,
+            batch: Some(v1::LineBatch {
+                sequence: node as u64,
+                lines: vec![line],
+                ..Default::default()
+            }),
+        };
+        crate::eventually("the line is taken", async || {
+            let (endpoint, identity) = (cluster.agent_endpoint(node), agent.identity.clone());
+            let channel = common::connect(&endpoint, Some(identity), &cluster.roots()).await;
+            let reply = SourceServiceClient::new(channel)
+                .send_lines(request.clone())
+                .await;
+            reply.is_ok_and(|reply| reply.get_ref().sequence > node as u64)
+        })
+        .await;
+    }
+    let name = "logins".to_owned();
+    let listed = retry(async || {
+        admin
+            .list_sources(v1::ListSourcesRequest { name: name.clone() })
+            .await
+    })
+    .await;
+    let host = &listed.sources[0].hosts[0];
+    assert_eq!((host.lines, host.events), (3, 2));
+}

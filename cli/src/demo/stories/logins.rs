@@ -88,8 +88,7 @@ pub(super) async fn play(world: &mut World, checks: &Checks<'_>) -> Result<()> {
         "search",
         "authentication",
         "--where",
-        // The line that closes a connection is no failure in the log, but can be an event: see the mapping `sshd`.
-        "event.status_id == 2 && !event.message.endsWith('[preauth]')",
+        "event.status_id == 2",
         "--within",
         "1h",
     ];

@@ -226,3 +226,5 @@ pub(crate) const HOOKS_MAX: usize = 100;
 pub(crate) const HOOK_CREDENTIALS_MAX: usize = 4;
 /// Requests that one hook remembers: this many that matched a listener, and as many others.
 pub(crate) const HOOK_RECEIPTS_MAX: usize = 16_384;
+/// Keys of a mapping that are kept for one hook, or for one host of a log source.
+pub(crate) const REMEMBERED_KEYS_MAX: usize = 512;

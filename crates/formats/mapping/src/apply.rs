@@ -54,19 +54,17 @@ impl Mapping {
     /// # Errors
     /// The first problem of the line or of one of its items.
     pub fn apply(&self, record: &str, received: Received) -> Result<Vec<Value>, MapError> {
-        self.apply_after(&mut Recent::default(), record, received)
+        let mapped = self.apply_after(&mut Recent::default(), record, received);
+        mapped.into_iter().collect()
     }
 
-    /// As [`Mapping::apply`], for a line that follows others of its log.
-    ///
-    /// # Errors
-    /// The first problem of the line or of one of its items.
+    /// The events and the problems of a line that follows others of its log. A bad item does not cost the others.
     pub fn apply_after(
         &self,
         recent: &mut Recent,
         record: &str,
         received: Received,
-    ) -> Result<Vec<Value>, MapError> {
+    ) -> Vec<Result<Value, MapError>> {
         let mut events = Vec::new();
         let flow = self.for_each_after(recent, record, received, &mut |mapped| {
             events.extend(mapped.transpose());
@@ -76,8 +74,8 @@ impl Mapping {
             }
         });
         match flow {
-            ControlFlow::Break(()) => Err(MapError::TooMany),
-            ControlFlow::Continue(()) => events.into_iter().collect(),
+            ControlFlow::Break(()) => vec![Err(MapError::TooMany)],
+            ControlFlow::Continue(()) => events,
         }
     }
 

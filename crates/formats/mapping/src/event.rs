@@ -1,5 +1,7 @@
 //! Makes a complete OCSF event of the fields that a rule has rendered.
 
+use std::ops::Range;
+
 use serde_json::{Value, json};
 
 use crate::{Received, syslog};
@@ -15,6 +17,9 @@ pub(crate) const DEPTH_MAX: usize = 24;
 const UNREAD_MAX: usize = 10;
 const UNREAD_BYTES_MAX: usize = 500;
 
+/// The times that a number can mean.
+const UNIX_TIMES_MS: Range<i64> = 100_000_000_000..10_000_000_000_000;
+
 /// Integer fields of OCSF that products write as text.
 const NUMBERS: [&str; 4] = ["pid", "port", "risk_score", "tid"];
 
@@ -28,11 +33,9 @@ pub(crate) fn complete(
 ) -> Value {
     prune(&mut event);
     restore_numbers(&mut event);
-    if !event["time"].is_null() && event["time"].as_i64().is_none() {
+    if !event["time"].is_null() {
         let given = event["time"].take();
-        let time = given
-            .as_str()
-            .and_then(|text| syslog::parse_time(text.trim(), received));
+        let time = time_ms(&given, received);
         unread.extend(
             time.is_none()
                 .then(|| format!("the time of receipt replaces {given}, which is not a valid time")),
@@ -56,6 +59,20 @@ pub(crate) fn complete(
     unread.iter().for_each(|issue| note_unread(&mut event, issue));
     fit(&mut event);
     event
+}
+
+/// Reads the text of a time, or a Unix time in seconds, milliseconds, microseconds or nanoseconds.
+fn time_ms(given: &Value, received: Received) -> Option<i64> {
+    let text = given
+        .as_str()
+        .map_or_else(|| given.to_string(), |text| text.trim().to_owned());
+    let Ok(number) = text.parse::<f64>() else {
+        return syslog::parse_time(&text, received);
+    };
+    // Only one unit gives a year from 1973 to 2286. Whole microseconds are exact in a float.
+    let in_us = [1e6, 1e3, 1.0, 1e-3].map(|factor| (number * factor).round() as i64);
+    let in_ms = in_us.map(|time| time / 1_000);
+    in_ms.into_iter().find(|time| UNIX_TIMES_MS.contains(time))
 }
 
 /// Says in `metadata.debug` that a part of the event's record was not understood.

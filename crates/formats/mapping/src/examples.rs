@@ -62,10 +62,9 @@ impl Mapping {
         });
         let (mut events, mut recent) = (Vec::new(), Recent::default());
         for record in found {
-            events.extend(
-                self.apply_after(&mut recent, &record?, RECEIVED)
-                    .map_err(|problem| problem.to_string())?,
-            );
+            for event in self.apply_after(&mut recent, &record?, RECEIVED) {
+                events.push(event.map_err(|problem| problem.to_string())?);
+            }
         }
         events.into_iter().map(admit).collect()
     }

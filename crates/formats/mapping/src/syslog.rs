@@ -29,6 +29,10 @@ static HEADERS: LazyLock<[Regex; 2]> = LazyLock::new(|| {
     .map(|pattern| Regex::new(pattern).expect("the pattern is valid"))
 });
 
+/// The colour codes of a terminal, also as rsyslog escapes them.
+static COLOURS: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"(?:\x1b|#033)\[[0-9;]*[mK]").expect("the pattern is valid"));
+
 /// The value of `record` in a mapping of the format `syslog`.
 #[derive(Debug, Serialize)]
 pub(crate) struct Entry {
@@ -67,6 +71,7 @@ enum JournalText {
 }
 
 pub(crate) fn parse(line: &str, received: Received) -> Option<Entry> {
+    let line = &*COLOURS.replace_all(line, "");
     if line.starts_with('{') {
         return from_journal(serde_json::from_str(line).ok()?, received);
     }
@@ -108,6 +113,10 @@ pub(crate) fn why_not(line: &str) -> MapError {
 }
 
 fn from_journal(entry: JournalEntry, received: Received) -> Option<Entry> {
+    let message = match entry.message {
+        JournalText::Text(text) => text,
+        JournalText::Bytes(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+    };
     Some(Entry {
         time: match entry.time_us {
             Some(time_us) => time_us.parse::<i64>().ok()? / 1_000,
@@ -117,10 +126,7 @@ fn from_journal(entry: JournalEntry, received: Received) -> Option<Entry> {
         program: entry.syslog_identifier.unwrap_or_default(),
         pid: entry.pid.and_then(|pid| pid.parse().ok()),
         uid: entry.uid.and_then(|uid| uid.parse().ok()),
-        message: match entry.message {
-            JournalText::Text(text) => text,
-            JournalText::Bytes(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
-        },
+        message: COLOURS.replace_all(&message, "").into_owned(),
     })
 }
 

@@ -188,3 +188,23 @@ fn a_field_of_any_type_costs_no_alert() {
         }
     }
 }
+
+#[test]
+fn a_unix_time_is_read_in_any_unit_or_named() {
+    let text = "{mapping: m, rules: [{class: 2004, event: {time: '${record.at}'}}]}";
+    let mapping = Mapping::compile(text).unwrap();
+    let map = |at: &str| mapping.apply(&format!(r#"{{"at": {at}}}"#), Received::default());
+    for (at, expected) in [
+        ("1772442000", 1_772_442_000_000_i64),
+        ("1772442000.251", 1_772_442_000_251),
+        ("1772442000251", 1_772_442_000_251),
+        (r#""1772442000251999""#, 1_772_442_000_251),
+        ("1772442000251900000", 1_772_442_000_251),
+        ("20260302090000", 0),
+        ("-1", 0),
+    ] {
+        let event = &map(at).unwrap()[0];
+        assert_eq!(event["time"], expected, "{at}");
+        assert_eq!(event["metadata"]["debug"].is_array(), expected == 0, "{at}");
+    }
+}

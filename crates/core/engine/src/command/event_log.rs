@@ -34,6 +34,9 @@ pub struct SourceProgress {
     pub loss: Option<String>,
     /// Why the host cannot follow the source now.
     pub problem: Option<String>,
+    /// The keys that the mapping added to its memory for these lines.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub remembered: Vec<u64>,
 }
 
 impl fmt::Debug for EventBlock {

@@ -110,4 +110,7 @@ pub struct Delivery {
     pub request: RequestId,
     /// The number of accepted events.
     pub events: u32,
+    /// The keys that the hook's mapping added to its memory for this request.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub remembered: Vec<u64>,
 }

@@ -8,6 +8,7 @@ use super::State;
 use crate::command::{DocumentKind, SourceProgress, TakeEvents};
 use crate::error::Refusal;
 use crate::id::AgentId;
+use crate::limits::REMEMBERED_KEYS_MAX;
 use crate::time::Timestamp;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -47,6 +48,30 @@ pub struct SourceCursor {
     pub losses: FailureCounts,
     /// Why the host cannot follow the source now.
     pub problem: Option<String>,
+    /// What the mapping remembers of the lines so far.
+    #[serde(default, skip_serializing_if = "Remembered::is_empty")]
+    pub remembered: Remembered,
+}
+
+/// The newest keys that a mapping remembers of one log. They are committed with the events of their lines, so the next
+/// lines give the same events on every coordinator.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Remembered(Vec<u64>);
+
+impl Remembered {
+    /// The oldest first.
+    pub fn keys(&self) -> &[u64] {
+        &self.0
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn add(&mut self, keys: &[u64]) {
+        self.0.extend(keys);
+        self.0.drain(..self.0.len().saturating_sub(REMEMBERED_KEYS_MAX));
+    }
 }
 
 /// How often something went wrong.
@@ -116,6 +141,7 @@ impl State {
         cursor.lines += u64::from(progress.lines);
         cursor.events += u64::from(progress.events);
         cursor.problem.clone_from(&progress.problem);
+        cursor.remembered.add(&progress.remembered);
         if let Some((count, reason)) = &progress.unreadable {
             cursor.unreadable.add(*count, self.now, reason);
         }

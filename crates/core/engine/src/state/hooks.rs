@@ -11,6 +11,7 @@ use crate::error::Refusal;
 use crate::id::{Digest, RequestId};
 use crate::limits::{HOOK_CREDENTIALS_MAX, HOOK_RECEIPTS_MAX, HOOKS_MAX};
 use crate::state::enrolment::{not_found, within};
+use crate::state::event_log::Remembered;
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
 
@@ -32,6 +33,9 @@ pub struct Hook {
     pub events: u64,
     /// When it last accepted an event.
     pub last_event_at: Option<Timestamp>,
+    /// What its mapping remembers of the requests so far.
+    #[serde(default, skip_serializing_if = "Remembered::is_empty")]
+    pub remembered: Remembered,
     /// Requests that matched a listener are kept apart, so that a flood of others does not evict them.
     matched: Receipts,
     unmatched: Receipts,
@@ -148,6 +152,7 @@ impl State {
                     created_by: ctx.actor.person().unwrap_or_default(),
                     events: 0,
                     last_event_at: None,
+                    remembered: Remembered::default(),
                     matched: Receipts::default(),
                     unmatched: Receipts::default(),
                 };
@@ -188,6 +193,7 @@ impl State {
         let hook = self.hooks.get_mut(name).expect("taking events deletes no hook");
         hook.events += u64::from(delivery.events);
         hook.last_event_at = Some(now);
+        hook.remembered.add(&delivery.remembered);
         let receipt = Receipt {
             request: delivery.request,
             reply: reply.clone(),

@@ -60,6 +60,7 @@ fn a_delivery_is_taken_once_within_its_window_also_after_a_snapshot() {
             key: Digest([7; 32]),
             request,
             events: 1,
+            remembered: (at_ms..at_ms + 300).collect(),
         });
         apply(
             state,
@@ -76,6 +77,11 @@ fn a_delivery_is_taken_once_within_its_window_also_after_a_snapshot() {
     assert_eq!(deliver(&mut state, 999), Reply::Refused(Refusal::Stale));
     deliver(&mut state, 1_000);
     assert_eq!(state.hooks()["edr"].events, 2);
+    assert_eq!(
+        state.hooks()["edr"].remembered.keys(),
+        Vec::from_iter((88..300).chain(1_000..1_300)),
+        "the newest keys of the deliveries that were taken"
+    );
     apply(&mut state, 5_000, change(HookChange::Delete));
     assert_eq!(
         deliver(&mut state, 5_000),

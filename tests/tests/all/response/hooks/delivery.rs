@@ -205,3 +205,32 @@ fn the_mapping_of_the_manual_is_published_and_used() {
         Ok(())
     });
 }
+
+#[test]
+fn a_hooks_mapping_remembers_earlier_lines_after_a_restart() {
+    on_loopback(async |world| {
+        let site = Site::start(world, 1).await?;
+        let token = bearer(&site.secret("hook create logins --mapping sshd")?);
+        let accepted = async |message: &str| {
+            let line = format!("Jan  1 00:00:00 web-1 sshd[7]: {message}\n");
+            let post = async || {
+                let answer = site.post("logins", &line, &token)?;
+                ensure!(answer.status == 200, "{answer:?}");
+                Ok(answer.body["accepted"].clone())
+            };
+            eventually("the hook to answer", post).await
+        };
+        assert_eq!(
+            accepted("Failed password for bob from 192.0.2.9 port 22 ssh2").await?,
+            1
+        );
+        site.cordon.cluster.nodes[0].kill().await?;
+        site.cordon.cluster.launch().await?;
+        for (port, events) in [(22, 0), (23, 1)] {
+            let closed =
+                format!("Connection closed by authenticating user bob 192.0.2.9 port {port} [preauth]");
+            assert_eq!(accepted(&closed).await?, events);
+        }
+        Ok(())
+    });
+}
