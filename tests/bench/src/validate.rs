@@ -6,24 +6,9 @@ use serde_json::json;
 
 use crate::percentile;
 
-const EXAMPLES: [(&str, &str); 3] = [
-    (
-        "failed-logins",
-        include_str!("../../../library/examples/failed-logins.yaml"),
-    ),
-    (
-        "phishing-response",
-        include_str!("../../../library/examples/phishing-response.yaml"),
-    ),
-    (
-        "ransomware-response",
-        include_str!("../../../library/examples/ransomware-response.yaml"),
-    ),
-];
-
 /// Prints one line for each playbook.
 pub fn run(rounds: usize) -> anyhow::Result<()> {
-    for (name, text) in EXAMPLES.iter().chain(playbook::library::all()) {
+    for (name, text) in playbook::library::all() {
         let mut took_us = Vec::with_capacity(rounds);
         let mut steps = 0;
         for _ in 0..rounds {

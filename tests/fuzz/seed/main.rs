@@ -54,7 +54,7 @@ fn main() -> std::io::Result<()> {
         terms.extend(text.split('"').filter(|term| is_term(term)).map(str::to_owned));
     }
     fs::write(here.join("cacao.dict"), dictionary(&terms))?;
-    for folder in ["library/playbooks", "library/examples", "crates/core/playbook/tests/problems"] {
+    for folder in ["library/playbooks", "crates/core/playbook/tests/problems"] {
         for path in files(&here.join("../..").join(folder), "yaml")? {
             let text = fs::read_to_string(&path)?;
             fs::write(yaml.join(name(&path)), &text)?;

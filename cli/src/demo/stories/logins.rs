@@ -1,4 +1,5 @@
-//! Failed logins: two addresses guess passwords at a real sshd behind a gateway. One is blocked, the other gets in.
+//! Failed logins: two addresses guess passwords at a real sshd behind a gateway. One is blocked at once, the other when it
+//! gets in.
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
@@ -14,7 +15,6 @@ use super::runs::{Run, WAIT_MAX};
 use super::stage::Stage;
 use crate::demo::approvers;
 
-const PLAYBOOK: &str = include_str!("../../../../library/examples/failed-logins.yaml");
 /// An address with a bad reputation, and one without any.
 const LISTED: IpAddr = OUTSIDE_ADDRESSES[0];
 const UNLISTED: IpAddr = OUTSIDE_ADDRESSES[1];
@@ -99,7 +99,8 @@ pub(super) async fn play(world: &mut World, checks: &Checks<'_>) -> Result<()> {
         found.events.len(),
         logged,
     )?;
-    let pages = [&format!("Blocked {LISTED}"), "login succeeded after failures"];
+    let entered = format!("login succeeded after failures: {UNLISTED} got in as alice on bastion");
+    let pages = [&format!("Blocked {LISTED}"), entered.as_str()];
     stage.check_messages(
         "the on-call person was paged once for each address",
         &stage.pagerduty,
@@ -127,11 +128,7 @@ async fn set_up(world: &World, stage: &Stage<'_>, site: &Site<'_>) -> Result<()>
     stage.cordon(&["connection", "test", "bad-addresses"]).await?;
     stage.set("intel_providers", r#"["bad-addresses"]"#).await?;
     stage.set("block_ttl", &format!("{BLOCK_SECONDS}s")).await?;
-    world.write("failed-logins.yaml", PLAYBOOK)?;
-    stage
-        .cordon(&["playbook", "publish", "failed-logins.yaml"])
-        .await
-        .map(drop)
+    stage.publish("library:login-response").await
 }
 
 async fn block<'a>(stage: &'a Stage<'a>, site: &Site<'_>) -> Result<Run<'a>> {
@@ -210,6 +207,13 @@ async fn escalate<'a>(stage: &'a Stage<'a>, site: &Site<'_>) -> Result<Run<'a>> 
         .step("The next password is right. Meanwhile bob works on the same server");
     site.log_in(site.gateway, site.gateway.address(), "bob").await?;
     site.log_in(&site.attacker, UNLISTED, "alice").await?;
+    let address = UNLISTED.to_string();
+    run.step("block_intruder", "succeeded").await?;
+    checks.mentions(
+        "the address that got in is blocked before anybody approves",
+        &site.gateway.shell("nft list ruleset").await?,
+        &[&address],
+    )?;
     let [first, second] = approvers::NAMES;
     run.approve("end_sessions", first, "this is not alice").await?;
     run.request("end_sessions").await?;
@@ -230,13 +234,6 @@ async fn escalate<'a>(stage: &'a Stage<'a>, site: &Site<'_>) -> Result<Run<'a>> 
         "bob",
     )?;
 
-    let address = UNLISTED.to_string();
-    let rules = site.gateway.shell("nft list ruleset").await?;
-    checks.that(
-        "this address was escalated instead of blocked",
-        !rules.contains(&address),
-        &rules,
-    )?;
     let report = run.report().await?;
     checks.mentions(
         "the incident's report names the address, the user and the approvers",

@@ -1,4 +1,4 @@
-//! `cordon demo logins|phishing|ransomware`: the example playbooks against real servers.
+//! `cordon demo logins|phishing|ransomware`: playbooks of the library against real servers.
 //!
 //! A story changes the cluster only as users do: by configuration files, `cordon` commands, logs, mail and HTTPS. It
 //! checks each result at the server, and stops at the first check that fails.

@@ -10,7 +10,6 @@ use super::runs::{Run, WAIT_MAX};
 use super::stage::Stage;
 use crate::demo::approvers;
 
-const PLAYBOOK: &str = include_str!("../../../../library/examples/phishing-response.yaml");
 const RULES: &str =
     r#"rule macro_starts_shell { strings: $a = "AutoOpen" $b = "powershell" condition: all of them }"#;
 /// Harmless text that both the YARA rule and ClamAV recognise.
@@ -91,11 +90,7 @@ async fn set_up(world: &World, stage: &Stage<'_>) -> Result<()> {
     stage
         .cordon(&["ruleset", "publish", "maldoc", "maldoc.yar"])
         .await?;
-    world.write("phishing-response.yaml", PLAYBOOK)?;
-    stage
-        .cordon(&["playbook", "publish", "phishing-response.yaml"])
-        .await
-        .map(drop)
+    stage.publish("library:phishing-response").await
 }
 
 /// Sends the forged mail from outside, a genuine one with the same subject, and the report.

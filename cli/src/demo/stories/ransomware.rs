@@ -14,7 +14,6 @@ use super::runs::{Run, WAIT_MAX};
 use super::stage::Stage;
 use crate::demo::approvers;
 
-const PLAYBOOK: &str = include_str!("../../../../library/examples/ransomware-response.yaml");
 const RULES: &str = r#"rule ransom_note { strings: $a = "Your files are encrypted" condition: $a }"#;
 const VICTIM: &str = "files-1";
 const BACKUP_ADMIN: &str = "backup-admin-1";
@@ -141,11 +140,7 @@ async fn set_up(world: &World, stage: &Stage<'_>, backup_server: &str) -> Result
     stage
         .cordon(&["ruleset", "publish", "ransomware", "ransomware.yar"])
         .await?;
-    world.write("ransomware-response.yaml", PLAYBOOK)?;
-    stage
-        .cordon(&["playbook", "publish", "ransomware-response.yaml"])
-        .await
-        .map(drop)
+    stage.publish("library:ransomware-response").await
 }
 
 async fn check_containment(stage: &Stage<'_>, run: &Run<'_>, agents: &[AgentProcess]) -> Result<()> {

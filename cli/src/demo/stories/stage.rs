@@ -88,6 +88,13 @@ impl<'a> Stage<'a> {
         self.cordon(&["constant", "set", name, value]).await.map(drop)
     }
 
+    /// Publishes a playbook, and shows what it still lacks.
+    pub async fn publish(&self, playbook: &str) -> Result<()> {
+        let said = self.cordon(&["playbook", "publish", playbook]).await?;
+        said.lines().for_each(|line| self.checks.story.detail(line));
+        Ok(())
+    }
+
     /// Shows and runs a command of the admin, and returns its output.
     pub async fn cordon(&self, arguments: &[&str]) -> Result<String> {
         self.cordon_as(ADMIN, arguments).await

@@ -6,16 +6,16 @@ use serde_json::{Map, Value, json};
 
 const EXAMPLES: [(&str, &str); 3] = [
     (
-        "failed-logins",
-        include_str!("../../../../library/examples/failed-logins.yaml"),
+        "login-response",
+        include_str!("../../../../library/playbooks/login-response.yaml"),
     ),
     (
         "phishing-response",
-        include_str!("../../../../library/examples/phishing-response.yaml"),
+        include_str!("../../../../library/playbooks/phishing-response.yaml"),
     ),
     (
         "ransomware-response",
-        include_str!("../../../../library/examples/ransomware-response.yaml"),
+        include_str!("../../../../library/playbooks/ransomware-response.yaml"),
     ),
 ];
 

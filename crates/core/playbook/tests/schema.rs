@@ -4,9 +4,9 @@ use jsonschema::Validator;
 use serde_json::{Value, json};
 
 const EXAMPLES: [&str; 3] = [
-    include_str!("../../../../library/examples/failed-logins.yaml"),
-    include_str!("../../../../library/examples/phishing-response.yaml"),
-    include_str!("../../../../library/examples/ransomware-response.yaml"),
+    include_str!("../../../../library/playbooks/login-response.yaml"),
+    include_str!("../../../../library/playbooks/phishing-response.yaml"),
+    include_str!("../../../../library/playbooks/ransomware-response.yaml"),
 ];
 const FAILED_LOGINS: &str = EXAMPLES[0];
 const RANSOMWARE: &str = EXAMPLES[2];
@@ -32,7 +32,7 @@ fn problems(validator: &Validator, playbook: &Value) -> Vec<String> {
 fn what_compiles_is_taken() {
     let validator = validator();
     let library = playbook::library::all().iter().map(|(_, text)| *text);
-    for text in EXAMPLES.into_iter().chain(library).chain([WHOLE]) {
+    for text in library.chain([WHOLE]) {
         playbook::compile(text).expect("it compiles");
         let found = problems(&validator, &read(text));
         assert!(found.is_empty(), "{}\n{text}", found.join("\n"));
@@ -109,8 +109,12 @@ fn slips_are_refused() {
         (RANSOMWARE, "type: list<host>", "type: list<hosts>"),
         (RANSOMWARE, "on_failure: continue", "on_failure: ignore"),
         (RANSOMWARE, "needs: [isolate.done]", "needs: [isolate.ended]"),
-        (RANSOMWARE, "\"slack:#incidents\"", "\"smoke:#incidents\""),
-        (RANSOMWARE, "version: 5\n", ""),
+        (
+            RANSOMWARE,
+            "notify: {to: [",
+            "notify: {to: [\"smoke:#incidents\", ",
+        ),
+        (RANSOMWARE, "version: 6\n", ""),
         (RANSOMWARE, "on_conflict: drop_item", "on_conflict: drop"),
         (
             RANSOMWARE,

@@ -22,13 +22,6 @@ fn every_case_passes_and_every_branch_is_taken() {
     assert!(wrong.is_empty(), "\n{wrong}");
 }
 
-#[test]
-fn so_it_is_with_the_examples() {
-    let (suites, wrong) = all_tried("examples");
-    assert!(suites > 0);
-    assert!(wrong.is_empty(), "\n{wrong}");
-}
-
 /// How many playbooks a folder has, and what is wrong with them and their tests; empty: nothing.
 fn all_tried(name: &str) -> (usize, String) {
     let mut paths: Vec<_> = std::fs::read_dir(folder(name))

@@ -162,24 +162,10 @@ fn names_are_names() {
     }
 }
 
-/// Every playbook of ours: the library, the examples, and one that `exported.json` shows.
+/// Every playbook of ours: the library, and one that `exported.json` shows.
 fn ours() -> Vec<(&'static str, &'static str)> {
     let mut all = playbook::library::all().to_vec();
-    all.extend([
-        (
-            "failed-logins",
-            include_str!("../../../../library/examples/failed-logins.yaml"),
-        ),
-        (
-            "phishing-response",
-            include_str!("../../../../library/examples/phishing-response.yaml"),
-        ),
-        (
-            "ransomware-response",
-            include_str!("../../../../library/examples/ransomware-response.yaml"),
-        ),
-        ("exported", EXPORTED),
-    ]);
+    all.push(("exported", EXPORTED));
     all
 }
 

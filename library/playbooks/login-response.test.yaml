@@ -1,5 +1,5 @@
-# Every branch of failed-logins.
-playbook: failed-logins
+# Every branch of login-response.
+playbook: login-response
 fleet:
   gw: {labels: {role: gateway}}
   bastion: {labels: {role: ssh-server}}
@@ -11,6 +11,7 @@ fakes:
   logins: {output: {events: []}}
   assets: {output: {hosts: []}}
   block: {output: {address: 203.0.113.9, blocked: true}}
+  block_intruder: {output: {address: 203.0.113.9, blocked: true}}
   verify_block: {output: {events: []}}
   incident: {output: {id: INC-1}}
   early_incident: {output: {id: INC-1}}
@@ -97,7 +98,10 @@ cases:
       run: succeeded
       steps: {block: skipped, watch: skipped}
       approvals: {end_sessions: {status: approved, quorum: 2, times: 1}}
-      asked: [{step: end_sessions, host: bastion, with: {user: ann}, times: 1}]
+      asked:
+        - {step: end_sessions, host: bastion, with: {user: ann}, times: 1}
+        - {step: block_intruder, host: gw, with: {address: 203.0.113.9}, times: 1}
+      notified: [{to: "pagerduty:soc", text: "203.0.113.9 got in as ann on bastion", times: 1}]
       outputs: {action: escalate, why: login succeeded after failures}
 
   a login during the watch is escalated at once:
@@ -116,6 +120,43 @@ cases:
     fakes: {intel: *bad, logins: *found, tell_on_call: {error: unavailable}, page: {error: unavailable}}
     people: *agree
     expect: {run: succeeded, steps: {block: succeeded, page: failed, end_sessions: succeeded}, outputs: {action: escalate}}
+
+  settings choose the hosts and the pager:
+    config: {gateways: [bastion, site=nowhere], ssh_servers: role=ssh-server, pager: "email:soc@example.org", intel_providers: [misp]}
+    fakes: *entered
+    people: *agree
+    expect:
+      run: succeeded
+      asked: [{step: block_intruder, host: bastion, times: 1}, {step: block_intruder, times: 1}]
+      notified: [{to: "email:soc@example.org", times: 1}, {to: "pagerduty:soc", times: 0}]
+
+  one of our own hosts that got in is not blocked, and the page says so:
+    fakes: {earlier_logins: *found, logins: *found, assets: {output: {hosts: [{name: wks-7}]}}}
+    people: *agree
+    expect: {run: succeeded, steps: {block_intruder: skipped}, notified: [{text: it is not blocked now, times: 1}]}
+
+  sessions end although the intruder cannot be blocked:
+    fakes: {earlier_logins: *found, logins: *found, block_intruder: {error: not_permitted}}
+    people: *agree
+    expect: {run: succeeded, steps: {end_sessions: succeeded}, notified: [{text: is NOT blocked, times: 1}]}
+
+  a partner that got in is blocked after approval:
+    inputs: {ip: 192.0.2.80}
+    fakes: *entered
+    people: {block_intruder: {by: net, approve: they know}, end_sessions: &both [{by: ida, approve: an intruder}, {by: ivo, approve: agreed}]}
+    expect: {run: succeeded, steps: {block_intruder: succeeded}, approvals: {block_intruder: approved}}
+
+  a partner that got in is not blocked after a denial:
+    inputs: {ip: 192.0.2.80}
+    fakes: {earlier_logins: *found, logins: *found, tell_not_blocked: {error: unavailable}}
+    people: {block_intruder: {by: net, deny: we call them}, end_sessions: *both}
+    expect: {run: succeeded, approvals: {block_intruder: denied}, steps: {tell_not_blocked: failed}}
+
+  a partner that got in is not blocked if nobody answers:
+    inputs: {ip: 192.0.2.80}
+    fakes: *entered
+    people: *agree
+    expect: {run: succeeded, approvals: {block_intruder: expired}, notified: [{text: is NOT blocked, times: 1}]}
 
   sessions stay if nobody answers:
     fakes: *entered

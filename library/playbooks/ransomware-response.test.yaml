@@ -72,6 +72,12 @@ cases:
       asked: [{step: block_upstream, with: {connection: core-switch, method: PUT, path: /v1/quarantine/a3}, times: 1}]
       outputs: {isolated: [a1, a2], not_isolated: [a3]}
 
+  settings choose the recipients, and a switch is optional:
+    config: {switch: null, pager: "email:soc@example.org", chat: "teams:soc"}
+    expect:
+      run: succeeded
+      notified: [{to: "email:soc@example.org", times: 1}, {to: "teams:soc", times: 1}, {to: "pagerduty:soc", times: 0}]
+
   where most do not answer it fails, and says so:
     fakes: {isolate: [{host: a1, output: {isolated: true, ruleset_sha256: *hash}}, {error: not_permitted}]}
     expect:
