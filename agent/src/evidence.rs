@@ -366,6 +366,8 @@ fn read(
         size_bytes: outgoing.at,
         read_at_ms: now_ms(),
         changed_during_read,
+        // Lists and logs have no absolute path. They are files in the agent's memory.
+        metadata: upload.path.starts_with(b"/").then(|| wire_metadata(before)),
     };
     outgoing.send(v1::EvidenceChunk {
         header: None,
@@ -373,6 +375,28 @@ fn read(
         trailer: Some(trailer),
     })?;
     Ok(changed_during_read)
+}
+
+fn wire_metadata(metadata: &Metadata) -> v1::FileMetadata {
+    let ms = |seconds: i64, nanoseconds: i64| {
+        seconds
+            .saturating_mul(1_000)
+            .saturating_add(nanoseconds / 1_000_000)
+    };
+    let created = metadata
+        .created()
+        .ok()
+        .and_then(|at| jiff::Timestamp::try_from(at).ok());
+    v1::FileMetadata {
+        uid: metadata.uid(),
+        gid: metadata.gid(),
+        mode: metadata.mode() & 0o7777,
+        inode: metadata.ino(),
+        accessed_ms: ms(metadata.atime(), metadata.atime_nsec()),
+        modified_ms: ms(metadata.mtime(), metadata.mtime_nsec()),
+        changed_ms: ms(metadata.ctime(), metadata.ctime_nsec()),
+        created_ms: created.map(jiff::Timestamp::as_millisecond),
+    }
 }
 
 /// Takes the bytes of an upload: hashes all, and sends those that the coordinator does not hold yet.

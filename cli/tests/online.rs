@@ -301,6 +301,10 @@ macro_rules! unasked {
                 Ok(Response::new(TestPolicyReply { allowed, why: "by role".into(), notes: Vec::new() }))
             }
 
+            async fn check_playbooks(&self, _: Request<CheckPlaybooksRequest>) -> Result<Response<CheckPlaybooksReply>, Status> {
+                Ok(Response::new(CheckPlaybooksReply::default()))
+            }
+
             async fn set_policy(&self, request: Request<SetPolicyRequest>) -> Result<Response<GetPolicyReply>, Status> {
                 self.refuse()?;
                 Ok(Response::new(GetPolicyReply { policy: request.into_inner().change, ..GetPolicyReply::default() }))
@@ -377,6 +381,9 @@ unasked! {
     list_sources(ListSourcesRequest) -> ListSourcesReply;
     list_incidents(ListIncidentsRequest) -> ListIncidentsReply;
     get_incident(GetIncidentRequest) -> GetIncidentReply;
+    open_incident(OpenIncidentRequest) -> ChangeIncidentReply;
+    attach_runs(AttachRunsRequest) -> ChangeIncidentReply;
+    plan_export(PlanExportRequest) -> PlanExportReply;
     change_incident(ChangeIncidentRequest) -> ChangeIncidentReply;
     get_incident_report(GetIncidentReportRequest) -> GetIncidentReportReply;
     get_accuracy(GetAccuracyRequest) -> GetAccuracyReply;

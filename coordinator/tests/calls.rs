@@ -193,6 +193,7 @@ async fn start(cluster: &Cluster, at: usize, playbook: &str) -> String {
     let operator = cluster.operator(at).await;
     let request = v1::StartRunRequest {
         break_glass: None,
+        incident_id: String::new(),
         playbook_yaml: playbook.into(),
         inputs_json: "{}".into(),
         request_id: uuid::Uuid::now_v7().to_string(),
@@ -388,6 +389,7 @@ steps:
     let operator = cluster.operator(0).await;
     let request = v1::StartRunRequest {
         break_glass: None,
+        incident_id: String::new(),
         playbook_yaml: many.into(),
         inputs_json: serde_json::json!({"all": (0..300).collect::<Vec<_>>()}).to_string(),
         request_id: uuid::Uuid::now_v7().to_string(),

@@ -339,6 +339,7 @@ async fn an_approver_can_see_every_task_and_that_the_clock_stands_still() {
     let operator = cluster.operator(0).await;
     let start = v1::StartRunRequest {
         break_glass: None,
+        incident_id: String::new(),
         playbook_yaml: ASKS.into(),
         inputs_json: serde_json::json!({"numbers": (0..1_001).collect::<Vec<_>>()}).to_string(),
         request_id: uuid::Uuid::now_v7().to_string(),
@@ -400,6 +401,7 @@ async fn a_request_is_not_in_the_way_of_its_own_repeat() {
     let mut operator = cluster.operator(0).await;
     let start = |hosts: &[&str]| v1::StartRunRequest {
         break_glass: None,
+        incident_id: String::new(),
         playbook_yaml: LOCKED.into(),
         inputs_json: serde_json::json!({"hosts": hosts}).to_string(),
         request_id: uuid::Uuid::now_v7().to_string(),

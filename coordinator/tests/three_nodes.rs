@@ -35,6 +35,7 @@ fn chunks(key: &v1::AttemptKey, offset: usize, content: &[u8], whole: bool) -> V
         size_bytes: content.len() as u64,
         read_at_ms: 1_000,
         changed_during_read: false,
+        metadata: None,
     };
     let end = if whole { content.len() } else { content.len() / 2 };
     let mut chunks = vec![v1::EvidenceChunk {
@@ -211,6 +212,7 @@ async fn a_leader_without_room_hands_over_and_a_majority_without_refuses_runs() 
     let agent = cluster.enroll(0, "web-1").await;
     let asked = || v1::StartRunRequest {
         break_glass: None,
+        incident_id: String::new(),
         playbook_yaml: COLLECT.into(),
         inputs_json: serde_json::json!({"hosts": [&agent.id]}).to_string(),
         request_id: uuid::Uuid::now_v7().to_string(),
@@ -274,6 +276,7 @@ async fn a_disk_without_room_refuses_runs_and_evidence_and_nothing_else() {
         loop {
             let asked = v1::StartRunRequest {
                 break_glass: None,
+                incident_id: String::new(),
                 playbook_yaml: COLLECT.into(),
                 inputs_json: serde_json::json!({"hosts": ["web-1"]}).to_string(),
                 request_id: uuid::Uuid::now_v7().to_string(),

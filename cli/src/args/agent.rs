@@ -62,6 +62,8 @@ pub enum Agent {
         /// Contain without approval, if the policy allows it. Approvers are notified, and another person must review it.
         #[arg(long, value_name = "REASON")]
         break_glass: Option<String>,
+        #[command(flatten)]
+        incident: super::InIncident,
         /// Do not ask for confirmation.
         #[arg(long)]
         confirm: bool,
@@ -78,6 +80,8 @@ pub enum Agent {
         /// Why, in at least 8 characters.
         #[arg(long)]
         reason: String,
+        #[command(flatten)]
+        incident: super::InIncident,
         /// Do not ask for confirmation.
         #[arg(long)]
         confirm: bool,

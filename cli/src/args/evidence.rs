@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::path::PathBuf;
 
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 use values::Kind;
 
 use super::example;
@@ -34,6 +34,13 @@ pub enum Evidence {
         #[arg(long)]
         zip: bool,
     },
+    /// Write the evidence of an incident or a run as one signed tar archive.
+    ///
+    /// It has the files by host and path, their metadata and custody, the report, and how to verify it all with
+    /// sha256sum and openssl. The exit code is 1 if a file could not be read; the archive then names it. See
+    /// docs/guides/incidents.md#export.
+    #[command(after_help = example("cordon evidence export --incident INC-1"))]
+    Export(ExportEvidence),
     /// Read every copy again and compare its hash.
     ///
     /// The exit code is 1 if a copy is missing or damaged.
@@ -41,6 +48,19 @@ pub enum Evidence {
         #[arg(value_parser = sha256)]
         sha256: String,
     },
+}
+
+#[derive(Debug, Args)]
+pub struct ExportEvidence {
+    /// The incident, such as INC-7.
+    #[arg(long, env = "CORDON_INCIDENT", hide_env_values = true, value_name = "ID")]
+    pub incident: Option<String>,
+    /// Only this run and its child runs, instead of an incident.
+    #[arg(long, value_name = "ID")]
+    pub run: Option<String>,
+    /// A new file to write to [default: INC-7.tar or run-ID.tar]
+    #[arg(long, value_name = "FILE")]
+    pub to: Option<PathBuf>,
 }
 
 /// The canonical spelling. Each command refuses other text itself, with its own exit code.

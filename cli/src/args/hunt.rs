@@ -36,6 +36,8 @@ pub(crate) struct Hunt {
     /// Allow "not found" although some values of the list could not be read.
     #[arg(long)]
     pub accept_unread: bool,
+    #[command(flatten)]
+    pub incident: super::InIncident,
     /// With --run: show the result so far.
     #[arg(long, requires = "run", conflicts_with = "files")]
     pub no_wait: bool,

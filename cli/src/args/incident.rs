@@ -1,11 +1,73 @@
 //! The arguments of `incident` and `allowlist`.
 
-use clap::{ArgGroup, Subcommand, builder::NonEmptyStringValueParser, builder::PossibleValue};
+use clap::{ArgGroup, Args, Subcommand, builder::NonEmptyStringValueParser, builder::PossibleValue};
 
 use super::{example, time::moment_ms};
 
+/// The incident of a command that starts a run.
+#[derive(Clone, Debug, Default, Args)]
+pub struct InIncident {
+    /// The incident that the run belongs to, such as INC-7. An empty value means none.
+    #[arg(long, env = "CORDON_INCIDENT", hide_env_values = true, value_name = "ID")]
+    incident: Option<String>,
+}
+
+impl InIncident {
+    pub fn id(&self) -> Option<&str> {
+        self.incident
+            .as_deref()
+            .map(str::trim)
+            .filter(|id| !id.is_empty())
+    }
+}
+
+#[derive(Debug, Args)]
+pub struct OpenIncident {
+    /// One line for people.
+    pub title: String,
+    /// A host that it is about. The incident offers the runs that touched it.
+    #[arg(long = "host", value_name = "HOST", value_delimiter = ',')]
+    pub hosts: Vec<String>,
+    /// What kind it is, such as ransomware or phishing.
+    #[arg(long, default_value = "other")]
+    pub category: String,
+    /// How severe it is [default: medium]
+    #[arg(long, ignore_case = true, value_parser = ["informational", "low", "medium", "high", "critical", "fatal"])]
+    pub severity: Option<String>,
+    /// How soon somebody must react.
+    #[arg(long, ignore_case = true, value_parser = ["P1", "P2", "P3", "P4"])]
+    pub priority: Option<String>,
+    /// The person or team in charge.
+    #[arg(long)]
+    pub owner: Option<String>,
+    /// A longer description.
+    #[arg(long, value_name = "TEXT")]
+    pub description: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct AttachRuns {
+    /// The runs. The incident may come before them, as INC-7.
+    #[arg(value_name = "RUN", required_unless_present = "offered")]
+    pub runs: Vec<String>,
+    /// Attach the runs that `cordon incident show` offers.
+    #[arg(long)]
+    pub offered: bool,
+    #[command(flatten)]
+    pub incident: InIncident,
+}
+
 #[derive(Debug, Subcommand)]
 pub enum Incident {
+    /// Open an incident.
+    ///
+    /// Runs belong to it if they start with --incident or CORDON_INCIDENT, or if you attach them. See
+    /// docs/guides/incidents.md#by-hand.
+    #[command(after_help = example(r#"cordon incident open "Reverse shell on web-2" --host web-2 --severity high"#))]
+    Open(OpenIncident),
+    /// Add runs to an incident, for good. If no incident is named and only one is open, that one is meant.
+    #[command(after_help = example("cordon incident attach INC-7 $RUN\ncordon incident attach INC-7 --offered"))]
+    Attach(AttachRuns),
     /// List the open incidents, the newest first.
     ///
     /// See docs/guides/incidents.md.
@@ -25,6 +87,8 @@ pub enum Incident {
         limit: u32,
     },
     /// Show an incident with its runs, observables, evidence, tasks and timeline.
+    ///
+    /// It also offers the other runs that touched its hosts.
     #[command(after_help = example("cordon incident show INC-7"))]
     Show {
         /// INC-7, or 7.

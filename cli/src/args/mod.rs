@@ -102,8 +102,8 @@ pub enum Command {
     /// Show the cluster's status.
     ///
     /// Shows the leader, coordinators with problems, the numbers of agents and active runs, and who you are. It also
-    /// says when the cluster is stopped, when roles are off, and when a coordinator or agent runs an unoptimised
-    /// build. It needs no role. See docs/guides/operations.md#a-coordinator-with-a-bad-disk-or-a-wrong-clock.
+    /// says when the cluster is stopped, when roles are off, when a coordinator or agent runs an unoptimised build,
+    /// and what armed playbooks lack. It needs no role. See docs/guides/operations.md#a-coordinator-with-a-bad-disk-or-a-wrong-clock.
     Status,
     /// Check your certificate and clock, the way to each coordinator, and the versions.
     ///
@@ -168,7 +168,7 @@ pub enum Command {
     /// Manage the roles that may approve requests and answer questions.
     #[command(subcommand)]
     Role(Role),
-    /// See, assign and close incidents, and print their reports.
+    /// Open, assign and close incidents, and print their reports.
     #[command(subcommand)]
     Incident(Incident),
     /// Manage the values that playbooks may never block.

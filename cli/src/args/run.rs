@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
 
-use super::{example, time::moment_ms};
+use super::{InIncident, example, time::moment_ms};
 
 #[derive(Debug, Subcommand)]
 pub enum Run {
@@ -115,6 +115,8 @@ pub struct Start {
     /// Contain without approval, if the policy allows it. Approvers are notified, and another person must review it.
     #[arg(long, value_name = "REASON")]
     pub break_glass: Option<String>,
+    #[command(flatten)]
+    pub incident: InIncident,
     /// Follow the run until it ends. The exit code is 1 unless it succeeded.
     #[arg(long)]
     pub watch: bool,

@@ -43,16 +43,18 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
             ttl,
             allow,
             break_glass,
+            incident,
             confirm,
         } => {
             let asked = isolation(&hosts, &reason, ttl, &allow);
-            return start(out, client, asked, break_glass, confirm).await;
+            return start(out, client, asked, break_glass, incident, confirm).await;
         }
         Agent::Release {
             hosts,
             reason,
+            incident,
             confirm,
-        } => return start(out, client, release(&hosts, &reason), None, confirm).await,
+        } => return start(out, client, release(&hosts, &reason), None, incident, confirm).await,
         Agent::Confirm { ids, all, confirm } => {
             let ids = match all {
                 true => unconfirmed(client, confirm).await?,
@@ -118,12 +120,14 @@ async fn start(
     client: &mut Client,
     asked: PlanArgs,
     break_glass: Option<String>,
+    incident: crate::args::InIncident,
     confirm: bool,
 ) -> Result<u8> {
     let start = Start {
         asked,
         plan: None,
         break_glass,
+        incident,
         watch: true,
         confirm,
     };

@@ -1,5 +1,8 @@
-//! `evidence list|get|verify`.
+//! `evidence list|get|verify|export`.
 
+mod archive;
+mod export;
+mod names;
 mod zip;
 
 use std::{
@@ -10,7 +13,7 @@ use std::{
 };
 
 use client::{Api, Client, view};
-use proto::v1::{ListEvidenceRequest, VerifyEvidenceRequest};
+use proto::v1::{EvidenceRecord, ListEvidenceRequest, VerifyEvidenceRequest};
 use sha2::{Digest, Sha256};
 
 use self::zip::{PASSWORD, Zip};
@@ -38,18 +41,32 @@ pub async fn run(out: Output, client: &mut Client, command: Evidence) -> Result<
                 ListEvidenceRequest {
                     run_id: run,
                     agent_id: agent,
+                    skip: 0,
                 },
             )
             .await
         }
         Evidence::Get { sha256, to, zip } => get(out, client, &sha256, &to, zip).await,
+        Evidence::Export(args) => export::run(out, client, args).await,
         Evidence::Verify { sha256 } => verify(out, client, sha256).await,
     }
 }
 
+/// The records of all pages.
+async fn records(client: &mut Client, mut request: ListEvidenceRequest) -> Result<Vec<EvidenceRecord>> {
+    let mut records = Vec::new();
+    loop {
+        let page = client.call(Api::list_evidence, &request).await?;
+        request.skip += page.records.len() as u32;
+        records.extend(page.records);
+        if !page.more {
+            return Ok(records);
+        }
+    }
+}
+
 async fn list(out: Output, client: &mut Client, request: ListEvidenceRequest) -> Result<u8> {
-    let reply = client.call(Api::list_evidence, &request).await?;
-    let records: Vec<view::Evidence> = view::list(&reply.records);
+    let records: Vec<view::Evidence> = view::list(&records(client, request).await?);
     let columns = [
         column::id("sha256"),
         column::text("size"),

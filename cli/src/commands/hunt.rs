@@ -137,7 +137,8 @@ async fn start(client: &mut Client, args: &Hunt, list: List) -> Result<String> {
         .extend(given.map(|(name, value)| (name.to_owned(), value)));
     let yaml = playbook::read(PLAYBOOK)?;
     let checked = playbook::check(PLAYBOOK, &yaml)?;
-    let request = plan::Request::new(client, yaml, checked, inputs).await?;
+    let mut request = plan::Request::new(client, yaml, checked, inputs).await?;
+    request.incident_id = super::incident::for_run(client, &args.incident).await?;
     let plan = plan::fetch(client, &request).await.map_err(explain_targets)?;
     warn(&plan.warnings);
     let id = runs::submit(client, request, plan.plan_sha256).await?.run_id;

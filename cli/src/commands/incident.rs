@@ -1,10 +1,13 @@
-//! `incident list|show|assign|note|task|close|report|accuracy`.
+//! `incident list|show|assign|note|task|close|report|accuracy`. `by_hand` has `open` and `attach`.
+
+mod by_hand;
 
 use client::{Api, Client, request_id, view};
 use proto::v1;
 use report::Overview;
 use serde_json::Value;
 
+pub(super) use self::by_hand::{for_run, is_id};
 use super::warn;
 use crate::{
     args::Incident,
@@ -15,6 +18,8 @@ use crate::{
 
 /// The pieces of evidence that `show` prints for people.
 const EVIDENCE_SHOWN: usize = 20;
+/// The same for hosts.
+const HOSTS_SHOWN: usize = 20;
 
 client::view! {
     struct Report(request: &v1::GetIncidentReportRequest, text: &str) {
@@ -24,6 +29,8 @@ client::view! {
 
 pub async fn run(out: Output, client: &mut Client, command: Incident) -> Result<u8> {
     match command {
+        Incident::Open(args) => by_hand::open(out, client, args).await,
+        Incident::Attach(args) => by_hand::attach(out, client, args).await,
         Incident::List {
             all,
             category,
@@ -100,16 +107,32 @@ async fn list(out: Output, client: &mut Client, mut request: v1::ListIncidentsRe
 }
 
 async fn show(out: Output, client: &mut Client, id: String) -> Result<()> {
+    let (incident, json) = get(client, id).await?;
+    out.one(&describe(out, incident), &json)
+}
+
+/// An incident, and the same as the cluster wrote it.
+async fn get(client: &mut Client, id: String) -> Result<(Overview, view::Json)> {
     let request = v1::GetIncidentRequest { id };
     let reply = client.call(Api::get_incident, &request).await?;
     let incident: Overview = serde_json::from_str(&reply.incident_json).map_err(|error| {
         CliError::invalid(format!("the incident cannot be read: {error}"))
             .with_hint("use the `cordon` of the cluster's version")
     })?;
-    out.one(&describe(out, incident), &view::Json::new(&reply.incident_json))
+    Ok((incident, view::Json::new(&reply.incident_json)))
 }
 
 fn describe(out: Output, incident: Overview) -> String {
+    let offer = by_hand::offer(out, &incident);
+    let mut hosts: Vec<_> = incident
+        .hosts
+        .iter()
+        .take(HOSTS_SHOWN)
+        .map(ToString::to_string)
+        .collect();
+    if let more @ 1.. = incident.hosts_total.saturating_sub(HOSTS_SHOWN) {
+        hosts.push(format!("and {more} more"));
+    }
     let mut text = out.fields(&[
         ("incident", incident.id),
         ("title", incident.title),
@@ -123,6 +146,7 @@ fn describe(out: Output, incident: Overview) -> String {
         ("severity", incident.severity.as_str().to_owned()),
         ("priority", incident.priority.unwrap_or_default()),
         ("owner", incident.owner.unwrap_or_default()),
+        ("hosts", hosts.join(", ")),
         ("opened", moment(incident.opened_at_ms)),
         ("closed", moment(incident.closed_at_ms.unwrap_or(0))),
         (
@@ -169,7 +193,7 @@ fn describe(out: Output, incident: Overview) -> String {
         .into_iter()
         .map(|entry| vec![moment(entry.at_ms), entry.by, entry.text]);
     table(&["time", "by", "change"], timeline.collect());
-    text
+    text + &offer
 }
 
 /// Changes an incident by the parameters of `incident.update` that are not null.
@@ -211,6 +235,7 @@ async fn report(
         id,
         format: format.unwrap_or_else(|| default.to_owned()),
         sections,
+        run_id: String::new(),
     };
     let text = client.call(Api::get_incident_report, &request).await?.text;
     // Every format is free of control characters.

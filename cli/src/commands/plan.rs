@@ -34,6 +34,8 @@ pub struct Request {
     pub notes: Vec<String>,
     /// The reason to contain without approval.
     pub break_glass: Option<String>,
+    /// The incident that the run starts in; empty: none.
+    pub incident_id: String,
     loops: Loops,
 }
 
@@ -98,6 +100,7 @@ impl Request {
             inputs_json,
             notes,
             break_glass: None,
+            incident_id: String::new(),
             loops: checked.loops,
         })
     }

@@ -43,8 +43,20 @@ pub async fn publish(out: Output, client: &mut Client, name: &str, note: String)
     for warning in &published.warnings {
         let _ = writeln!(text, "warning: {}", clean(warning));
     }
+    if !published.lacks.is_empty() {
+        text += &unready(&published.name, published.version, &published.lacks);
+    }
     out.one(&text, &view::Playbook::new(&published))?;
     Ok(exit_codes::OK)
+}
+
+/// What an armed playbook lacks, for people.
+pub(super) fn unready(name: &str, version: u32, lacks: &[String]) -> String {
+    let mut text = format!("NOT READY: {} version {version} is armed, but:\n", clean(name));
+    for lack in lacks {
+        let _ = writeln!(text, "  {}", clean(lack));
+    }
+    text
 }
 
 /// Lists the newest version of each playbook, or all versions of one playbook, newest first.

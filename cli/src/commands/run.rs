@@ -54,6 +54,7 @@ pub async fn run(out: Output, client: &mut Client, command: Run) -> Result<u8> {
 pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> {
     let mut request = plan::prepare(client, &args.asked).await?;
     request.break_glass.clone_from(&args.break_glass);
+    request.incident_id = super::incident::for_run(client, &args.incident).await?;
     super::lists::show(&request.notes);
     let plan = plan::fetch(client, &request).await?;
     let asks = !args.confirm && !plan.above_observe.is_empty();
@@ -116,10 +117,16 @@ pub(super) async fn submit(
         request_id: request_id(),
         plan_sha256,
         break_glass: request.break_glass,
+        incident_id: request.incident_id,
     };
-    Ok(view::StartedRun::new(
-        &client.call(Api::start_run, &request).await?,
-    ))
+    let reply = client.call(Api::start_run, &request).await?;
+    if reply.incident_id != request.incident_id {
+        let (run, incident) = (&reply.run_id, &request.incident_id);
+        super::warn(&[format!(
+            "this coordinator is too old to start a run in an incident: after its upgrade, run `cordon incident attach {incident} {run}`"
+        )]);
+    }
+    Ok(view::StartedRun::new(&reply))
 }
 
 /// Confirms a run that does more than observe. The operator must type the number of hosts, so that nobody approves a

@@ -1,21 +1,34 @@
 //! `status`: a summary of the cluster's health.
 
-use client::{Client, view};
+use client::{Api, Client, view};
+use proto::v1::CheckPlaybooksRequest;
 
-use super::{cluster, guards, stop, user::ROLES_OFF};
+use super::{cluster, guards, published, stop, user::ROLES_OFF};
 use crate::{
     error::Result,
     exit_codes,
     output::{Output, clean, plural},
 };
 
+client::view! {
+    struct Shown(status: view::Status, unready: Vec<view::UnreadyPlaybook>) {
+        #[serde(flatten)] status: view::Status = status,
+        unready_playbooks: Vec<view::UnreadyPlaybook> = unready,
+    }
+}
+
 pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
     let status = client.status().await?;
-    // If this call fails, the status is still printed, with the failure as a problem.
+    let mut unready: Vec<view::UnreadyPlaybook> = Vec::new();
+    // If these calls fail, the status is still printed, with the failure as a problem.
     let (mut problems, unoptimised) = match cluster::get(client).await {
         Ok(cluster) => {
             let mut problems = cluster::problems(&cluster.members);
             problems.extend(cluster::connection_problems(&cluster));
+            match client.call(Api::check_playbooks, &CheckPlaybooksRequest {}).await {
+                Ok(reply) => unready = view::list(&reply.playbooks),
+                Err(error) => problems.push(format!("cannot check the armed playbooks: {error}")),
+            }
             (problems, cluster.unoptimised)
         }
         Err(error) => (
@@ -87,6 +100,10 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
         let (id, sentence) = (review.id, clean(&review.sentence));
         text += &format!("\nNOT REVIEWED: {sentence}\n  cordon approval show {id}\n");
     }
-    out.one(&text, &status)?;
+    for playbook in &unready {
+        text.push('\n');
+        text += &published::unready(&playbook.name, playbook.version, &playbook.lacks);
+    }
+    out.one(&text, &Shown::new(status, unready))?;
     Ok(exit_codes::OK)
 }

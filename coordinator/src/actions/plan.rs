@@ -5,31 +5,66 @@ use std::collections::BTreeMap;
 use connect::{CallError, Connections};
 use engine::plan::Plan;
 use expr::eval::Scope;
-use playbook::manifest::{Kind, OnFailure, Step, Template};
+use playbook::manifest::{Kind, Manifest, OnFailure, Step, Template};
 use serde_json::Value;
 
 use super::notify;
 
+/// The parameters besides `connection` that name connections, by action.
+const HELPERS: [(&str, &str); 3] = [
+    ("intel.lookup", "providers"),
+    ("file.scan", "clamd"),
+    ("file.scan", "hash_lookup"),
+];
+/// Without a `connection`, this action takes the only one that provides it.
+const AUTHENTICATE: &str = "email.authenticate";
+
 /// Returns warnings about a plan's calls and messages. Values known only at run time are not checked.
 pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
+    warnings_of(connections, &plan.manifest, &plan.inputs, &plan.config)
+}
+
+/// The same for a playbook that has no plan. `inputs` may lack some.
+pub(crate) fn warnings_of(
+    connections: &Connections,
+    manifest: &Manifest,
+    inputs: &Value,
+    config: &Value,
+) -> Vec<String> {
     let mut scope = Scope::new();
-    scope.bind("inputs", &plan.inputs);
-    scope.bind("config", &plan.config);
-    let known = |template: &Template| match scope.preview(template) {
+    scope.bind("inputs", inputs);
+    scope.bind("config", config);
+    let as_known = |value: Value| match value {
         Value::String(text) if !text.contains("${") => Some(text),
         _ => None,
+    };
+    let known = |template: &Template| as_known(scope.preview(template));
+    // Every mail address takes the same connection.
+    let recipient = |template: &Template| match scope.preview(template) {
+        Value::String(text) if text.starts_with("email:") => Some(text),
+        other => as_known(other),
     };
     let is_skipped = |step: &&Step| {
         let when = step.when.clone().map(Template::Expression);
         when.is_some_and(|when| scope.preview(&when) == Value::Bool(false))
     };
-    let steps = plan.manifest.steps.iter().chain(&plan.manifest.finally);
+    let steps = manifest.steps.iter().chain(&manifest.finally);
     let mut all = Vec::new();
     for step in steps.filter(|step| !is_skipped(step)) {
-        let calls = calls(step).filter_map(|(action, with)| {
-            connections
-                .provider(&known(with.get("connection")?)?, action)
-                .err()
+        let helpers = calls(step)
+            .flat_map(|(action, with)| {
+                let named = HELPERS.iter().filter(move |(of, _)| of == action);
+                named.filter_map(|(_, parameter)| with.get(*parameter))
+            })
+            .flat_map(|template| match scope.preview(template) {
+                Value::Array(names) => names,
+                name => vec![name],
+            })
+            .filter_map(|name| connections.get(&as_known(name)?).err());
+        let calls = calls(step).filter_map(|(action, with)| match with.get("connection") {
+            Some(name) => connections.provider(&known(name)?, action).err(),
+            None if action == AUTHENTICATE => connections.choose(None, action).err(),
+            None => None,
         });
         let inverse = inverse(step).and_then(|(action, inverse, connection)| {
             let connection = known(connection)?;
@@ -38,8 +73,8 @@ pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
             error.message.push_str(", so a rollback cannot undo this step");
             Some(error)
         });
-        let messages = messages(step).filter_map(|to| notify::route(connections, &known(to)?).err());
-        for CallError { code, message, .. } in calls.chain(inverse).chain(messages) {
+        let messages = messages(step).filter_map(|to| notify::route(connections, &recipient(to)?).err());
+        for CallError { code, message, .. } in calls.chain(helpers).chain(inverse).chain(messages) {
             let warning = format!("step {}: {code}: {message}", step.name);
             if !all.contains(&warning) {
                 all.push(warning);

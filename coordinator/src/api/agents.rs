@@ -206,6 +206,16 @@ fn parse_trailer(trailer: v1::EvidenceTrailer) -> Result<UploadTrailer, ApiError
         size_bytes: trailer.size_bytes,
         read_at: engine::Timestamp(trailer.read_at_ms),
         changed_during_read: trailer.changed_during_read,
+        metadata: trailer.metadata.map(|file| engine::command::FileMetadata {
+            uid: file.uid,
+            gid: file.gid,
+            mode: file.mode,
+            inode: file.inode,
+            accessed_ms: file.accessed_ms,
+            modified_ms: file.modified_ms,
+            changed_ms: file.changed_ms,
+            created_ms: file.created_ms,
+        }),
     })
 }
 

@@ -498,6 +498,16 @@ pub fn evidence(state: &State, custody: &Custody) -> v1::EvidenceRecord {
         item: custody.task.item,
         collected_at_ms: custody.collected_at.0,
         changed_during_read: custody.changed_during_read,
+        metadata: custody.metadata.map(|file| v1::FileMetadata {
+            uid: file.uid,
+            gid: file.gid,
+            mode: file.mode,
+            inode: file.inode,
+            accessed_ms: file.accessed_ms,
+            modified_ms: file.modified_ms,
+            changed_ms: file.changed_ms,
+            created_ms: file.created_ms,
+        }),
         quarantined: state.is_quarantined(&custody.sha256),
         nodes: custody.nodes.iter().map(name).collect(),
         ..v1::EvidenceRecord::default()

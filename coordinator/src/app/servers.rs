@@ -73,12 +73,18 @@ fn operator_routes(
     let (standard, health) =
         crate::api::standard::services(node.control.raft().clone()).map_err(StartError::internal)?;
     tasks.spawn("the health service", health);
+    let mut operator_roots_pem = credentials.offline_roots.to_pem();
+    for issuer in [&credentials.login_issuer, &credentials.program_issuer] {
+        operator_roots_pem += &issuer.roots().map_err(StartError::internal)?.to_pem();
+    }
     let about = NodeMetadata {
         cluster: config.cluster,
         trust_domain: config.trust_domain.clone(),
         node_name: config.name.clone(),
         ca_sha256: credentials.coordinator_roots.pin(),
         offline_roots: credentials.offline_roots.clone(),
+        host_roots_pem: credentials.agent_roots.to_pem(),
+        operator_roots_pem,
         programs: Issuer {
             ca: credentials.program_issuer.clone(),
             coordinator_roots: credentials.coordinator_roots.clone(),

@@ -3,7 +3,6 @@
 //! A command is retried until a deadline. Retrying after an unknown outcome is safe: either the command is idempotent,
 //! or it has a request id and the state returns the first reply.
 
-use engine::command::incidents::IncidentCommand;
 use engine::id::RequestId;
 use engine::{Command, Envelope, Reply};
 
@@ -104,7 +103,7 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::Schedule(_)
         | Command::NotFired { .. }
         | Command::Tick => true,
-        Command::Incident(command) => !matches!(**command, IncidentCommand::Change(..)),
+        Command::Incident(command) => !command.is_by_person(),
         // A repeat of these would be refused, or answered otherwise, though the first was carried out.
         Command::SetTimeBack(_)
         | Command::Access(_)

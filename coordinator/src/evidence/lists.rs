@@ -66,6 +66,7 @@ impl Evidence {
             task,
             collected_at: self.inner.control.raft().now(),
             changed_during_read: false,
+            metadata: None,
             nodes: self.make_copy(&sha256, size_bytes).await?,
         };
         self.record_custody(Command::Custody(Box::new(custody))).await?;

@@ -1,7 +1,7 @@
 //! An agent's upload, from its first byte to its receipt.
 
 use bytes::Bytes;
-use engine::command::Custody;
+use engine::command::{Custody, FileMetadata};
 use engine::id::{AgentId, Digest, NodeId};
 use engine::{Assignment, Command, Timestamp};
 
@@ -35,6 +35,8 @@ pub(crate) struct UploadTrailer {
     pub read_at: Timestamp,
     /// The file changed while it was read.
     pub changed_during_read: bool,
+    /// None: the content is no file of the host.
+    pub metadata: Option<FileMetadata>,
 }
 
 /// Confirms to the agent that the cluster has stored the upload.
@@ -185,6 +187,7 @@ impl Upload {
             task: self.assignment.key.task,
             collected_at: trailer.read_at,
             changed_during_read: trailer.changed_during_read,
+            metadata: trailer.metadata,
             nodes,
         };
         self.evidence

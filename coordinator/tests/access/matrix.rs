@@ -48,13 +48,14 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             | "ListApprovals" | "GetApproval" | "WatchApprovals" | "ListRoles" | "ListConstants"
             | "ListIncidents" | "GetIncident" | "GetIncidentReport" | "GetAccuracy" | "ListAllowed"
             | "ListDocuments" | "GetDocument" | "ListConnections" | "ListUsers" | "GetPolicy" | "TestPolicy"
-            | "ListRevocations",
+            | "CheckPlaybooks" | "ListRevocations",
         ) => "viewer responder scoped approver admin",
         (_, "AnswerApproval" | "WithdrawApproval") => "responder scoped approver admin",
         (
             _,
             "StartRun" | "CancelRun" | "PauseRun" | "ResumeRun" | "RetryRun" | "RollbackRun" | "SettleTask"
-            | "ChangeIncident" | "GetEvidence" | "SearchEvents",
+            | "OpenIncident" | "AttachRuns" | "PlanExport" | "ChangeIncident" | "GetEvidence"
+            | "SearchEvents",
         ) => "responder scoped",
         (_, "PublishPlaybook" | "SendEvents" | "Submit" | "SetTrigger") => "responder",
         (_, "CreateHook" | "RotateHook" | "DeleteHook") => "admin",

@@ -409,6 +409,7 @@ pub async fn start_run(
 ) -> String {
     let request = v1::StartRunRequest {
         break_glass: None,
+        incident_id: String::new(),
         playbook_yaml: playbook_yaml.into(),
         inputs_json: serde_json::json!({"hosts": hosts}).to_string(),
         request_id: uuid::Uuid::now_v7().to_string(),

@@ -80,6 +80,7 @@ impl Deployment {
 pub async fn start(api: &mut Api, playbook: &str, inputs: &serde_json::Value) -> anyhow::Result<String> {
     let request = v1::StartRunRequest {
         break_glass: None,
+        incident_id: String::new(),
         playbook_yaml: playbook.to_owned(),
         inputs_json: inputs.to_string(),
         request_id: request_id(),

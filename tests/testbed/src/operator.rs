@@ -220,6 +220,7 @@ impl OperatorClient {
     ) -> Result<v1::StartRunReply, WorldError> {
         let request = v1::StartRunRequest {
             break_glass: None,
+            incident_id: String::new(),
             playbook_yaml: playbook_yaml.to_owned(),
             inputs_json: inputs.to_string(),
             request_id: request_id(),

@@ -101,6 +101,7 @@ fn request(person: &str, rpc: &str, line: &Line) -> TestPolicyRequest {
             .flat_map(|id| line.all::<String>(id))
             .collect(),
         run_id: line.text("run").unwrap_or_default(),
+        incident_id: line.text("incident").unwrap_or_default().trim().to_owned(),
         evidence_sha256: line.text("sha256").unwrap_or_default(),
         person: line
             .text("person")
@@ -113,6 +114,14 @@ fn request(person: &str, rpc: &str, line: &Line) -> TestPolicyRequest {
     match line.name.split(' ').next() {
         Some("agent") => request.hosts.extend(line.text("id")),
         Some("run") => request.run_id = line.text("id").unwrap_or_default(),
+        Some("incident") if line.name == "incident attach" => {
+            for word in line.all::<String>("runs") {
+                match super::incident::is_id(&word) {
+                    true => request.incident_id = word,
+                    false => request.run_id = word,
+                }
+            }
+        }
         Some("incident") => request.incident_id = line.text("id").unwrap_or_default(),
         Some("approval") => request.approval_id = line.one("id").unwrap_or_default(),
         _ => {}

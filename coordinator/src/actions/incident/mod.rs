@@ -120,7 +120,7 @@ pub(super) async fn report(context: &Context, task: &Task<'_>) -> Result<Value, 
     let begin = |state: &State| {
         let reader = state.scoped_requester(run);
         Ok((
-            Report::new(state, state.incident_for(reader, id)?),
+            Report::new(state, state.incident_for(reader, id)?, reader),
             reader.map(str::to_owned),
         ))
     };

@@ -29,14 +29,8 @@ pub(super) struct File {
     pub owner: Option<String>,
 }
 
-/// Completes a report and returns its text in each format. The state is held for one run at a time.
-pub(crate) async fn write_report(
-    context: &Context,
-    mut report: Report,
-    reader: Option<&str>,
-    formats: Vec<Format>,
-    sections: Vec<Section>,
-) -> Vec<String> {
+/// Adds the record of each run to a report. The state is held for one run at a time.
+pub(crate) async fn add_runs(context: &Context, mut report: Report) -> Report {
     for run in report.runs() {
         let record = record_of(context, run).await;
         report = off_thread(move || {
@@ -45,6 +39,18 @@ pub(crate) async fn write_report(
         })
         .await;
     }
+    report
+}
+
+/// Completes a report and returns its text in each format.
+pub(crate) async fn write_report(
+    context: &Context,
+    report: Report,
+    reader: Option<&str>,
+    formats: Vec<Format>,
+    sections: Vec<Section>,
+) -> Vec<String> {
+    let mut report = add_runs(context, report).await;
     context.control.local(|state| report.add_files(state, reader));
     off_thread(move || {
         let report = report.finish();

@@ -8,12 +8,12 @@ use proto::v1;
 use tonic::Status;
 
 use super::hosts::LookupPurpose;
-use super::{Operators, parse};
+use super::{Operators, fill, parse};
 use crate::api::convert;
 use crate::error::ApiError;
 use crate::evidence::EvidenceError;
 
-/// The maximum number of records in one reply. Filter by run or agent to see the rest.
+/// The maximum number of records in one reply.
 const RECORDS_MAX: usize = 5_000;
 
 impl Operators {
@@ -30,7 +30,7 @@ impl Operators {
             "" => None,
             name => Some(self.agent_named(name, LookupPurpose::Looking).await?),
         };
-        let records = self
+        let (records, more) = self
             .control
             .query(|state| {
                 let records: Box<dyn Iterator<Item = _>> = match (&run, &agent) {
@@ -47,10 +47,14 @@ impl Operators {
                 let all = run.is_none() && agent.is_none();
                 let handed_in = state.handed_in().filter(|file| all && view.has_submitted(file));
                 let handed_in = handed_in.map(|record| convert::handed_in(state, record));
-                handed_in.chain(collected).take(RECORDS_MAX).collect()
+                let all = handed_in.chain(collected).skip(asked.skip as usize);
+                // A page of the longest paths must fit into an answer.
+                fill(all, RECORDS_MAX, |record| {
+                    (record.path.len() + record.path_bytes.len()) / 8
+                })
             })
             .await?;
-        Ok(v1::ListEvidenceReply { records })
+        Ok(v1::ListEvidenceReply { records, more })
     }
 
     pub(super) async fn get_evidence(

@@ -1,17 +1,22 @@
 //! Incidents, their reports, and the accuracy of playbooks. `State::incident_for` checks the caller's scope.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use engine::command::incidents::{IncidentChange, IncidentCommand, IncidentId, IncidentVerdict};
+use engine::command::incidents::{IncidentChange, IncidentCommand, IncidentId, IncidentVerdict, NewIncident};
 use engine::state::incidents::Incident;
-use engine::{Command, Refusal, State, Timestamp};
+use engine::{Command, Refusal, Reply, State, Timestamp};
 use proto::v1;
-use report::{Overview, Report};
+use report::{Overview, Report, Section};
 use serde_json::{Value, json};
 
-use super::{Operators, fill, page, parse_json};
+use super::hosts::LookupPurpose;
+use super::scope::Object;
+use super::{Operators, fill, not_found, page, parse, parse_json};
 use crate::actions::incident::records::write_report;
 use crate::error::{ApiError, invalid};
+
+/// The hosts that a person names when opening an incident.
+const INCIDENT_HOSTS_MAX: usize = 1_000;
 
 impl Operators {
     pub(super) async fn list_incidents(
@@ -45,10 +50,73 @@ impl Operators {
         operator: String,
         asked: v1::GetIncidentRequest,
     ) -> Result<v1::GetIncidentReply, ApiError> {
-        let overview = self.read_incident(&operator, &asked.id, Overview::of).await?;
+        let read = |state: &State, incident: &Incident| Overview::of(state, incident, Some(&operator));
+        let overview = self.read_incident(&operator, &asked.id, read).await?;
         Ok(v1::GetIncidentReply {
             incident_json: json!(overview).to_string(),
         })
+    }
+
+    pub(super) async fn open_incident(
+        &self,
+        operator: String,
+        asked: v1::OpenIncidentRequest,
+    ) -> Result<v1::ChangeIncidentReply, ApiError> {
+        let fields = [
+            ("title", Some(asked.title)),
+            ("category", Some(asked.category.clone())),
+            ("description", asked.description.clone()),
+            ("severity", asked.severity),
+            ("priority", asked.priority),
+            ("owner", asked.owner),
+        ];
+        let fields = fields
+            .into_iter()
+            .filter_map(|(name, value)| Some((name, value?)));
+        let mut details = checked("incident.open", "incident", fields.collect())?;
+        if asked.hosts.len() > INCIDENT_HOSTS_MAX {
+            let problem = format!("name at most {INCIDENT_HOSTS_MAX} hosts; the hosts of its runs count too");
+            return Err(invalid("hosts", problem));
+        }
+        let mut hosts = BTreeSet::new();
+        for name in &asked.hosts {
+            if name.is_empty() {
+                return Err(invalid("hosts", "a host's name is empty"));
+            }
+            self.check_scope(&operator, Object::Host(name.clone())).await?;
+            hosts.insert(self.agent_named(name, LookupPurpose::Looking).await?);
+        }
+        let new = NewIncident {
+            title: details.title.take().unwrap_or_default(),
+            category: asked.category,
+            description: asked.description.unwrap_or_default(),
+            hosts,
+            details: details.clone(),
+        };
+        let command = Command::Incident(Box::new(IncidentCommand::Create(new)));
+        match self.submit(operator.clone(), &asked.request_id, command).await? {
+            Reply::IncidentOpened(id) => self.changed(&operator, &id.to_string(), &details).await,
+            other => Err(ApiError::Internal(format!(
+                "unexpected reply to the opening of an incident: {other:?}"
+            ))),
+        }
+    }
+
+    pub(super) async fn attach_runs(
+        &self,
+        operator: String,
+        asked: v1::AttachRunsRequest,
+    ) -> Result<v1::ChangeIncidentReply, ApiError> {
+        let runs = asked.run_ids.iter().map(|id| parse("run_ids", id));
+        let command = IncidentCommand::Attach(asked.id.parse()?, runs.collect::<Result<_, _>>()?);
+        self.submit(
+            operator.clone(),
+            &asked.request_id,
+            Command::Incident(Box::new(command)),
+        )
+        .await?;
+        self.changed(&operator, &asked.id, &IncidentChange::default())
+            .await
     }
 
     pub(super) async fn change_incident(
@@ -60,11 +128,7 @@ impl Operators {
         let change = parse_change(id, &asked.change_json)?;
         let command = Command::Incident(Box::new(IncidentCommand::Change(id, change.clone())));
         self.submit(operator.clone(), &asked.request_id, command).await?;
-        let reply = |state: &State, incident: &Incident| v1::ChangeIncidentReply {
-            incident: Some(summary(incident)),
-            warnings: warnings(state, incident, &change),
-        };
-        self.read_incident(&operator, &asked.id, reply).await
+        self.changed(&operator, &asked.id, &change).await
     }
 
     pub(super) async fn get_incident_report(
@@ -73,10 +137,21 @@ impl Operators {
         asked: v1::GetIncidentReportRequest,
     ) -> Result<v1::GetIncidentReportReply, ApiError> {
         let format = serde_json::from_value(json!(asked.format)).map_err(|error| invalid("format", error))?;
-        let sections =
+        let mut sections: Vec<Section> =
             serde_json::from_value(json!(asked.sections)).map_err(|error| invalid("sections", error))?;
+        if !asked.run_id.is_empty() {
+            if sections.iter().any(|section| !Section::OF_RUN.contains(section)) {
+                return Err(invalid(
+                    "sections",
+                    format!("a run has only {}", json!(Section::OF_RUN)),
+                ));
+            }
+            if sections.is_empty() {
+                sections = Section::OF_RUN.to_vec();
+            }
+        }
         let _turn = self.reporting.acquire().await;
-        let report = self.read_incident(&operator, &asked.id, Report::new).await?;
+        let report = self.begin_report(&operator, &asked.id, &asked.run_id).await?;
         let text = write_report(&self.actions, report, Some(&operator), vec![format], sections)
             .await
             .concat();
@@ -110,6 +185,41 @@ impl Operators {
         })
     }
 
+    /// Begins the report of an incident, or else of a run. The caller has checked the run's scope.
+    pub(super) async fn begin_report(
+        &self,
+        operator: &str,
+        incident: &str,
+        run: &str,
+    ) -> Result<Report, ApiError> {
+        if run.is_empty() {
+            let begin = |state: &State, incident: &Incident| Report::new(state, incident, Some(operator));
+            return self.read_incident(operator, incident, begin).await;
+        }
+        if !incident.is_empty() {
+            return Err(invalid("run_id", "name an incident or a run, not both"));
+        }
+        let id = parse("run_id", run)?;
+        let begin = |state: &State| Some(Report::of_run(state, state.run(&id)?, Some(operator)));
+        self.control
+            .query(begin)
+            .await?
+            .ok_or_else(|| not_found("run", id))
+    }
+
+    async fn changed(
+        &self,
+        operator: &str,
+        id: &str,
+        change: &IncidentChange,
+    ) -> Result<v1::ChangeIncidentReply, ApiError> {
+        let reply = |state: &State, incident: &Incident| v1::ChangeIncidentReply {
+            incident: Some(summary(incident)),
+            warnings: warnings(state, incident, change),
+        };
+        self.read_incident(operator, id, reply).await
+    }
+
     async fn read_incident<R>(
         &self,
         operator: &str,
@@ -128,16 +238,20 @@ impl Operators {
     }
 }
 
-/// A person's change has the limits of a playbook's.
 fn parse_change(id: IncidentId, text: &str) -> Result<IncidentChange, ApiError> {
     let mut change = parse_json("change_json", text)?;
     if let Value::Object(fields) = &mut change {
         fields.insert("incident".into(), id.to_string().into());
     }
-    let action = catalogue::find("incident.update").expect("the catalogue declares it");
+    checked("incident.update", "change", change)
+}
+
+/// A person's change has the limits of a playbook's action.
+fn checked(action: &str, field: &'static str, change: Value) -> Result<IncidentChange, ApiError> {
+    let action = catalogue::find(action).expect("the catalogue declares it");
     match action.check_parameters(&change).as_slice() {
-        [] => serde_json::from_value(change).map_err(|error| invalid("change", error)),
-        problems => Err(invalid("change", problems.join("; "))),
+        [] => serde_json::from_value(change).map_err(|error| invalid(field, error)),
+        problems => Err(invalid(field, problems.join("; "))),
     }
 }
 

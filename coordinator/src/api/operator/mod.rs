@@ -3,6 +3,7 @@
 mod agents;
 mod allowlist;
 mod approvals;
+mod armed;
 mod audit;
 mod cluster;
 mod connections;
@@ -14,6 +15,7 @@ mod event_test;
 mod events;
 mod evidence;
 mod explain;
+mod export;
 mod guards;
 mod hooks;
 mod hosts;
@@ -108,6 +110,10 @@ pub(crate) struct NodeMetadata {
     pub ca_sha256: [u8; 32],
     /// The CAs that may sign a change of the policy.
     pub offline_roots: certs::Roots,
+    /// The CAs of agents, as PEM.
+    pub host_roots_pem: String,
+    /// The CAs of people and programs, as PEM.
+    pub operator_roots_pem: String,
     /// Issues the certificates of programs.
     pub programs: Issuer,
 }

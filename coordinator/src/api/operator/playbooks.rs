@@ -28,17 +28,21 @@ impl Operators {
         self.check_rules(&operator, &asked.playbook_yaml, &rules).await?;
         let manifest = compiled.manifest;
         let manifest_hash: Digest = parse("manifest", &manifest.sha256())?;
-        let (name, version) = (manifest.playbook, manifest.version);
+        let (name, version) = (manifest.playbook.clone(), manifest.version);
         let publish = Publish {
             name: name.clone(),
             version,
             text: asked.playbook_yaml.into(),
             manifest_hash,
             note: asked.note.clone(),
-            triggers: manifest.triggers,
+            triggers: manifest.triggers.clone(),
         };
-        self.submit(operator, &asked.request_id, Command::Publish(Box::new(publish)))
-            .await?;
+        self.submit(
+            operator.clone(),
+            &asked.request_id,
+            Command::Publish(Box::new(publish)),
+        )
+        .await?;
         let mut published = self.published(&name, Some(version)).await?;
         published.warnings = compiled.warnings.iter().map(playbook::Problem::in_line).collect();
         let newest = self.published(&name, None).await?.version;
@@ -46,6 +50,11 @@ impl Operators {
             published.warnings.push(format!(
                 "version {newest} stays the newest, with its triggers: to go back to this text, publish it with a greater number"
             ));
+        } else if !manifest.triggers.is_empty() {
+            let permit = CpuPermit::acquire(&self.publishing).await?;
+            published.lacks = self
+                .lacks(&permit, manifest, &published.published_by, &operator)
+                .await?;
         }
         if published.note != asked.note {
             let kept = "this version was published before, and keeps the note that it had";
@@ -111,5 +120,6 @@ fn convert(published: &Published) -> v1::PublishedPlaybook {
         published_at_ms: published.published_at.0,
         playbook_yaml: published.text.to_string(),
         warnings: Vec::new(),
+        lacks: Vec::new(),
     }
 }

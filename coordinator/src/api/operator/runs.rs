@@ -1,5 +1,6 @@
 //! Runs: planned, then committed.
 
+use engine::command::incidents::IncidentId;
 use engine::id::{Digest, RunId};
 use engine::state::Run;
 use engine::{Command, Reply};
@@ -26,6 +27,8 @@ impl Operators {
             "" => None,
             hash => Some(parse("plan_sha256", hash)?),
         };
+        let incident = Some(&asked.incident_id).filter(|id| !id.is_empty());
+        let incident = incident.map(|id| id.parse::<IncidentId>()).transpose()?;
         let drafted = self
             .make_plan(
                 operator.clone(),
@@ -37,7 +40,8 @@ impl Operators {
             .await?;
         let mut warnings = drafted.warnings;
         warnings.extend(drafted.plan.warnings.iter().cloned());
-        let start = drafted.plan.start(self.control.raft().new_run_id(), expected);
+        let mut start = drafted.plan.start(self.control.raft().new_run_id(), expected);
+        start.incident = incident;
         let command = Command::StartRun(Box::new(start));
         let run = match self.submit(operator, &asked.request_id, command).await? {
             Reply::RunStarted { run } => run,
@@ -63,6 +67,7 @@ impl Operators {
             targets,
             warnings,
             plan_sha256: convert::hash(plan_hash),
+            incident_id: incident.map(|id| id.to_string()).unwrap_or_default(),
         })
     }
 

@@ -120,6 +120,7 @@ service! {
     replay_run(ReplayRunRequest) -> ReplayRunReply, [Run(run_id)];
     publish_playbook(PublishPlaybookRequest) -> PublishedPlaybook, [];
     list_playbooks(ListPlaybooksRequest) -> ListPlaybooksReply, [];
+    check_playbooks(CheckPlaybooksRequest) -> CheckPlaybooksReply, [];
     get_playbook(GetPlaybookRequest) -> PublishedPlaybook, [];
     send_events(SendEventsRequest) -> SendEventsReply, [];
     search_events(SearchEventsRequest) -> SearchEventsReply, [];
@@ -132,6 +133,7 @@ service! {
     delete_hook(DeleteHookRequest) -> ChangeHookReply, [];
     test_events(TestEventsRequest) -> TestEventsReply, [];
     list_evidence(ListEvidenceRequest) -> ListEvidenceReply, [Run(run_id), Host(agent_id)];
+    plan_export(PlanExportRequest) -> PlanExportReply, [Run(run_id)];
     verify_evidence(VerifyEvidenceRequest) -> VerifyEvidenceReply, [Evidence(sha256)];
     list_audit(ListAuditRequest) -> ListAuditReply, [Run(run_id), Host(host)];
     list_approvals(ListApprovalsRequest) -> ListApprovalsReply, [Run(run_id)];
@@ -149,8 +151,10 @@ service! {
     test_connection(TestConnectionRequest) -> TestConnectionReply, [];
     list_incidents(ListIncidentsRequest) -> ListIncidentsReply, [];
     get_incident(GetIncidentRequest) -> GetIncidentReply, [];
+    open_incident(OpenIncidentRequest) -> ChangeIncidentReply, [];
+    attach_runs(AttachRunsRequest) -> ChangeIncidentReply, [];
     change_incident(ChangeIncidentRequest) -> ChangeIncidentReply, [];
-    get_incident_report(GetIncidentReportRequest) -> GetIncidentReportReply, [];
+    get_incident_report(GetIncidentReportRequest) -> GetIncidentReportReply, [Run(run_id)];
     get_accuracy(GetAccuracyRequest) -> GetAccuracyReply, [];
     list_allowed(ListAllowedRequest) -> ListAllowedReply, [];
     set_allowed(SetAllowedRequest) -> SetAllowedReply, [];

@@ -18,8 +18,8 @@ const ITEMS_MAX: u64 = 100;
 const FORMATS: &[&str] = &["markdown", "html", "json"];
 #[rustfmt::skip]
 const SECTIONS: &[&str] = &[
-    "summary", "open_items", "trigger", "score", "decision", "findings", "approvals", "actions", "undo", "hosts",
-    "observables", "evidence", "tasks", "timeline", "metrics",
+    "summary", "open_items", "trigger", "score", "decision", "findings", "changes", "approvals", "actions", "undo",
+    "hosts", "offered", "observables", "evidence", "tasks", "timeline", "metrics",
 ];
 
 pub(crate) const fn open() -> Action {

@@ -32,7 +32,7 @@ pub use decision::{Decision, Gated, InitialOutcome, NewTask, NewTasks, NewUndo, 
 pub use documents::{DocumentKind, SetDocument};
 pub use event_log::{EventBlock, SourceProgress};
 pub use events::{Cause, Duplicates, Hit, NewEvent, Schedule, TakeEvents};
-pub use evidence::{Custody, QuarantineChange, SubmittedEvidence};
+pub use evidence::{Custody, FileMetadata, QuarantineChange, SubmittedEvidence};
 pub use hooks::{ChangeHook, Delivery, HookChange, HookCredential, HookFormat, HookSettings, HookSignature};
 pub use hosts::{
     HostStatus, Problem, RenewIdentity, ReportedIsolation, SessionClosed, SessionOpened, ShownMachine,
@@ -231,6 +231,7 @@ pub enum Command {
         statuses: Vec<(AgentId, HostStatus)>,
     },
     /// Starts a run: the plan, frozen.
+    #[serde(alias = "start_run_in_incident")]
     StartRun(Box<StartRun>),
     /// Starts the child run for an attempt of a `playbook` step. This is a separate variant so that an old reader
     /// cannot mistake the child for an independent run.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::command::incidents::IncidentId;
 use crate::error::Refusal;
 use crate::id::{AgentId, ApprovalId, NodeId, RunId};
 
@@ -37,6 +38,8 @@ pub enum Reply {
         /// Its id: a repeated request gets the first one's.
         run: RunId,
     },
+    /// A person has opened this incident.
+    IncidentOpened(IncidentId),
     /// Per report: None if it was accepted, now or earlier; otherwise why it is permanently rejected.
     Reports(Vec<Option<String>>),
     /// Per opened session: None if it was accepted; otherwise why it must be closed.

@@ -130,6 +130,8 @@ pub const INCIDENTS_BYTES_MAX: usize = 64 * 1024 * 1024;
 pub(crate) const INCIDENT_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// Runs of one incident, without their child runs. From half of it on, the same key opens a new incident.
 pub(crate) const INCIDENT_RUNS_MAX: usize = 2_000;
+/// An incident offers the runs that started this long before it was opened.
+pub(crate) const INCIDENT_LOOKBACK_HOURS: u64 = 24;
 /// Entries of the allow list.
 pub(crate) const ALLOWLIST_MAX: usize = 5_000;
 

@@ -5,10 +5,37 @@ use std::collections::BTreeSet;
 use expr::eval::{self, Fact, Facts};
 use serde_json::Value;
 
-use crate::manifest::{Expression, FanOut, Kind, OnFailure, Step, Template};
+use crate::manifest::{
+    Expression, FanOut, Kind, Manifest, OnFailure, Step, TargetSource, Template, TriggerOn,
+};
 
 /// The missing `config` paths, such as `config.firewalls`, that a step reads without a `has` guard.
 pub fn missing_constants(step: &Step, config: &Value) -> BTreeSet<String> {
+    missing_in(step.when.as_ref(), expressions(step), config)
+}
+
+/// The same for what is read outside of steps: by triggers, inputs and target sets.
+pub fn missing_constants_at_start(manifest: &Manifest, config: &Value) -> BTreeSet<String> {
+    let mut all = Vec::new();
+    for trigger in &manifest.triggers {
+        match &trigger.on {
+            TriggerOn::Event { when, .. } => all.extend(when),
+            TriggerOn::Threshold { when, by, .. } => all.extend(when.iter().chain([by])),
+            TriggerOn::Schedule { .. } | TriggerOn::Submission { .. } | TriggerOn::Webhook { .. } => {}
+        }
+    }
+    let from = manifest.inputs.values().filter_map(|input| input.from.as_ref());
+    all.extend(from.flat_map(Template::expressions));
+    for set in manifest.targets.values() {
+        match &set.source {
+            TargetSource::Hosts(list) => all.extend(list.expressions()),
+            TargetSource::Select(condition) => all.push(condition),
+        }
+    }
+    missing_in(None, all, config)
+}
+
+fn missing_in(when: Option<&Expression>, expressions: Vec<&Expression>, config: &Value) -> BTreeSet<String> {
     let mut missing = BTreeSet::new();
     let mut look = |expression: &Expression, asked: &Facts| {
         let parsed = eval::parse(&expression.0).ok()?;
@@ -24,10 +51,10 @@ pub fn missing_constants(step: &Step, config: &Value) -> BTreeSet<String> {
     };
     let reads_any = |expression: &&Expression| expression.0.contains("config");
     // A `has` in the step's condition guards all its other expressions.
-    let when = step.when.as_ref().filter(reads_any);
+    let when = when.filter(reads_any);
     let when = when.and_then(|when| look(when, &Facts::new()));
     let asked = when.map_or(Facts::new(), |when| eval::implied(&when, true));
-    for expression in expressions(step).into_iter().filter(reads_any) {
+    for expression in expressions.into_iter().filter(reads_any) {
         look(expression, &asked);
     }
     missing

@@ -31,7 +31,7 @@ pub use bind::{
     reads_facts, reads_ids, refanged_inputs, resolve_targets, type_name,
 };
 pub use compile::{Compiled, compile, schema};
-pub use constants::missing_constants;
+pub use constants::{missing_constants, missing_constants_at_start};
 pub use expr::document::TEXT_BYTES_MAX;
 pub use expr::{Place, Problem, Problems};
 pub use loops::{Loop, Loops, Unrolled};

@@ -2,13 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use engine::command::{Custody, SubmittedEvidence};
 use engine::id::{AgentId, Digest, RunId};
 use engine::state::incidents::Incident;
+use engine::state::{Run, TaskStatus};
 use engine::{State, Timestamp};
 use serde_json::{Value, json};
 
+use crate::changes::{self, Change, is_containment};
 use crate::record::FileRecord;
-use crate::rows::{RunRows, parsed};
+use crate::rows::{RunRows, keep_earliest, parsed};
 use crate::section::{Section, Table};
 use crate::{Overview, RunRecord};
 
@@ -28,6 +31,9 @@ pub(crate) struct Totals {
     pub runs: usize,
     pub detected_at: Option<Timestamp>,
     pub contained_at: Option<Timestamp>,
+    /// When the offered runs contained one of the incident's hosts.
+    pub contained_by_others_at: BTreeSet<Timestamp>,
+    pub changes: Vec<Change>,
     pub approval_wait_ms: u64,
     pub tasks: u64,
     pub tasks_succeeded: u64,
@@ -41,9 +47,9 @@ pub(crate) struct Totals {
 }
 
 impl Report {
-    /// Begins the report with the incident's own data.
-    pub fn new(state: &State, incident: &Incident) -> Report {
-        let overview = Overview::of(state, incident);
+    /// Begins the report with the incident's own data, as `reader` may see it.
+    pub fn new(state: &State, incident: &Incident, reader: Option<&str>) -> Report {
+        let overview = Overview::of(state, incident, reader);
         let mut tables: [Table; Section::ALL.len()] = Default::default();
         let mut push = |section: Section, row| tables[section as usize].push(row);
         for seen in &overview.observables {
@@ -51,6 +57,9 @@ impl Report {
                 Section::Observables,
                 json!({"type": seen.kind, "value": seen.value, "name": seen.name}),
             );
+        }
+        for run in &overview.offered {
+            push(Section::Offered, json!(run));
         }
         for task in &overview.tasks {
             let status = if task.done_by.is_some() { "done" } else { "open" };
@@ -103,13 +112,25 @@ impl Report {
                 ),
             );
         }
+        tables[Section::Offered as usize].omitted += overview.offered_total - overview.offered.len();
         Report {
             incident: overview,
             finding: parsed(&incident.finding),
             attached: incident.evidence.clone(),
             tables,
-            totals: Totals::default(),
+            totals: Totals {
+                detected_at: Some(incident.opened_at),
+                contained_by_others_at: containments_by_others(state, incident, reader),
+                ..Totals::default()
+            },
         }
+    }
+
+    /// Begins the report of one run and its child runs. Only [`Section::OF_RUN`] mean something in it.
+    pub fn of_run(state: &State, run: &Run, reader: Option<&str>) -> Report {
+        let mut report = Report::new(state, &Incident::around(run), reader);
+        report.incident.id = format!("run {}", run.id);
+        report
     }
 
     /// The runs that the report covers. Its tables number them from 1, in this order.
@@ -128,22 +149,29 @@ impl Report {
         .add();
     }
 
-    /// Adds the attached evidence, and the submitted files that the runs name and `reader` may see.
-    pub fn add_files(&mut self, state: &State, reader: Option<&str>) {
-        for sha256 in self.attached.clone() {
-            let is_visible =
-                |record: &&_| reader.is_none_or(|reader| state.view_of(reader).has_custody(record));
-            if let Some(custody) = state.custody(&sha256).find(is_visible) {
-                self.push(Section::Evidence, json!(FileRecord::from(custody)));
-            }
-        }
+    /// The collected files that were attached to the incident and that `reader` may see.
+    pub fn attached_files<'a>(&self, state: &'a State, reader: Option<&str>) -> Vec<&'a Custody> {
+        let is_visible = |record: &&_| reader.is_none_or(|reader| state.view_of(reader).has_custody(record));
+        let records = self.attached.iter();
+        records
+            .filter_map(|sha256| state.custody(sha256).find(is_visible))
+            .collect()
+    }
+
+    /// The submitted files that were attached or that the runs name, and that `reader` may see.
+    pub fn submitted_files<'a>(&self, state: &'a State, reader: Option<&str>) -> Vec<&'a SubmittedEvidence> {
         let mut wanted = &self.totals.hashes | &self.attached;
         let is_visible = |file: &&_| reader.is_none_or(|reader| state.view_of(reader).has_submitted(file));
-        for file in state
-            .handed_in()
-            .filter(is_visible)
-            .filter(|file| wanted.remove(&file.sha256))
-        {
+        let visible = state.handed_in().filter(is_visible);
+        visible.filter(|file| wanted.remove(&file.sha256)).collect()
+    }
+
+    /// Adds the attached and the submitted files.
+    pub fn add_files(&mut self, state: &State, reader: Option<&str>) {
+        for custody in self.attached_files(state, reader) {
+            self.push(Section::Evidence, json!(FileRecord::from(custody)));
+        }
+        for file in self.submitted_files(state, reader) {
             let record = FileRecord {
                 at_ms: file.received_at,
                 source: file.submission.clone(),
@@ -157,6 +185,14 @@ impl Report {
 
     /// Writes the sections that depend on all runs.
     pub fn finish(mut self) -> Report {
+        let totals = &mut self.totals;
+        // What other runs did before the detection was a response to something else.
+        let mut by_others = totals.contained_by_others_at.iter().copied();
+        let by_others = by_others.find(|at| Some(*at) >= totals.detected_at);
+        keep_earliest(&mut totals.contained_at, by_others);
+        for row in changes::rows(std::mem::take(&mut totals.changes)) {
+            self.push(Section::Changes, row);
+        }
         self.push(Section::Summary, self.summary());
         self.push(Section::Metrics, self.metrics());
         for (host, steps) in std::mem::take(&mut self.totals.hosts) {
@@ -198,6 +234,21 @@ impl Report {
             "tasks": totals.tasks, "tasks_succeeded": totals.tasks_succeeded,
         })
     }
+}
+
+fn containments_by_others(state: &State, incident: &Incident, reader: Option<&str>) -> BTreeSet<Timestamp> {
+    let hosts = state.hosts_of_incident(incident);
+    let mut times = BTreeSet::new();
+    for run in state.runs_related_to(incident, reader) {
+        let steps = (0..run.steps.len() as u16).filter(|step| run.undoes(*step).is_none());
+        let tasks = steps.flat_map(|step| run.tasks(step, 0)).filter(|view| {
+            view.task.status == TaskStatus::Succeeded
+                && view.agent.is_some_and(|host| hosts.contains(host))
+                && is_containment(view.action, view.impact)
+        });
+        times.extend(tasks.filter_map(|view| view.task.ended_at));
+    }
+    times
 }
 
 pub(crate) fn open_item(run: Option<usize>, step: Option<&str>, target: Value, problem: &str) -> Value {

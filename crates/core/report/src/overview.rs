@@ -1,13 +1,15 @@
 //! An incident as people and programs see it.
 
+use std::collections::BTreeSet;
+
 use engine::State;
 use engine::command::incidents::{IncidentVerdict, Observable, Severity};
-use engine::id::{Digest, RunId};
+use engine::id::{AgentId, Digest, RunId};
 use engine::state::RunStatus;
 use engine::state::incidents::Incident;
 use serde::{Deserialize, Serialize};
 
-use crate::RECORDED_TASKS_MAX;
+use crate::{OFFERED_HOSTS_MAX, OFFERED_MAX, RECORDED_TASKS_MAX};
 
 /// An incident, without the details of its runs.
 #[derive(Debug, Serialize, Deserialize)]
@@ -32,6 +34,16 @@ pub struct Overview {
     #[serde(default)]
     pub unreviewed: Vec<String>,
     pub runs: Vec<RunLine>,
+    /// The first of its hosts.
+    #[serde(default)]
+    pub hosts: Vec<AgentId>,
+    #[serde(default)]
+    pub hosts_total: usize,
+    /// The newest of the other runs on its hosts.
+    #[serde(default)]
+    pub offered: Vec<OfferedRun>,
+    #[serde(default)]
+    pub offered_total: usize,
     pub observables: Vec<Observable>,
     /// What was attached, and the first files that the runs collected.
     pub evidence: Vec<Digest>,
@@ -45,6 +57,18 @@ pub struct RunLine {
     pub id: RunId,
     pub playbook: String,
     pub status: RunStatus,
+}
+
+/// A run that touched hosts of the incident, and does not belong to it.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct OfferedRun {
+    pub id: RunId,
+    pub playbook: String,
+    pub status: RunStatus,
+    pub requester: String,
+    pub started_at_ms: u64,
+    /// The first of the hosts that it shares with the incident.
+    pub hosts: Vec<AgentId>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -62,8 +86,23 @@ pub struct TimelineLine {
 }
 
 impl Overview {
-    /// The incident as the state has it now. Its runs include their child runs.
-    pub fn of(state: &State, incident: &Incident) -> Overview {
+    /// The incident as the state has it now. Its runs include their child runs. It offers only runs that `reader` may
+    /// see.
+    pub fn of(state: &State, incident: &Incident, reader: Option<&str>) -> Overview {
+        let hosts = state.hosts_of_incident(incident);
+        let related = state.runs_related_to(incident, reader);
+        let offered = related.iter().take(OFFERED_MAX).map(|run| {
+            let targets = run.targets.values().flatten();
+            let shared: BTreeSet<_> = targets.filter(|host| hosts.contains(host)).collect();
+            OfferedRun {
+                id: run.id,
+                playbook: run.manifest().playbook.clone(),
+                status: run.status,
+                requester: run.requester.clone(),
+                started_at_ms: run.created_at.0,
+                hosts: shared.into_iter().take(OFFERED_HOSTS_MAX).cloned().collect(),
+            }
+        });
         let closure = incident.closure.as_ref();
         let mirror = incident.mirror.as_ref();
         let ticket = mirror.and_then(|mirror| mirror.ticket.as_ref());
@@ -110,6 +149,10 @@ impl Overview {
             ticket_error: mirror.and_then(|mirror| mirror.error.clone()),
             unreviewed: state.unreviewed_in(incident),
             runs: run_lines.collect(),
+            hosts: hosts.iter().take(RECORDED_TASKS_MAX).copied().cloned().collect(),
+            hosts_total: hosts.len(),
+            offered: offered.collect(),
+            offered_total: related.len(),
             observables: incident.observables.clone(),
             evidence: evidence().take(RECORDED_TASKS_MAX).collect(),
             evidence_total: evidence().count(),

@@ -288,7 +288,7 @@ mod tests {
             };
             300
         ];
-        let report = Report::new(&engine::State::default(), &incident).finish();
+        let report = Report::new(&engine::State::default(), &incident, None).finish();
         let [markdown, html, json] = [Format::Markdown, Format::Html, Format::Json]
             .map(|format| report.render(format, &[Section::Observables; 2]));
         for page in [markdown, html] {

@@ -12,6 +12,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::build::{open_item, timeline_entry};
+use crate::changes::{Change, is_containment, object_of};
 use crate::record::{Role, StepRecord, TaskRecord};
 use crate::{Report, RunRecord, Section};
 
@@ -224,7 +225,7 @@ impl RunRows<'_> {
                 Some(task),
                 &with_reason(status, error.as_deref().unwrap_or_default()),
             );
-        } else if step.role == Role::Action && step.impact >= Impact::Contain {
+        } else if step.role == Role::Action && is_containment(&step.action, step.impact) {
             keep_earliest(&mut totals.contained_at, task.ended_at);
         } else if output["complete"] == false
             || (output["truncated"] == true && output["whole_list"].is_null())
@@ -248,6 +249,21 @@ impl RunRows<'_> {
         } else {
             &step.parameters
         };
+        if task.status == TaskStatus::Succeeded
+            && step.impact >= Impact::Contain
+            && let Some(action) = catalogue::find(&step.action)
+        {
+            self.report.totals.changes.push(Change {
+                run: self.number,
+                at: task.ended_at,
+                host: task.host.clone(),
+                action,
+                object: object_of(action, parsed(parameters)),
+                until_ms: ["until_ms", "lease_until_ms"]
+                    .iter()
+                    .find_map(|name| output[name].as_u64().filter(|ms| *ms > 0)),
+            });
+        }
         let row = json!({
             "run": self.number, "at_ms": task.ended_at, "step": step.name, "action": step.action,
             "target": target(task), "status": status, "attempts": task.attempts,
@@ -319,7 +335,7 @@ fn with_reason(what: &str, reason: &str) -> String {
     }
 }
 
-fn keep_earliest(earliest: &mut Option<Timestamp>, at: Option<Timestamp>) {
+pub(crate) fn keep_earliest(earliest: &mut Option<Timestamp>, at: Option<Timestamp>) {
     *earliest = earliest.iter().copied().chain(at).min();
 }
 

@@ -15,10 +15,12 @@ pub enum Section {
     Score,
     Decision,
     Findings,
+    Changes,
     Approvals,
     Actions,
     Undo,
     Hosts,
+    Offered,
     Observables,
     Evidence,
     Tasks,
@@ -28,10 +30,17 @@ pub enum Section {
 
 impl Section {
     #[rustfmt::skip]
-    pub(crate) const ALL: [Section; 15] = [
-        Self::Summary, Self::OpenItems, Self::Trigger, Self::Score, Self::Decision, Self::Findings, Self::Approvals,
-        Self::Actions, Self::Undo, Self::Hosts, Self::Observables, Self::Evidence, Self::Tasks, Self::Timeline,
-        Self::Metrics,
+    pub(crate) const ALL: [Section; 17] = [
+        Self::Summary, Self::OpenItems, Self::Trigger, Self::Score, Self::Decision, Self::Findings, Self::Changes,
+        Self::Approvals, Self::Actions, Self::Undo, Self::Hosts, Self::Offered, Self::Observables, Self::Evidence,
+        Self::Tasks, Self::Timeline, Self::Metrics,
+    ];
+
+    /// The sections that mean something for a run without an incident.
+    #[rustfmt::skip]
+    pub const OF_RUN: [Section; 12] = [
+        Self::OpenItems, Self::Trigger, Self::Score, Self::Decision, Self::Findings, Self::Changes, Self::Approvals,
+        Self::Actions, Self::Undo, Self::Hosts, Self::Evidence, Self::Timeline,
     ];
 
     pub(crate) fn title(self) -> &'static str {
@@ -42,6 +51,8 @@ impl Section {
             Section::Score => "Score",
             Section::Decision => "Decisions",
             Section::Findings => "Findings",
+            Section::Changes => "What was contained, removed and restored",
+            Section::Offered => "Other runs on its hosts",
             Section::Approvals => "Approvals",
             Section::Actions => "Actions",
             Section::Undo => "Undo",

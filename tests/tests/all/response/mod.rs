@@ -1,8 +1,11 @@
 //! Actions, alerts and incidents on a running cluster. These tests need no other servers.
 
+mod armed;
+mod by_hand;
 mod campaign;
 mod connections;
 mod events;
+mod export;
 mod hooks;
 mod incidents;
 mod integrations;

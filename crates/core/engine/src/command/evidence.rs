@@ -22,8 +22,26 @@ pub struct Custody {
     pub collected_at: Timestamp,
     /// The file changed while it was read.
     pub changed_during_read: bool,
+    /// None: the content is no file of the host, or its agent is too old to say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<FileMetadata>,
     /// The nodes that hold it durably.
     pub nodes: Vec<NodeId>,
+}
+
+/// What the host's file system said of a file before it was read. Times are by the host's clock, and may be before 1970.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FileMetadata {
+    pub uid: u32,
+    pub gid: u32,
+    /// The permission bits, with setuid, setgid and sticky.
+    pub mode: u32,
+    pub inode: u64,
+    pub accessed_ms: i64,
+    pub modified_ms: i64,
+    pub changed_ms: i64,
+    /// None: the file system does not record it.
+    pub created_ms: Option<i64>,
 }
 
 impl Custody {

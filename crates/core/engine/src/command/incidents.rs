@@ -1,5 +1,6 @@
 //! Commands that open and change incidents.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
@@ -9,9 +10,9 @@ use values::first_chars;
 
 use crate::access::Permission;
 use crate::error::Refusal;
-use crate::id::{Digest, RunId, TaskKey};
+use crate::id::{AgentId, Digest, RunId, TaskKey};
 
-/// A command about an incident. Only [`IncidentCommand::Change`] needs a request id to be repeated safely.
+/// A command about an incident. Only those of people need a request id to be repeated safely.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum IncidentCommand {
@@ -19,6 +20,10 @@ pub enum IncidentCommand {
     Open(OpenIncident),
     /// A task changes an incident. Its run then belongs to the incident.
     Update(IncidentId, TaskKey, IncidentChange),
+    /// A person opens an incident.
+    Create(NewIncident),
+    /// A person adds runs to an incident.
+    Attach(IncidentId, Vec<RunId>),
     /// A person changes an incident.
     Change(IncidentId, IncidentChange),
     /// The ticket system has taken the incident or its changes.
@@ -45,6 +50,18 @@ pub struct OpenIncident {
     /// The event that caused it, as canonical JSON. None if it is the run's own event, which the run keeps.
     pub finding: Option<Arc<str>>,
     /// The other fields. A run that joins only raises the severity and the priority, and replaces no owner.
+    pub details: IncidentChange,
+}
+
+/// An incident that a person opens.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct NewIncident {
+    pub title: String,
+    pub category: String,
+    pub description: String,
+    /// The hosts that it is about, besides those of its runs.
+    pub hosts: BTreeSet<AgentId>,
+    /// The other fields.
     pub details: IncidentChange,
 }
 
@@ -129,16 +146,26 @@ pub struct Archive {
 }
 
 impl IncidentCommand {
+    /// Whether people give this command. The leader gives the others.
+    pub fn is_by_person(&self) -> bool {
+        matches!(
+            self,
+            IncidentCommand::Create(_) | IncidentCommand::Attach(..) | IncidentCommand::Change(..)
+        )
+    }
+
     pub(crate) fn permission(&self) -> Permission {
-        match self {
-            IncidentCommand::Change(..) => Permission::Respond,
-            _ => Permission::Administer,
+        match self.is_by_person() {
+            true => Permission::Respond,
+            false => Permission::Administer,
         }
     }
 
     pub(crate) fn name_and_subject(&self) -> (&'static str, String) {
         match self {
             IncidentCommand::Open(open) => ("incident.open", open.task.run.to_string()),
+            IncidentCommand::Create(new) => ("incident.open", new.category.clone()),
+            IncidentCommand::Attach(id, _) => ("incident.attach", id.to_string()),
             IncidentCommand::Archived(run, _) => ("incident.update", run.to_string()),
             IncidentCommand::Update(id, ..)
             | IncidentCommand::Change(id, _)

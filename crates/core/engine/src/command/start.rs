@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::PlanMetadata;
+use super::incidents::IncidentId;
 use crate::compat::LabelRule;
 use crate::id::{AgentId, AttemptKey, Digest, RunId};
 use crate::state::claims::Claims;
@@ -59,6 +60,9 @@ pub struct StartRun {
     /// The requester's reason to contain without approval. It counts only in a run that a person starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub break_glass: Option<String>,
+    /// The incident that the run belongs to from its start. It counts only in a run that a person starts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub incident: Option<IncidentId>,
 }
 
 /// The trigger firing that starts a run.

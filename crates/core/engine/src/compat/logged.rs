@@ -2,7 +2,8 @@
 //!
 //! A cancel with a rollback has its own variants in the log. A reader that predates rollbacks must halt there, and it
 //! would silently ignore an extra field of `cancel_run`. Everywhere else a cancel is one command.
-//! For the same reason, events with a block or a cursor are logged as `stored_events`.
+//! For the same reason, events with a block or a cursor are logged as `stored_events`, and the start of a run in an
+//! incident as `start_run_in_incident`.
 
 use std::fmt;
 
@@ -54,6 +55,11 @@ impl Serialize for Logged<'_> {
             && (taken.block.is_some() || taken.progress.is_some())
         {
             return to.serialize_newtype_variant("Command", 0, "stored_events", taken);
+        }
+        if let Command::StartRun(start) = self.0
+            && start.incident.is_some()
+        {
+            return to.serialize_newtype_variant("Command", 0, "start_run_in_incident", start);
         }
         let Command::CancelRun {
             run,

@@ -5,6 +5,7 @@
 //! the command that starts exactly that plan. `apply` recomputes the hash from the command and the targets' current
 //! state, stores it with the run, and refuses the run if a different hash was expected (docs/design/adr/0026-plan-hash.md).
 
+pub mod armed;
 pub mod child;
 mod claims;
 mod cluster_view;
@@ -319,6 +320,7 @@ impl Plan {
             guards_reach: true,
             publishers: self.publishers,
             break_glass: self.break_glass,
+            incident: None,
             label_rule: LabelRule::AnyCase,
         }
     }

@@ -48,11 +48,13 @@ pub(crate) fn fingerprint(envelope: &Envelope) -> Digest {
                 .plan_metadata
                 .as_ref()
                 .and_then(|plan_metadata| plan_metadata.expected);
-            match (start.inputs_hash, expected) {
+            let mut bytes = match (start.inputs_hash, expected) {
                 (None, None) => to_bytes(&(actor, verb, manifest, &start.inputs)),
                 (None, Some(expected)) => to_bytes(&((actor, verb, manifest, &start.inputs), expected)),
                 (Some(asked), expected) => to_bytes(&(actor, verb, manifest, asked, expected)),
-            }
+            };
+            bytes.extend(start.incident.iter().flat_map(to_bytes));
+            bytes
         }
         command => to_bytes(&(&envelope.actor, Logged(command))),
     };

@@ -23,6 +23,14 @@ impl State {
         version?.parse().ok()
     }
 
+    /// The rule sets that these parameters name and that are not published.
+    pub fn missing_rulesets<'a>(&self, parameters: &'a Value) -> Vec<&'a str> {
+        let references = PARAMETERS.iter().filter_map(|name| parameters[name].as_str());
+        references
+            .filter(|reference| split(reference).is_some() && self.ruleset(reference).is_none())
+            .collect()
+    }
+
     /// Pins each published rule set in a task's parameters by its whole hash, so that the log says which rules ran.
     pub(crate) fn pin_rulesets(&self, parameters: &mut Value) {
         for parameter in PARAMETERS {

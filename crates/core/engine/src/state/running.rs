@@ -40,12 +40,18 @@ impl State {
             Actor::Operator(id) => id.clone(),
             other => other.to_string(),
         };
-        let Some(reason) = &start.break_glass else {
-            return self.begin_run(start, requester, None, ctx);
-        };
-        self.check_break_glass(reason)?;
+        if let Some(reason) = &start.break_glass {
+            self.check_break_glass(reason)?;
+        }
+        let attachment = start.incident.map(|id| self.prepare_start_in(id, start, ctx));
+        let attachment = attachment.transpose()?;
         let reply = self.begin_run(start, requester.clone(), None, ctx)?;
-        self.break_glass(start.run, requester, reason, ctx);
+        if let Some(attachment) = attachment {
+            self.store_incident(attachment, ctx);
+        }
+        if let Some(reason) = &start.break_glass {
+            self.break_glass(start.run, requester, reason, ctx);
+        }
         Ok(reply)
     }
 

@@ -354,7 +354,7 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
         ["unreviewed", id] => {
             let incident = state.incident_for(None, id.parse().expect("a number"));
             joined(
-                report::Overview::of(state, incident.expect("an incident")).unreviewed,
+                report::Overview::of(state, incident.expect("an incident"), None).unreviewed,
                 "; ",
             )
         }
@@ -460,6 +460,7 @@ fn pruned_report(state: &State, run: &engine::state::Run, is_stored: bool) -> St
     let mut report = Report::new(
         state,
         state.incidents().of_run(run.id).next().expect("an incident"),
+        None,
     );
     report.add_run(&RunRecord::fullest(&State::default(), &pruned, stored));
     report.finish().render(Format::Markdown, &[])

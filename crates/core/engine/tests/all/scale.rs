@@ -83,6 +83,7 @@ fn a_fan_out_takes_few_entries_and_ends() {
     let start = engine::command::StartRun {
         publishers: Default::default(),
         break_glass: None,
+        incident: None,
         run: RunId(uuid("r")),
         manifest_hash: manifest.sha256().parse().expect("a hash"),
         manifest,

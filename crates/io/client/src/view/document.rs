@@ -6,7 +6,11 @@ crate::view! {
     pub struct Playbook(playbook: &v1::PublishedPlaybook) {
         name: String, version: u32, manifest_sha256: String, note: String,
         published_by: String, published_at_ms: u64, warnings: Vec<String>,
+        #[serde(skip_serializing_if = "Vec::is_empty")] lacks: Vec<String>,
     }
+
+    /// An armed playbook whose runs would lack something.
+    pub struct UnreadyPlaybook(playbook: &v1::UnreadyPlaybook) { name: String, version: u32, lacks: Vec<String> }
 
     pub struct PlaybookWithText(published: &v1::PublishedPlaybook) {
         #[serde(flatten)] playbook: Playbook = Playbook::new(published),

@@ -8,6 +8,15 @@ crate::view! {
         path_hex: String = hex::encode(&record.path_bytes),
         run_id: String, step: String, item: u32, collected_at_ms: u64, changed_during_read: bool,
         nodes: Vec<String>, operator: String, submission: String, media: String, quarantined: bool,
+        metadata: Option<FileMetadata>,
+    }
+
+    /// What the host's file system said of a file.
+    pub struct FileMetadata(file: &v1::FileMetadata) {
+        uid: u32, gid: u32,
+        /// In octal, as `chmod` takes it.
+        mode: String = format!("{:04o}", file.mode),
+        inode: u64, accessed_ms: i64, modified_ms: i64, changed_ms: i64, created_ms: Option<i64>,
     }
 
     pub struct Verification(reply: &v1::VerifyEvidenceReply, sha256: String) {

@@ -19,6 +19,7 @@ crate::view! {
 
     pub struct StartedRun(reply: &v1::StartRunReply) {
         run_id: String, manifest_sha256: String, plan_sha256: String, targets: Vec<TargetSet>, warnings: Vec<String>,
+        #[serde(skip_serializing_if = "String::is_empty")] incident_id: String,
     }
 
     pub struct TargetSet(set: &v1::TargetSet) { name: String, agent_ids: Vec<String> }

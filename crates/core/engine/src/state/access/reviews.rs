@@ -30,13 +30,12 @@ impl State {
     }
 
     /// A line for each unreviewed broken glass of an incident: for one of its runs, or on one of its hosts while it was
-    /// open. `agent isolate` joins no incident, so hosts must count.
+    /// open. A run need not be attached to its incident, so hosts must count.
     pub fn unreviewed_in(&self, incident: &Incident) -> Vec<String> {
         if self.reviews().next().is_none() {
             return Vec::new();
         }
-        let runs = self.with_descendants(&incident.runs);
-        let targets = runs.iter().flat_map(|run| run.targets.values().flatten());
+        let targets = self.hosts_of_incident(incident).into_iter();
         let observed = incident.observables.iter().map(|seen| seen.value.as_str());
         let hosts: BTreeSet<&str> = targets.map(|host| host.as_str()).chain(observed).collect();
         let line = |review: &Approval| {

@@ -3,16 +3,17 @@
 use std::collections::BTreeSet;
 
 use serde::Serialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use sha2::Digest as _;
 use values::first_bytes;
 
 use super::{Incident, Mirror, TimelineEntry, count_verdict};
-use crate::command::incidents::{IncidentChange, IncidentCommand, IncidentId, OpenIncident};
+use crate::command::StartRun;
+use crate::command::incidents::{IncidentChange, IncidentCommand, IncidentId, NewIncident, OpenIncident};
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::id::{Digest, RunId, TaskKey};
-use crate::limits::{INCIDENT_BYTES_MAX, INCIDENTS_BYTES_MAX, MESSAGE_BYTES_MAX};
+use crate::limits::{INCIDENT_BYTES_MAX, INCIDENT_RUNS_MAX, INCIDENTS_BYTES_MAX, MESSAGE_BYTES_MAX};
 use crate::state::enrolment::{not_found, within};
 use crate::state::{ApplyContext, State};
 
@@ -25,6 +26,8 @@ impl State {
         match command {
             IncidentCommand::Open(open) => self.open_incident(open, ctx)?,
             IncidentCommand::Update(id, task, change) => self.update_incident(*id, *task, change, ctx)?,
+            IncidentCommand::Create(new) => return self.create_incident(new, ctx).map(Reply::IncidentOpened),
+            IncidentCommand::Attach(id, runs) => self.attach_runs(*id, runs, ctx)?,
             IncidentCommand::Change(id, change) => {
                 let incident = self.incident_for(ctx.actor.person().as_deref(), *id)?.clone();
                 self.commit_incident(incident, Cause::Person, change, ctx)?;
@@ -65,7 +68,12 @@ impl State {
         let person = self.scoped_requester(run);
         let joinable =
             |known: &&Incident| known.has_room_to_join() && self.incident_for(person, known.id).is_ok();
-        let known = self.incidents.open_with(&open.category, &open.key).find(joinable);
+        let attached_to = self.line_of(run).into_iter().flat_map(|run| {
+            let all = self.incidents.of_run(run);
+            all.filter(move |known| known.closure.is_none() && known.attached.contains(&run))
+        });
+        let with_key = self.incidents.open_with(&open.category, &open.key);
+        let known = attached_to.chain(with_key).find(joinable);
         let mut change = open.details.clone();
         let (mut incident, cause) = match known {
             Some(known) => {
@@ -95,6 +103,74 @@ impl State {
         self.commit_incident(incident, cause, &change, ctx)
     }
 
+    fn create_incident(&mut self, new: &NewIncident, ctx: &ApplyContext<'_>) -> Result<IncidentId, Refusal> {
+        let opener = ctx.actor.person();
+        for host in &new.hosts {
+            if let Some(person) = &opener {
+                self.view_of(person).check_host(host)?;
+            }
+            self.agent(host)
+                .ok_or_else(|| not_found("agent", host.as_str()))?;
+        }
+        let id = IncidentId(self.incidents.last.0 + 1);
+        let incident = Incident {
+            id,
+            title: new.title.clone(),
+            category: new.category.clone(),
+            description: new.description.clone(),
+            opened_at: self.now,
+            opener,
+            hosts: new.hosts.clone(),
+            calls: vec![fingerprint(new)],
+            ..Incident::default()
+        };
+        self.commit_incident(incident, Cause::Create, &new.details, ctx)?;
+        Ok(id)
+    }
+
+    fn attach_runs(&mut self, id: IncidentId, runs: &[RunId], ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
+        within("runs of one incident", runs.len(), INCIDENT_RUNS_MAX)?;
+        let person = ctx.actor.person();
+        let incident = self.incident_for(person.as_deref(), id)?;
+        let mut members = self.ids_with_descendants(&incident.runs);
+        let mut new = Vec::new();
+        for &run in runs {
+            if let Some(person) = &person {
+                self.view_of(person).check_run(run)?;
+            }
+            let playbook = self.known_run(run)?.manifest().playbook.as_str();
+            new.extend(members.insert(run).then_some((run, playbook)));
+        }
+        let prepared = self.prepare_attachment(incident, &new, ctx)?;
+        self.store_incident(prepared, ctx);
+        Ok(())
+    }
+
+    /// Checks that a run can start in an incident. Storing the result cannot fail, so both happen or neither.
+    pub(in crate::state) fn prepare_start_in(
+        &self,
+        id: IncidentId,
+        start: &StartRun,
+        ctx: &ApplyContext<'_>,
+    ) -> Result<Prepared, Refusal> {
+        let incident = self.incident_for(ctx.actor.person().as_deref(), id)?;
+        self.prepare_attachment(incident, &[(start.run, &start.manifest.playbook)], ctx)
+    }
+
+    fn prepare_attachment(
+        &self,
+        incident: &Incident,
+        runs: &[(RunId, &str)],
+        ctx: &ApplyContext<'_>,
+    ) -> Result<Prepared, Refusal> {
+        let mut incident = incident.clone();
+        for (run, _) in runs {
+            incident.add_run(*run)?;
+            incident.attached.insert(*run);
+        }
+        self.prepare_incident(incident, Cause::Attach(runs), &IncidentChange::default(), ctx)
+    }
+
     fn update_incident(
         &mut self,
         id: IncidentId,
@@ -119,22 +195,41 @@ impl State {
     /// Applies a change to the copy of an incident, stores the copy, and audits the change.
     fn commit_incident(
         &mut self,
-        mut incident: Incident,
+        incident: Incident,
         cause: Cause<'_>,
         change: &IncidentChange,
         ctx: &ApplyContext<'_>,
     ) -> Result<(), Refusal> {
+        let prepared = self.prepare_incident(incident, cause, change, ctx)?;
+        self.store_incident(prepared, ctx);
+        Ok(())
+    }
+
+    fn prepare_incident(
+        &self,
+        mut incident: Incident,
+        cause: Cause<'_>,
+        change: &IncidentChange,
+        ctx: &ApplyContext<'_>,
+    ) -> Result<Prepared, Refusal> {
         let change_verb = if change.verdict.is_some() {
             "incident.close"
         } else {
             "incident.update"
         };
+        let opened = || Some(format!("opened: {}", incident.title));
         let (verb, run, headline) = match cause {
-            Cause::Open(run) => (
-                "incident.open",
-                Some(run),
-                Some(format!("opened: {}", incident.title)),
-            ),
+            Cause::Open(run) => ("incident.open", Some(run), opened()),
+            Cause::Create => ("incident.open", None, opened()),
+            Cause::Attach(runs) => {
+                let named = runs.iter().map(|(run, playbook)| format!("{run} ({playbook})"));
+                let named = Vec::from_iter(named).join(", ");
+                (
+                    "incident.attach",
+                    None,
+                    (!runs.is_empty()).then(|| format!("attached: {named}")),
+                )
+            }
             Cause::Join(run, title) => ("incident.join", Some(run), Some(format!("joined: {title}"))),
             Cause::Update(run) => (change_verb, Some(run), None),
             Cause::Person => (change_verb, None, None),
@@ -155,16 +250,30 @@ impl State {
             });
         }
         // Closing is the way to make room, so no limit may prevent it. It happens once to an incident.
+        let mut dropped = Vec::new();
         if !closes {
             within("bytes of one incident", incident.size_bytes(), INCIDENT_BYTES_MAX)?;
-            self.make_room_for(&incident)?;
+            dropped = self.in_the_way_of(&incident)?;
         }
-        if let Some(detail) = detail {
-            self.record(ctx, verb, incident.id.to_string(), &detail);
+        let runs = match cause {
+            Cause::Attach(runs) => runs.iter().map(|(run, _)| *run).collect(),
+            _ => Vec::from_iter(run),
+        };
+        Ok(Prepared {
+            incident,
+            record: detail.map(|detail| (verb, detail)),
+            dropped,
+            runs,
+        })
+    }
+
+    pub(in crate::state) fn store_incident(&mut self, prepared: Prepared, ctx: &ApplyContext<'_>) {
+        prepared.dropped.into_iter().for_each(|id| self.drop_incident(id));
+        if let Some((verb, detail)) = prepared.record {
+            self.record(ctx, verb, prepared.incident.id.to_string(), &detail);
         }
-        self.incidents.put(incident);
-        self.note_unarchived(&self.ids_with_descendants(run.as_slice()));
-        Ok(())
+        self.incidents.put(prepared.incident);
+        self.note_unarchived(&self.ids_with_descendants(&prepared.runs));
     }
 
     fn check_attachments(&self, change: &IncidentChange, person: Option<&str>) -> Result<(), Refusal> {
@@ -183,8 +292,8 @@ impl State {
         Ok(())
     }
 
-    /// Drops the oldest closed incidents until this one fits. An open incident is never dropped.
-    fn make_room_for(&mut self, incident: &Incident) -> Result<(), Refusal> {
+    /// The oldest closed incidents that must leave for this one to fit. An open incident is never dropped.
+    fn in_the_way_of(&self, incident: &Incident) -> Result<Vec<IncidentId>, Refusal> {
         let size_of = |id| self.incidents.get(id).map_or(0, Incident::size_bytes);
         let mut total = self.incidents.index.size_bytes + incident.size_bytes() - size_of(incident.id);
         let mut closed = self
@@ -194,19 +303,18 @@ impl State {
             .iter()
             .filter(|id| **id != incident.id);
         let mut oldest = Vec::new();
-        while total > INCIDENTS_BYTES_MAX {
-            let Some(&id) = closed.next() else {
-                return within(
-                    "bytes of open incidents (make room with `cordon incident close`)",
-                    total,
-                    INCIDENTS_BYTES_MAX,
-                );
-            };
+        while total > INCIDENTS_BYTES_MAX
+            && let Some(&id) = closed.next()
+        {
             total -= size_of(id);
             oldest.push(id);
         }
-        oldest.into_iter().for_each(|id| self.drop_incident(id));
-        Ok(())
+        within(
+            "bytes of open incidents (make room with `cordon incident close`)",
+            total,
+            INCIDENTS_BYTES_MAX,
+        )?;
+        Ok(oldest)
     }
 
     fn drop_incident(&mut self, id: IncidentId) {
@@ -222,7 +330,7 @@ impl State {
         }
     }
 
-    fn ids_with_descendants(&self, runs: &[RunId]) -> BTreeSet<RunId> {
+    pub(super) fn ids_with_descendants(&self, runs: &[RunId]) -> BTreeSet<RunId> {
         self.with_descendants(runs).iter().map(|run| run.id).collect()
     }
 
@@ -244,7 +352,21 @@ enum Cause<'a> {
     /// With the title that the run would have given a new incident.
     Join(RunId, &'a str),
     Update(RunId),
+    Create,
+    /// Each run with its playbook.
+    Attach(&'a [(RunId, &'a str)]),
     Person,
+}
+
+/// A changed incident that has passed all checks.
+pub(in crate::state) struct Prepared {
+    incident: Incident,
+    /// The verb and the detail of the audit record. None: nothing has changed that people see.
+    record: Option<(&'static str, Value)>,
+    /// The closed incidents that must make room.
+    dropped: Vec<IncidentId>,
+    /// The runs that may be new to it.
+    runs: Vec<RunId>,
 }
 
 /// Identifies a call by its task and its content. A new leader or a retry repeats both. A step that runs again with

@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict, Observable, Severity, Ticket};
 use crate::error::Refusal;
-use crate::id::{Digest, RunId};
+use crate::id::{AgentId, Digest, RunId};
 use crate::limits::{INCIDENT_BYTES_MAX, INCIDENT_RUNS_MAX};
+use crate::state::Run;
 use crate::state::enrolment::{not_found, within};
 use crate::time::Timestamp;
 
@@ -21,7 +22,7 @@ pub struct Incident {
     pub id: IncidentId,
     pub title: String,
     pub category: String,
-    /// While the incident is open, runs with this key and category join it.
+    /// While the incident is open, runs with this key and category join it. Empty if a person opened it.
     pub key: String,
     pub description: String,
     /// The event that caused it, as JSON, unless that is the event of its first run.
@@ -32,8 +33,17 @@ pub struct Incident {
     pub opened_at: Timestamp,
     /// None while it is open.
     pub closure: Option<Closure>,
-    /// The runs that opened, joined or updated it, in that order. Their child runs belong to it too.
+    /// The runs that opened, joined or updated it, or were attached, in that order. Their child runs belong to it too.
     pub runs: Vec<RunId>,
+    /// Those of `runs` that people attached. Their `incident.open` joins this incident, whatever its key is.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) attached: BTreeSet<RunId>,
+    /// The person who opened it. None: a run did.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) opener: Option<String>,
+    /// The hosts that this person named.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) hosts: BTreeSet<AgentId>,
     /// The playbooks that opened or joined it. Its verdict counts once for each.
     pub playbooks: BTreeSet<String>,
     pub observables: Vec<Observable>,
@@ -84,6 +94,16 @@ pub struct Mirror {
 }
 
 impl Incident {
+    /// An incident that is not stored, for a report about one run.
+    pub fn around(run: &Run) -> Incident {
+        Incident {
+            title: run.manifest().playbook.clone(),
+            opened_at: run.created_at,
+            runs: vec![run.id],
+            ..Incident::default()
+        }
+    }
+
     /// `open` or `closed`.
     pub fn status(&self) -> &'static str {
         if self.closure.is_some() { "closed" } else { "open" }
@@ -104,6 +124,10 @@ impl Incident {
 
     pub(super) fn add_call(&mut self, run: RunId, call: Digest) -> Result<(), Refusal> {
         self.calls.push(call);
+        self.add_run(run)
+    }
+
+    pub(super) fn add_run(&mut self, run: RunId) -> Result<(), Refusal> {
         if !self.runs.contains(&run) {
             self.runs.push(run);
         }
@@ -223,7 +247,7 @@ impl Incident {
             .chain(self.finding.iter().map(|finding| finding.len()))
             .chain(self.closure.iter().map(|closure| closure.reason.len()))
             .chain([&self.title, &self.category, &self.key, &self.description].map(String::len));
-        let items = self.runs.len() + self.calls.len() + self.evidence.len();
+        let items = self.runs.len() + self.calls.len() + self.evidence.len() + self.hosts.len();
         items * ITEM_BYTES + texts.map(|bytes| bytes + ITEM_BYTES).sum::<usize>()
     }
 }

@@ -1,10 +1,12 @@
-//! Incidents, with their indexes. `incident` is one of them, and `apply` has the commands.
+//! Incidents, with their indexes. `incident` is one of them, `apply` has the commands, and `related` finds the runs
+//! that touched their hosts.
 //!
 //! An incident names its runs and copies nothing of them. The leader stores the record of each finished run as
 //! evidence, so reports outlive the run's tasks. See docs/design/adr/0078-incident-records.md.
 
 mod apply;
 mod incident;
+mod related;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,7 +60,7 @@ impl Incidents {
         self.by_id.range(..id).rev().map(|(_, incident)| incident)
     }
 
-    /// The incidents that this run opened, joined or updated.
+    /// The incidents that this run opened, joined or updated, or was attached to.
     pub fn of_run(&self, run: RunId) -> impl Iterator<Item = &Incident> {
         let links = self
             .index
@@ -154,7 +156,8 @@ impl State {
         &self.incidents
     }
 
-    /// An incident, for a person. All its runs must be within the person's scope. None stands for the cluster itself.
+    /// An incident, for a person. All its runs and hosts must be within the person's scope. Without any, it may be about
+    /// any host, so the person must have opened it. None stands for the cluster itself.
     ///
     /// # Errors
     /// It does not exist or is outside the scope. A person with a scope cannot tell which.
@@ -162,7 +165,12 @@ impl State {
         let incident = self.incidents.get(id);
         match person.map(|person| self.view_of(person)) {
             Some(view) if !view.is_whole_fleet() => incident
-                .filter(|incident| incident.runs.iter().all(|run| view.check_run(*run).is_ok()))
+                .filter(|incident| {
+                    let is_bounded = !incident.runs.is_empty() || !incident.hosts.is_empty();
+                    (is_bounded || incident.opener.as_deref() == person)
+                        && incident.hosts.iter().all(|host| view.has_host(host))
+                        && incident.runs.iter().all(|run| view.check_run(*run).is_ok())
+                })
                 .ok_or_else(|| view.deny(format!("incident {id}"), None).into()),
             _ => incident.ok_or_else(|| not_found("incident", &id.to_string())),
         }

@@ -78,6 +78,7 @@ impl Fleet {
             task: self.world.key(task).task,
             collected_at: Timestamp(self.world.now),
             changed_during_read: false,
+            metadata: None,
             nodes: vec![NodeId(1), NodeId(2)],
         };
         self.world

@@ -2,11 +2,11 @@
 
 use std::fmt::Write as _;
 
-use engine::command::incidents::{Archive, IncidentCommand, OpenIncident};
+use engine::command::incidents::{Archive, IncidentCommand, NewIncident, OpenIncident};
 use engine::id::{RunId, TaskKey};
 use engine::{Actor, Command};
 
-use super::{Words, World, digest, short, uuid};
+use super::{Words, World, agent, digest, short, uuid};
 
 impl World {
     /// Whether the verb was one of these.
@@ -46,6 +46,20 @@ impl World {
             }
             // incident-update RUN ID JSON [item=N]
             "incident-update" => (Actor::Leader, IncidentCommand::Update(id(1), task(), change(2))),
+            // incident-create TITLE [HOST...]
+            "incident-create" => {
+                let new = NewIncident {
+                    title: plain[0].to_owned(),
+                    hosts: plain[1..].iter().map(|host| agent(host)).collect(),
+                    ..NewIncident::default()
+                };
+                (self.actor.clone(), IncidentCommand::Create(new))
+            }
+            // incident-attach ID RUN...
+            "incident-attach" => {
+                let runs = plain[1..].iter().map(|name| RunId(uuid(name))).collect();
+                (self.actor.clone(), IncidentCommand::Attach(id(0), runs))
+            }
             // incident-change ID JSON
             "incident-change" => (self.actor.clone(), IncidentCommand::Change(id(0), change(1))),
             "archived" => {
@@ -85,6 +99,16 @@ impl World {
                 Ok(incident) => incident.timeline.iter().map(|entry| entry.text.clone()).collect(),
                 Err(why) => vec![why.to_string()],
             },
+            "incident-runs" | "offered" => {
+                let id = words.plain[0].parse().expect("a number");
+                let incident = self.state.incident_for(Some(person), id).expect("an incident");
+                let runs = match words.verb {
+                    "offered" => self.state.runs_related_to(incident, Some(person)),
+                    _ => self.state.with_descendants(&incident.runs),
+                };
+                let names: std::collections::BTreeSet<_> = runs.iter().map(|run| short(run.id)).collect();
+                names.into_iter().collect()
+            }
             "unarchived" => self
                 .state
                 .incidents()

@@ -202,6 +202,9 @@ impl World {
             Reply::NotRenewed(why) => {
                 let _ = writeln!(self.out, "  not renewed: {why}");
             }
+            Reply::IncidentOpened(id) => {
+                let _ = writeln!(self.out, "  opened {id}");
+            }
             Reply::RunStarted { run } => {
                 let _ = writeln!(self.out, "  started {}", short(*run));
             }

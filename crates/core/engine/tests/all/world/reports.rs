@@ -81,6 +81,7 @@ impl World {
                         task: key.task,
                         collected_at: Timestamp(self.now),
                         changed_during_read: false,
+                        metadata: None,
                         nodes: plain[2]
                             .split(',')
                             .map(|n| NodeId(n.parse().expect("a node")))

@@ -38,6 +38,7 @@ impl World {
                 let start = StartRun {
                     publishers: Default::default(),
                     break_glass: None,
+                    incident: named.get("incident").map(|id| id.parse().expect("a number")),
                     run: RunId(uuid(plain[0])),
                     manifest_hash: manifest.sha256().parse().expect("a hash"),
                     manifest,

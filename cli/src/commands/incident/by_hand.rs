@@ -1,0 +1,141 @@
+//! `incident open|attach`, and the incident of the commands that start runs.
+
+use client::{Api, Client, request_id, view};
+use proto::v1;
+use report::Overview;
+
+use super::{get, warn};
+use crate::{
+    args::{AttachRuns, InIncident, OpenIncident},
+    error::{CliError, Result},
+    exit_codes,
+    output::{Output, clean, moment, plural, print_stderr},
+};
+
+pub(super) async fn open(out: Output, client: &mut Client, args: OpenIncident) -> Result<()> {
+    let request = v1::OpenIncidentRequest {
+        title: args.title.trim().to_owned(),
+        category: args.category.trim().to_ascii_lowercase().replace(['-', ' '], "_"),
+        description: args.description,
+        severity: args.severity.map(|severity| severity.to_ascii_lowercase()),
+        priority: args.priority.map(|priority| priority.to_ascii_uppercase()),
+        owner: args.owner.map(|owner| owner.trim().to_owned()),
+        hosts: args.hosts,
+        request_id: request_id(),
+    };
+    let reply = client.call(Api::open_incident, &request).await?;
+    warn(&reply.warnings);
+    let incident = view::Incident::new(&reply.incident.unwrap_or_default());
+    let id = clean(&incident.id);
+    let mut text = format!("Opened {id}. To start your next runs in it:\n  export CORDON_INCIDENT={id}\n");
+    // The incident exists. An error here would make the person open a second one.
+    match get(client, incident.id.clone()).await {
+        Ok((overview, _)) => text += &offer(out, &overview),
+        Err(error) => warn(&[format!("cannot list the runs on its hosts: {}", error.what)]),
+    }
+    out.one(&text, &incident)
+}
+
+pub(super) async fn attach(out: Output, client: &mut Client, args: AttachRuns) -> Result<()> {
+    let mut run_ids = args.runs;
+    let id = match (run_ids.first(), args.incident.id()) {
+        (Some(first), _) if is_id(first) => run_ids.remove(0),
+        (_, Some(id)) => id.to_owned(),
+        (_, None) => only_open(client).await?,
+    };
+    if run_ids.is_empty() && !args.offered {
+        return Err(CliError::new(exit_codes::USAGE, "no run is named")
+            .with_hint(format!("name runs after {id}, or add --offered")));
+    }
+    let (before, _) = get(client, id).await?;
+    if args.offered {
+        run_ids.extend(before.offered.iter().map(|run| run.id.to_string()));
+    }
+    let request = v1::AttachRunsRequest {
+        id: before.id,
+        run_ids,
+        request_id: request_id(),
+    };
+    let reply = client.call(Api::attach_runs, &request).await?;
+    let incident = view::Incident::new(&reply.incident.unwrap_or_default());
+    if args.offered && before.offered_total > before.offered.len() {
+        print_stderr("There are older runs on its hosts: repeat the command to attach them.");
+    }
+    let text = format!(
+        "{} has {} now.\n",
+        clean(&incident.id),
+        plural(incident.runs, "run")
+    );
+    out.one(&text, &incident)
+}
+
+/// Whether a word names an incident and not a run. A bare number could be the start of a run's id.
+pub(in crate::commands) fn is_id(word: &str) -> bool {
+    word.to_ascii_uppercase().starts_with("INC-")
+}
+
+/// The id of the incident that a new run starts in; empty: none. A wrong one is refused before anybody confirms a plan.
+pub(in crate::commands) async fn for_run(client: &mut Client, named: &InIncident) -> Result<String> {
+    let Some(id) = named.id() else {
+        return Ok(String::new());
+    };
+    let (incident, _) = get(client, id.to_owned())
+        .await
+        .map_err(|error| match error.exit_code {
+            exit_codes::CONNECTION => error,
+            _ => error
+                .with_hint("check --incident and CORDON_INCIDENT; `--incident ''` starts the run in none"),
+        })?;
+    if incident.closed_at_ms.is_some() {
+        warn(&[format!(
+            "{} is closed, and the run will still belong to it",
+            incident.id
+        )]);
+    }
+    Ok(incident.id)
+}
+
+/// The other runs on an incident's hosts, and how to attach them. Empty if there are none.
+pub(super) fn offer(out: Output, incident: &Overview) -> String {
+    if incident.offered.is_empty() {
+        return String::new();
+    }
+    let table = out.rows(
+        &incident.offered,
+        ["run", "playbook", "by", "started", "hosts"],
+        |run| {
+            [
+                run.id.to_string(),
+                run.playbook.clone(),
+                run.requester.clone(),
+                moment(run.started_at_ms),
+                Vec::from_iter(run.hosts.iter().map(|host| host.as_str())).join(","),
+            ]
+        },
+    );
+    let (id, runs) = (
+        clean(&incident.id),
+        plural(incident.offered_total as u32, "other run"),
+    );
+    format!("\n{runs} touched its hosts:\n{table}To add them: cordon incident attach {id} --offered\n")
+}
+
+async fn only_open(client: &mut Client) -> Result<String> {
+    let request = v1::ListIncidentsRequest {
+        limit: 2,
+        ..Default::default()
+    };
+    let what = match client
+        .call(Api::list_incidents, &request)
+        .await?
+        .incidents
+        .as_slice()
+    {
+        [only] => return Ok(only.id.clone()),
+        [] => "no incident is open",
+        _ => "several incidents are open",
+    };
+    Err(CliError::new(exit_codes::USAGE, what).with_hint(
+        "name one, as in `cordon incident attach INC-7 RUN`, or open one with `cordon incident open`",
+    ))
+}

@@ -1,0 +1,102 @@
+//! What playbooks with triggers lack. Their runs start when nobody is there to read a plan.
+
+use std::collections::BTreeSet;
+
+use engine::State;
+use engine::plan::armed::Armed;
+use engine::state::Published;
+use playbook::manifest::Manifest;
+use proto::v1;
+
+use super::Operators;
+use super::plans::CpuPermit;
+use crate::error::ApiError;
+
+/// The sentences about one playbook.
+const LACKS_MAX: usize = 50;
+
+impl Operators {
+    pub(super) async fn check_playbooks(
+        &self,
+        operator: String,
+        _: v1::CheckPlaybooksRequest,
+    ) -> Result<v1::CheckPlaybooksReply, ApiError> {
+        // `cordon status` must also answer without a leader.
+        let armed: Vec<Published> = self.control.local(|state| {
+            let enabled = state
+                .triggers()
+                .iter()
+                .filter(|trigger| trigger.disabled.is_none());
+            let versions: BTreeSet<_> = enabled
+                .map(|trigger| (&trigger.id.playbook, trigger.version))
+                .collect();
+            let find = |(name, version): (&String, u32)| state.playbooks().get(name, Some(version)).cloned();
+            versions.into_iter().filter_map(find).collect()
+        });
+        let mut playbooks = Vec::new();
+        for published in armed {
+            // One permit for each playbook, so that a publication waits for one check only.
+            let permit = CpuPermit::acquire(&self.publishing).await?;
+            let text = published.text;
+            let lacks = match permit.run(move || Ok(playbook::compile(&text))).await? {
+                Ok(compiled) => {
+                    self.lacks(&permit, compiled.manifest, &published.published_by, &operator)
+                        .await?
+                }
+                Err(problems) => vec![format!(
+                    "this version of Cordon cannot compile it, so publish a corrected one: {}",
+                    problems.in_short()
+                )],
+            };
+            playbooks.extend((!lacks.is_empty()).then_some(v1::UnreadyPlaybook {
+                name: published.name,
+                version: published.version,
+                lacks,
+            }));
+        }
+        Ok(v1::CheckPlaybooksReply { playbooks })
+    }
+
+    /// What the triggered runs of a playbook would lack now, as `reader` may see it.
+    pub(super) async fn lacks(
+        &self,
+        permit: &CpuPermit,
+        manifest: Manifest,
+        publisher: &str,
+        reader: &str,
+    ) -> Result<Vec<String>, ApiError> {
+        let armed = self.control.local(|state| Armed::of(state, manifest, publisher));
+        let connections = self.actions.connections_for(publisher);
+        let find = move || {
+            let calls = crate::actions::plan::warnings_of(
+                &connections,
+                &armed.manifest,
+                &armed.inputs,
+                &armed.config,
+            );
+            Ok((calls, armed.lacks()))
+        };
+        let (calls, lacks) = permit.run(find).await?;
+        let mut all = lacks.settings;
+        all.extend(calls);
+        self.control.local(|state: &State| {
+            for (step, parameters) in &lacks.parameters {
+                // A name with an expression is known only in the run.
+                let missing = state.missing_rulesets(parameters).into_iter();
+                all.extend(missing.filter(|name| !name.contains("${")).map(|name| {
+                    format!("step {step} scans with {name}, which is not published: `cordon ruleset publish` adds it")
+                }));
+            }
+            match state.view_of(reader).is_whole_fleet() {
+                true => all.extend(lacks.hosts),
+                false if lacks.hosts.is_empty() => {}
+                false => all.push("a target set has a problem, which is not shown to people with a scope".to_owned()),
+            }
+        });
+        if let more @ 1.. = all.len().saturating_sub(LACKS_MAX) {
+            all.truncate(LACKS_MAX);
+            all.push(format!("and {more} more"));
+        }
+        Ok(all)
+    }
+}

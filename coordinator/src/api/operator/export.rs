@@ -1,0 +1,55 @@
+//! What belongs in the export of an incident or a run. The client fetches the files and writes the archive.
+
+use engine::State;
+use engine::command::incidents::IncidentId;
+use proto::v1;
+
+use super::Operators;
+use crate::actions::incident::records::add_runs;
+use crate::api::convert;
+use crate::error::ApiError;
+
+impl Operators {
+    pub(super) async fn plan_export(
+        &self,
+        operator: String,
+        asked: v1::PlanExportRequest,
+    ) -> Result<v1::PlanExportReply, ApiError> {
+        let _turn = self.reporting.acquire().await;
+        let report = self
+            .begin_report(&operator, &asked.incident_id, &asked.run_id)
+            .await?;
+        // Only the records of the runs say which submitted files they name.
+        let report = add_runs(&self.actions, report).await;
+        let runs = report.runs();
+        let name = match runs.first().filter(|_| asked.incident_id.is_empty()) {
+            Some(run) => format!("run-{run}"),
+            None => asked.incident_id.parse::<IncidentId>()?.to_string(),
+        };
+        let reply = |state: &State| {
+            let runs = runs
+                .iter()
+                .filter_map(|id| state.run(id))
+                .map(|run| v1::ExportedRun {
+                    id: run.id.to_string(),
+                    playbook: run.manifest().playbook.clone(),
+                    requester: run.requester.clone(),
+                    active: !run.status.is_end(),
+                });
+            let attached = report.attached_files(state, Some(&operator)).into_iter();
+            let submitted = report.submitted_files(state, Some(&operator)).into_iter();
+            v1::PlanExportReply {
+                name,
+                cluster_id: self.about.cluster.to_string(),
+                runs: runs.collect(),
+                other_records: attached
+                    .map(|record| convert::evidence(state, record))
+                    .chain(submitted.map(|file| convert::handed_in(state, file)))
+                    .collect(),
+                host_roots_pem: self.about.host_roots_pem.clone(),
+                operator_roots_pem: self.about.operator_roots_pem.clone(),
+            }
+        };
+        Ok(self.control.local(reply))
+    }
+}

@@ -1,0 +1,77 @@
+//! What `playbook publish` and `status` say about the playbooks that have triggers.
+
+use serde_json::json;
+
+use crate::harness::{Cordon, on_loopback};
+use crate::support::desk::Desk;
+
+const CONNECTIONS: &str = "[connections.bad]\nkind = \"list\"\nfile = \"/dev/null\"\n";
+
+#[test]
+fn armed_story_names_what_it_lacks_until_settings_give_it() {
+    on_loopback(async |mut world| {
+        let (cluster, first) = Desk::with_cluster(&mut world, 1, CONNECTIONS).await?;
+        let operator = cluster.operator()?;
+        let cordon = Cordon { operator, cluster };
+        let _edge = cordon.agent(&mut world, "edge-1", "").await?;
+        let scoped = first.appoint("scoped", "viewer --scope site=elsewhere");
+
+        let lacks = [
+            "intel_providers",
+            "pagerduty",
+            "identity-admin",
+            "`gateways` has no host",
+        ];
+        let published = first.ok("playbook publish library:login-response");
+        for said in [published, first.ok("status")] {
+            assert!(said.contains("NOT READY: login-response"), "{said}");
+            assert!(lacks.iter().all(|lack| said.contains(lack)), "{said}");
+            // Without partners, nobody needs this role.
+            assert!(!said.contains("network-oncall"), "{said}");
+        }
+        assert!(
+            !scoped
+                .check("status", 0, "not shown to people with a scope")
+                .contains("gateways")
+        );
+        first.ok("trigger disable login-response/1 --reason later");
+        assert_eq!(first.json("status")["unready_playbooks"], json!([]));
+        first.ok("trigger enable login-response/1");
+
+        first.ok(r#"constant set intel_providers ["bad","misspelt"]"#);
+        first.check("status", 0, "misspelt");
+        first.ok(r#"constant set intel_providers ["bad"]"#);
+        first.ok("constant set pager log:soc");
+        first.ok("agent label edge-1 tier=edge");
+        first.ok("agent confirm edge-1");
+        for person in ["ann", "ben"] {
+            first.appoint(person, "approver");
+            first.ok(&format!("role grant {person} identity-admin"));
+        }
+        for gateways in ["tier=edge", r#"["edge-1"]"#] {
+            first.ok(&format!("constant set gateways {gateways}"));
+            assert_eq!(first.json("status")["unready_playbooks"], json!([]));
+        }
+
+        let said = first.ok("playbook publish library:phishing-response");
+        let lacks = [
+            "mailboxes",
+            "ruleset://maldoc",
+            "email.authenticate",
+            "smtp",
+            "slack",
+            "soc-lead",
+        ];
+        assert!(lacks.iter().all(|lack| said.contains(lack)), "{said}");
+        let said = first.ok("playbook publish library:ransomware-response");
+        assert!(
+            said.contains("data_paths") && said.contains("backup-admin"),
+            "{said}"
+        );
+        assert!(
+            !said.contains("switch") && !said.contains("incident-commander"),
+            "{said}"
+        );
+        Ok(())
+    });
+}
