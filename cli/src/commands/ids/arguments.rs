@@ -5,7 +5,7 @@ use proto::v1::TestPolicyRequest;
 
 use crate::{
     args::{Agent, Approval, Audit, EnrollToken, Evidence, Incident, Run, RunCommand, Trigger},
-    commands::ids,
+    commands::{ids, incident},
     error::Result,
 };
 
@@ -69,6 +69,11 @@ impl HasIds for Evidence {
                 ids::run(client, run).await?;
                 ids::host(client, agent).await
             }
+            Evidence::Export(args) => match (&mut args.run, &mut args.incident) {
+                (Some(run), _) => ids::run(client, run).await,
+                (None, Some(incident)) => ids::incident(client, incident).await,
+                (None, None) => Ok(()),
+            },
             Evidence::Get { sha256, .. } | Evidence::Verify { sha256 } => ids::evidence(client, sha256).await,
         }
     }
@@ -100,6 +105,13 @@ impl HasIds for Incident {
     async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
         match self {
             Incident::List { .. } | Incident::Accuracy { .. } => Ok(()),
+            Incident::Open(args) => ids::hosts(client, &mut args.hosts).await,
+            Incident::Attach(args) => {
+                for run in args.runs.iter_mut().filter(|word| !incident::is_id(word)) {
+                    ids::run_to_change(client, run).await?;
+                }
+                Ok(())
+            }
             Incident::Show { id }
             | Incident::Assign { id, .. }
             | Incident::Note { id, .. }

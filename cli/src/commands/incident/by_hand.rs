@@ -7,9 +7,10 @@ use report::Overview;
 use super::{get, warn};
 use crate::{
     args::{AttachRuns, InIncident, OpenIncident},
+    commands::ids,
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, moment, plural, print_stderr},
+    output::{Output, clean, column, moment, plural, print_stderr},
 };
 
 pub(super) async fn open(out: Output, client: &mut Client, args: OpenIncident) -> Result<()> {
@@ -38,7 +39,7 @@ pub(super) async fn open(out: Output, client: &mut Client, args: OpenIncident) -
 
 pub(super) async fn attach(out: Output, client: &mut Client, args: AttachRuns) -> Result<()> {
     let mut run_ids = args.runs;
-    let id = match (run_ids.first(), args.incident.id()) {
+    let mut id = match (run_ids.first(), args.incident.id()) {
         (Some(first), _) if is_id(first) => run_ids.remove(0),
         (_, Some(id)) => id.to_owned(),
         (_, None) => only_open(client).await?,
@@ -47,6 +48,7 @@ pub(super) async fn attach(out: Output, client: &mut Client, args: AttachRuns) -
         return Err(CliError::new(exit_codes::USAGE, "no run is named")
             .with_hint(format!("name runs after {id}, or add --offered")));
     }
+    ids::incident(client, &mut id).await?;
     let (before, _) = get(client, id).await?;
     if args.offered {
         run_ids.extend(before.offered.iter().map(|run| run.id.to_string()));
@@ -76,16 +78,14 @@ pub(in crate::commands) fn is_id(word: &str) -> bool {
 
 /// The id of the incident that a new run starts in; empty: none. A wrong one is refused before anybody confirms a plan.
 pub(in crate::commands) async fn for_run(client: &mut Client, named: &InIncident) -> Result<String> {
-    let Some(id) = named.id() else {
+    let Some(mut id) = named.id().map(str::to_owned) else {
         return Ok(String::new());
     };
-    let (incident, _) = get(client, id.to_owned())
-        .await
-        .map_err(|error| match error.exit_code {
-            exit_codes::CONNECTION => error,
-            _ => error
-                .with_hint("check --incident and CORDON_INCIDENT; `--incident ''` starts the run in none"),
-        })?;
+    ids::incident(client, &mut id).await?;
+    let (incident, _) = get(client, id).await.map_err(|error| match error.exit_code {
+        exit_codes::CONNECTION => error,
+        _ => error.with_hint("check --incident and CORDON_INCIDENT; `--incident ''` starts the run in none"),
+    })?;
     if incident.closed_at_ms.is_some() {
         warn(&[format!(
             "{} is closed, and the run will still belong to it",
@@ -102,7 +102,13 @@ pub(super) fn offer(out: Output, incident: &Overview) -> String {
     }
     let table = out.rows(
         &incident.offered,
-        ["run", "playbook", "by", "started", "hosts"],
+        [
+            column::id("run"),
+            column::text("playbook"),
+            column::text("by"),
+            column::time("started"),
+            column::text("hosts"),
+        ],
         |run| {
             [
                 run.id.to_string(),
