@@ -112,7 +112,9 @@ async fn show(out: Output, client: &mut Client, id: String) -> Result<()> {
 }
 
 /// An incident, and the same as the cluster wrote it.
-async fn get(client: &mut Client, id: String) -> Result<(Overview, view::Json)> {
+async fn get(client: &mut Client, mut id: String) -> Result<(Overview, view::Json)> {
+    // The id may come from `--incident`.
+    super::ids::incident(client, &mut id).await?;
     let request = v1::GetIncidentRequest { id };
     let reply = client.call(Api::get_incident, &request).await?;
     let incident: Overview = serde_json::from_str(&reply.incident_json).map_err(|error| {
@@ -157,42 +159,52 @@ fn describe(out: Output, incident: Overview) -> String {
         ("ticket error", incident.ticket_error.unwrap_or_default()),
         ("description", incident.description),
     ]);
-    let mut table = |columns: &[&str], rows: Vec<Vec<String>>| {
-        if !rows.is_empty() {
-            text += &format!("\n{}", out.table(columns, &rows));
+    let mut table = |is_empty: bool, table: String| {
+        if !is_empty {
+            text += &format!("\n{table}");
         }
     };
-    let runs = incident
-        .runs
-        .into_iter()
-        .map(|run| vec![run.id.to_string(), run.playbook, run.status.as_str().to_owned()]);
-    table(&["run", "playbook", "status"], runs.collect());
-    let observables = incident
-        .observables
-        .into_iter()
-        .map(|seen| vec![seen.kind, seen.value, seen.name.unwrap_or_default()]);
-    table(&["observable", "value", "name"], observables.collect());
-    let hidden = incident.evidence_total.saturating_sub(EVIDENCE_SHOWN);
-    let more = (hidden > 0).then(|| vec![format!("and {hidden} more, which the report lists")]);
-    let evidence = incident
-        .evidence
-        .iter()
-        .take(EVIDENCE_SHOWN)
-        .map(|sha256| vec![sha256.to_string()]);
-    table(&["evidence"], evidence.chain(more).collect());
-    let tasks = incident.tasks.into_iter().map(|task| {
-        vec![
-            task.number.to_string(),
-            task.text,
-            task.done_by.unwrap_or_default(),
+    let columns = [
+        column::id("run"),
+        column::text("playbook"),
+        column::status("status"),
+    ];
+    let runs = out.rows(&incident.runs, columns, |run| {
+        [
+            run.id.to_string(),
+            run.playbook.clone(),
+            run.status.as_str().to_owned(),
         ]
     });
-    table(&["task", "text", "done by"], tasks.collect());
-    let timeline = incident
-        .timeline
-        .into_iter()
-        .map(|entry| vec![moment(entry.at_ms), entry.by, entry.text]);
-    table(&["time", "by", "change"], timeline.collect());
+    table(incident.runs.is_empty(), runs);
+    let observables = out.wrapped(&incident.observables, ["observable", "value", "name"], |seen| {
+        [
+            seen.kind.clone(),
+            seen.value.clone(),
+            seen.name.clone().unwrap_or_default(),
+        ]
+    });
+    table(incident.observables.is_empty(), observables);
+    let hidden = incident.evidence_total.saturating_sub(EVIDENCE_SHOWN);
+    let more = (hidden > 0).then(|| format!("and {hidden} more, which the report lists"));
+    let evidence = incident.evidence.iter().take(EVIDENCE_SHOWN);
+    let evidence: Vec<String> = evidence.map(ToString::to_string).chain(more).collect();
+    table(
+        evidence.is_empty(),
+        out.wrapped(&evidence, ["evidence"], |line| [line.clone()]),
+    );
+    let tasks = out.wrapped(&incident.tasks, ["task", "text", "done by"], |task| {
+        [
+            task.number.to_string(),
+            task.text.clone(),
+            task.done_by.clone().unwrap_or_default(),
+        ]
+    });
+    table(incident.tasks.is_empty(), tasks);
+    let timeline = out.wrapped(&incident.timeline, ["time", "by", "change"], |entry| {
+        [moment(entry.at_ms), entry.by.clone(), entry.text.clone()]
+    });
+    table(incident.timeline.is_empty(), timeline);
     text + &offer
 }
 
