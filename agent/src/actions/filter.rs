@@ -4,6 +4,7 @@ use catalogue::Span;
 use catalogue::file::Find;
 use host::ActionError;
 use host::patterns::Patterns;
+use host::times::changed_ms;
 use rustix::fs::Stat;
 
 use super::parameters::FilePath;
@@ -16,10 +17,10 @@ pub struct Filter {
     pub exclude: Patterns,
     size_min: u64,
     size_max: u64,
-    /// Seconds since 1970: modified after this.
-    modified_after_s: Option<i64>,
-    /// Seconds since 1970: modified before this.
-    modified_before_s: Option<i64>,
+    /// Milliseconds since 1970: changed after this.
+    changed_after_ms: Option<i64>,
+    /// Milliseconds since 1970: changed before this.
+    changed_before_ms: Option<i64>,
 }
 
 impl Filter {
@@ -28,15 +29,15 @@ impl Filter {
     /// # Errors
     /// `invalid_parameters`.
     pub fn new(parameters: &Find<FilePath>) -> Result<Self, ActionError> {
-        let now_s = program::now_ms() / 1000;
-        let back = |span: Span| now_s.saturating_sub(span.0.as_secs()) as i64;
+        let now_ms = program::now_ms();
+        let back = |span: Span| now_ms.saturating_sub(span.ms()) as i64;
         Ok(Filter {
             globs: Patterns::new("globs", &parameters.globs)?,
             exclude: Patterns::new("exclude", &parameters.exclude)?,
             size_min: parameters.size_min.0,
             size_max: parameters.size_max.0,
-            modified_after_s: parameters.newer_than.map(back),
-            modified_before_s: parameters.older_than.map(back),
+            changed_after_ms: parameters.newer_than.map(back),
+            changed_before_ms: parameters.older_than.map(back),
         })
     }
 
@@ -50,8 +51,8 @@ impl Filter {
             exclude: Patterns::new("exclude", &[])?,
             size_min: 0,
             size_max: u64::MAX,
-            modified_after_s: None,
-            modified_before_s: None,
+            changed_after_ms: None,
+            changed_before_ms: None,
         })
     }
 
@@ -59,8 +60,12 @@ impl Filter {
     pub(crate) fn admits(&self, relative: &[u8], absolute: &[u8], stat: &Stat) -> bool {
         let size_bytes = u64::try_from(stat.st_size).unwrap_or(0);
         (self.size_min..=self.size_max).contains(&size_bytes)
-            && self.modified_after_s.is_none_or(|limit| stat.st_mtime >= limit)
-            && self.modified_before_s.is_none_or(|limit| stat.st_mtime <= limit)
+            && self
+                .changed_after_ms
+                .is_none_or(|limit| changed_ms(stat) >= limit)
+            && self
+                .changed_before_ms
+                .is_none_or(|limit| changed_ms(stat) <= limit)
             && (self.globs.is_empty() || self.globs.matches(relative, absolute))
     }
 }

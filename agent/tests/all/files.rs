@@ -74,13 +74,16 @@ async fn find_by_glob_size_age_and_hash() {
         names(&find(json!({"size_min": "4B"})).await["matches"]),
         ["b.locked"]
     );
+    // The old mtime of `readme` hides nothing: its ctime is new.
+    assert_eq!(find(json!({"older_than": "1d"})).await["matches"], json!([]));
+    tokio::time::sleep(std::time::Duration::from_millis(5)).await;
     assert_eq!(
-        names(&find(json!({"older_than": "1d"})).await["matches"]),
-        ["readme"]
+        names(&find(json!({"older_than": "1ms", "size_max": 3})).await["matches"]),
+        ["a.locked", "c.locked", "readme"]
     );
     assert_eq!(
         names(&find(json!({"newer_than": "1d", "size_max": 3})).await["matches"]),
-        ["a.locked", "c.locked"]
+        ["a.locked", "c.locked", "readme"]
     );
     let hashed = find(json!({"sha256": [ABC_SHA256]})).await;
     assert_eq!(names(&hashed["matches"]), ["a.locked", "c.locked", "readme"]);

@@ -218,7 +218,9 @@ fn rotations(
             }
             let path = Path::new(folder).join(OsStr::from_bytes(name));
             let file = secrets.check(path.as_os_str().as_bytes(), fence.open_file(&path)?)?;
-            if file.stat.st_size > 0 && i128::from(file.stat.st_mtime) >= i128::from(since_s) {
+            if file.stat.st_size > 0
+                && i128::from(host::times::changed_ms(&file.stat) / 1000) >= i128::from(since_s)
+            {
                 found.push((path, file));
                 found.sort_by_key(|(_, file)| std::cmp::Reverse(file.stat.st_mtime));
                 // One more than fits, so that the caller reports the limit.

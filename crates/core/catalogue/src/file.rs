@@ -108,9 +108,9 @@ parameters! {
         size_min: Size = Size(0) => size(),
         /// Larger files are skipped.
         size_max: Size = Size(u64::MAX) => size(),
-        /// Only files that changed within this time.
+        /// Only files that changed within this time, by the later of mtime and ctime.
         newer_than: Option<Span> = None => duration(),
-        /// Only files that did not change within this time.
+        /// Only files that did not change within this time, by the later of mtime and ctime.
         older_than: Option<Span> = None => duration(),
         /// Only files with one of these hashes. Reads every file that fits otherwise.
         sha256: Vec<String> = Vec::new() => some(sha256()),

@@ -56,7 +56,8 @@ fn a_host_is_scanned_and_collected_and_says_what_it_cannot_do() {
             .flatten()
             .map(|log| &log["name"])
             .collect();
-        assert_eq!(names, ["security", "system", "system"]);
+        // The old mtime of `syslog.2` does not hide it.
+        assert_eq!(names, ["security", "system", "system", "system"]);
         assert_eq!(
             collected["skipped"],
             json!([{"path": "log:powershell", "code": "unsupported"}, {"path": "log:sysmon", "code": "not_found"}])
