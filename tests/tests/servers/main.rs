@@ -19,3 +19,4 @@ mod mail_servers;
 mod mailboxes;
 mod shells;
 mod stories;
+mod table_formats;

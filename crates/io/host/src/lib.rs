@@ -3,7 +3,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | [`confined`], [`walk`], [`hashing`] | opens, lists and hashes files within the roots of the host's policy |
-//! | [`mounts`], [`symlinks`], [`patterns`] | the mount table, the targets of links, globs |
+//! | [`mounts`], [`symlinks`], [`patterns`], [`times`] | the mount table, the targets of links, globs, when a file changed |
 //! | [`process`], [`descendants`], [`sockets`] | processes, their children, their connections |
 //! | [`table`] | the tables of `host.query` |
 //! | [`firewall`] | nft, the network's links, and live connections |
@@ -20,6 +20,7 @@
 
 mod error;
 mod exact_path;
+mod formats;
 mod missing;
 pub mod patterns;
 pub mod threads;

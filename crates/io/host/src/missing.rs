@@ -23,6 +23,7 @@ impl MissingTargets {
             "symlink" => "is a symbolic link or is behind one: use the link's target",
             "not_a_folder" => "is not a folder",
             "not_regular" => "is not a regular file",
+            "not_packaged" => "belongs to no deb or rpm package",
             "not_responding" => "is on a share that does not answer",
             other => other,
         };

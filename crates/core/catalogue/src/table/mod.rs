@@ -3,8 +3,15 @@
 //! The declaration gives the struct of a row, which the crate `host` fills, and the table's [`Column`]s, from which the
 //! output's schema and `docs/reference/tables.md` are made. A column's name has one type in all tables.
 
+pub mod accounts;
 mod cell;
+pub mod files;
+pub mod logins;
 pub mod mounts;
+pub mod package_changes;
+pub mod packages;
+pub mod ssh_keys;
+pub mod startup;
 
 use serde::Serialize;
 use serde_json::Value;
@@ -14,7 +21,14 @@ pub use cell::{Cell, Kind, LIST_BYTES_MAX, LIST_LENGTH_MAX, TEXT_BYTES_MAX};
 /// Sorted by name.
 static ALL: &[&Table] = &[
     // One line for each table.
+    accounts::Account::TABLE,
+    files::File::TABLE,
+    logins::Login::TABLE,
     mounts::Mount::TABLE,
+    package_changes::PackageChange::TABLE,
+    packages::Package::TABLE,
+    ssh_keys::SshKey::TABLE,
+    startup::Startup::TABLE,
 ];
 
 /// A table of a host.

@@ -13,5 +13,6 @@ mod resolve;
 pub mod sockets;
 pub mod symlinks;
 pub mod table;
+pub mod times;
 pub mod tool;
 pub mod walk;

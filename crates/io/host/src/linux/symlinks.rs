@@ -45,7 +45,12 @@ pub(crate) fn target_beneath(top: &Path, link: &Path, remote: &[PathBuf]) -> Opt
         }
     }
     let is_remote = remote.iter().any(|mount| real.starts_with(mount));
-    (is_remote || outside(&real).exists()).then_some((real, is_remote))
+    // What may not be looked at may be there.
+    let is_there = || match std::fs::metadata(outside(&real)) {
+        Ok(_) => true,
+        Err(error) => error.kind() == std::io::ErrorKind::PermissionDenied,
+    };
+    (is_remote || is_there()).then_some((real, is_remote))
 }
 
 fn names(path: &Path) -> impl Iterator<Item = OsString> {

@@ -4,9 +4,17 @@
 //! program. It opens the host's files only through the [`Query`], so it also works on a container or on a folder of a
 //! test. Whatever it cannot read or parse is a gap.
 
+pub mod accounts;
+pub mod files;
+pub mod logins;
 pub mod mounts;
+pub mod package_changes;
+pub mod packages;
 mod query;
 mod rows;
+pub mod ssh_keys;
+pub mod startup;
+mod system;
 
 use serde::Serialize;
 
@@ -30,7 +38,14 @@ pub trait Sink {
 /// `cancelled`, `unsupported` for an unknown table, or the table's own.
 pub fn read(table: &str, query: &Query<'_>, sink: &mut impl Sink) -> Result<Gaps, ActionError> {
     match table {
+        "accounts" => each(accounts::read, query, |row| sink.take(&row)),
+        "files" => each(files::read, query, |row| sink.take(&row)),
+        "logins" => each(logins::read, query, |row| sink.take(&row)),
         "mounts" => each(mounts::read, query, |row| sink.take(&row)),
+        "package_changes" => each(package_changes::read, query, |row| sink.take(&row)),
+        "packages" => each(packages::read, query, |row| sink.take(&row)),
+        "ssh_keys" => each(ssh_keys::read, query, |row| sink.take(&row)),
+        "startup" => each(startup::read, query, |row| sink.take(&row)),
         _ => Err(ActionError::new(
             "unsupported",
             format!("this agent has no table {table:?}: upgrade it"),

@@ -1,0 +1,47 @@
+//! The table `files`.
+
+super::table! {
+    /// What the folders of `paths` hold, or the file that a path names. With `changed_since` it is a timeline, and `depth` has no limit by default.
+    pub struct File in "files" takes ["paths", "depth", "changed_since", "container", "hash"] {
+        /// The permissions in octal, such as `4755`.
+        mode: String = shown,
+        /// The owner's name, if it is a local account.
+        user: Option<String> = shown,
+        /// The size in bytes.
+        size: u64 = shown,
+        /// The later of mtime and ctime.
+        changed_ms: i64 = shown,
+        /// `regular`, `directory`, `symlink`, `fifo`, `socket`, `character` or `block`.
+        r#type: String = shown,
+        /// The whole path, with the links among its folders resolved.
+        path: String = shown,
+        /// The bytes of `path`, if they are not UTF-8.
+        path_base64: Option<String>,
+        /// The last part of the path.
+        filename: String,
+        /// What a link says.
+        target: Option<String>,
+        /// The owner's number.
+        uid: u32,
+        /// The group's number.
+        gid: u32,
+        /// The group's name, if it is a local group.
+        groupname: Option<String>,
+        /// When it was last read, in seconds since 1970.
+        atime: i64,
+        /// When its content last changed. Its owner can set this to any time.
+        mtime: i64,
+        /// When its content, name, owner or mode last changed. Only the kernel sets this.
+        ctime: i64,
+        /// When it was created, if the file system records that.
+        btime: Option<i64>,
+        /// Its number in its file system.
+        inode: u64,
+        /// How many names it has.
+        hard_links: u32,
+        /// With `include: [hash]`: the hash of a regular file.
+        sha256: Option<String>,
+        /// With `include: [hash]`: whether collecting the file needs signed approvals on this host.
+        secret: Option<bool>,
+    }
+}

@@ -1,0 +1,25 @@
+//! The table `package_changes`.
+
+super::table! {
+    /// Files that differ from what the host's deb or rpm database says about them.
+    pub struct PackageChange in "package_changes" takes ["paths", "changed_since", "container"] {
+        /// `deb` or `rpm`.
+        kind: &'static str,
+        /// The package that installed the file.
+        package: String = shown,
+        /// The file, with the links among its folders resolved.
+        path: String = shown,
+        /// The bytes of `path`, if they are not UTF-8.
+        path_base64: Option<String>,
+        /// What differs: `missing`, `type` or `content`, and for rpm also `link`, `mode`, `user` and `group`.
+        changes: Vec<String> = shown,
+        /// Whether it is a configuration file, which administrators are meant to edit.
+        config: bool = shown,
+        /// The hash of the file as it is now.
+        sha256: Option<String>,
+        /// Its size in bytes.
+        size: Option<u64>,
+        /// The later of its mtime and ctime. A missing file has none, and is listed whatever `changed_since` says.
+        changed_ms: Option<i64>,
+    }
+}

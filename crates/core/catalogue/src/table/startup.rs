@@ -1,0 +1,43 @@
+//! The table `startup`.
+
+super::table! {
+    /// All that starts programs or lets people in: a row for each command, and one for a file that has none.
+    pub struct Startup in "startup" takes ["changed_since", "container"] {
+        /// What starts it, such as `cron`, `systemd_unit` or `shell`.
+        kind: &'static str = shown,
+        /// The name of the unit, or else of the file.
+        name: String,
+        /// The file or link.
+        path: String = shown,
+        /// The bytes of `path`, if they are not UTF-8.
+        path_base64: Option<String>,
+        /// What `path` says, if it is a link.
+        target: Option<String>,
+        /// The file that the link leads to, if there is one.
+        real_path: Option<String>,
+        /// The row's place among those of its file, from 1. `entry == 1` lists each file once.
+        entry: u32,
+        /// The number of the line, from 1.
+        line: Option<u32>,
+        /// That line as it is written, with the lines that continue it.
+        text: Option<String>,
+        /// What is run or loaded.
+        command: Option<String> = shown,
+        /// When it runs, as the file says it.
+        schedule: Option<String>,
+        /// The account that runs it, if the file or its place says so.
+        user: Option<String> = shown,
+        /// For systemd: whether the unit belongs to users' sessions instead of the system.
+        per_user: Option<bool>,
+        /// For systemd: whether a link in a folder such as `multi-user.target.wants` names the unit.
+        enabled: Option<bool>,
+        /// For systemd: whether a link to `/dev/null` keeps the unit from starting.
+        masked: Option<bool>,
+        /// The hash of the file. Secret files have none.
+        sha256: Option<String>,
+        /// The later of mtime and ctime, of the file and of its link.
+        changed_ms: i64,
+        /// The deb or rpm package that installed the file, if the file is unchanged.
+        package: Option<String>,
+    }
+}

@@ -1,0 +1,156 @@
+//! The table `packages`.
+
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+
+use catalogue::table::packages::Package;
+use serde::Deserialize;
+
+use super::system::disk::{Folder, TEXT_BYTES_MAX, content, present, shown};
+use super::system::installed::{self, Files};
+use super::system::tree;
+use super::{Query, Rows, Stop, text};
+use crate::Refusal;
+use crate::formats::MALFORMED;
+use crate::formats::lines::field;
+use crate::times::changed_ms;
+
+/// Folders with the layers of containers. Their packages are not the host's: the parameter `container` lists them.
+const OF_CONTAINERS: [&str; 7] = [
+    "var/lib/docker",
+    "var/lib/containerd",
+    "var/lib/containers",
+    "run/containerd",
+    "run/docker",
+    "agent/containerd",
+    ".local/share/containers",
+];
+
+/// What is needed of a `package.json`.
+#[derive(Deserialize)]
+struct Manifest {
+    name: Option<String>,
+    version: Option<String>,
+}
+
+/// Reads the table.
+///
+/// # Errors
+/// See [`Stop`].
+pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Package>) -> Result<(), Stop> {
+    let is_whole_host = query.paths.is_empty();
+    if is_whole_host && (query.wants("kind", "deb") || query.wants("kind", "rpm")) {
+        installed::each(query, rows, Files::Without, &mut |rows, package, _| {
+            rows.push(package)
+        })?;
+        installed::name_others(query, rows);
+    }
+    if !query.wants("kind", "npm") && !query.wants("kind", "python") {
+        return Ok(());
+    }
+    let everywhere = [PathBuf::from("/")];
+    for wanted in if is_whole_host {
+        &everywhere[..]
+    } else {
+        &query.paths
+    } {
+        for start in tree::starts(query, rows, wanted) {
+            match Folder::open(query, &start) {
+                Ok(top) => tree::walk(query, rows, top, query.depth, &mut |rows, folder, name| {
+                    visit(query, rows, folder, name)
+                })?,
+                Err(refusal) => rows.missing(&start, refusal),
+            }
+        }
+    }
+    Ok(())
+}
+
+fn visit(
+    query: &Query<'_>,
+    rows: &mut Rows<'_, Package>,
+    folder: &Folder,
+    name: &OsStr,
+) -> Result<bool, Stop> {
+    let bytes = name.as_bytes();
+    let holder = folder.path.file_name().unwrap_or_default().as_bytes();
+    let (path, found) = if bytes == b"package.json" && is_npm_package(&folder.path) {
+        let path = folder.path.join(name);
+        let found = npm(query, &path);
+        (path, found)
+    } else if (bytes == b"METADATA" && holder.ends_with(b".dist-info"))
+        || (bytes == b"PKG-INFO" && (holder.ends_with(b".egg-info") || holder == b"EGG-INFO"))
+    {
+        let path = folder.path.join(name);
+        let found = python(query, &path, &folder.path);
+        (path, found)
+    } else if bytes.ends_with(b".egg-info") {
+        let path = folder.path.join(name);
+        match python(query, &path, &path) {
+            // Usually it is a folder.
+            Err("not_regular" | "symlink") => return Ok(true),
+            found => (path, found),
+        }
+    } else {
+        let is_layers =
+            |known: &&str| known.as_bytes().ends_with(bytes) && folder.path.join(name).ends_with(known);
+        return Ok(!OF_CONTAINERS.iter().any(is_layers));
+    };
+    if let Some(package) = present(found, &path, rows.gaps()) {
+        rows.push(package)?;
+    }
+    Ok(true)
+}
+
+/// Whether a folder is `node_modules/NAME` or `node_modules/@SCOPE/NAME`. Debian calls that folder `nodejs`.
+fn is_npm_package(folder: &Path) -> bool {
+    let mut above = folder.iter().rev().skip(1).map(OsStr::as_bytes);
+    let holder = above.next().and_then(|name| {
+        if name.starts_with(b"@") {
+            above.next()
+        } else {
+            Some(name)
+        }
+    });
+    holder == Some(b"node_modules") || (holder == Some(b"nodejs") && above.next() == Some(b"share"))
+}
+
+/// The content of a file and its time. Links are not followed: anybody may have made one.
+fn load(query: &Query<'_>, path: &Path) -> Result<(Vec<u8>, i64), Refusal> {
+    let opened = query.fence.open_file(path)?;
+    let opened = match query.secrets {
+        Some(check) => check(path.as_os_str().as_bytes(), opened)?,
+        None => opened,
+    };
+    Ok((content(&opened, TEXT_BYTES_MAX)?, changed_ms(&opened.stat)))
+}
+
+fn npm(query: &Query<'_>, path: &Path) -> Result<Package, Refusal> {
+    let (bytes, changed_ms) = load(query, path)?;
+    let json = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
+    let manifest: Manifest = serde_json::from_slice(json).map_err(|_| MALFORMED)?;
+    let folder = path.parent().unwrap_or(path);
+    Ok(Package {
+        kind: "npm",
+        name: manifest.name.or(folder.file_name().map(shown)).ok_or(MALFORMED)?,
+        version: manifest.version.unwrap_or_default(),
+        installed_ms: Some(changed_ms),
+        path: shown(folder),
+        ..Package::default()
+    })
+}
+
+fn python(query: &Query<'_>, path: &Path, place: &Path) -> Result<Package, Refusal> {
+    let (bytes, changed_ms) = load(query, path)?;
+    let metadata = text(&bytes);
+    let cell = |name| field(&metadata, name).map(str::to_owned).ok_or(MALFORMED);
+    Ok(Package {
+        kind: "python",
+        name: cell("Name")?,
+        version: cell("Version")?,
+        installed_ms: Some(changed_ms),
+        path: shown(place),
+        ..Package::default()
+    })
+}

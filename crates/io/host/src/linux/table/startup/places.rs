@@ -1,0 +1,197 @@
+//! The places from which Linux starts programs. `docs/reference/tables.md` names each kind.
+//!
+//! A pattern has `*` for any part of a name, and `{a,b}` for alternatives.
+
+use crate::formats::startup::Format::{self, *};
+
+/// The row's `kind`, how the files are read, and where they are.
+pub(super) type Place = (&'static str, Format, &'static str);
+
+/// The kind of the system's units. A row gets a more exact one.
+pub(super) const SYSTEM_UNITS: &str = "systemd";
+/// The kind of the units of users' sessions.
+pub(super) const USER_UNITS: &str = "systemd_user";
+
+pub(super) const SSHD: Format = Settings(&[
+    "ForceCommand",
+    "AuthorizedKeysCommand",
+    "AuthorizedPrincipalsCommand",
+    "Subsystem",
+]);
+const SSH: Format = Settings(&[
+    "ProxyCommand",
+    "LocalCommand",
+    "KnownHostsCommand",
+    "PKCS11Provider",
+    "Match",
+]);
+const GIT: Format = Settings(&[
+    "hooksPath",
+    "pager",
+    "editor",
+    "fsmonitor",
+    "sshCommand",
+    "askPass",
+]);
+const EXEC: Format = Settings(&["Exec"]);
+
+/// Relative to `/`. A file belongs to the first place that has it. `/etc/skel` is read like a home.
+#[rustfmt::skip]
+pub(super) const OF_THE_SYSTEM: &[Place] = &[
+    ("cron", SystemCron, "etc/{crontab,cron.d/*}"),
+    ("cron", UserCron, "{var/spool/cron{,/crontabs,/tabs},etc/crontabs}/*"),
+    ("cron_script", Program, "etc/{cron.{hourly,daily,weekly,monthly,yearly},periodic/*}/*"),
+    ("anacron", Anacron, "etc/anacrontab"),
+    ("at", At, "var/spool/{cron/atjobs,at,atjobs}/*"),
+    ("incron", Lines, "{etc/incron.d,var/spool/incron}/*"),
+    ("preload", Lines, "etc/ld.so.preload"),
+    ("library_path", Lines, "etc/ld.so.conf{,.d/*}"),
+    // In the order in which systemd prefers them.
+    (SYSTEM_UNITS, Unit, "{etc,run}/systemd/system.control/{*,*/*}"),
+    (SYSTEM_UNITS, Unit, "run/systemd/{transient,generator.early}/{*,*/*}"),
+    (SYSTEM_UNITS, Unit, "{etc,run}/systemd/system{,.attached}/{*,*/*}"),
+    (SYSTEM_UNITS, Unit, "{run/systemd/generator,{usr/local/,usr/,}lib/systemd/system,run/systemd/generator.late}/{*,*/*}"),
+    (USER_UNITS, Unit, "{etc,etc/xdg,run,usr/{local/,}{share,lib}}/systemd/user/{*,*/*}"),
+    ("systemd_generator", Program, "{etc,run,{usr/local/,usr/,}lib}/systemd/{system,user}{,-environment}-generators/*"),
+    ("systemd_hook", Program, "{etc,{usr/,}lib}/systemd/system-{sleep,shutdown}/*"),
+    ("systemd_config", Containing("Environment"), "{etc,run,usr/lib}/systemd/{system,user}.conf{,.d/*}"),
+    ("systemd_config", Listed, "{etc,run,usr/lib}/{tmpfiles.d,sysusers.d,systemd/system-preset}/*"),
+    ("systemd_config", Listed, "var/lib/systemd/linger/*"),
+    ("container", Listed, "etc/{containers/systemd,kubernetes/manifests}/*"),
+    ("rc", Script, "etc/{rc.local,rc.d/rc.local,init.d/{boot,after}.local,local.d/*}"),
+    ("init", Program, "etc/{init.d,rc.d/init.d,rc*.d,rc.d/rc*.d,runlevels/*}/*"),
+    ("init", Program, "etc/{sv,service}/*/{run,finish}"),
+    ("init", Lines, "etc/inittab"),
+    ("init", Listed, "etc/{init/*.conf,default/*,sysconfig/*,conf.d/*}"),
+    ("init", Settings(&["command"]), "etc/{supervisor/conf.d,supervisord.d}/*"),
+    ("inetd", Lines, "etc/inetd.conf"),
+    ("inetd", Settings(&["server", "server_args"]), "etc/xinetd.{conf,d/*}"),
+    ("shell", Script, "etc/{profile,profile.local,profile.d/*,bashrc,bash.bashrc{,.local},bash.bash_logout,bash_completion}"),
+    ("shell", Script, "etc/{,zsh/}{zshenv,zprofile,zshrc,zlogin,zlogout}"),
+    ("shell", Script, "etc/{csh.{cshrc,login,logout},csh/{cshrc,login}.d/*,ksh.kshrc,kshrc,fish/{config.fish,conf.d/*}}"),
+    ("shell", Program, "{etc/bash_completion.d,usr/share/fish/vendor_conf.d}/*"),
+    ("environment", Lines, "{etc/{environment,security/pam_env.conf},{etc,run,usr/lib}/environment.d/*}"),
+    ("autostart", EXEC, "{etc/xdg,usr/share,usr/share/gnome}/autostart/*"),
+    ("desktop", Program, "etc/{X11/{Xsession,Xsession.d/*,xinit/xinitrc{,.d/*}},gdm*/{Init,PostLogin,PreSession,PostSession}/*}"),
+    ("dbus", EXEC, "usr/{local/,}share/dbus-1/{system-,}services/*"),
+    ("udev", Udev, "{etc,run,{usr/local/,usr/,}lib}/udev/rules.d/*"),
+    ("modprobe", Modprobe, "{etc/modprobe.conf,{etc,run,{usr/local/,usr/,}lib}/modprobe.d/*}"),
+    ("kernel_module", Lines, "{etc/modules,{etc,run,{usr/local/,usr/,}lib}/modules-load.d/*}"),
+    ("kernel_helper", Settings(&["kernel.core_pattern", "kernel/core_pattern", "kernel.modprobe", "kernel.hotplug", "kernel.poweroff_cmd"]),
+        "{etc/sysctl.conf,{etc,run,{usr/local/,usr/,}lib}/sysctl.d/*}"),
+    ("kernel_helper", Lines, "{{etc,run,usr/lib}/binfmt.d/*,etc/request-key.{conf,d/*}}"),
+    ("boot", Program, "etc/{grub.d/*,kernel/*.d/*}"),
+    ("boot", Program, "{{etc,usr/share}/initramfs-tools/{hooks,scripts/*}/*,usr/lib/dracut/modules.d/*/module-setup.sh}"),
+    ("boot", Listed, "etc/{default/grub.d/*,dracut.conf{,.d/*},cloud/cloud.cfg{,.d/*}}"),
+    ("boot", Program, "var/lib/cloud/scripts/per-*/*"),
+    ("motd", Program, "etc/update-motd.d/*"),
+    ("package_hook", Apt, "etc/apt/apt.conf{,.d/*}"),
+    ("package_hook", Settings(&["pre-invoke", "post-invoke", "status-logger"]), "etc/dpkg/dpkg.cfg{,.d/*}"),
+    ("package_hook", Lines, "etc/{dnf/{plugins/{pre,post}-transaction-actions.d,libdnf5-plugins/actions.d},yum/post-actions}/*"),
+    ("package_hook", Listed, "etc/{dnf/plugins,yum/pluginconf.d,rpm,pacman.d/hooks}/*"),
+    ("package_hook", Program, "{usr/lib/{python*/site-packages/dnf-plugins,yum-plugins,zypp/plugins/*},etc/apk/commit_hooks.d}/*"),
+    ("pam", Pam, "{etc,usr/etc,usr/lib}/pam.d/*"),
+    ("pam", Lines, "etc/pam.conf"),
+    ("pam_module", Program, "{usr/,}{lib,lib64,lib/*-linux-*}/security/*"),
+    ("nss", Listed, "etc/nsswitch.conf"),
+    ("nss", Program, "{usr/,}{lib,lib64,lib/*-linux-*}/libnss_*"),
+    ("sshrc", Script, "etc/ssh/sshrc"),
+    ("sshd", SSHD, "etc/ssh/sshd_config.d/*"),
+    ("ssh_client", SSH, "etc/ssh/ssh_config{,.d/*}"),
+    ("network_hook", Program, "{etc,usr/lib}/{NetworkManager/dispatcher.d/{*,*/*},networkd-dispatcher/*/*}"),
+    ("network_hook", Program, "etc/{network/if-*.d,dhcp/dhclient{,-enter-hooks,-exit-hooks}.d,ppp/ip*.d}/*"),
+    ("network_hook", Settings(&["pre-up", "up", "post-up", "pre-down", "down", "post-down"]), "etc/network/interfaces{,.d/*}"),
+    ("network_hook", Containing("spawn"), "etc/hosts.{allow,deny}"),
+    ("log_hook", Logrotate, "etc/logrotate.{conf,d/*}"),
+    ("log_hook", Containing("binary"), "etc/rsyslog.{conf,d/*}"),
+    ("log_hook", Settings(&["path"]), "etc/{audit,audisp}/plugins.d/*"),
+    ("mail", Containing("|"), "etc/{aliases,mail/aliases}"),
+    ("python", Containing("import"), "usr/{local/,}lib{,64}/python*/{site,dist}-packages/*.pth"),
+    ("python", Program, "{etc/python*,usr/{local/,}lib{,64}/python*{,/site-packages,/dist-packages}}/{site,user}customize.py"),
+    ("git", GIT, "etc/gitconfig"),
+    ("editor", Listed, "etc/{vimrc,vim/vimrc{,.local}}"),
+    ("polkit", Listed, "{{etc,usr/share}/polkit-1/rules.d/*,{etc,var/lib}/polkit-1/localauthority/*/*}"),
+    ("sudo", Settings(&["Plugin"]), "etc/sudo.conf"),
+    ("sudo", Listed, "etc/{sudoers,sudoers.d/*,doas.conf}"),
+    ("account", Listed, "etc/{passwd,group,hosts.equiv,ssh/shosts.equiv,userdb/*.{user,group}}"),
+    ("account", Passwords, "etc/{shadow,gshadow}"),
+];
+
+/// Relative to each account's home.
+#[rustfmt::skip]
+pub(super) const OF_A_HOME: &[Place] = &[
+    ("shell", Script, ".{profile,bash_profile,bash_login,bashrc,bashrc.d/*,bash_aliases,bash_logout,bash_completion}"),
+    ("shell", Script, ".{zshenv,zprofile,zshrc,zlogin,zlogout,cshrc,tcshrc,login,logout,kshrc,mkshrc,shrc}"),
+    ("shell", Script, ".config/fish/{config.fish,conf.d/*}"),
+    ("sshrc", Script, ".ssh/rc"),
+    ("ssh_client", SSH, ".ssh/config"),
+    ("environment", Lines, ".{pam_environment,ssh/environment,config/environment.d/*}"),
+    (USER_UNITS, Unit, ".{config/systemd/user{.control,},local/share/systemd/user}/{*,*/*}"),
+    ("container", Listed, ".config/containers/systemd/*"),
+    ("autostart", EXEC, ".config/autostart/*"),
+    ("desktop", Script, ".{xinitrc,xsession,xsessionrc,xprofile}"),
+    ("desktop", Program, ".{config/{autostart-scripts,plasma-workspace/{env,shutdown}},kde/Autostart}/*"),
+    ("dbus", EXEC, ".local/share/dbus-1/services/*"),
+    ("mail", Containing("|"), ".{forward,procmailrc}"),
+    ("python", Containing("import"), ".local/lib/python*/site-packages/*.pth"),
+    ("python", Program, ".local/lib/python*/site-packages/{site,user}customize.py"),
+    ("git", GIT, ".{gitconfig,config/git/config}"),
+    ("editor", Listed, ".{vimrc,vim/vimrc,vim/plugin/*,config/nvim/init.*}"),
+    ("account", Listed, ".{rhosts,shosts,k5login}"),
+];
+
+/// The patterns that a pattern's alternatives stand for, in their order.
+pub(super) fn alternatives(pattern: &str) -> Vec<String> {
+    let Some((before, rest)) = pattern.split_once('{') else {
+        return vec![pattern.to_owned()];
+    };
+    let (mut depth, mut start, mut choices) = (0, 0, Vec::new());
+    for (at, letter) in rest.char_indices() {
+        match letter {
+            '{' => depth += 1,
+            '}' if depth > 0 => depth -= 1,
+            ',' | '}' if depth == 0 => {
+                choices.push(&rest[start..at]);
+                start = at + 1;
+                if letter == '}' {
+                    break;
+                }
+            }
+            _ => {}
+        }
+    }
+    let whole = choices
+        .into_iter()
+        .map(|choice| format!("{before}{choice}{}", &rest[start..]));
+    whole.flat_map(|pattern| alternatives(&pattern)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn alternatives_nest_and_keep_their_order() {
+        assert_eq!(
+            alternatives("a{,/{b,c}}.{d,e}"),
+            ["a.d", "a.e", "a/b.d", "a/b.e", "a/c.d", "a/c.e"]
+        );
+    }
+
+    #[test]
+    fn places_are_well_formed() {
+        for (_, _, pattern) in OF_THE_SYSTEM.iter().chain(OF_A_HOME) {
+            assert_eq!(
+                pattern.matches('{').count(),
+                pattern.matches('}').count(),
+                "{pattern}"
+            );
+            for plain in alternatives(pattern) {
+                assert!(
+                    !plain.contains(['{', '}', ',']) && !plain.split('/').any(str::is_empty),
+                    "{plain}"
+                );
+            }
+        }
+    }
+}

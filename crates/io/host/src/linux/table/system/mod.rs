@@ -1,0 +1,9 @@
+//! What several tables read from a system's files: its folders, its accounts and its package databases.
+
+pub(super) mod disk;
+mod dpkg;
+pub(super) mod installed;
+mod rpm;
+pub(super) mod sshd;
+pub(super) mod tree;
+pub(super) mod users;

@@ -1,0 +1,7 @@
+//! The tables that are made from a system's files, on small systems in folders.
+
+mod accounts;
+mod files;
+mod packages;
+mod startup;
+mod system;
