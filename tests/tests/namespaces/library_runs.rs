@@ -102,7 +102,13 @@ async fn linux_triage(stage: &Stage) -> anyhow::Result<()> {
     stage
         .kept(
             &run,
-            [two.kept("keep_persistence", &cron), three.kept("keep_logs", &log)],
+            [
+                one.kept("keep_programs", &program),
+                one.kept("keep_dropped", &program),
+                two.kept("keep_persistence", &cron),
+                three.kept("keep_dropped", &dropped),
+                three.kept("keep_logs", &log),
+            ],
         )
         .await?;
     stage.lives(one, "kworker").await
