@@ -49,7 +49,7 @@ cases:
       run: succeeded
       steps: {verify_block: succeeded, watch: skipped, incident: skipped}
       asked: [{step: block, host: gw, with: {address: 203.0.113.9, ttl: 24h}, times: 1}]
-      notified: [{to: "pagerduty:soc", text: "Blocked 203.0.113.9: known bad address", times: 1}]
+      notified: [{to: "webhook:pagerduty", text: "Blocked 203.0.113.9: known bad address", times: 1}]
       outputs: {action: block, why: known bad address}
 
   a slow provider is asked again:
@@ -74,7 +74,7 @@ cases:
         - {step: intel, times: 5}
         - {step: early_incident, with: {title: "Failed logins from 203.0.113.9: reputation unknown", dedupe_key: 203.0.113.9}}
         - {step: early_report, with: {incident: INC-1}}
-      notified: [{to: "pagerduty:soc", severity: high, text: "reputation unknown: 203.0.113.9, 2 user(s)", times: 1}]
+      notified: [{to: "webhook:pagerduty", severity: high, text: "reputation unknown: 203.0.113.9, 2 user(s)", times: 1}]
 
   a partial lookup is no good reputation:
     fakes: {intel: {output: {type: ip, value: 203.0.113.9, sha256: *hash, verdict: unknown, score: 0, complete: false}}}
@@ -101,7 +101,7 @@ cases:
       asked:
         - {step: end_sessions, host: bastion, with: {user: ann}, times: 1}
         - {step: block_intruder, host: gw, with: {address: 203.0.113.9}, times: 1}
-      notified: [{to: "pagerduty:soc", text: "203.0.113.9 got in as ann on bastion", times: 1}]
+      notified: [{to: "webhook:pagerduty", text: "203.0.113.9 got in as ann on bastion", times: 1}]
       outputs: {action: escalate, why: login succeeded after failures}
 
   a login during the watch is escalated at once:
@@ -122,13 +122,13 @@ cases:
     expect: {run: succeeded, steps: {block: succeeded, page: failed, end_sessions: succeeded}, outputs: {action: escalate}}
 
   settings choose the hosts and the pager:
-    config: {gateways: [bastion, site=nowhere], ssh_servers: role=ssh-server, pager: "email:soc@example.org", intel_providers: [misp]}
+    config: {gateways: [bastion, site=nowhere], ssh_servers: role=ssh-server, pager: on-call, intel_providers: [misp]}
     fakes: *entered
     people: *agree
     expect:
       run: succeeded
       asked: [{step: block_intruder, host: bastion, times: 1}, {step: block_intruder, times: 1}]
-      notified: [{to: "email:soc@example.org", times: 1}, {to: "pagerduty:soc", times: 0}]
+      notified: [{to: "webhook:on-call", times: 1}, {to: "webhook:pagerduty", times: 0}]
 
   one of our own hosts that got in is not blocked, and the page says so:
     fakes: {earlier_logins: *found, logins: *found, assets: {output: {hosts: [{name: wks-7}]}}}
@@ -189,7 +189,7 @@ cases:
     expect:
       run: failed
       steps: {verify_block: {status: failed, reason: expectation}}
-      notified: [{to: "pagerduty:soc", text: verify_block failed, times: 1}]
+      notified: [{to: "webhook:pagerduty", text: verify_block failed, times: 1}]
 
   a rollback lifts the block:
     fakes: {intel: *bad, undo-block: {attempts: [{error: busy}, {output: {address: 203.0.113.9, unblocked: true}}]}}

@@ -33,7 +33,7 @@ cases:
       run: succeeded
       steps: {quarantine: {tasks: 0}, urls: {tasks: 0}, files: {tasks: 0}, incident: skipped, campaign: skipped, purge: skipped, block: skipped, report: skipped}
       asked: [{step: parse, with: {message: *message}}, {step: sender, with: {message: *message}}]
-      notified: [{to: "email:bob@example.org", text: "Verdict: benign", times: 1}, {to: "slack:#phishing", times: 0}]
+      notified: [{to: "email:bob@example.org", text: "Verdict: benign", times: 1}, {to: "webhook:slack", times: 0}]
       outputs_exact: {verdict: benign, score: 0}
 
   a bad link from a stranger is malicious, and the campaign is purged:
@@ -57,7 +57,7 @@ cases:
         - {step: block, with: {method: PUT, path: /blocklist/dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd}, times: 1}
         - {step: report, with: {incident: INC-7}}
       notified:
-        - {to: "slack:#phishing", severity: P1, text: "malicious, score 85: Your invoice", times: 1}
+        - {to: "webhook:slack", severity: P1, text: "malicious, score 85: Your invoice", times: 1}
         - {to: "email:ann@example.org", text: "Verdict: malicious", times: 1}
       outputs: {verdict: malicious, score: 85}
 
@@ -68,7 +68,7 @@ cases:
     expect:
       run: succeeded
       steps: {campaign: skipped, purge: skipped, block: {tasks: 0}, incident: succeeded}
-      notified: [{to: "slack:#phishing", severity: P2}]
+      notified: [{to: "webhook:slack", severity: P2}]
       outputs: {verdict: suspicious, score: 50}
 
   what nobody knows counts against it, and does not stop the rest:
@@ -95,7 +95,7 @@ cases:
 
   mailboxes that were not searched are left to people:
     fakes: {sender: *stranger, campaign: {output: {messages: [{id: m1, mailbox: bob@example.org}], truncated: true}}}
-    expect: {run: succeeded, steps: {purge: succeeded}, notified: [{to: "slack:#phishing", text: copies may be left, times: 1}]}
+    expect: {run: succeeded, steps: {purge: succeeded}, notified: [{to: "webhook:slack", text: copies may be left, times: 1}]}
 
   a mail that was read in part is never called benign:
     fakes: {parse: {output: {subject: Hi, sender: cat@example.org, urls: [], attachments: [], observables: [], campaign_hash: *campaign, truncated: true}}}

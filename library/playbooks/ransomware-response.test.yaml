@@ -49,8 +49,8 @@ cases:
         - {step: isolate, host: a1, with: {mode: network, allow: [coordinator, dns, "10.0.0.5:8000"]}, times: 1}
         - {step: restore, host: a1, with: {paths: [/home, /srv], point: "2026-01-04T00:00:00Z", snapshots: *snapshots}, times: 1}
       notified:
-        - {to: "pagerduty:soc", severity: critical, text: "Ransomware on 1 host(s): INC-9", times: 1}
-        - {to: "slack:#incidents", times: 1}
+        - {to: "webhook:pagerduty", severity: critical, text: "Ransomware on 1 host(s): INC-9", times: 1}
+        - {to: "webhook:slack", times: 1}
       outputs_exact: {incident: INC-9, isolated: [a1], not_isolated: []}
       took: {at_least: 1h}
 
@@ -73,10 +73,10 @@ cases:
       outputs: {isolated: [a1, a2], not_isolated: [a3]}
 
   settings choose the recipients, and a switch is optional:
-    config: {switch: null, pager: "email:soc@example.org", chat: "teams:soc"}
+    config: {switch: null, pager: on-call, chat: teams}
     expect:
       run: succeeded
-      notified: [{to: "email:soc@example.org", times: 1}, {to: "teams:soc", times: 1}, {to: "pagerduty:soc", times: 0}]
+      notified: [{to: "webhook:on-call", times: 1}, {to: "webhook:teams", times: 1}, {to: "webhook:pagerduty", times: 0}]
 
   where most do not answer it fails, and says so:
     fakes: {isolate: [{host: a1, output: {isolated: true, ruleset_sha256: *hash}}, {error: not_permitted}]}

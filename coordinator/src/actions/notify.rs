@@ -37,7 +37,12 @@ pub(super) async fn notify(context: &Context, task: &Task<'_>) -> Result<Value, 
         ..task.parse()?
     };
     // Mail also goes to outsiders, and programs read webhooks, so their text stays as the playbook wrote it.
-    if matches!(split(&message.to).0, "slack" | "teams" | "pagerduty") {
+    let connections = context.connections();
+    let kind = match split(&message.to) {
+        ("webhook", name) => connections.kind(name).unwrap_or_default(),
+        (channel, _) => channel,
+    };
+    if matches!(kind, "slack" | "teams" | "pagerduty") {
         context.control.local(|state| {
             let open = state.approvals_waiting_below(run).into_iter();
             for approval in open.take(APPROVALS_NAMED_MAX) {
@@ -47,12 +52,7 @@ pub(super) async fn notify(context: &Context, task: &Task<'_>) -> Result<Value, 
     }
     let token = task.assignment.key.token;
     let limit = Duration::from_millis(task.assignment.attempt_timeout_ms);
-    let sending = send_within(
-        limit,
-        context.connections(),
-        message,
-        task.idempotency_key.clone(),
-    );
+    let sending = send_within(limit, connections, message, task.idempotency_key.clone());
     let (id, is_inherited) = (
         format!("{}/{token}", task.key),
         context.outbox.is_inherited(token),

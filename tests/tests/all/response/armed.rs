@@ -5,7 +5,8 @@ use serde_json::json;
 use crate::harness::{Cordon, on_loopback};
 use crate::support::desk::Desk;
 
-const CONNECTIONS: &str = "[connections.bad]\nkind = \"list\"\nfile = \"/dev/null\"\n";
+const CONNECTIONS: &str = "[connections.bad]\nkind = \"list\"\nfile = \"/dev/null\"\n\
+    [connections.on-call]\nkind = \"slack\"\nurl = \"http://127.0.0.1:9\"\nallow_plain = true\n";
 
 #[test]
 fn armed_story_names_what_it_lacks_until_settings_give_it() {
@@ -41,7 +42,7 @@ fn armed_story_names_what_it_lacks_until_settings_give_it() {
         first.ok(r#"constant set intel_providers ["bad","misspelt"]"#);
         first.check("status", 0, "misspelt");
         first.ok(r#"constant set intel_providers ["bad"]"#);
-        first.ok("constant set pager log:soc");
+        first.ok("constant set pager on-call");
         first.ok("agent label edge-1 tier=edge");
         first.ok("agent confirm edge-1");
         for person in ["ann", "ben"] {
