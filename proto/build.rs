@@ -3,6 +3,7 @@
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let files = [
         "access",
+        "active",
         "agent",
         "credentials",
         "documents",

@@ -220,6 +220,7 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
         let stop = CancellationToken::new();
         stop_on_signals(&stop)?;
         let requests = daemon::reload_requests().map_err(|error| Failed::new(EXIT_UNEXPECTED, error))?;
+        tokio::spawn(crate::measures::watch(config.state_dir.clone(), status.clone()));
         tokio::spawn(reload::serve(requests, file.path, config, status, reloaded));
         parts.facts = Facts::Host(Arc::new(Abilities::probe(parts.isolation).await));
         // The agent is ready without a coordinator: absence is normal.

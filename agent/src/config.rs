@@ -10,10 +10,11 @@ use catalogue::RunsOn;
 use program::config::{Problem, Table};
 use values::config::single_entry;
 
+use crate::actions::removal::QUARANTINE_FOLDER;
 use crate::addresses::check_endpoint;
 use crate::backup::Repository;
 use crate::context::IsolationMode;
-use crate::guard::Policy;
+use crate::guard::{Policy, Protected};
 use crate::source_policy::SourcePolicy;
 
 /// Where `agent.toml` is, unless `--config` names another file.
@@ -191,9 +192,11 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
     let backups = top.table("backup", |all| {
         all.named_tables(|table| read_repository(table, file))
     });
+    let mut own_files = own_secrets(file, &state_dir, &backups);
     let signatures = top.optional_table("signatures", |table| {
-        signatures::read(table, file, &own_secrets(file, &state_dir, &backups))
+        signatures::read(table, file, &mut own_files)
     });
+    own_files.push(state_dir.clone());
     let policy = top.table("policy", |table| Policy {
         mode: table.optional("mode").unwrap_or_default(),
         actions: table.list("actions", |name: &String| check_action(name)),
@@ -202,6 +205,10 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
             .unwrap_or_default(),
         protected_users: table
             .list("protected_users", |name: &String| single_entry(name))
+            .unwrap_or_default(),
+        protected: read_protected(table, &own_files),
+        diagnostics: table
+            .list("diagnostics", |command: &Vec<String>| check_command(command))
             .unwrap_or_default(),
         backups,
         isolation_allow,
@@ -218,9 +225,39 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
     }
 }
 
-/// The agent's key, and the files that may hold the passwords of backups.
+fn read_protected(table: &mut Table<'_>, own_files: &[PathBuf]) -> Protected {
+    let check = |pattern: &String| signatures::check_pattern(pattern);
+    let mut paths = table.list("protected_paths", check).unwrap_or_default();
+    paths.extend(own_files.iter().map(|path| path.to_string_lossy().into_owned()));
+    let check = |name: &String| match single_entry(name).map(|()| name.contains(['.', '*']))?
+        && !name.contains(['/', '?', '['])
+    {
+        true => Ok(()),
+        false => Err(format!(
+            "{name:?} is not a unit's name: write it with its type, such as \"ssh.service\""
+        )),
+    };
+    let units = table.list("protected_units", check).unwrap_or_default();
+    Protected { paths, units }
+}
+
+fn check_command(command: &[String]) -> Result<(), String> {
+    match command.first() {
+        Some(program) if program.starts_with('/') && !program.contains(' ') => Ok(()),
+        _ => Err(
+            "write a program's absolute path and then each argument, such as [\"/usr/bin/ss\", \"-tlnp\"]"
+                .to_owned(),
+        ),
+    }
+}
+
+/// The agent's key, the files that may hold the passwords of backups, and the copies of files that may be secret.
 fn own_secrets(file: &Path, state_dir: &Path, backups: &BTreeMap<String, Repository>) -> Vec<PathBuf> {
-    let mut files = vec![file.to_owned(), state_dir.join(IDENTITY_FOLDER)];
+    let mut files = vec![
+        file.to_owned(),
+        state_dir.join(IDENTITY_FOLDER),
+        state_dir.join(QUARANTINE_FOLDER),
+    ];
     for backup in backups.values() {
         files.push(backup.password_file.clone());
         files.extend(

@@ -14,6 +14,7 @@ use crate::addresses::Addresses;
 use crate::attempt::AttemptKey;
 use crate::backup::Repository;
 use crate::cluster::enrolment::EnrolmentEndpoints;
+use crate::guard::Protected;
 use crate::peer::Peer;
 use crate::status::HostStatus;
 
@@ -64,6 +65,8 @@ pub struct Environment {
     pub secret_paths: Option<Vec<String>>,
     /// Users whom no action disables or logs out.
     pub protected_users: Vec<String>,
+    /// Files and units that no action removes or disables.
+    pub protected: Protected,
     /// The repositories from which this host restores, by name.
     pub backups: BTreeMap<String, Repository>,
     /// The host status that is reported to the cluster.

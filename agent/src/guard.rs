@@ -5,6 +5,7 @@
 //! checked at the last moment, when the attempt is to begin ([`SignatureGuard`]).
 
 pub(crate) mod pinned_id;
+mod protected;
 mod secrets;
 mod signatures;
 mod used;
@@ -16,6 +17,7 @@ use std::time::Duration;
 use catalogue::{Impact, NOT_IMPLEMENTED, RunsOn};
 use serde::Deserialize;
 
+pub use self::protected::Protected;
 pub(crate) use self::secrets::Secrets;
 pub use self::signatures::{SignatureGuard, SignaturePolicy};
 use crate::backup::Repository;
@@ -34,6 +36,10 @@ pub struct Policy {
     pub roots: Vec<PathBuf>,
     /// Users whom no action disables or logs out.
     pub protected_users: Vec<String>,
+    /// Files and units that no action removes or disables.
+    pub protected: Protected,
+    /// The commands of `host.diagnose`: each a program with its arguments.
+    pub diagnostics: Vec<Vec<String>>,
     /// The repositories from which this host restores, by name.
     pub backups: BTreeMap<String, Repository>,
     /// The peers that playbooks may exempt from isolation, besides the coordinators and DNS. `None` allows any.
@@ -138,7 +144,7 @@ impl Policy {
         }
     }
 
-    /// Why the policy forbids the assignment's action, whatever its parameters are.
+    /// Why the policy forbids the assignment.
     pub(crate) fn denial(&self, assignment: &Assignment) -> Option<String> {
         let action = &assignment.action;
         if self.mode == Mode::ObserveOnly && assignment.impact > Impact::Observe {
@@ -155,8 +161,25 @@ impl Policy {
             None if catalogue::find(action).is_some_and(|known| known.opt_in) => Some(format!(
                 "this host's policy does not enable {action}: add it to `[policy] actions` in agent.toml"
             )),
+            _ if action == "host.diagnose" => self.denial_of_command(&assignment.parameters_json),
             _ => None,
         }
+    }
+
+    /// One more argument can make a harmless program write or run anything, so the whole command must be listed.
+    fn denial_of_command(&self, parameters_json: &str) -> Option<String> {
+        let asked: serde_json::Value = serde_json::from_str(parameters_json).unwrap_or_default();
+        // Parameters that are no object never pass the schema's check, which says so better.
+        asked.as_object()?;
+        let arguments = asked["arguments"].as_array().into_iter().flatten();
+        let words: Vec<_> = std::iter::once(&asked["program"]).chain(arguments).collect();
+        let is_asked = |command: &Vec<String>| words.iter().copied().eq(command);
+        (!self.diagnostics.iter().any(is_asked)).then(|| {
+            format!(
+                "this command is not in `[policy] diagnostics` of this host's agent.toml, which lists {:?}",
+                self.diagnostics
+            )
+        })
     }
 }
 
@@ -216,6 +239,37 @@ mod tests {
             code(&Policy::default(), "host.explode", "{}").as_deref(),
             Some(NOT_IMPLEMENTED)
         );
+    }
+
+    #[test]
+    fn diagnose_runs_only_the_listed_commands() {
+        let policy = Policy {
+            diagnostics: vec![vec!["/usr/bin/ss".to_owned(), "-tln".to_owned()]],
+            ..Policy::default()
+        };
+        let listed = r#"{"program":"/usr/bin/ss","arguments":["-tln"]}"#;
+        assert_eq!(code(&policy, "host.diagnose", listed), None);
+        assert_eq!(code(&policy, "host.run", listed).as_deref(), Some("denied"));
+        assert_eq!(
+            code(&Policy::default(), "host.diagnose", listed).as_deref(),
+            Some("denied")
+        );
+        for (parameters, expected) in [
+            (r#"{"program":"/usr/bin/ss"}"#, "denied"),
+            (r#"{"program":"/tmp/ss","arguments":["-tln"]}"#, "denied"),
+            (r#"{"program":"/usr/bin/ss","arguments":["-tln","-K"]}"#, "denied"),
+            (
+                r#"{"program":"/usr/bin/ss","arguments":["-tln"],"stdin":"x"}"#,
+                "invalid_parameters",
+            ),
+            (r#"{"program":"/bin/sh","accept":[1.0]}"#, "denied"),
+        ] {
+            assert_eq!(
+                code(&policy, "host.diagnose", parameters).as_deref(),
+                Some(expected),
+                "{parameters}"
+            );
+        }
     }
 
     #[test]

@@ -39,18 +39,13 @@ impl Ledger {
         })
     }
 
+    /// Reads a ledger without its lock. It is replaced in one step, so the content is whole.
+    pub fn peek<T: DeserializeOwned + Default>(state_dir: &Path, name: &str) -> Result<T, ActionError> {
+        read(&state_dir.join(name).join(FILE))
+    }
+
     pub fn read<T: DeserializeOwned + Default>(&self) -> Result<T, ActionError> {
-        let content = match std::fs::read(&self.file) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(T::default()),
-            bytes => bytes.and_then(|bytes| serde_json::from_slice(&bytes).map_err(io::Error::from)),
-        };
-        content.map_err(|error| {
-            let file = self.file.display();
-            ActionError::new(
-                "io",
-                format!("reading {file}: {error}. Repair it, or remove it to forget what it records"),
-            )
-        })
+        read(&self.file)
     }
 
     pub fn write(&self, content: &impl Serialize) -> Result<(), ActionError> {
@@ -59,4 +54,18 @@ impl Ledger {
         with_room(&self.state_dir, || replace(&self.file, &bytes, SECRET_MODE))
             .map_err(|error| ActionError::new("io", error.to_string()))
     }
+}
+
+fn read<T: DeserializeOwned + Default>(file: &Path) -> Result<T, ActionError> {
+    let content = match std::fs::read(file) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(T::default()),
+        bytes => bytes.and_then(|bytes| serde_json::from_slice(&bytes).map_err(io::Error::from)),
+    };
+    content.map_err(|error| {
+        let file = file.display();
+        ActionError::new(
+            "io",
+            format!("reading {file}: {error}. Repair it, or remove it to forget what it records"),
+        )
+    })
 }

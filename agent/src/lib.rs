@@ -9,7 +9,8 @@
 //! | [`attempt`], [`context`] | the name of an attempt, and what its action is given |
 //! | [`actions`] | the actions; risky work runs in a [`child`] |
 //! | [`isolation`], [`peer`] | network isolation, its exemptions, and blocked addresses |
-//! | `ledger`, [`backup`] | what each run has blocked or disabled; the repositories to restore from |
+//! | `ledger`, [`measures`] | what each run has blocked, disabled or removed; whether that still holds |
+//! | [`backup`] | the repositories to restore from |
 //! | [`disk_reserve`] | disk space reserved for a full disk |
 //! | [`evidence`], [`probe`] | cluster services for actions: evidence transfer and reachability checks |
 //! | [`sources`], [`source_policy`] | log sources: follows files and the journal, and sends their lines |
@@ -47,6 +48,7 @@ pub mod isolation;
 pub mod journal;
 mod killpoint;
 mod ledger;
+pub mod measures;
 pub mod peer;
 pub mod probe;
 mod reload;

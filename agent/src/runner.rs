@@ -52,7 +52,11 @@ pub async fn run(
 ) -> Outcome {
     let started_at_ms = now_ms();
     let mut left_behind = String::new();
+    let host_status = environment.status.clone();
     let ended = run_to_end(executor, environment, &assignment, cancel, &mut left_behind).await;
+    if assignment.impact >= Impact::Contain {
+        host_status.note_change();
+    }
     let (status, output_json, error) = match ended {
         Ok(output) => (Status::Succeeded, output, None),
         Err((status, code, message)) => {

@@ -1,12 +1,14 @@
-//! The host status reported to the cluster: the current isolation and any problems.
+//! The host status reported to the cluster: the current isolation, other measures, and any problems.
 //!
 //! Any part of the agent can update it. The session sends the whole status after each change.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use catalogue::measure::{Kind, REPORTED_MAX, RUNS_MAX};
 use proto::v1;
+use tokio::sync::Notify;
 
 /// The status of this host. Clones share it.
 #[derive(Clone, Debug, Default)]
@@ -17,6 +19,10 @@ struct Observed {
     /// Grows with every change.
     version: u64,
     isolation: Option<Isolation>,
+    /// Those that are reported, and the number of the others. None: they are not known.
+    measures: Option<(Vec<Measure>, usize)>,
+    /// A task may have changed the measures.
+    changed: Arc<Notify>,
     /// How many signatures the host demands.
     signatures: u32,
     /// By code.
@@ -34,7 +40,59 @@ pub struct Isolation {
     pub runs: Vec<String>,
 }
 
+/// Something that runs have blocked, disabled or removed on this host.
+#[derive(Clone, Debug)]
+pub struct Measure {
+    /// What was done.
+    pub kind: Kind,
+    /// To what: see [`Kind::subjects`].
+    pub subject: String,
+    /// The runs that ordered it.
+    pub runs: BTreeSet<String>,
+    /// When it ends by itself.
+    pub until: Option<Instant>,
+    /// False: somebody has reversed it on the host.
+    pub is_in_force: bool,
+}
+
 impl HostStatus {
+    /// Reports the measures, the most important first.
+    pub(crate) fn set_measures(&self, measures: Option<Vec<Measure>>) {
+        let measures = measures.map(|mut all| {
+            let left_out = all.len().saturating_sub(REPORTED_MAX);
+            all.truncate(REPORTED_MAX);
+            (all, left_out)
+        });
+        let mut observed = self.lock();
+        let is_same = match (&observed.measures, &measures) {
+            (Some((before, count_before)), Some((now, count))) => {
+                (before.len(), count_before) == (now.len(), count)
+                    && before.iter().zip(now).all(|(before, now)| before.is_same(now))
+            }
+            (before, now) => before.is_none() && now.is_none(),
+        };
+        if !is_same {
+            observed.measures = measures;
+            observed.version += 1;
+        }
+    }
+
+    /// Asks for the measures to be observed again.
+    pub(crate) fn note_change(&self) {
+        self.lock().changed.notify_one();
+    }
+
+    /// Waits for [`HostStatus::note_change`].
+    pub(crate) async fn host_was_changed(&self) {
+        let changed = self.lock().changed.clone();
+        changed.notified().await;
+    }
+
+    /// Whether this problem is raised.
+    pub(crate) fn has_problem(&self, code: &str) -> bool {
+        self.lock().problems.contains_key(code)
+    }
+
     /// Reports the isolation that is in force; None when the host is free.
     pub(crate) fn set_isolation(&self, isolation: Option<Isolation>) {
         let mut observed = self.lock();
@@ -79,6 +137,13 @@ impl HostStatus {
         let observed = self.lock();
         v1::HostStatus {
             signatures: observed.signatures,
+            measures: observed
+                .measures
+                .as_ref()
+                .map(|(measures, left_out)| v1::Measures {
+                    measures: measures.iter().map(Measure::to_wire).collect(),
+                    left_out: *left_out as u32,
+                }),
             isolation: observed.isolation.as_ref().map(|isolation| v1::Isolation {
                 left_ms: millis(isolation.until.saturating_duration_since(Instant::now())),
                 allowed: isolation.allowed.clone(),
@@ -101,18 +166,42 @@ impl HostStatus {
     }
 }
 
-/// Compares isolations. The lease end is remeasured often, so differences under two seconds are ignored.
+impl Measure {
+    fn is_same(&self, other: &Measure) -> bool {
+        (self.kind, &self.subject, &self.runs, self.is_in_force)
+            == (other.kind, &other.subject, &other.runs, other.is_in_force)
+            && self
+                .until
+                .zip(other.until)
+                .is_none_or(|(own, other)| is_same_end(own, other))
+    }
+
+    fn to_wire(&self) -> v1::Measure {
+        v1::Measure {
+            kind: self.kind.as_str().to_owned(),
+            subject: self.subject.clone(),
+            run_ids: self.runs.iter().rev().take(RUNS_MAX).cloned().collect(),
+            left_ms: self
+                .until
+                .map(|until| millis(until.saturating_duration_since(Instant::now()))),
+            in_force: self.is_in_force,
+        }
+    }
+}
+
 fn is_same(before: &Option<Isolation>, now: &Option<Isolation>) -> bool {
     match (before, now) {
         (Some(before), Some(now)) => {
-            let later = now.until.saturating_duration_since(before.until);
-            let earlier = before.until.saturating_duration_since(now.until);
-            let is_same_end = later.max(earlier) < Duration::from_secs(2);
-            is_same_end && before.allowed == now.allowed && before.runs == now.runs
+            is_same_end(before.until, now.until) && before.allowed == now.allowed && before.runs == now.runs
         }
         (None, None) => true,
         _ => false,
     }
+}
+
+/// The end of a lease is measured often, so differences under two seconds are ignored.
+fn is_same_end(one: Instant, other: Instant) -> bool {
+    one.max(other) - one.min(other) < Duration::from_secs(2)
 }
 
 fn millis(duration: Duration) -> u64 {

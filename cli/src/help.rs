@@ -17,7 +17,7 @@ const GROUPS: [Group; 8] = [
     },
     Group {
         title: "Contain and remove",
-        commands: "action stop",
+        commands: "action active stop",
         examples: &["action describe host.isolate"],
     },
     Group {

@@ -387,6 +387,7 @@ unasked! {
     change_incident(ChangeIncidentRequest) -> ChangeIncidentReply;
     get_incident_report(GetIncidentReportRequest) -> GetIncidentReportReply;
     get_accuracy(GetAccuracyRequest) -> GetAccuracyReply;
+    list_active(ListActiveRequest) -> ListActiveReply;
     list_allowed(ListAllowedRequest) -> ListAllowedReply;
     set_allowed(SetAllowedRequest) -> SetAllowedReply;
     lift_stop(LiftStopRequest) -> LiftStopReply;

@@ -4,7 +4,9 @@
 //! because it knows the host's locks, caches and SELinux labels. The earlier state is recorded first, without the hash.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
+use catalogue::measure::Kind;
 use host::{ActionError, tool};
 use program::now_ms;
 use serde::{Deserialize, Serialize};
@@ -13,6 +15,7 @@ use serde_json::{Value, json};
 use super::parameters;
 use crate::context::Context;
 use crate::ledger::{Ledger, RUNS_SHOWN_MAX};
+use crate::status::Measure;
 
 const LEDGER: &str = "accounts";
 
@@ -107,6 +110,25 @@ pub(super) async fn enable(mut context: Context) -> Result<Value, ActionError> {
         "was_disabled": account.is_expired(),
         "disabled_by": disabled_by,
     }))
+}
+
+/// The accounts that Cordon has disabled. One that was deleted since is left out.
+pub(crate) fn observe(state_dir: &Path) -> Result<Vec<Measure>, ActionError> {
+    let records: BTreeMap<String, Record> = Ledger::peek(state_dir, LEDGER)?;
+    let measure = |(user, record): (String, Record)| {
+        let is_in_force = match Account::read(&user) {
+            Err(error) if error.code == "not_found" => return None,
+            account => account.is_ok_and(Account::is_expired),
+        };
+        Some(Measure {
+            kind: Kind::Account,
+            subject: user,
+            runs: record.runs,
+            until: None,
+            is_in_force,
+        })
+    };
+    Ok(records.into_iter().filter_map(measure).collect())
 }
 
 pub(super) fn refuse_protected(context: &Context, user: &str) -> Result<(), ActionError> {

@@ -1,4 +1,5 @@
-//! `host.run`: runs a program of the host, where the host's own policy names this action.
+//! `host.run`: runs a program of the host, where the host's own policy names this action. `host.diagnose` is the
+//! same for the commands that the policy lists.
 //!
 //! No shell interprets the arguments, unless the program is a shell. The program does not inherit the agent's
 //! environment; it gets a standard `PATH`. At the deadline its whole process group is killed. If it exits on its own,

@@ -6,9 +6,10 @@
 //! requested target could not be examined ([`missing`]): success means that the work the catalogue describes was done.
 //! Lists are bounded ([`output`]) and report truncation.
 //!
-//! Deliberately absent: a shell. A playbook chooses a program only where the host's own policy names `host.run`.
+//! Deliberately absent: a shell. A playbook chooses a program only where the host's own policy names `host.run`, or
+//! lists that very command as a diagnostic.
 
-mod account;
+pub(crate) mod account;
 mod backup_restore;
 mod file_collect;
 mod file_find;
@@ -27,10 +28,12 @@ mod output;
 mod parameters;
 mod process_kill;
 mod process_list;
+pub(crate) mod removal;
 pub(crate) mod scan_indicators;
 #[cfg(feature = "yara")]
 mod scan_yara;
 mod sessions;
+mod users;
 mod whole_list;
 
 use catalogue::{NOT_IMPLEMENTED, RunsOn};
@@ -51,7 +54,10 @@ const SUPPORTED: &[&str] = &[
     "file.collect",
     "file.find",
     "file.hash",
+    "file.quarantine",
+    "file.restore",
     "host.collect",
+    "host.diagnose",
     "host.info",
     "host.isolate",
     "host.query",
@@ -64,9 +70,15 @@ const SUPPORTED: &[&str] = &[
     "net.unblock",
     "process.kill",
     "process.list",
+    "process.pause",
+    "process.resume",
     "scan.indicators",
     #[cfg(feature = "yara")]
     "scan.yara",
+    "service.disable",
+    "service.enable",
+    "ssh_key.remove",
+    "ssh_key.restore",
 ];
 
 /// Runs an action of the catalogue. The output is a JSON object of at most 64 KiB.
@@ -83,12 +95,14 @@ pub async fn run(action: &str, context: Context) -> Result<serde_json::Value, Ac
         "file.collect" => file_collect::run(context).await,
         "file.find" => file_find::run(context).await,
         "file.hash" => file_hash::run(context).await,
+        "file.quarantine" => removal::quarantine::quarantine(context).await,
+        "file.restore" => removal::quarantine::restore(context).await,
         "host.collect" => host_collect::run(context).await,
         "host.info" => host_info::run(context).await,
         "host.isolate" => host_isolate::run(context).await,
         "host.query" => host_query::run(context).await,
         "host.release" => host_release::run(context).await,
-        "host.run" => host_run::run(context).await,
+        "host.diagnose" | "host.run" => host_run::run(context).await,
         #[cfg(feature = "yara")]
         "host.scan" => scan_yara::whole_host::run(context).await,
         "identity.revoke_sessions" => sessions::revoke(context).await,
@@ -96,9 +110,15 @@ pub async fn run(action: &str, context: Context) -> Result<serde_json::Value, Ac
         "net.unblock" => net::unblock(context).await,
         "process.kill" => process_kill::run(context).await,
         "process.list" => process_list::run(context).await,
+        "process.pause" => removal::pause::pause(context).await,
+        "process.resume" => removal::pause::resume(context).await,
         "scan.indicators" => scan_indicators::run(context).await,
         #[cfg(feature = "yara")]
         "scan.yara" => scan_yara::run(context).await,
+        "service.disable" => removal::disable_service(context).await,
+        "service.enable" => removal::enable_service(context).await,
+        "ssh_key.remove" => removal::keys::remove(context).await,
+        "ssh_key.restore" => removal::keys::restore(context).await,
         _ => Err(no_such_action(action)),
     }
 }

@@ -94,6 +94,25 @@ impl<T: Serialize> Listing<T> {
     }
 }
 
+/// Cuts these lists of an output to fit an answer, the last ones first. `counts` then has their true lengths.
+pub(crate) fn cut_lists(mut output: serde_json::Value, names: &[&str]) -> serde_json::Value {
+    let (mut counts, mut bytes) = (serde_json::Map::new(), 0);
+    for name in names {
+        let Some(list) = output[name].as_array_mut() else {
+            continue;
+        };
+        counts.insert((*name).to_owned(), list.len().into());
+        list.retain(|entry| {
+            bytes += entry.to_string().len() + 1;
+            bytes <= LISTS_BYTES_MAX
+        });
+    }
+    if bytes > LISTS_BYTES_MAX {
+        output["counts"] = counts.into();
+    }
+    output
+}
+
 /// The output as JSON.
 pub(crate) fn to_json(output: impl Serialize) -> Result<serde_json::Value, ActionError> {
     serde_json::to_value(output).map_err(|error| {

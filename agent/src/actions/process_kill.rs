@@ -13,7 +13,7 @@ use host::{ActionError, ExactPath, process};
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -46,9 +46,9 @@ struct Output {
 }
 
 #[derive(Clone, Debug, Serialize)]
-struct Killed {
+pub(super) struct Killed {
     pid: i32,
-    name: String,
+    pub name: String,
     exe: String,
 }
 
@@ -58,19 +58,19 @@ struct EndedProcess {
 }
 
 #[derive(Debug, Serialize)]
-struct Refused {
-    pid: i32,
-    code: &'static str,
-    reason: String,
+pub(super) struct Refused {
+    pub pid: i32,
+    pub code: &'static str,
+    pub reason: String,
 }
 
 /// The result of examining a process.
-enum Verdict {
+pub(super) enum Verdict {
     /// The process matches the target.
     Held(OwnedFd, Killed),
     /// The process no longer exists.
     Gone,
-    /// The process will not be killed; holds a code and a reason.
+    /// The process gets no signal; holds a code and a reason.
     Refused(&'static str, String),
 }
 
@@ -187,48 +187,37 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
 impl Output {
     /// Succeeds only if every process has exited.
     fn end(self) -> Result<Value, ActionError> {
-        let Some(first) = self.refused.first() else {
-            return self.into_json();
-        };
-        let is_one_reason = self.refused.iter().all(|refused| refused.code == first.code);
-        let code = if is_one_reason { first.code } else { "incomplete" };
+        let total = self.refused.len() + self.killed.len() + self.gone.len();
+        let error = Refused::summary(&self.refused, total, "ended");
         let was_signalled =
             !self.killed.is_empty() || self.refused.iter().any(|one| one.code == STILL_RUNNING);
-        let reasons: Vec<String> = self
-            .refused
+        // The refusals get their room first, because somebody must act on them.
+        let lists = output::cut_lists(output::to_json(self)?, &["refused", "killed", "gone"]);
+        match error {
+            Some(error) if was_signalled => Err(error.with_output(lists).uncertain()),
+            Some(error) => Err(error.with_output(lists)),
+            None => Ok(lists),
+        }
+    }
+}
+
+impl Refused {
+    /// The error for these refusals among `total` processes, if there are any.
+    pub(super) fn summary(all: &[Refused], total: usize, verb: &str) -> Option<ActionError> {
+        let first = all.first()?;
+        let is_one_reason = all.iter().all(|refused| refused.code == first.code);
+        let code = if is_one_reason { first.code } else { "incomplete" };
+        let reasons: Vec<String> = all
             .iter()
             .take(REASONS_MAX)
             .map(|refused| format!("{}: {}", refused.pid, refused.reason))
             .collect();
         let message = format!(
-            "{} of {} processes were not ended: {}",
-            self.refused.len(),
-            self.refused.len() + self.killed.len() + self.gone.len(),
+            "{} of {total} processes were not {verb}: {}",
+            all.len(),
             reasons.join("; ")
         );
-        let error = ActionError::new(code, message).with_output(self.into_json()?);
-        Err(if was_signalled { error.uncertain() } else { error })
-    }
-
-    /// Cuts the lists to fit an answer. The refusals get their room first, because somebody must act on them.
-    fn into_json(self) -> Result<Value, ActionError> {
-        let counts =
-            json!({"killed": self.killed.len(), "gone": self.gone.len(), "refused": self.refused.len()});
-        let mut output = output::to_json(self)?;
-        let mut bytes = 0;
-        for name in ["refused", "killed", "gone"] {
-            let Some(list) = output[name].as_array_mut() else {
-                continue;
-            };
-            list.retain(|entry| {
-                bytes += entry.to_string().len() + 1;
-                bytes <= output::LISTS_BYTES_MAX
-            });
-        }
-        if bytes > output::LISTS_BYTES_MAX {
-            output["counts"] = counts;
-        }
-        Ok(output)
+        Some(ActionError::new(code, message))
     }
 }
 
@@ -258,13 +247,13 @@ fn with_descendants(top: TargetProcess) -> (Vec<TargetProcess>, Option<String>) 
 }
 
 /// Opens a pidfd for the process and compares the process with the target.
-fn examine(
+pub(super) fn examine(
     target: &catalogue::process::Target<Program>,
     protected: &[i32],
     cancel: &CancellationToken,
 ) -> Verdict {
     if target.pid <= 1 || protected.contains(&target.pid) {
-        let reason = "init, this agent and its parents are never killed".to_owned();
+        let reason = "init, this agent and its parents are never killed or paused".to_owned();
         return Verdict::Refused("protected", reason);
     }
     let Some(pid) = Pid::from_raw(target.pid) else {
@@ -278,7 +267,7 @@ fn examine(
         }
         Err(error) => {
             let reason = format!(
-                "cannot open a pidfd ({error}), so the wrong process could be killed. This action \
+                "cannot open a pidfd ({error}), so the wrong process could be hit. This action \
                  needs Linux 5.3, and a service or container that allows pidfd_open"
             );
             return Verdict::Refused("unsupported", reason);
@@ -363,7 +352,7 @@ async fn is_gone_by(pid: i32, start_ticks: u64, deadline: Instant) -> bool {
 }
 
 /// This process and its parents, up to init.
-fn protected() -> Vec<i32> {
+pub(super) fn protected() -> Vec<i32> {
     let mut pids = vec![rustix::process::getpid().as_raw_pid()];
     while pids.len() < ANCESTORS_MAX {
         let last = pids[pids.len() - 1];

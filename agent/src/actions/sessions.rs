@@ -20,14 +20,11 @@ use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use self::members::{Candidate, User};
-use super::{account, output, parameters};
+use super::{account, output, parameters, users};
 use crate::context::Context;
 
 /// The pause before the next search for processes that forked or have not died yet.
 const ROUND_PAUSE: Duration = Duration::from_millis(10);
-
-/// The exit code of `getent` for an unknown name.
-const NO_SUCH_USER: i32 = 2;
 
 type Parameters = catalogue::identity::RevokeSessions;
 
@@ -42,7 +39,8 @@ struct Output {
 pub(super) async fn revoke(mut context: Context) -> Result<Value, ActionError> {
     let Parameters { user, .. } = parameters::parse(context.parameters.take())?;
     can_kill().map_err(|why| ActionError::new("unsupported", why))?;
-    let user = look_up(&user, &context.cancel).await?;
+    let users::Entry { name, uid, .. } = users::look_up(&user, &context.cancel).await?;
+    let user = User { name, uid };
     account::refuse_protected(&context, &user.name)?;
     refuse_protected_uid(&context, &user).await?;
     let (uid, cancel) = (user.uid, context.cancel.clone());
@@ -55,49 +53,20 @@ pub(super) async fn revoke(mut context: Context) -> Result<Value, ActionError> {
 
 /// Processes belong to a uid, and several names can share one.
 async fn refuse_protected_uid(context: &Context, user: &User) -> Result<(), ActionError> {
-    for name in &context.environment.protected_users {
-        match look_up(name, &context.cancel).await {
-            Ok(protected) if protected.uid == user.uid => {
-                let message = format!(
-                    "{} has the uid of {name}, who is in this host's `protected_users`: use `process.kill`",
-                    user.name
-                );
-                return Err(ActionError::new("protected", message));
-            }
-            Err(error) if error.code != "not_found" => return Err(error),
-            _ => {}
-        }
-    }
-    Ok(())
-}
-
-/// Asks the name service, so that users of a directory are found too.
-async fn look_up(name: &str, cancel: &CancellationToken) -> Result<User, ActionError> {
-    let unknown = || ActionError::new("not_found", format!("this host has no user {name:?}"));
-    // `getent` takes a number for a uid, and the name may come from an attacker's login attempt.
-    if name
-        .trim()
-        .trim_start_matches(['+', '-'])
-        .bytes()
-        .all(|byte| byte.is_ascii_digit())
+    match users::protected(context)
+        .await?
+        .iter()
+        .find(|protected| protected.uid == user.uid)
     {
-        return Err(unknown());
+        Some(protected) => {
+            let message = format!(
+                "{} has the uid of {}, who is in this host's `protected_users`: use `process.kill`",
+                user.name, protected.name
+            );
+            Err(ActionError::new("protected", message))
+        }
+        None => Ok(()),
     }
-    let getent = tool::spawn(tool::command("getent").args(["--", "passwd", name]))?;
-    let exited = tool::wait(getent, cancel).await?;
-    if exited.status.code() == Some(NO_SUCH_USER) {
-        return Err(unknown());
-    }
-    let line = exited.success("getent")?;
-    let line = String::from_utf8_lossy(&line);
-    let mut fields = line.split(':');
-    let found = fields.next().zip(fields.nth(1).and_then(|uid| uid.parse().ok()));
-    found
-        .map(|(name, uid)| User {
-            name: name.to_owned(),
-            uid,
-        })
-        .ok_or_else(unknown)
 }
 
 fn end_processes(user: User, cancel: &CancellationToken) -> Result<Output, ActionError> {

@@ -339,6 +339,7 @@ impl ChildRequest {
             secret_paths: self.secret_paths,
             agent_id: String::new(),
             protected_users: Vec::new(),
+            protected: Default::default(),
             backups: Default::default(),
             roots: self.roots,
             status: HostStatus::default(),

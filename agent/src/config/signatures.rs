@@ -32,27 +32,34 @@ impl TryFrom<String> for Revoked {
     }
 }
 
-/// Reads a table that is in the file. `agent_secrets` are the agent's own files, which are secret too.
-pub(super) fn read(table: &mut Table<'_>, file: &Path, agent_secrets: &[PathBuf]) -> Option<SignaturePolicy> {
+/// Reads a table that is in the file. The agent's `own_files` are secret too, and the operators' root joins them afterwards.
+pub(super) fn read(
+    table: &mut Table<'_>,
+    file: &Path,
+    own_files: &mut Vec<PathBuf>,
+) -> Option<SignaturePolicy> {
     let required = table.required_with("required", |required: u32| match required {
         1..=SIGNATURES_MAX => Ok(required),
         _ => Err(format!(
             "must be between 1 and {SIGNATURES_MAX}; to demand none, remove the table"
         )),
     });
-    let roots = table.required_with("operator_root", |path| read_roots(&beside(file, path)));
+    let root = table.required_with("operator_root", |path| {
+        let path = beside(file, path);
+        read_roots(&path).map(|roots| (roots, path))
+    });
     let revoked = table.list("revoked", |_: &Revoked| Ok(())).unwrap_or_default();
     let mut secret_paths = table
         .list("secret_paths", |pattern: &String| check_pattern(pattern))
         .unwrap_or_default();
-    secret_paths.extend(
-        agent_secrets
-            .iter()
-            .map(|path| path.to_string_lossy().into_owned()),
-    );
+    secret_paths.extend(own_files.iter().map(|path| path.to_string_lossy().into_owned()));
+    // A file that is being removed or put back has such a name for a moment.
+    secret_paths.push(format!("{}*", host::place::TEMPORARY_PREFIX));
+    let (roots, root_file) = root?;
+    own_files.push(root_file);
     Some(SignaturePolicy {
         required: required?,
-        roots: roots?,
+        roots,
         revoked: revoked.into_iter().map(|Revoked(name)| name).collect(),
         secret_paths,
     })
@@ -67,7 +74,7 @@ fn read_roots(file: &Path) -> Result<Roots, String> {
 }
 
 /// A mistyped pattern would fit nothing, and so protect nothing.
-fn check_pattern(pattern: &str) -> Result<(), String> {
+pub(super) fn check_pattern(pattern: &str) -> Result<(), String> {
     values::config::single_entry(pattern)?;
     let is_path = !pattern.is_empty() && pattern.split('/').all(|name| !["..", "~"].contains(&name));
     match is_path && !pattern.contains("**") && !pattern.contains(['?', '[', '{']) {

@@ -105,8 +105,8 @@ impl SignatureGuard {
             code: code.to_owned(),
             message,
         };
-        let needs_signatures = order.impact >= Impact::Destroy
-            || approval::secrets::are_asked_for(&order.action, &order.parameters_json);
+        let needs_signatures =
+            order.impact >= Impact::Destroy || approval::is_sensitive(&order.action, &order.parameters_json);
         let only_observes = self.0.bad_orders.load(Ordering::Relaxed) >= BAD_ORDERS_MAX;
         if only_observes && (needs_signatures || order.impact > Impact::Observe) {
             return Err(failure("denied", alarm()));

@@ -223,6 +223,7 @@ impl Driver {
             isolation_ttl_max: parts.policy.isolation_ttl_max,
             secret_paths: parts.policy.secret_paths(),
             protected_users: parts.policy.protected_users.clone(),
+            protected: parts.policy.protected.clone(),
             backups: parts.policy.backups.clone(),
             status: parts.status.clone(),
         };
@@ -314,6 +315,7 @@ impl Driver {
         environment.isolation_allow.clone_from(&policy.isolation_allow);
         environment.roots.clone_from(&policy.roots);
         environment.protected_users.clone_from(&policy.protected_users);
+        environment.protected.clone_from(&policy.protected);
         environment.backups.clone_from(&policy.backups);
         environment.isolation_ttl_max = policy.isolation_ttl_max;
         environment.secret_paths = policy.secret_paths();

@@ -14,6 +14,7 @@ mod full_disk;
 mod holding;
 mod isolation;
 mod network;
+mod removal;
 mod soak;
 
 fn main() -> std::process::ExitCode {
@@ -22,6 +23,7 @@ fn main() -> std::process::ExitCode {
         full_disk::TESTS,
         holding::TESTS,
         isolation::TESTS,
+        removal::TESTS,
         soak::TESTS,
     ];
     needs::run(&libtest_mimic::Arguments::from_args(), &modules)

@@ -1,5 +1,6 @@
 //! The command line, with a file for each noun. Its comments are the help, the man pages and `docs/reference/cli.md`.
 
+mod active;
 mod agent;
 mod approval;
 mod audit;
@@ -27,9 +28,9 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 
 pub(crate) use self::{
-    agent::*, approval::*, audit::*, certificate::*, cluster::*, connection::*, event::*, evidence::*,
-    guards::*, hook::*, hunt::*, incident::*, integration::*, playbook::*, policy::*, ruleset::*, run::*,
-    source::*, up::*, user::*,
+    active::*, agent::*, approval::*, audit::*, certificate::*, cluster::*, connection::*, event::*,
+    evidence::*, guards::*, hook::*, hunt::*, incident::*, integration::*, playbook::*, policy::*,
+    ruleset::*, run::*, source::*, up::*, user::*,
 };
 use crate::output::Choice;
 
@@ -110,6 +111,12 @@ pub enum Command {
     /// Each problem comes with its fix. The exit code is 0 if there are at most warnings. If the cluster cannot be
     /// asked at all, it is the code that any command would give; otherwise it is 1.
     Doctor,
+    /// List what is isolated, blocked, disabled, quarantined, removed or paused.
+    ///
+    /// ASKED is what the run's task reported, and OBSERVED what the host's agent finds now. `cordon run rollback RUN`
+    /// ends the measures of a run. See docs/guides/removing.md#see-what-is-in-force.
+    #[command(after_help = example("cordon active\ncordon active --host web-2 --kind file"))]
+    Active(Active),
     /// List and manage agents.
     #[command(subcommand)]
     Agent(Agent),

@@ -256,14 +256,21 @@ fn signatures(agent: &view::Agent) -> String {
 /// `ISOLATED 3h12m`, with the time that is left; None: the agent sees no isolation in force.
 pub fn isolated(agent: &view::Agent, now_ms: u64) -> Option<String> {
     let left_ms = agent.isolation.as_ref()?.until_ms.saturating_sub(now_ms);
-    let left = match left_ms {
-        // The time left is unknown: only the agent checks the rules, and no time counts while a host is off.
-        _ if !agent.online => "when last seen".to_owned(),
-        0 => "0s".to_owned(),
-        60_000.. => catalogue::format_duration(left_ms / 60_000 * 60_000),
-        _ => catalogue::format_duration(left_ms.div_ceil(1_000) * 1_000),
+    // The time left is unknown: only the agent checks the rules, and no time counts while a host is off.
+    let left = if agent.online {
+        time_left(left_ms)
+    } else {
+        "when last seen".to_owned()
     };
     Some(format!("ISOLATED {left}"))
+}
+
+/// Whole minutes, and in the last minute seconds.
+pub(super) fn time_left(left_ms: u64) -> String {
+    match left_ms {
+        60_000.. => catalogue::format_duration(left_ms / 60_000 * 60_000),
+        _ => catalogue::format_duration(left_ms.div_ceil(1_000) * 1_000),
+    }
 }
 
 pub(super) async fn get(client: &mut Client, id: &str) -> Result<view::Agent> {

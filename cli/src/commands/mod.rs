@@ -1,6 +1,7 @@
 //! One file per noun of the command line.
 
 mod action;
+mod active;
 mod agent;
 mod allowlist;
 mod approval;
@@ -99,6 +100,7 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Doctor => doctor::run(out, global),
         Command::Agent(command) => online_with_ids(global, agent::run, command),
         Command::EnrollToken(command) => online_with_ids(global, enroll_token::run, command),
+        Command::Active(args) => online_with_ids(global, active::run, args),
         Command::Playbook(command) => playbook::run(out, global, command),
         Command::Explain { code } => explain::run(out, code.as_deref()),
         Command::Action(command) => action::run(out, &command),

@@ -83,5 +83,12 @@ fn weigh_status(status: &HostStatus) -> usize {
         .problems
         .iter()
         .map(|problem| problem.code.len() + problem.message.len());
-    allowed.map(String::len).chain(problems).map(|len| len + 16).sum()
+    let measures = status.measures.iter().flat_map(|reported| &reported.measures);
+    let texts = measures.flat_map(|measure| measure.runs.iter().chain([&measure.kind, &measure.subject]));
+    allowed
+        .chain(texts)
+        .map(String::len)
+        .chain(problems)
+        .map(|len| len + 16)
+        .sum()
 }

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use engine::Assignment;
 use engine::Timestamp;
-use engine::command::{HostStatus, Problem, ReportedIsolation, ShownMachine};
+use engine::command::{HostStatus, Measure, Measures, Problem, ReportedIsolation, ShownMachine};
 use engine::id::{AttemptKey, Digest};
 use proto::v1;
 use proto::v1::coordinator_message::Body;
@@ -17,6 +17,16 @@ use crate::attempt::NamedAttempt;
 pub(crate) fn host_status(status: v1::HostStatus) -> HostStatus {
     HostStatus {
         signatures: status.signatures,
+        measures: status.measures.map(|reported| Measures {
+            measures: Vec::from_iter(reported.measures.into_iter().map(|measure| Measure {
+                kind: measure.kind,
+                subject: measure.subject,
+                runs: measure.run_ids,
+                until: measure.left_ms,
+                is_in_force: measure.in_force,
+            })),
+            left_out: reported.left_out,
+        }),
         isolation: status.isolation.map(|isolation| ReportedIsolation {
             left_ms: isolation.left_ms,
             allowed: isolation.allowed,

@@ -48,7 +48,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             | "ListApprovals" | "GetApproval" | "WatchApprovals" | "ListRoles" | "ListConstants"
             | "ListIncidents" | "GetIncident" | "GetIncidentReport" | "GetAccuracy" | "ListAllowed"
             | "ListDocuments" | "GetDocument" | "ListConnections" | "ListUsers" | "GetPolicy" | "TestPolicy"
-            | "CheckPlaybooks" | "ListRevocations",
+            | "CheckPlaybooks" | "ListRevocations" | "ListActive",
         ) => "viewer responder scoped approver admin",
         (_, "AnswerApproval" | "WithdrawApproval") => "responder scoped approver admin",
         (

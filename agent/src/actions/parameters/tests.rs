@@ -65,8 +65,11 @@ fn read(action: &str, parameters: &Value) -> Result<(), String> {
         "file.collect" => typed::<file::Collect<FilePath>>,
         "file.find" => typed::<file::Find<FilePath>>,
         "file.hash" => typed::<file::Hash<FilePath>>,
+        "file.quarantine" => typed::<catalogue::removal::Quarantine<FilePath>>,
+        "file.restore" => typed::<catalogue::removal::Restore<FilePath>>,
         "file.scan" => typed::<file::Scan>,
         "host.collect" => typed::<catalogue::host::Collect<FilePath>>,
+        "host.diagnose" => typed::<catalogue::host::Run>,
         "host.info" => typed::<Value>,
         "host.isolate" => typed::<catalogue::host::Isolate<Allowed>>,
         "host.query" => typed::<catalogue::query::Query<FilePath>>,
@@ -86,8 +89,12 @@ fn read(action: &str, parameters: &Value) -> Result<(), String> {
         "net.unblock" => typed::<net::Unblock<Peer>>,
         "process.kill" => typed::<process::Kill<Program>>,
         "process.list" => typed::<process::List<Program>>,
+        "process.pause" => typed::<catalogue::removal::Pause<Program>>,
+        "process.resume" => typed::<catalogue::removal::Resume<Program>>,
         "scan.indicators" => typed::<indicators::Scan<FilePath>>,
         "scan.yara" => typed::<scan::Yara<FilePath>>,
+        "service.disable" | "service.enable" => typed::<catalogue::removal::Service<FilePath>>,
+        "ssh_key.remove" | "ssh_key.restore" => typed::<catalogue::removal::Key>,
         other => panic!("add the type that reads the parameters of {other}"),
     };
     for field in ["globs", "exclude", "files"] {
@@ -132,6 +139,8 @@ fn candidates() -> Vec<Value> {
         "L3RtcA==",
         "A",
         "KILL",
+        "a.service",
+        "SHA256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU",
         "ruleset://a",
         "GET",
     ];

@@ -5,10 +5,11 @@
 
 mod rules;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use catalogue::measure::Kind;
 use host::ActionError;
 use host::firewall::connections;
 use host::firewall::document::INET;
@@ -23,7 +24,7 @@ use super::lease::{Lease, seconds};
 use crate::context::Environment;
 use crate::ledger::{Ledger, RUNS_SHOWN_MAX};
 use crate::peer::Peer;
-use crate::status::HostStatus;
+use crate::status::{HostStatus, Measure};
 
 const LEDGER: &str = "blocks";
 
@@ -148,6 +149,32 @@ pub(super) async fn hold(state_dir: &Path, status: &HostStatus) {
         }
         tokio::time::sleep(CHECK_EVERY).await;
     }
+}
+
+/// The blocked networks, the newest first. They are in force unless [`hold`] has found otherwise.
+pub(crate) fn observe(state_dir: &Path, status: &HostStatus) -> Result<Vec<Measure>, ActionError> {
+    let orders: Vec<BlockRequest> = Ledger::peek(state_dir, LEDGER)?;
+    let (mut measures, mut positions) = (Vec::new(), BTreeMap::new());
+    let is_in_force = !status.has_problem(PROBLEM);
+    for order in orders
+        .into_iter()
+        .rev()
+        .filter(|order| !order.lease.left().is_zero())
+    {
+        let at = *positions.entry(order.address.net).or_insert_with(|| {
+            measures.push(Measure {
+                kind: Kind::Block,
+                subject: order.address.to_string(),
+                runs: BTreeSet::new(),
+                until: None,
+                is_in_force,
+            });
+            measures.len() - 1
+        });
+        measures[at].until = measures[at].until.max(Some(Instant::now() + order.lease.left()));
+        measures[at].runs.insert(order.run_id);
+    }
+    Ok(measures)
 }
 
 async fn restore(state_dir: &Path) -> Result<(), ActionError> {

@@ -4,7 +4,7 @@ use client::Client;
 use proto::v1::TestPolicyRequest;
 
 use crate::{
-    args::{Agent, Approval, Audit, EnrollToken, Evidence, Incident, Run, RunCommand, Trigger},
+    args::{Active, Agent, Approval, Audit, EnrollToken, Evidence, Incident, Run, RunCommand, Trigger},
     commands::{ids, incident},
     error::Result,
 };
@@ -33,6 +33,13 @@ impl HasIds for Run {
                 | RunCommand::Settle { id, .. },
             ) => ids::run_to_change(client, id).await,
         }
+    }
+}
+
+impl HasIds for Active {
+    async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
+        ids::run(client, &mut self.run).await?;
+        ids::host(client, &mut self.host).await
     }
 }
 

@@ -32,6 +32,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("stop", Some("StopAll")),
     ("status", Some("Status")),
     ("doctor", Some("Status")),
+    ("active", Some("ListActive")),
     ("agent list", Some("ListAgents")),
     ("agent show", Some("GetAgent")),
     ("agent label", Some("SetAgentLabels")),

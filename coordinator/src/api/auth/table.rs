@@ -34,6 +34,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/ConfirmAgent", Person(Administer)),
     ("/cordon.v1.OperatorService/RevokeAgent", Person(Administer)),
     ("/cordon.v1.OperatorService/SplitAgent", Person(Administer)),
+    ("/cordon.v1.OperatorService/ListActive", Person(View)),
     ("/cordon.v1.OperatorService/CreateEnrollToken", Person(Administer)),
     ("/cordon.v1.OperatorService/ListEnrollTokens", Person(Administer)),
     ("/cordon.v1.OperatorService/RevokeEnrollToken", Person(Administer)),

@@ -1,5 +1,6 @@
 //! The operator API, with one module per resource. `service` dispatches the calls.
 
+mod active;
 mod agents;
 mod allowlist;
 mod approvals;

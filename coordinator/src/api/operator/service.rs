@@ -102,6 +102,7 @@ service! {
     confirm_agent(ConfirmAgentRequest) -> Agent, [Host(id)];
     revoke_agent(RevokeAgentRequest) -> RevokeAgentReply, [Host(id)];
     split_agent(SplitAgentRequest) -> SplitAgentReply, [Host(id)];
+    list_active(ListActiveRequest) -> ListActiveReply, [Host(host), Run(run_id)];
     create_enroll_token(CreateEnrollTokenRequest) -> CreateEnrollTokenReply, [];
     revoke_enroll_token(RevokeEnrollTokenRequest) -> RevokeEnrollTokenReply, [];
     plan_run(PlanRunRequest) -> Plan, [];

@@ -6,6 +6,7 @@
 //! | `statement` | [`Statement`], [`Envelope`]: the signed bytes, in a DSSE envelope |
 //! | `check` | [`check()`]: whether the signatures of an order meet a host's demand |
 //! | [`secrets`] | which files are secret, and which tasks ask for them |
+//! | [`system`] | which files belong to the system, and which tasks remove them |
 //!
 //! Invariants: whoever signs or checks computes every hash from the tasks. No hash of a coordinator is trusted. A
 //! signature counts for one attempt of one task on one host.
@@ -15,6 +16,7 @@
 mod check;
 pub mod secrets;
 mod statement;
+pub mod system;
 mod tree;
 
 pub use check::{Demand, Order, Permit, Proof, Refusal, Signer, check};
@@ -28,3 +30,8 @@ pub const SIGNATURES_MAX: u32 = 8;
 pub const VALIDITY_MS: u64 = 3 * 3_600_000;
 /// A signature that would last longer counts for nothing.
 pub const VALIDITY_MS_MAX: u64 = 24 * 3_600_000;
+
+/// Whether a task that does not destroy needs signatures all the same, on a host that demands them.
+pub fn is_sensitive(action: &str, parameters_json: &str) -> bool {
+    secrets::are_asked_for(action, parameters_json) || system::is_removed_by(action, parameters_json)
+}

@@ -68,15 +68,22 @@ pub fn are_asked_for(action: &str, parameters_json: &str) -> bool {
 /// Whether an absolute path is secret by the defaults, or by one of the host's `own` patterns.
 pub fn is_secret(path: &[u8], own: &[String]) -> bool {
     let path: Vec<&[u8]> = names(path).collect();
-    let is_covered = |pattern: &str| {
-        let starts = if pattern.starts_with('/') { 1 } else { path.len() };
-        (0..starts).any(|start| fitting_names(pattern, &path[start..]).is_some())
-    };
+    let is_covered = |pattern: &str| covers_names(pattern, &path);
     let is_end = |pattern: &&str| {
         (0..path.len()).any(|start| fitting_names(pattern, &path[start..]) == Some(path.len() - start))
     };
     own.iter().any(|pattern| is_covered(pattern))
         || (DEFAULT_PATTERNS.iter().any(|pattern| is_covered(pattern)) && !PUBLIC_PATTERNS.iter().any(is_end))
+}
+
+/// Whether a pattern fits an absolute path, or one of the folders above it.
+pub fn covers(pattern: &str, path: &[u8]) -> bool {
+    covers_names(pattern, &Vec::from_iter(names(path)))
+}
+
+fn covers_names(pattern: &str, path: &[&[u8]]) -> bool {
+    let starts = if pattern.starts_with('/') { 1 } else { path.len() };
+    (0..starts).any(|start| fitting_names(pattern, &path[start..]).is_some())
 }
 
 /// Whether one name fits one name of a pattern.

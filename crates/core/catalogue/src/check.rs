@@ -9,6 +9,7 @@ use values::Kind;
 use crate::host::ALLOWED_PATTERN;
 use crate::net::{ADDRESS_PATTERN, parse_address};
 use crate::query::{SINCE, Since};
+use crate::removal::{FINGERPRINT_PATTERN, UNIT_PATTERN};
 use crate::schema::{
     BASE64_PATTERN, DURATION_PATTERN, HOST_PATTERN, NAME_PATTERN, PATH_PATTERN, PERCENT_PATTERN,
     REQUEST_PATH_PATTERN, RULESET_PATTERN, SHA256_PATTERN, SIZE_PATTERN, TIMESTAMP_PATTERN,
@@ -114,6 +115,8 @@ fn describe(error: &ValidationError<'_>) -> String {
             SIZE_PATTERN => "must be a size: a number of bytes, or text such as `200MiB`".to_owned(),
             SHA256_PATTERN => "must be a SHA-256: 64 hex digits".to_owned(),
             PATH_PATTERN => "must be an absolute path".to_owned(),
+            UNIT_PATTERN => "must be a service, timer, socket or path unit, such as `miner.service`; of a template, one instance".to_owned(),
+            FINGERPRINT_PATTERN => "must be a fingerprint as `ssh-keygen -l` prints it: `SHA256:` and 43 characters".to_owned(),
             HOST_PATTERN => "must be an agent's id".to_owned(),
             NAME_PATTERN => "must be a name: 1 to 63 of a-z, 0-9, `_`, `.` and `-`".to_owned(),
             PERCENT_PATTERN => "must be a percentage from `1%` to `100%`".to_owned(),

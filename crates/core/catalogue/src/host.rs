@@ -127,6 +127,26 @@ pub(crate) const fn collect() -> Action {
     }
 }
 
+pub(crate) const fn diagnose() -> Action {
+    Action {
+        name: "host.diagnose",
+        summary: "Runs one of the diagnostic commands that the host's own policy lists.",
+        success: "The program ended by itself, with an exit code that `accept` names.",
+        // The host's owner vouches that the command only reads.
+        impact: Impact::Collect,
+        inverse: None,
+        idempotent: true,
+        urgent: false,
+        runs_on: RunsOn::Agent,
+        opt_in: false,
+        platforms: &["linux"],
+        default_timeout_ms: 300_000,
+        parameters: Diagnose::schema,
+        output: run_output,
+        schemas: OnceLock::new(),
+    }
+}
+
 pub(crate) const fn run() -> Action {
     Action {
         name: "host.run",
@@ -221,6 +241,16 @@ parameters! {
         secrets: bool = false => secrets(),
         /// The agent also signs the hashes. A custody record is always made.
         chain_of_custody: bool = false => boolean(),
+    }
+
+    /// The parameters of `host.diagnose`: those of `host.run`, without an input.
+    pub struct Diagnose {
+        /// The program, as in `[policy] diagnostics` of the host's `agent.toml`.
+        program: PathBuf => path(),
+        /// Its arguments, exactly as they are listed there.
+        arguments: Vec<String> = Vec::new() => list(text(64 * 1024), 256),
+        /// Exit codes that mean success. Default: 0.
+        accept: Vec<i32> = vec![0] => list(between(0, 255), 64),
     }
 
     /// The parameters of `host.run`.

@@ -6,6 +6,7 @@
 //!
 //! - `host`, `file`, `scan`, `indicators`, `process`: actions on hosts, one file for each noun.
 //! - `query`, [`table`]: the action that reads a host's tables, and their columns.
+//! - `removal`: actions on hosts that take things out of use. [`measure`] names what any action leaves in force.
 //! - `artifact`, `email`, `events`, `http`, `incident`, `intel`, `inventory`, `mail`: actions
 //!   of the coordinators, on what they store or over a connection to another system.
 //! - `account`, `backup`, `identity`, `net`: actions on hosts or over a connection. `placement` says how the two differ.
@@ -45,12 +46,14 @@ pub mod indicators;
 pub mod intel;
 pub mod inventory;
 pub mod mail;
+pub mod measure;
 pub mod net;
 mod parameters;
 mod placement;
 pub mod process;
 pub mod query;
 mod reach;
+pub mod removal;
 pub mod scan;
 pub mod schema;
 pub mod table;
@@ -160,7 +163,7 @@ pub struct Action {
 }
 
 /// Sorted by name, for the binary search in `find`. A test checks the order.
-static ALL: [Action; 36] = [
+static ALL: [Action; 45] = [
     account::disable(),
     account::enable(),
     artifact::quarantine(),
@@ -173,8 +176,11 @@ static ALL: [Action; 36] = [
     file::collect(),
     file::find(),
     file::hash(),
+    removal::quarantine_file(),
+    removal::restore_file(),
     file::scan(),
     host::collect(),
+    host::diagnose(),
     host::info(),
     host::isolate(),
     query::query(),
@@ -195,8 +201,14 @@ static ALL: [Action; 36] = [
     net::unblock(),
     process::kill(),
     process::list_processes(),
+    removal::pause(),
+    removal::resume(),
     indicators::scan(),
     scan::yara(),
+    removal::disable_service(),
+    removal::enable_service(),
+    removal::remove_key(),
+    removal::restore_key(),
 ];
 
 /// Finds an action by its name.

@@ -80,7 +80,7 @@ impl Action {
     /// The kind of asset that it restricts. None for an action that ends a restriction.
     pub fn restricts(&self) -> Option<Asset> {
         match self.name {
-            "account.disable" | "identity.revoke_sessions" => Some(Asset::Account),
+            "account.disable" | "identity.revoke_sessions" | "ssh_key.remove" => Some(Asset::Account),
             "mail.purge" => Some(Asset::Mailbox),
             "net.block" => Some(Asset::Address),
             _ => None,

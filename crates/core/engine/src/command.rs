@@ -35,7 +35,8 @@ pub use events::{Cause, Duplicates, Hit, NewEvent, Schedule, TakeEvents};
 pub use evidence::{Custody, FileMetadata, QuarantineChange, SubmittedEvidence};
 pub use hooks::{ChangeHook, Delivery, HookChange, HookCredential, HookFormat, HookSettings, HookSignature};
 pub use hosts::{
-    HostStatus, Problem, RenewIdentity, ReportedIsolation, SessionClosed, SessionOpened, ShownMachine,
+    HostStatus, Measure, Measures, Problem, RenewIdentity, ReportedIsolation, SessionClosed, SessionOpened,
+    ShownMachine,
 };
 pub use plan_metadata::{PlanMetadata, StepMetadata};
 pub(crate) use report::FOUND_DONE;

@@ -4,6 +4,7 @@
 //!   and gets the same state, reply and effects. [`command`] defines the inputs, [`effect`] the outputs, and [`error`]
 //!   the refusals.
 //! - [`access`] has the rules of roles, scopes and the two-person policy; [`audit`] searches the audit.
+//! - [`active::active`] lists the isolations, blocks and removals in force.
 //! - [`events::match_triggers`] matches external events against triggers and waiting steps.
 //! - [`explain::explain`] explains why a run, step or task is waiting, or ended as it did.
 //! - [`labels::typo_warnings`] finds labels that may be mistyped.
@@ -29,6 +30,7 @@
 //! - Every change gets its audit record in the same apply.
 
 pub mod access;
+pub mod active;
 pub mod audit;
 pub mod codec;
 pub mod codes;

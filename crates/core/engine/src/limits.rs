@@ -111,6 +111,10 @@ pub(crate) const GATHER_MS: u64 = 2 * 1000;
 pub(crate) const CAP_PERIOD_MS: u64 = 60 * 60 * 1000;
 /// How long a host counts as isolated after it was told to isolate itself. By then its agent reports the isolation.
 pub(crate) const ISOLATION_REPORTED_MS: u64 = 2 * 60 * 1000;
+/// By this time after a task, its agent has reported the measure that the task began.
+pub(crate) const MEASURE_REPORTED_MS: u64 = 15 * 1000;
+/// How long after its task a measure is still listed, if its agent no longer knows of it.
+pub(crate) const MEASURE_ABSENT_SHOWN_MS: u64 = 24 * 60 * 60 * 1000;
 /// How long a host counts as isolated over a connection. A release in the other system is never reported.
 pub(crate) const DEVICE_ISOLATED_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 /// How long one approval may be waited for, and again after an escalation.

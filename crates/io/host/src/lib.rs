@@ -6,6 +6,7 @@
 //! | [`mounts`], [`symlinks`], [`patterns`], [`times`] | the mount table, the targets of links, globs, when a file changed |
 //! | [`process`], [`descendants`], [`sockets`] | processes, their children, their connections |
 //! | [`table`] | the tables of `host.query` |
+//! | [`place`], [`attributes`], [`systemd`] | removes files and puts them back as they were; masks units |
 //! | [`firewall`] | nft, the network's links, and live connections |
 //! | [`boot`], [`privileges`] | this boot and its clock; what the kernel lets the agent do |
 //! | [`tool`], [`threads`], [`lock`] | runs the host's programs, and calls that may never return; locks folders |

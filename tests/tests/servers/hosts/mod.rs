@@ -2,6 +2,7 @@
 
 mod accounts;
 mod backups;
+mod removal;
 mod triage;
 
 use std::path::PathBuf;

@@ -78,6 +78,33 @@ pub struct HostStatus {
     /// How many signatures the host demands for what destroys or asks for secrets.
     #[serde(default, skip_serializing_if = "crate::codec::is_zero")]
     pub signatures: u32,
+    /// None: the agent does not report them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub measures: Option<Measures>,
+}
+
+/// What runs have blocked, disabled or removed on a host, as its agent finds it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Measures<End = u64> {
+    /// At most [`catalogue::measure::REPORTED_MAX`].
+    pub measures: Vec<Measure<End>>,
+    /// How many more there are.
+    pub left_out: u32,
+}
+
+/// One of [`Measures`]. `End` is the milliseconds that are left in a report, and a time in the state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Measure<End = u64> {
+    /// The name of a [`catalogue::measure::Kind`]. A newer agent may know more kinds.
+    pub kind: String,
+    /// What it is about.
+    pub subject: String,
+    /// The runs that want it.
+    pub runs: Vec<String>,
+    /// None: it does not end by itself.
+    pub until: Option<End>,
+    /// False: somebody has reversed it on the host.
+    pub is_in_force: bool,
 }
 
 /// An isolation that an agent sees in force.

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use catalogue::measure::{REPORTED_MAX, RUNS_MAX, SUBJECT_CHARS_MAX};
 use serde::{Deserialize, Serialize};
 use values::first_chars;
 
-use crate::command::{HostStatus, Problem};
+use crate::command::{HostStatus, Measure, Measures, Problem};
 use crate::id::{AgentId, Digest, NodeId, TaskKey};
 use crate::limits::{ALLOWED_MAX, KEYS_MAX, MESSAGE_BYTES_MAX, PROBLEMS_MAX};
 use crate::state::former_keys::FormerKey;
@@ -92,6 +93,9 @@ pub struct Observed {
     /// How many signatures the host demands for what destroys or asks for secrets.
     #[serde(default, skip_serializing_if = "crate::codec::is_zero")]
     pub signatures: u32,
+    /// None: the agent does not report them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub measures: Option<Measures<Timestamp>>,
 }
 
 /// An isolation in force.
@@ -112,6 +116,25 @@ impl Observed {
         let cut = |text: &str| first_chars(text, MESSAGE_BYTES_MAX / 4).to_owned();
         Observed {
             signatures: status.signatures.min(approval::SIGNATURES_MAX),
+            measures: status.measures.as_ref().map(|reported| {
+                let keep = |one: &Measure| Measure {
+                    kind: first_chars(&one.kind, 64).to_owned(),
+                    subject: first_chars(&one.subject, SUBJECT_CHARS_MAX).to_owned(),
+                    runs: one
+                        .runs
+                        .iter()
+                        .take(RUNS_MAX)
+                        .map(|run| first_chars(run, 64).to_owned())
+                        .collect(),
+                    until: one.until.map(|left_ms| Timestamp(now.0.saturating_add(left_ms))),
+                    is_in_force: one.is_in_force,
+                };
+                let cut_off = reported.measures.len().saturating_sub(REPORTED_MAX);
+                Measures {
+                    measures: reported.measures.iter().take(REPORTED_MAX).map(keep).collect(),
+                    left_out: reported.left_out.saturating_add(cut_off as u32),
+                }
+            }),
             isolation: status.isolation.as_ref().map(|isolation| Isolation {
                 until: Timestamp(now.0.saturating_add(isolation.left_ms)),
                 allowed: isolation
@@ -141,7 +164,10 @@ impl Observed {
 
     /// Nothing was reported, or nothing that differs from a healthy host.
     pub fn is_empty(&self) -> bool {
-        self.isolation.is_none() && self.problems.is_empty() && self.signatures == 0
+        self.isolation.is_none()
+            && self.problems.is_empty()
+            && self.signatures == 0
+            && self.measures.is_none()
     }
 }
 

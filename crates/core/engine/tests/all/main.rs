@@ -4,6 +4,7 @@
 //! optimise most of the engine a second time.
 
 mod access;
+mod active;
 mod costly;
 mod crowd;
 mod hooks;

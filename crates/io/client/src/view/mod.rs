@@ -4,6 +4,7 @@
 //! milliseconds since 1970 (`_ms`; 0 means never). The fields mean what the messages in `proto/` say.
 
 mod access;
+mod active;
 mod agent;
 mod approval;
 mod audit;
@@ -27,7 +28,7 @@ use serde::{Serialize, Serializer};
 use serde_json::Value;
 
 pub use self::{
-    access::*, agent::*, approval::*, audit::*, cluster::*, connection::*, document::*, event::*,
+    access::*, active::*, agent::*, approval::*, audit::*, cluster::*, connection::*, document::*, event::*,
     evidence::*, guards::*, hook::*, incident::*, plan::*, rollback::*, run::*, source::*, trigger::*,
 };
 

@@ -228,7 +228,7 @@ pub fn code_of_io(error: &std::io::Error) -> Refusal {
 }
 
 /// Reopens an `O_PATH` handle of a regular file for reading.
-fn regular(handle: OwnedFd) -> Result<RegularFile, Refusal> {
+pub(super) fn regular(handle: OwnedFd) -> Result<RegularFile, Refusal> {
     let stat = fstat(&handle).map_err(code)?;
     match FileType::from_raw_mode(stat.st_mode) {
         FileType::RegularFile => {}

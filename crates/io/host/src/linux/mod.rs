@@ -1,5 +1,7 @@
 //! The host on Linux.
 
+pub mod attributes;
+pub mod authorized_keys;
 pub mod boot;
 pub mod confined;
 pub mod descendants;
@@ -7,11 +9,13 @@ pub mod firewall;
 pub mod hashing;
 pub mod lock;
 pub mod mounts;
+pub mod place;
 pub mod privileges;
 pub mod process;
 mod resolve;
 pub mod sockets;
 pub mod symlinks;
+pub mod systemd;
 pub mod table;
 pub mod times;
 pub mod tool;

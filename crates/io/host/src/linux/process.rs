@@ -124,6 +124,20 @@ pub fn read(pid: i32) -> Option<Process> {
     parse_stat(&stat)
 }
 
+/// Whether no thread of a process can run. Its main thread may have exited while the others go on.
+pub fn is_stopped(pid: i32) -> bool {
+    let threads = std::fs::read_dir(format!("/proc/{pid}/task"))
+        .into_iter()
+        .flatten()
+        .flatten();
+    let states = threads.filter_map(|thread| parse_stat(&std::fs::read(thread.path().join("stat")).ok()?));
+    let states: Vec<char> = states
+        .map(|thread| thread.state)
+        .filter(|state| *state != 'Z')
+        .collect();
+    !states.is_empty() && states.iter().all(|state| matches!(state, 'T' | 't'))
+}
+
 /// The user that a process acts as (its effective id).
 pub fn uid(pid: i32) -> Option<u32> {
     let status = std::fs::read(format!("/proc/{pid}/status")).ok()?;

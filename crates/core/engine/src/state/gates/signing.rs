@@ -245,9 +245,8 @@ impl Run {
     /// The tasks whose hosts demand signatures for them, each with the number.
     fn demands(&self, step: u16, items: impl Iterator<Item = u32>, agents: &Agents) -> Vec<(u32, u32)> {
         let state = &self.steps[usize::from(step)];
-        let asks_for_secrets = |parameters: &str| {
-            approval::secrets::are_asked_for(self.kind(step).1.unwrap_or_default(), parameters)
-        };
+        let is_sensitive =
+            |parameters: &str| approval::is_sensitive(self.kind(step).1.unwrap_or_default(), parameters);
         let shared_asks = OnceCell::new();
         let demand = |item: u32| {
             // An old run has lost its tasks.
@@ -257,8 +256,8 @@ impl Run {
                 && self.probing(step, item).is_none()
                 && (self.impact_of(step, item) >= Impact::Destroy
                     || match &task.parameters {
-                        Some(own) => asks_for_secrets(own),
-                        None => *shared_asks.get_or_init(|| asks_for_secrets(self.shared_parameters(step))),
+                        Some(own) => is_sensitive(own),
+                        None => *shared_asks.get_or_init(|| is_sensitive(self.shared_parameters(step))),
                     });
             applies.then_some((item, demand))
         };

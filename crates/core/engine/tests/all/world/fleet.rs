@@ -164,6 +164,7 @@ impl World {
                     running,
                     status: named.get("isolated_ms").map(|ms| HostStatus {
                         signatures: 0,
+                        measures: None,
                         isolation: Some(ReportedIsolation {
                             left_ms: ms.parse().expect("milliseconds"),
                             allowed: vec![],

@@ -1,0 +1,93 @@
+//! `service.disable` and `service.enable` for a line of a crontab.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use approval::secrets::{covers, is_secret};
+use host::ActionError;
+use host::confined::Fence;
+use host::place::refusal_at;
+use host::threads::URGENT;
+use serde_json::{Value, json};
+
+use super::lines::{Lines, Text, Wanted};
+use super::{Records, bytes_of, restored};
+use crate::actions::parameters::FilePath;
+use crate::context::Context;
+
+/// Only these are edited. In other files, one line less can let anybody in.
+const CRONTABS: [&str; 5] = [
+    "/etc/crontab",
+    "/etc/anacrontab",
+    "/etc/cron.d",
+    "/etc/crontabs",
+    "/var/spool/cron",
+];
+
+pub(super) async fn disable(context: Context, path: FilePath, line: String) -> Result<Value, ActionError> {
+    let mut records = Records::<Lines>::open(&context).await?;
+    let work = move || {
+        let text = open(&context, &path.0)?;
+        let taken = records.take_out(&context, &text, &wanted(&line)?)?;
+        let taken = taken.ok_or_else(|| no_line(&path.0, "look at it again"))?;
+        Ok(json!({"was_disabled": taken.is_empty(), "lines": taken}))
+    };
+    URGENT.run(work).await?
+}
+
+pub(super) async fn enable(context: Context, path: FilePath, line: String) -> Result<Value, ActionError> {
+    let mut records = Records::<Lines>::open(&context).await?;
+    let work = move || {
+        let (text, wanted) = (open(&context, &path.0)?, wanted(&line)?);
+        match records.put_back(&context, Some(&text.place.path), &wanted)? {
+            Some(held_by) => Ok(restored(&held_by)),
+            None if text.has(&wanted) => Ok(restored(&BTreeSet::new())),
+            None => Err(no_line(&path.0, "Cordon puts back only what it has removed")),
+        }
+    };
+    URGENT.run(work).await?
+}
+
+fn open(context: &Context, path: &Path) -> Result<Text, ActionError> {
+    if !CRONTABS.iter().any(|pattern| covers(pattern, bytes_of(path))) {
+        let message = format!(
+            "{} is not a crontab: lines are only taken out of {}. Quarantine the file",
+            path.display(),
+            CRONTABS.join(", ")
+        );
+        return Err(ActionError::new("not_a_crontab", message));
+    }
+    let environment = &context.environment;
+    let fence = Fence::new(&environment.roots);
+    let text = Text::open(&fence, path)?.ok_or_else(|| refusal_at(path, "not_found"))?;
+    environment
+        .protected
+        .check_path(&text.place.path, fence.mounts())?;
+    // The answer would confirm a guess at one of its lines.
+    if environment
+        .secret_paths
+        .as_ref()
+        .is_some_and(|own| is_secret(bytes_of(&text.place.path), own))
+    {
+        let message = format!("{} is secret: quarantine it with `secrets: true`", path.display());
+        return Err(ActionError::new("secret", message));
+    }
+    Ok(text)
+}
+
+fn wanted(line: &str) -> Result<Wanted, ActionError> {
+    match line.trim() {
+        line if line.is_empty() || line.contains('\n') => Err(ActionError::new(
+            "invalid_parameters",
+            "`text` must be one line that is not blank",
+        )),
+        line => Ok(Wanted::Text(line.to_owned())),
+    }
+}
+
+fn no_line(path: &Path, advice: &str) -> ActionError {
+    ActionError::new(
+        "not_found",
+        format!("{} has no such line: {advice}", path.display()),
+    )
+}

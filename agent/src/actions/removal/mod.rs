@@ -1,0 +1,197 @@
+//! The actions that take an intruder's things out of use, and their inverses. See docs/guides/removing.md.
+//!
+//! Each writes a [`Record`] with all that its inverse needs, and only then changes the host. The inverse changes the host
+//! first, and drops the record last. So after a crash at any point, both can be repeated, and nothing is lost.
+
+mod cron;
+pub(super) mod keys;
+mod lines;
+pub(super) mod pause;
+pub(super) mod quarantine;
+mod units;
+mod vault;
+
+use std::collections::BTreeSet;
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+
+use catalogue::measure::Kind;
+use host::ActionError;
+use host::confined::Fence;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+pub(crate) use self::quarantine::LEDGER as QUARANTINE_FOLDER;
+use super::parameters::{self, FilePath};
+use crate::context::Context;
+use crate::ledger::{Ledger, RUNS_SHOWN_MAX};
+use crate::status::Measure;
+
+/// The most records in one ledger.
+const RECORDS_MAX: usize = 10_000;
+
+type Service = catalogue::removal::Service<FilePath>;
+
+/// One thing that runs have taken out of use.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Record<T> {
+    kind: Kind,
+    /// Its name in `cordon active`.
+    subject: String,
+    /// It is put back when the last of them is undone.
+    runs: BTreeSet<String>,
+    thing: T,
+}
+
+/// The records of one ledger, oldest first, with its lock.
+struct Records<T> {
+    ledger: Ledger,
+    all: Vec<Record<T>>,
+}
+
+/// A kind of thing that is removed.
+trait Removed: Clone + Serialize + DeserializeOwned {
+    const LEDGER: &'static str;
+
+    /// Whether it is out of use now. None: it no longer exists, so it cannot be put back. It may block.
+    fn observe(&self, state_dir: &Path, fence: &Fence) -> Option<bool>;
+}
+
+impl<T: Removed> Records<T> {
+    async fn open(context: &Context) -> Result<Records<T>, ActionError> {
+        let ledger = Ledger::open(&context.environment.state_dir, T::LEDGER).await?;
+        let all = ledger.read()?;
+        Ok(Records { ledger, all })
+    }
+
+    fn position(&self, is_it: impl Fn(&T) -> bool) -> Option<usize> {
+        self.all.iter().position(|record| is_it(&record.thing))
+    }
+
+    /// Adds a record that no run holds yet, and returns its position.
+    fn add(&mut self, kind: Kind, subject: String, thing: T) -> Result<usize, ActionError> {
+        if self.all.len() >= RECORDS_MAX {
+            let message = format!("this host has {RECORDS_MAX} removals of this kind in force: end some");
+            return Err(ActionError::new("limit", message));
+        }
+        self.all.push(Record {
+            kind,
+            subject,
+            runs: BTreeSet::new(),
+            thing,
+        });
+        Ok(self.all.len() - 1)
+    }
+
+    fn hold(&mut self, at: usize, context: &Context) {
+        self.all[at].runs.insert(context.key.run_id.clone());
+    }
+
+    /// Ends the run's own order for an undo, and otherwise all orders. Returns the runs that are left.
+    fn release(&mut self, at: usize, context: &Context) -> BTreeSet<String> {
+        let runs = &mut self.all[at].runs;
+        runs.retain(|run| context.is_undo && *run != context.key.run_id);
+        runs.clone()
+    }
+
+    fn save(&self) -> Result<(), ActionError> {
+        self.ledger.write(&self.all)
+    }
+
+    /// Saves the records, and then makes the change. A change without an effect leaves the records as `before`.
+    fn save_then(
+        &mut self,
+        before: Vec<Record<T>>,
+        change: impl FnOnce() -> Result<(), ActionError>,
+    ) -> Result<(), ActionError> {
+        self.save()?;
+        let changed = change();
+        if changed.as_ref().is_err_and(|error| !error.uncertain) {
+            self.all = before;
+            self.save().map_err(ActionError::uncertain)?;
+        }
+        changed
+    }
+}
+
+/// `service.disable`.
+pub(super) async fn disable_service(context: Context) -> Result<Value, ActionError> {
+    match service(&context)? {
+        Named::Unit(name, sha256) => units::disable(&context, &name, sha256).await,
+        Named::Line(path, text) => cron::disable(context, path, text).await,
+    }
+}
+
+/// `service.enable`.
+pub(super) async fn enable_service(context: Context) -> Result<Value, ActionError> {
+    match service(&context)? {
+        Named::Unit(name, _) => units::enable(&context, &name).await,
+        Named::Line(path, text) => cron::enable(context, path, text).await,
+    }
+}
+
+/// What the records of all removals say, each compared with the host. It blocks.
+pub(crate) fn observe(state_dir: &Path) -> Result<Vec<Measure>, ActionError> {
+    fn of<T: Removed>(state_dir: &Path, fence: &Fence) -> Result<Vec<Measure>, ActionError> {
+        let records: Vec<Record<T>> = Ledger::peek(state_dir, T::LEDGER)?;
+        let measure = |record: Record<T>| {
+            Some(Measure {
+                is_in_force: record.thing.observe(state_dir, fence)?,
+                kind: record.kind,
+                subject: record.subject,
+                runs: record.runs,
+                until: None,
+            })
+        };
+        Ok(records.into_iter().filter_map(measure).collect())
+    }
+    let fence = Fence::new(&[]);
+    let mut all = of::<pause::Paused>(state_dir, &fence)?;
+    all.extend(of::<units::Masked>(state_dir, &fence)?);
+    all.extend(of::<lines::Lines>(state_dir, &fence)?);
+    all.extend(of::<quarantine::Quarantined>(state_dir, &fence)?);
+    Ok(all)
+}
+
+/// What the parameters of `service.disable` name.
+enum Named {
+    Unit(String, Option<String>),
+    Line(FilePath, String),
+}
+
+fn service(context: &Context) -> Result<Named, ActionError> {
+    let Service {
+        unit,
+        sha256,
+        path,
+        text,
+    } = parameters::parse(context.parameters.clone())?;
+    match (unit, sha256, path, text) {
+        (Some(unit), sha256, None, None) => Ok(Named::Unit(unit, sha256)),
+        (None, None, Some(path), Some(text)) => Ok(Named::Line(path, text)),
+        _ => Err(ActionError::new(
+            "invalid_parameters",
+            "give either `unit`, optionally with `sha256`, or `path` and `text`",
+        )),
+    }
+}
+
+/// The subject of a task that names one thing.
+fn subject(kind: Kind, context: &Context) -> String {
+    kind.subjects(&context.parameters).concat()
+}
+
+/// The output of an inverse.
+fn restored(held_by: &BTreeSet<String>) -> Value {
+    json!({"restored": held_by.is_empty(), "held_by": Vec::from_iter(held_by.iter().take(RUNS_SHOWN_MAX))})
+}
+
+/// Paths are stored as bytes, because they need not be UTF-8.
+fn path_of(bytes: &[u8]) -> &Path {
+    Path::new(std::ffi::OsStr::from_bytes(bytes))
+}
+
+fn bytes_of(path: &Path) -> &[u8] {
+    path.as_os_str().as_bytes()
+}

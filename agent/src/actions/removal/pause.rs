@@ -1,0 +1,315 @@
+//! `process.pause` and `process.resume`: SIGSTOP and SIGCONT, through a pidfd as in `process.kill`.
+//!
+//! Children are paused one generation at a time. Each generation is recorded before it gets the signal, and is stopped
+//! before its own children are listed, so that none is missed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use catalogue::measure::Kind;
+use catalogue::process::Target;
+use host::confined::Fence;
+use host::threads::URGENT;
+use host::{ActionError, boot, process, systemd};
+use rustix::io::Errno;
+use rustix::process::{Signal, pidfd_send_signal};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::{Records, Removed, restored};
+use crate::actions::output;
+use crate::actions::parameters::{self, Program};
+use crate::actions::process_kill::{Refused, Verdict, examine, protected};
+use crate::actions::users::{self, Entry};
+use crate::context::Context;
+
+/// How long a process may take to stop. One that waits for a disk stops only afterwards.
+const STOPPED_WITHIN: Duration = Duration::from_secs(10);
+const LOOK_EVERY: Duration = Duration::from_millis(5);
+
+/// A pid and its start time.
+type Id = (i32, u64);
+
+/// A process that Cordon has paused.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Paused {
+    boot_id: String,
+    id: Id,
+    /// The processes that tasks named, and for whose sake it is paused.
+    named: BTreeSet<Id>,
+    /// Somebody else had stopped it, so an undo leaves it stopped.
+    was_stopped: bool,
+}
+
+/// The state of one `process.pause`.
+struct Pausing {
+    context: Context,
+    records: Records<Paused>,
+    agent: Vec<i32>,
+    protected_users: Vec<Entry>,
+    paused: Vec<Value>,
+    gone: Vec<Value>,
+    refused: Vec<Refused>,
+    has_signalled: bool,
+}
+
+/// # Errors
+/// Fails if a process runs on, with the code that all refusals share or else `incomplete`. It is uncertain if others
+/// were paused, so that a rollback resumes them.
+pub(in crate::actions) async fn pause(context: Context) -> Result<Value, ActionError> {
+    let catalogue::removal::Pause::<Program> {
+        processes,
+        with_children,
+    } = parameters::parse(context.parameters.clone())?;
+    let mut pausing = Pausing {
+        protected_users: users::protected(&context).await?,
+        records: Records::open(&context).await?,
+        context,
+        agent: protected(),
+        paused: Vec::new(),
+        gone: Vec::new(),
+        refused: Vec::new(),
+        has_signalled: false,
+    };
+    let work = move || {
+        let ended = pausing
+            .pause_all(processes, with_children)
+            .and_then(|()| pausing.output());
+        ended.map_err(|error| {
+            if pausing.has_signalled {
+                error.uncertain()
+            } else {
+                error
+            }
+        })
+    };
+    URGENT.run(work).await?
+}
+
+/// # Errors
+/// `paused_locally` for a process that somebody else has stopped, unless this is an undo.
+pub(in crate::actions) async fn resume(context: Context) -> Result<Value, ActionError> {
+    let catalogue::removal::Resume::<Program> { processes } = parameters::parse(context.parameters.clone())?;
+    let named: BTreeSet<Id> = processes
+        .iter()
+        .map(|target| (target.pid, target.start_ticks))
+        .collect();
+    let mut records = Records::<Paused>::open(&context).await?;
+    let work = move || {
+        records.all.retain(|record| record.thing.is_stopped().is_some());
+        let is_ours = |id: Id| {
+            records
+                .position(|paused| paused.id == id && !paused.was_stopped)
+                .is_some()
+        };
+        let foreign = named
+            .iter()
+            .find(|id| is_stopped(**id) == Some(true) && !is_ours(**id));
+        if let Some((pid, _)) = foreign.filter(|_| !context.is_undo) {
+            let message =
+                format!("{pid} was stopped on the host itself, not by Cordon: use `kill -CONT` there");
+            return Err(ActionError::new("paused_locally", message));
+        }
+        let mut left = BTreeSet::new();
+        // Children go first, because a shell takes the terminal from a child that it finds stopped.
+        for at in (0..records.all.len()).rev() {
+            let paused = &records.all[at].thing;
+            if !named.contains(&paused.id) && paused.named.is_disjoint(&named) {
+                continue;
+            }
+            let held_by = records.release(at, &context);
+            if held_by.is_empty() {
+                let paused = records.all.remove(at).thing;
+                if !paused.was_stopped {
+                    signal(paused.id, Signal::CONT, &context).map_err(ActionError::uncertain)?;
+                }
+            }
+            left.extend(held_by);
+        }
+        records.save().map_err(ActionError::uncertain)?;
+        Ok(restored(&left))
+    };
+    URGENT.run(work).await?
+}
+
+impl Pausing {
+    fn pause_all(&mut self, targets: Vec<Target<Program>>, with_children: bool) -> Result<(), ActionError> {
+        self.records
+            .all
+            .retain(|record| record.thing.is_stopped().is_some());
+        // Each with the named process that it descends from.
+        let mut generation: Vec<_> = targets
+            .into_iter()
+            .map(|one| ((one.pid, one.start_ticks), one))
+            .collect();
+        let mut seen = BTreeSet::new();
+        while !generation.is_empty() {
+            if self.context.cancel.is_cancelled() {
+                return Err(ActionError::cancelled());
+            }
+            generation.retain(|(_, target)| seen.insert((target.pid, target.start_ticks)));
+            let parents = self.pause_generation(&generation)?;
+            if !with_children {
+                break;
+            }
+            let pids = process::pids().map_err(|error| ActionError::io("listing processes", &error))?;
+            let children = pids
+                .into_iter()
+                .filter_map(process::read)
+                .filter(|child| !child.has_ended());
+            generation = children
+                .filter_map(|child| {
+                    Some((*parents.get(&child.ppid)?, target((child.pid, child.start_ticks))))
+                })
+                .collect();
+        }
+        Ok(())
+    }
+
+    /// Returns the pids that got the signal, each with its named process.
+    fn pause_generation(
+        &mut self,
+        targets: &[(Id, Target<Program>)],
+    ) -> Result<BTreeMap<i32, Id>, ActionError> {
+        let boot_id = boot::boot_id().map_err(|error| ActionError::io("reading the boot id", &error))?;
+        let mut admitted = Vec::new();
+        for (named, target) in targets {
+            let Some(name) = self.admit(target) else { continue };
+            let id = (target.pid, target.start_ticks);
+            let at = match self.records.position(|paused| paused.id == id) {
+                Some(at) => at,
+                None => {
+                    let paused = Paused {
+                        boot_id: boot_id.clone(),
+                        id,
+                        named: BTreeSet::new(),
+                        was_stopped: is_stopped(id) == Some(true),
+                    };
+                    self.records.add(Kind::Process, target.pid.to_string(), paused)?
+                }
+            };
+            self.records.all[at].thing.named.insert(*named);
+            self.records.hold(at, &self.context);
+            admitted.push((id, *named, name));
+        }
+        self.records.save()?;
+        let mut signalled = Vec::new();
+        for (id, named, name) in admitted {
+            match signal(id, Signal::STOP, &self.context) {
+                Ok(()) => signalled.push((id, named, name)),
+                Err(error) => {
+                    self.refuse(id.0, error.code, error.message);
+                    self.records.all.retain(|record| record.thing.id != id);
+                    self.records.save()?;
+                }
+            }
+            self.has_signalled |= !signalled.is_empty();
+        }
+        let deadline = Instant::now() + STOPPED_WITHIN.min(self.context.timeout);
+        for (id, _, name) in &signalled {
+            while is_stopped(*id) == Some(false) && Instant::now() < deadline {
+                std::thread::sleep(LOOK_EVERY);
+            }
+            match is_stopped(*id) {
+                Some(true) => self.paused.push(json!({"pid": id.0, "name": name})),
+                Some(false) => self.refuse(
+                    id.0,
+                    "still_running",
+                    format!("{name} got the signal and runs on"),
+                ),
+                None => self.gone.push(json!({"pid": id.0})),
+            }
+        }
+        Ok(signalled
+            .into_iter()
+            .map(|((pid, _), named, _)| (pid, named))
+            .collect())
+    }
+
+    /// The name of a process that is still the same and may be paused. Any other is noted in the output.
+    fn admit(&mut self, target: &Target<Program>) -> Option<String> {
+        let pid = target.pid;
+        match examine(target, &self.agent, &self.context.cancel) {
+            Verdict::Gone => self.gone.push(json!({"pid": pid})),
+            Verdict::Refused(code, reason) => self.refuse(pid, code, reason),
+            Verdict::Held(_, found) => match self.protection(pid) {
+                Some(reason) => self.refuse(pid, "protected", reason),
+                None => return Some(found.name),
+            },
+        }
+        None
+    }
+
+    fn protection(&self, pid: i32) -> Option<String> {
+        let uid = process::uid(pid);
+        if let Some(user) = self.protected_users.iter().find(|user| Some(user.uid) == uid) {
+            return Some(format!(
+                "it runs as {}, who is in this host's `protected_users`",
+                user.name
+            ));
+        }
+        let unit =
+            systemd::service_of(pid).filter(|unit| self.context.environment.protected.has_unit(unit))?;
+        Some(format!("it belongs to the protected unit {unit}"))
+    }
+
+    fn refuse(&mut self, pid: i32, code: &'static str, reason: String) {
+        self.refused.push(Refused { pid, code, reason });
+    }
+
+    fn output(&self) -> Result<Value, ActionError> {
+        let lists = json!({"paused": self.paused, "gone": self.gone, "refused": self.refused});
+        let lists = output::cut_lists(lists, &["refused", "paused", "gone"]);
+        let total = self.paused.len() + self.gone.len() + self.refused.len();
+        match Refused::summary(&self.refused, total, "paused") {
+            Some(error) => Err(error.with_output(lists)),
+            None => Ok(lists),
+        }
+    }
+}
+
+fn target((pid, start_ticks): Id) -> Target<Program> {
+    Target {
+        pid,
+        start_ticks,
+        exe: None,
+        exe_sha256: None,
+    }
+}
+
+/// Signals a process unless it has ended. The pidfd is opened anew, so that thousands are never open at once.
+fn signal(id: Id, signal: Signal, context: &Context) -> Result<(), ActionError> {
+    match examine(&target(id), &[], &context.cancel) {
+        Verdict::Gone => Ok(()),
+        Verdict::Refused(code, reason) => Err(ActionError::new(code, reason)),
+        Verdict::Held(pidfd, _) => match pidfd_send_signal(pidfd, signal) {
+            Ok(()) | Err(Errno::SRCH) => Ok(()),
+            Err(error) => Err(ActionError::new(
+                "denied",
+                format!("cannot signal {}: {error}", id.0),
+            )),
+        },
+    }
+}
+
+/// None: the process has ended.
+fn is_stopped((pid, start_ticks): Id) -> Option<bool> {
+    process::read(pid).filter(|found| found.start_ticks == start_ticks && !found.has_ended())?;
+    Some(process::is_stopped(pid))
+}
+
+impl Paused {
+    /// None: the process has ended.
+    fn is_stopped(&self) -> Option<bool> {
+        is_stopped(self.id).filter(|_| boot::boot_id().is_ok_and(|now| now == self.boot_id))
+    }
+}
+
+impl Removed for Paused {
+    const LEDGER: &'static str = "paused";
+
+    fn observe(&self, _: &Path, _: &Fence) -> Option<bool> {
+        self.is_stopped()
+    }
+}

@@ -1,0 +1,153 @@
+//! `service.disable` and `service.enable` for a unit of systemd.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use catalogue::measure::Kind;
+use host::ActionError;
+use host::confined::Fence;
+use host::hashing::hash;
+use host::place::refusal_at;
+use host::systemd::{self, Unit};
+use host::threads::URGENT;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::{Records, Removed, restored, subject};
+use crate::context::Context;
+
+/// The largest file of a unit that is hashed.
+const UNIT_BYTES_MAX: u64 = 16 << 20;
+
+/// A unit that Cordon has masked.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Masked {
+    name: String,
+    /// The name that the task gave. systemd may no longer resolve an alias of a masked unit.
+    given: String,
+    was_active: bool,
+}
+
+pub(super) async fn disable(
+    context: &Context,
+    given: &str,
+    sha256: Option<String>,
+) -> Result<Value, ActionError> {
+    let mut records = Records::<Masked>::open(context).await?;
+    let known = records.position(|masked| masked.given == given);
+    let name = known.map_or(given, |at| &records.all[at].thing.name);
+    let unit = systemd::unit(name, &context.cancel).await?;
+    refuse_protected(context, given)?;
+    refuse_protected(context, &unit.name)?;
+    // A unit whose file was deleted runs on.
+    if unit.file.is_none() && !unit.is_active && !unit.is_masked {
+        let message = format!("this host has no unit {given}. For a user's own unit, quarantine its file");
+        return Err(ActionError::new("not_found", message));
+    }
+    if let Some(sha256) = sha256.filter(|_| !unit.is_masked) {
+        check_file(context, &unit, sha256).await?;
+    }
+    let was_disabled = systemd::has_mask(&unit.name);
+    let at = match records.position(|masked| masked.name == unit.name) {
+        Some(at) => at,
+        None if was_disabled => {
+            let message =
+                format!("{given} was masked in /etc/systemd/system.control on the host, not by Cordon");
+            return Err(ActionError::new("disabled_locally", message));
+        }
+        None => {
+            let masked = Masked {
+                name: unit.name.clone(),
+                given: given.to_owned(),
+                // A unit that the host has masked cannot be started again.
+                was_active: unit.is_active && !unit.is_masked,
+            };
+            records.add(Kind::Service, subject(Kind::Service, context), masked)?
+        }
+    };
+    records.hold(at, context);
+    records.save()?;
+    let disabled = async {
+        systemd::mask_and_stop(&unit.name, &context.cancel).await?;
+        let now = systemd::unit(&unit.name, &context.cancel).await?;
+        if now.is_active || !now.is_masked {
+            let message = format!("{given} still runs or is not masked: see `systemctl status` on the host");
+            return Err(ActionError::new("not_applied", message));
+        }
+        Ok(())
+    };
+    disabled.await.map_err(ActionError::uncertain)?;
+    Ok(json!({"unit": unit.name, "was_running": unit.is_active, "was_disabled": was_disabled}))
+}
+
+pub(super) async fn enable(context: &Context, given: &str) -> Result<Value, ActionError> {
+    let mut records = Records::<Masked>::open(context).await?;
+    let unit = systemd::unit(given, &context.cancel).await?;
+    let Some(at) = records.position(|masked| masked.given == given || masked.name == unit.name) else {
+        return match (unit.is_masked, unit.file) {
+            (true, _) if !context.is_undo => Err(ActionError::new(
+                "disabled_locally",
+                format!("{given} was masked on the host itself, not by Cordon: unmask it there"),
+            )),
+            (false, None) if !context.is_undo => Err(ActionError::new(
+                "not_found",
+                format!("this host has no unit {given}"),
+            )),
+            _ => Ok(restored(&BTreeSet::new())),
+        };
+    };
+    let held_by = records.release(at, context);
+    if held_by.is_empty() {
+        let Masked { name, was_active, .. } = records.all.remove(at).thing;
+        systemd::unmask(&name, &context.cancel)
+            .await
+            .map_err(ActionError::uncertain)?;
+        // A unit whose file is gone, or that the host has masked meanwhile, has nothing to start.
+        let now = systemd::unit(&name, &context.cancel)
+            .await
+            .map_err(ActionError::uncertain)?;
+        if was_active && now.file.is_some() && !now.is_masked {
+            systemd::start(&name, &context.cancel)
+                .await
+                .map_err(ActionError::uncertain)?;
+        }
+    }
+    records.save().map_err(ActionError::uncertain)?;
+    Ok(restored(&held_by))
+}
+
+fn refuse_protected(context: &Context, name: &str) -> Result<(), ActionError> {
+    let own = systemd::service_of(rustix::process::getpid().as_raw_pid());
+    if context.environment.protected.has_unit(name) || own.as_deref() == Some(name) {
+        let message =
+            format!("{name} is protected: the agent needs it, or it is in `protected_units` of agent.toml");
+        return Err(ActionError::new("protected", message));
+    }
+    Ok(())
+}
+
+async fn check_file(context: &Context, unit: &Unit, sha256: String) -> Result<(), ActionError> {
+    let (file, name, context) = (unit.file.clone(), unit.name.clone(), context.clone());
+    let check = move || {
+        // systemd follows every link to a unit's file, so the file at the end counts.
+        let file = file.and_then(|file| file.canonicalize().ok());
+        let file = file.ok_or_else(|| refusal_at(Path::new(&name), "changed"))?;
+        let hashed = Fence::new(&context.environment.roots)
+            .open_file(&file)
+            .and_then(|opened| hash(&opened.file, &opened.stat, UNIT_BYTES_MAX, &context.cancel));
+        match hashed {
+            Ok(hashed) if hashed.sha256 == sha256 => Ok(()),
+            Ok(_) => Err(refusal_at(&file, "changed")),
+            Err(refusal) => Err(refusal_at(&file, refusal)),
+        }
+    };
+    URGENT.run(check).await?
+}
+
+impl Removed for Masked {
+    const LEDGER: &'static str = "units";
+
+    fn observe(&self, _: &Path, _: &Fence) -> Option<bool> {
+        Some(systemd::has_mask(&self.name))
+    }
+}

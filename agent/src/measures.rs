@@ -1,0 +1,52 @@
+//! Compares what the ledgers record with the host, and reports it for `cordon active`.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use host::ActionError;
+use host::threads::blocking;
+
+use crate::actions::{account, removal};
+use crate::isolation::blocks;
+use crate::status::{HostStatus, Measure};
+
+/// How often the host is looked at, besides after each task that changes it.
+const OBSERVE_EVERY: Duration = Duration::from_secs(30);
+
+/// The problem code in the host's status.
+const PROBLEM: &str = "measures_not_observed";
+
+/// Keeps the status up to date. Never returns.
+pub(crate) async fn watch(state_dir: PathBuf, status: HostStatus) {
+    loop {
+        let observed = blocking({
+            let (state_dir, status) = (state_dir.clone(), status.clone());
+            move || observe(&state_dir, &status)
+        });
+        match observed.await {
+            Ok(measures) => {
+                status.clear(PROBLEM);
+                status.set_measures(Some(measures));
+            }
+            Err(error) => {
+                status.raise(PROBLEM, error.message);
+                status.set_measures(None);
+            }
+        }
+        tokio::select! {
+            () = status.host_was_changed() => {}
+            () = tokio::time::sleep(OBSERVE_EVERY) => {}
+        }
+    }
+}
+
+/// All measures of this host but its isolation. It blocks.
+///
+/// # Errors
+/// A ledger cannot be read.
+pub fn observe(state_dir: &Path, status: &HostStatus) -> Result<Vec<Measure>, ActionError> {
+    let mut all = account::observe(state_dir)?;
+    all.extend(removal::observe(state_dir)?);
+    all.extend(blocks::observe(state_dir, status)?);
+    Ok(all)
+}

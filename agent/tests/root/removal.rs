@@ -1,0 +1,357 @@
+//! Quarantines, cron lines and pauses, on real files and processes, with their inverses.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+
+use agent::context::Environment;
+use agent::status::HostStatus;
+use host::ActionError;
+use rustix::fs::{XattrFlags, getxattr, setxattr};
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+
+use crate::mounts::with_own_mounts;
+use crate::needs::{Test, require, tests};
+use crate::support::{self, Shelf};
+
+pub const TESTS: &[Test] = tests![
+    quarantine_and_undo_keep_bytes_and_every_attribute,
+    quarantine_takes_a_link_and_not_its_target,
+    quarantine_refuses_what_changed_or_is_protected,
+    quarantine_loses_nothing_in_a_crash,
+    restore_waits_for_every_run_and_replaces_nothing,
+    cron_lines_return_in_any_order,
+    pause_stops_a_tree_and_undo_resumes_it,
+];
+
+const IMPLANT: &str = "implant\n";
+
+/// A folder of files, and an agent's surroundings.
+struct Host {
+    folder: tempfile::TempDir,
+    shelf: Arc<Shelf>,
+    environment: Environment,
+}
+
+impl Host {
+    fn new() -> Host {
+        require(rustix::process::geteuid().is_root(), "root");
+        let (folder, shelf) = (tempfile::tempdir().unwrap(), Arc::new(Shelf::default()));
+        let mut environment = support::environment(&[], &shelf);
+        environment.state_dir = folder.path().join("state");
+        let host = Host {
+            folder,
+            shelf,
+            environment,
+        };
+        host.shell("mkdir -m 700 state; mkdir d; echo implant >d/x");
+        host
+    }
+
+    fn shell(&self, script: &str) -> String {
+        let output = Command::new("sh")
+            .args(["-ec", script])
+            .current_dir(&self.folder)
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{script}: {output:?}");
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join(name)
+    }
+
+    fn file(&self, name: &str) -> Value {
+        json!({"path": self.path(name), "sha256": hex::encode(Sha256::digest(IMPLANT))})
+    }
+
+    /// Inverses run as undos.
+    fn run_as(&self, run: &str, action: &str, with: &Value) -> Result<Value, ActionError> {
+        let mut context = support::context(self.environment.clone(), with.clone());
+        context.key.run_id = run.to_owned();
+        context.is_undo = catalogue::find(action).unwrap().undoes_another();
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        runtime.unwrap().block_on(support::run(action, context))
+    }
+
+    fn run(&self, action: &str, with: &Value) -> Value {
+        self.run_as("run", action, with).unwrap()
+    }
+
+    fn refusal(&self, action: &str, with: &Value) -> &'static str {
+        let error = self.run_as("run", action, with).unwrap_err();
+        assert!(!error.uncertain, "{error}");
+        error.code
+    }
+
+    /// Whether each measure is in force.
+    fn observed(&self) -> Vec<bool> {
+        let all = agent::measures::observe(&self.environment.state_dir, &HostStatus::default()).unwrap();
+        all.iter().map(|measure| measure.is_in_force).collect()
+    }
+}
+
+impl Drop for Host {
+    fn drop(&mut self) {
+        // Immutable files would outlive the test. Links and some file systems have no flags, so this may fail.
+        let _ = Command::new("chattr")
+            .args(["-R", "-f", "-ia"])
+            .arg(self.folder.path())
+            .status();
+    }
+}
+
+fn extended(file: &Path, name: &str) -> Vec<u8> {
+    let mut value = [0u8; 64];
+    let length = getxattr(file, name, &mut value[..]).unwrap();
+    value[..length].to_vec()
+}
+
+fn quarantine_and_undo_keep_bytes_and_every_attribute() {
+    // CAP_NET_RAW, permitted and effective.
+    const CAPABILITY: [u8; 20] = [1, 0, 0, 2, 0, 32, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+    for other_name in ["true", "ln d/x twin"] {
+        let host = Host::new();
+        let (file, with) = (host.path("d/x"), host.file("d/x"));
+        host.shell(&format!(
+            "{other_name}; chown 4001:4002 d/x; chmod 6751 d/x; touch -d @1000000000.5 d/x"
+        ));
+        let has_attributes = setxattr(&file, "user.note", b"\0\xff", XattrFlags::empty()).is_ok();
+        require(has_attributes, "extended attributes in the temporary folder");
+        setxattr(&file, "security.capability", &CAPABILITY, XattrFlags::empty()).unwrap();
+        host.shell("chattr +id d/x; chattr +i d");
+        let look = "ls -A d; stat -c '%u %g %a %h %x %y' d/x; lsattr -d d d/x";
+        let before = host.shell(look);
+
+        let output = host.run("file.quarantine", &with);
+        assert_eq!(
+            (&output["evidence"], &output["uid"]),
+            (&with["sha256"], &json!(4001))
+        );
+        assert_eq!(output["other_links"], u64::from(other_name != "true"));
+        assert_eq!(host.shelf.taken.lock().unwrap()[0].1, IMPLANT.as_bytes());
+        assert_eq!(
+            (host.shell("ls -A d"), host.observed()),
+            (String::new(), vec![true])
+        );
+
+        for _ in 0..2 {
+            assert_eq!(host.run("file.restore", &with)["restored"], true);
+            assert_eq!(host.shell(look), before, "{other_name}");
+        }
+        assert_eq!(extended(&file, "user.note"), b"\0\xff");
+        assert_eq!(extended(&file, "security.capability"), CAPABILITY);
+        assert_eq!(
+            host.shell("cat d/x; ls state/quarantine"),
+            "implant\nledger.json\n"
+        );
+    }
+}
+
+fn quarantine_takes_a_link_and_not_its_target() {
+    let host = Host::new();
+    host.shell("ln -s x d/link; chown -h 4001 d/link; touch -h -d @1000000000 d/link");
+    let look = "stat -c '%N %u %y' d/*";
+    let before = host.shell(look);
+    assert_eq!(host.refusal("file.quarantine", &host.file("d/link")), "changed");
+    let with = json!({"path": host.path("d/link"), "target": "x"});
+    host.run("file.quarantine", &with);
+    assert_eq!(host.shell("ls -A d"), "x\n");
+    host.run("file.restore", &with);
+    assert_eq!(host.shell(look), before);
+}
+
+fn quarantine_refuses_what_changed_or_is_protected() {
+    let mut host = Host::new();
+    host.shell(
+        "echo other >d/other; cp d/x d/a.key; mkfifo d/pipe; mkdir kept home; cp d/x kept; ln -s kept alias",
+    );
+    host.shell("ln -s ../d home/swapped; chown -h 4001 home home/swapped");
+    host.environment.protected.paths = vec![host.path("alias").display().to_string()];
+    host.environment.secret_paths = Some(Vec::new());
+    let before = host.shell("find d kept home");
+    for (name, code) in [
+        ("d/other", "changed"),
+        ("d/absent", "not_found"),
+        ("d/pipe", "not_regular"),
+        ("d", "not_regular"),
+        ("d/../d/x", "invalid_path"),
+        ("d/a.key", "secret"),
+        ("home/swapped/x", "symlink"),
+        ("kept/x", "protected"),
+        ("alias", "protected"),
+    ] {
+        assert_eq!(host.refusal("file.quarantine", &host.file(name)), code, "{name}");
+    }
+    host.environment.roots = vec![host.path("home")];
+    assert_eq!(
+        host.refusal("file.quarantine", &host.file("d/x")),
+        "outside_policy"
+    );
+    assert_eq!(host.shell("find d kept home"), before);
+    assert!(host.shelf.taken.lock().unwrap().is_empty() && host.observed().is_empty());
+}
+
+/// Each state is made from a finished quarantine, by taking its last steps back.
+fn quarantine_loses_nothing_in_a_crash() {
+    let temporary = |purpose| {
+        format!(
+            "d/.cordon-removal-{}.{purpose}",
+            hex::encode(&Sha256::digest("x")[..8])
+        )
+    };
+    for crash in [
+        "cp -p original d/x".to_owned(),
+        format!("cp -p original {}", temporary("old")),
+        format!("echo impl >{}", temporary("new")),
+    ] {
+        for is_repeated in [false, true] {
+            let host = Host::new();
+            host.shell("cp -p d/x original; chattr +i d/x");
+            let (look, with) = ("ls -A d; cat d/x; lsattr d/x", host.file("d/x"));
+            let before = host.shell(look);
+            host.run("file.quarantine", &with);
+            host.shell(&crash);
+            if is_repeated {
+                host.run("file.quarantine", &with);
+                host.shell("! grep -r implant d");
+            }
+            host.run("file.restore", &with);
+            assert_eq!(host.shell(look), before, "{crash}");
+        }
+    }
+}
+
+fn restore_waits_for_every_run_and_replaces_nothing() {
+    let host = Host::new();
+    host.shell("truncate -s 4M d/x");
+    let sha256 = hex::encode(Sha256::digest(std::fs::read(host.path("d/x")).unwrap()));
+    let with = json!({"path": host.path("d/x"), "sha256": sha256});
+    host.run("file.quarantine", &with);
+    assert_eq!(
+        host.run_as("second", "file.quarantine", &with).unwrap()["was_quarantined"],
+        true
+    );
+    assert_eq!(
+        host.run_as("second", "file.restore", &with).unwrap(),
+        json!({"restored": false, "held_by": ["run"]})
+    );
+    for other in ["echo clean >d/x", "ln -sf ../victim d/x"] {
+        host.shell(other);
+        assert_eq!(host.refusal("file.restore", &with), "occupied");
+    }
+    host.shell("test ! -e victim; rm d/x");
+    host.run("file.restore", &with);
+    let restored = host.path("d/x").metadata().unwrap();
+    assert!(
+        restored.len() == 4 << 20 && restored.blocks() * 512 < 1 << 20,
+        "{restored:?}"
+    );
+    assert_eq!(host.refusal("file.restore", &host.file("d/never")), "not_found");
+}
+
+fn cron_lines_return_in_any_order() {
+    with_own_mounts(|| {
+        let host = Host::new();
+        rustix::mount::mount_bind(host.path("d"), "/var/spool").unwrap();
+        let crontab = "A=1\n* * * * * one\r\n# \u{e9}\n* * * * * two\n* * * * * one\n@reboot three";
+        host.shell("mkdir d/cron");
+        std::fs::write(host.path("d/cron/ann"), crontab).unwrap();
+        host.shell("chown 4001 d/cron/ann; chmod 600 d/cron/ann; chattr +i d/cron/ann");
+        let look = "ls -A d/cron; stat -c '%u %a' d/cron/ann; lsattr d/cron/ann; cat d/cron/ann";
+        let before = host.shell(look);
+        let lines = ["* * * * * two", "* * * * * one", "@reboot three"]
+            .map(|text| json!({"path": "/var/spool/cron/ann", "text": text}));
+        for order in [[0, 1, 2], [2, 1, 0], [1, 2, 0], [2, 0, 1]] {
+            for line in &lines {
+                assert_eq!(host.run("service.disable", line)["was_disabled"], false);
+            }
+            assert_eq!(host.shell("cat d/cron/ann"), "A=1\n# \u{e9}\n");
+            assert_eq!(host.observed(), [true; 3]);
+            for at in order {
+                host.run("service.enable", &lines[at]);
+            }
+            assert_eq!(host.shell(look), before, "{order:?}");
+        }
+        host.run("service.disable", &lines[0]);
+        host.shell("chattr -i d/cron/ann; printf '\\n* * * * * two\\n' >>d/cron/ann; ln -s ann d/cron/link; chown 4001 d/cron");
+        assert_eq!(host.observed(), [false]);
+        for (with, code) in [
+            (
+                json!({"path": "/var/spool/cron/ann", "text": "* * * * * four"}),
+                "not_found",
+            ),
+            (
+                json!({"path": "/var/spool/cron/ann", "text": " "}),
+                "invalid_parameters",
+            ),
+            (json!({"path": "/var/spool/cron/link", "text": "A=1"}), "symlink"),
+            (
+                json!({"path": "/var/spool/cron/../x", "text": "implant"}),
+                "invalid_path",
+            ),
+            (
+                json!({"path": host.path("d/x"), "text": "implant"}),
+                "not_a_crontab",
+            ),
+        ] {
+            assert_eq!(host.refusal("service.disable", &with), code, "{with}");
+        }
+    });
+}
+
+fn pause_stops_a_tree_and_undo_resumes_it() {
+    let mut host = Host::new();
+    let mut shell = Command::new("sh");
+    let script = shell.args(["-c", "exec 3<&0; cat <&3 & echo $!; wait"]);
+    let piped = std::process::Stdio::piped;
+    // The processes end when their input closes.
+    let mut parent = script.stdin(piped()).stdout(piped()).spawn().unwrap();
+    let mut line = String::new();
+    std::io::BufRead::read_line(
+        &mut std::io::BufReader::new(parent.stdout.as_mut().unwrap()),
+        &mut line,
+    )
+    .unwrap();
+    let pids = [parent.id() as i32, line.trim().parse().unwrap()];
+    let stopped = || pids.map(host::process::is_stopped);
+    let named = |pid: i32| json!({"pid": pid, "start_ticks": host::process::read(pid).unwrap().start_ticks});
+    let with = json!({"processes": [named(pids[0])]});
+
+    let mut other = named(pids[0]);
+    other["exe"] = "/bin/other".into();
+    assert_eq!(
+        host.refusal("process.pause", &json!({"processes": [other]})),
+        "other_program"
+    );
+    let earlier = json!({"processes": [{"pid": pids[0], "start_ticks": 1}]});
+    assert_eq!(
+        host.run("process.pause", &earlier)["gone"],
+        json!([{"pid": pids[0]}])
+    );
+    // The test stands for the agent. A wrong start time keeps it running even if the guard is broken.
+    let agent = json!({"processes": [{"pid": std::process::id(), "start_ticks": i64::MAX}]});
+    assert_eq!(host.refusal("process.pause", &agent), "protected");
+    host.environment.protected_users = vec!["root".to_owned()];
+    assert_eq!(host.refusal("process.pause", &with), "protected");
+    host.environment.protected_users.clear();
+    assert_eq!(stopped(), [false; 2]);
+
+    host.run(
+        "process.pause",
+        &json!({"processes": [named(pids[0])], "with_children": true}),
+    );
+    host.run_as("second", "process.pause", &with).unwrap();
+    assert_eq!((stopped(), host.observed()), ([true; 2], vec![true; 2]));
+    assert_eq!(host.run("process.resume", &with)["held_by"], json!(["second"]));
+    assert_eq!(stopped(), [true, false]);
+    assert_eq!(
+        host.run_as("second", "process.resume", &with).unwrap()["restored"],
+        true
+    );
+    assert_eq!((stopped(), host.observed()), ([false; 2], Vec::new()));
+    assert!(parent.wait().unwrap().success());
+}

@@ -1,0 +1,89 @@
+//! `active`: the measures in force.
+
+use client::{Api, Client, view};
+use proto::v1::ListActiveRequest;
+
+use crate::{
+    args::Active,
+    error::Result,
+    exit_codes,
+    output::{Output, column, plural},
+};
+
+pub async fn run(out: Output, client: &mut Client, args: Active) -> Result<u8> {
+    let request = ListActiveRequest {
+        host: args.host,
+        run_id: args.run,
+        kinds: args.kind,
+    };
+    let active = view::Active::new(&client.call(Api::list_active, &request).await?);
+    let columns = [
+        column::name("kind"),
+        column::name("where"),
+        column::text("what"),
+        column::name("left"),
+        column::status("asked"),
+        column::status("observed"),
+        column::id("run"),
+        column::text("other runs").extra(),
+    ];
+    out.list(&active.measures, columns, |measure| {
+        let mut runs = measure.run_ids().into_iter();
+        [
+            measure.kind.clone(),
+            place(measure),
+            measure.subject.clone(),
+            left(measure),
+            asked(measure).to_owned(),
+            observed(measure).to_owned(),
+            runs.next().unwrap_or_default().to_owned(),
+            Vec::from_iter(runs).join(","),
+        ]
+    })?;
+    if active.left_out > 0 {
+        super::warn(&[format!(
+            "{} more are not shown: narrow the list with --host, --run or --kind",
+            active.left_out
+        )]);
+    }
+    if active.forgotten_runs > 0 {
+        super::warn(&[format!(
+            "what {} did over connections is missing, because old tasks were dropped: see `cordon audit list`",
+            plural(active.forgotten_runs, "run")
+        )]);
+    }
+    Ok(exit_codes::OK)
+}
+
+fn place(measure: &view::Measure) -> String {
+    match &measure.connection {
+        Some(connection) => format!("via {connection}"),
+        None => measure.host.clone().unwrap_or_default(),
+    }
+}
+
+fn left(measure: &view::Measure) -> String {
+    match measure.left_ms {
+        None => "-".to_owned(),
+        // No time counts while a host is off.
+        Some(_) if measure.host.is_some() && !measure.observed.online => "?".to_owned(),
+        Some(left_ms) => super::agent::time_left(left_ms),
+    }
+}
+
+fn asked(measure: &view::Measure) -> &'static str {
+    match &measure.asked[..] {
+        [] => "-",
+        orders if orders.iter().all(|order| order.in_doubt) => "in doubt",
+        _ => "done",
+    }
+}
+
+fn observed(measure: &view::Measure) -> &'static str {
+    match (measure.observed.state.as_str(), measure.observed.online) {
+        ("in_force", true) => "in force",
+        ("in_force", false) => "last seen",
+        ("absent", _) => "ABSENT",
+        _ => "unknown",
+    }
+}

@@ -1,0 +1,114 @@
+//! The measures in force.
+
+use catalogue::measure::{Kind, RUNS_MAX};
+use engine::State;
+use engine::active::{Key, Measure, Place, active};
+use engine::id::RunId;
+use proto::v1;
+
+use super::hosts::LookupPurpose;
+use super::{Operators, parse};
+use crate::error::ApiError;
+
+/// The most measures in one reply.
+const MEASURES_MAX: usize = 10_000;
+/// Their size. Hosts choose the subjects, and must not be able to push the reply over its limit.
+const MEASURES_BYTES_MAX: usize = 12 << 20;
+
+impl Operators {
+    pub(super) async fn list_active(
+        &self,
+        operator: String,
+        asked: v1::ListActiveRequest,
+    ) -> Result<v1::ListActiveReply, ApiError> {
+        let place = match asked.host.as_str() {
+            "" => None,
+            name => Some(Place::Host(self.agent_named(name, LookupPurpose::Looking).await?)),
+        };
+        let run: Option<RunId> = match asked.run_id.as_str() {
+            "" => None,
+            id => Some(parse("run_id", id)?),
+        };
+        let kinds = asked
+            .kinds
+            .iter()
+            .map(|name| kind(name))
+            .collect::<Result<Vec<_>, _>>()?;
+        let is_wanted = |(key, measure): &(Key, Measure)| {
+            place.as_ref().is_none_or(|place| key.place == *place)
+                && (kinds.is_empty() || kinds.contains(&key.kind))
+                && run.is_none_or(|run| {
+                    measure.asked.contains_key(&run) || measure.observed_runs.contains(&run.to_string())
+                })
+        };
+        let now = self.control.raft().now();
+        let list = |state: &State| {
+            let found = active(state, state.view_of(&operator), now);
+            let mut reply = v1::ListActiveReply {
+                forgotten_runs: found.forgotten_runs as u32,
+                now_ms: now.0,
+                ..Default::default()
+            };
+            let mut bytes = 0;
+            for (key, measure) in found.measures.into_iter().filter(is_wanted) {
+                bytes += 256 + key.subject.len() + 64 * measure.asked.len().min(RUNS_MAX);
+                bytes += measure
+                    .observed_runs
+                    .iter()
+                    .take(RUNS_MAX)
+                    .map(String::len)
+                    .sum::<usize>();
+                match reply.measures.len() < MEASURES_MAX && bytes <= MEASURES_BYTES_MAX {
+                    true => reply.measures.push(convert(state, key, measure)),
+                    false => reply.left_out += 1,
+                }
+            }
+            reply
+        };
+        Ok(self.control.query(list).await?)
+    }
+}
+
+fn kind(name: &str) -> Result<Kind, ApiError> {
+    Kind::named(name).ok_or_else(|| ApiError::Invalid {
+        field: "kinds",
+        problem: format!(
+            "{name:?} is not one of {}",
+            Kind::ALL.map(Kind::as_str).join(", ")
+        ),
+    })
+}
+
+fn convert(state: &State, key: Key, measure: Measure) -> v1::ActiveMeasure {
+    let (online, host, connection) = match key.place {
+        Place::Host(host) => {
+            let online = state.agent(&host).is_some_and(|agent| agent.is_online());
+            (online, host.to_string(), String::new())
+        }
+        Place::Connection(name) => (false, String::new(), name),
+    };
+    let asked = measure
+        .asked
+        .iter()
+        .rev()
+        .take(RUNS_MAX)
+        .map(|(run, order)| v1::AskedMeasure {
+            run_id: run.to_string(),
+            at_ms: order.at.0,
+            until_ms: order.until.map_or(0, |until| until.0),
+            in_doubt: order.is_in_doubt,
+        });
+    v1::ActiveMeasure {
+        kind: key.kind.as_str().to_owned(),
+        host,
+        connection,
+        subject: key.subject,
+        asked: asked.collect(),
+        observed: Some(v1::ObservedMeasure {
+            state: measure.observed.as_str().to_owned(),
+            online,
+            until_ms: measure.observed_until.map_or(0, |until| until.0),
+            run_ids: measure.observed_runs.into_iter().rev().take(RUNS_MAX).collect(),
+        }),
+    }
+}

@@ -1,0 +1,120 @@
+//! Measures: what an action leaves in force until its inverse ends it.
+//!
+//! Agents report their measures, and the cluster derives the same names from its tasks. So the two can be compared.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// The most measures that one host reports. It only counts the others.
+pub const REPORTED_MAX: usize = 200;
+/// The most runs that are named for one measure.
+pub const RUNS_MAX: usize = 8;
+/// A longer subject is cut.
+pub const SUBJECT_CHARS_MAX: usize = 300;
+
+/// A kind of measure. The order is that of lists.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Kind {
+    /// An isolated host.
+    Isolation,
+    /// A disabled account.
+    Account,
+    /// A paused process.
+    Process,
+    /// A disabled unit or cron line.
+    Service,
+    /// A removed SSH key.
+    Key,
+    /// A quarantined file.
+    File,
+    /// A blocked address or network.
+    Block,
+}
+
+impl Kind {
+    /// Every kind.
+    pub const ALL: [Kind; 7] = [
+        Kind::Isolation,
+        Kind::Account,
+        Kind::Process,
+        Kind::Service,
+        Kind::Key,
+        Kind::File,
+        Kind::Block,
+    ];
+
+    /// The name, as in the API.
+    pub fn as_str(self) -> &'static str {
+        self.names().0
+    }
+
+    /// The kind of this name.
+    pub fn named(name: &str) -> Option<Kind> {
+        Kind::ALL.into_iter().find(|kind| kind.as_str() == name)
+    }
+
+    /// The kind that an action begins (true) or ends (false).
+    pub fn of_action(action: &str) -> Option<(Kind, bool)> {
+        Kind::ALL.into_iter().find_map(|kind| {
+            let begins = crate::find(kind.names().1)?;
+            let is_begin = begins.name == action;
+            (is_begin || begins.inverse == Some(action)).then_some((kind, is_begin))
+        })
+    }
+
+    /// What the parameters of the action or of its inverse name. An agent's own isolation has an empty subject.
+    pub fn subjects(self, parameters: &Value) -> Vec<String> {
+        let text = |name: &str| {
+            let value = &parameters[name];
+            value.as_str().or(value["path"].as_str()).unwrap_or_default()
+        };
+        let subject = match self {
+            Kind::Isolation => text("device").to_owned(),
+            Kind::Account => text("user").to_owned(),
+            Kind::Service if parameters["unit"].is_string() => text("unit").to_owned(),
+            Kind::Service => format!("{}: {}", text("path"), text("text").trim()),
+            Kind::Key => format!("{} {}", text("user"), text("fingerprint")),
+            Kind::File => text("path").to_owned(),
+            Kind::Block => text("address").to_owned(),
+            Kind::Process => {
+                let processes = parameters["processes"].as_array().into_iter().flatten();
+                return processes.map(|process| process["pid"].to_string()).collect();
+            }
+        };
+        vec![values::first_chars(&subject, SUBJECT_CHARS_MAX).to_owned()]
+    }
+
+    /// Its name, and the action that begins it.
+    fn names(self) -> (&'static str, &'static str) {
+        match self {
+            Kind::Isolation => ("isolation", "host.isolate"),
+            Kind::Account => ("account", "account.disable"),
+            Kind::Process => ("process", "process.pause"),
+            Kind::Service => ("service", "service.disable"),
+            Kind::Key => ("key", "ssh_key.remove"),
+            Kind::File => ("file", "file.quarantine"),
+            Kind::Block => ("block", "net.block"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::RunsOn;
+
+    /// Otherwise `cordon active` would not show a new action's work.
+    #[test]
+    fn kind_exists_for_every_action_on_hosts_that_has_an_inverse() {
+        for action in crate::all()
+            .iter()
+            .filter(|action| action.runs_on != RunsOn::Coordinator)
+        {
+            let Some(inverse) = action.inverse else { continue };
+            let (kind, is_begin) = Kind::of_action(action.name).expect(action.name);
+            assert!(is_begin && Kind::named(kind.as_str()) == Some(kind));
+            assert_eq!(Kind::of_action(inverse), Some((kind, false)));
+        }
+    }
+}

@@ -1,0 +1,297 @@
+//! Actions that take an intruder's things out of use, and their inverses: files, units, cron lines, keys and processes.
+
+use std::sync::OnceLock;
+
+use serde_json::{Value, json};
+
+use crate::parameters::parameters;
+use crate::process::Target;
+use crate::schema::{
+    PATH_LENGTH_MAX, TEXT_LENGTH_MAX, about, any_of, boolean, code, count, filled_text, found_path,
+    given_file, list, listing, object, path_base64, pid, sha256, some, text,
+};
+use crate::{Action, Impact, RunsOn};
+
+/// The name of a unit that starts programs. Targets, mounts and slices hold the system together, and are left out.
+pub(crate) const UNIT_PATTERN: &str =
+    r"^[A-Za-z0-9:_.\\-]{1,200}(@[A-Za-z0-9:_.@\\-]{1,200})?[.](service|timer|socket|path)$";
+/// A key's fingerprint, as `ssh-keygen -l` prints it.
+pub(crate) const FINGERPRINT_PATTERN: &str = "^SHA256:[A-Za-z0-9+/]{43}$";
+
+/// All of these actions contain, on Linux hosts, and may be repeated.
+const fn action(
+    (name, inverse): (&'static str, Option<&'static str>),
+    summary: &'static str,
+    success: &'static str,
+    default_timeout_ms: u64,
+    parameters: fn() -> Value,
+    output: fn() -> Value,
+) -> Action {
+    Action {
+        name,
+        summary,
+        success,
+        impact: Impact::Contain,
+        inverse,
+        idempotent: true,
+        urgent: true,
+        runs_on: RunsOn::Agent,
+        opt_in: false,
+        platforms: &["linux"],
+        default_timeout_ms,
+        parameters,
+        output,
+        schemas: OnceLock::new(),
+    }
+}
+
+pub(crate) const fn quarantine_file() -> Action {
+    let mut quarantine = action(
+        ("file.quarantine", Some("file.restore")),
+        "Takes a file or a link out of reach, if it is still the same, and keeps it as evidence.",
+        "The path is gone. The agent keeps the file with its attributes, and its content is evidence. Processes that run it go on.",
+        900_000,
+        || any_of(Quarantine::schema(), &[&["sha256"], &["target"]]),
+        quarantine_output,
+    );
+    // It uploads evidence, which must not hold up an isolation.
+    quarantine.urgent = false;
+    quarantine
+}
+
+pub(crate) const fn restore_file() -> Action {
+    action(
+        ("file.restore", None),
+        "Puts a quarantined file back. Never replaces another file.",
+        "The file is back with its bytes, owner, mode, times and attributes. As an undo, only its own run's order ends: if the file stays in quarantine, `restored` is false, and `held_by` names the other runs.",
+        900_000,
+        || any_of(Restore::schema(), &[&["sha256"], &["target"]]),
+        restored_output,
+    )
+}
+
+pub(crate) const fn disable_service() -> Action {
+    action(
+        ("service.disable", Some("service.enable")),
+        "Stops and masks a systemd unit, or takes a line out of a crontab.",
+        "The unit does not run and cannot be started, or the crontab no longer has the line. A cron job that runs goes on.",
+        180_000,
+        || any_of(Service::schema(), &[&["unit"], &["path", "text"]]),
+        disable_output,
+    )
+}
+
+pub(crate) const fn enable_service() -> Action {
+    action(
+        ("service.enable", None),
+        "Puts back a unit or a cron line that Cordon disabled.",
+        "The unit is unmasked, and runs if it ran before; or the line is in its crontab. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
+        180_000,
+        || any_of(Service::schema(), &[&["unit"], &["path", "text"]]),
+        restored_output,
+    )
+}
+
+pub(crate) const fn remove_key() -> Action {
+    action(
+        ("ssh_key.remove", Some("ssh_key.restore")),
+        "Removes a key from an account's authorised keys. Open sessions go on.",
+        "None of the account's files of authorised keys has the key.",
+        60_000,
+        Key::schema,
+        || {
+            object(
+                json!({"lines": lines(), "was_removed": about(boolean(), "Whether Cordon had removed it before.")}),
+                &["lines", "was_removed"],
+            )
+        },
+    )
+}
+
+pub(crate) const fn restore_key() -> Action {
+    action(
+        ("ssh_key.restore", None),
+        "Puts back a key that Cordon removed, with its options.",
+        "The key's lines are in their files. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
+        60_000,
+        Key::schema,
+        restored_output,
+    )
+}
+
+pub(crate) const fn pause() -> Action {
+    action(
+        ("process.pause", Some("process.resume")),
+        "Stops processes without ending them, if they are still the same. Their memory stays.",
+        "The processes in `paused` are stopped; those in `gone` had ended before. The task does not succeed if one runs on, and `refused` says why.",
+        60_000,
+        Pause::schema,
+        pause_output,
+    )
+}
+
+pub(crate) const fn resume() -> Action {
+    action(
+        ("process.resume", None),
+        "Lets processes that Cordon paused go on, and the children that it paused with them.",
+        "The processes are as before the pause, or have ended. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
+        60_000,
+        Resume::schema,
+        restored_output,
+    )
+}
+
+parameters! {
+    /// The parameters of `file.quarantine`.
+    pub struct Quarantine<File> {
+        path: File => file(),
+        sha256: Option<String> = None => content(),
+        target: Option<String> = None => target(),
+        /// Also take a secret file, such as a key. On a host that demands signatures, the task then waits for them.
+        /// Default: false.
+        secrets: bool = false => boolean(),
+    }
+
+    /// The parameters of `file.restore`.
+    pub struct Restore<File> {
+        path: File => file(),
+        sha256: Option<String> = None => content(),
+        target: Option<String> = None => target(),
+    }
+
+    /// The parameters of `service.disable` and `service.enable`.
+    pub struct Service<File> {
+        /// A service, timer, socket or path unit of the system, such as `miner.service`.
+        unit: Option<String> = None => json!({"type": "string", "pattern": UNIT_PATTERN}),
+        /// With `unit`: the SHA-256 that its file must still have.
+        sha256: Option<String> = None => sha256(),
+        /// Instead of `unit`: a crontab.
+        path: Option<File> = None => given_file(),
+        /// With `path`: the line, as it is written there.
+        text: Option<String> = None => filled_text(64 * TEXT_LENGTH_MAX),
+    }
+
+    /// The parameters of `ssh_key.remove` and `ssh_key.restore`.
+    pub struct Key {
+        /// The account's name.
+        user: String => filled_text(256),
+        /// The key, as `ssh-keygen -l` prints it: `SHA256:...`.
+        fingerprint: String => json!({"type": "string", "pattern": FINGERPRINT_PATTERN}),
+    }
+
+    /// The parameters of `process.pause`.
+    pub struct Pause<Program> {
+        processes: Vec<Target<Program>> => processes(),
+        /// Also pause what these started, and what that started in turn. Default: false.
+        with_children: bool = false => boolean(),
+    }
+
+    /// The parameters of `process.resume`.
+    pub struct Resume<Program> {
+        processes: Vec<Target<Program>> => processes(),
+    }
+}
+
+fn file() -> Value {
+    about(given_file(), "The file, or the symbolic link.")
+}
+
+fn content() -> Value {
+    about(sha256(), "The SHA-256 of the file, as it was seen.")
+}
+
+fn target() -> Value {
+    about(
+        filled_text(4 * PATH_LENGTH_MAX),
+        "Instead of `sha256`, for a symbolic link: its target, as it was seen. The target itself is left alone.",
+    )
+}
+
+fn processes() -> Value {
+    about(
+        some(Target::schema()),
+        "The processes, by `pid` and `start_ticks`. A pause checks `exe` or `exe_sha256` too, if given.",
+    )
+}
+
+fn quarantine_output() -> Value {
+    object(
+        json!({
+            "path": found_path(),
+            "path_base64": path_base64(),
+            "sha256": about(sha256(), "Of the file, or of the text of a link's target."),
+            "evidence": about(sha256(), "It differs from `sha256` for a sparse file, which becomes a tar archive."),
+            "size_bytes": count(),
+            "mode": count(),
+            "uid": count(),
+            "gid": count(),
+            "modified_at_ms": {"type": "integer"},
+            "other_links": about(count(), "How many other names (hard links) the file had. They stay."),
+            "was_quarantined": about(boolean(), "Whether it was out of reach before."),
+        }),
+        &[
+            "path",
+            "sha256",
+            "evidence",
+            "size_bytes",
+            "other_links",
+            "was_quarantined",
+        ],
+    )
+}
+
+fn disable_output() -> Value {
+    object(
+        json!({
+            "unit": about(text(512), "The unit's own name, if an alias was given."),
+            "was_running": boolean(),
+            "lines": lines(),
+            "was_disabled": about(boolean(), "Whether Cordon had disabled it before."),
+        }),
+        &["was_disabled"],
+    )
+}
+
+fn lines() -> Value {
+    let line = object(
+        json!({
+            "path": found_path(),
+            "path_base64": path_base64(),
+            "line": count(),
+            "modified_at_ms": {"type": "integer"},
+        }),
+        &["path", "line", "modified_at_ms"],
+    );
+    about(
+        list(line, 100),
+        "The first lines that were taken out, each with the time at which its file had last been changed.",
+    )
+}
+
+fn pause_output() -> Value {
+    object(
+        json!({
+            "paused": listing(object(json!({"pid": pid(), "name": text(256)}), &["pid", "name"])),
+            "gone": listing(object(json!({"pid": pid()}), &["pid"])),
+            "refused": listing(object(
+                json!({"pid": pid(), "code": code(), "reason": text(1024)}),
+                &["pid", "code", "reason"],
+            )),
+            "counts": about(
+                object(json!({"paused": count(), "gone": count(), "refused": count()}), &["paused", "gone", "refused"]),
+                "Only if a list is too long for an answer, and was cut: the true lengths.",
+            ),
+        }),
+        &["paused", "gone", "refused"],
+    )
+}
+
+fn restored_output() -> Value {
+    object(
+        json!({
+            "restored": boolean(),
+            "held_by": about(list(text(64), 100), "After an undo: the runs whose orders still hold."),
+        }),
+        &["restored", "held_by"],
+    )
+}

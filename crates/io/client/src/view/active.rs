@@ -1,0 +1,50 @@
+//! The measures in force: isolations, blocks, and what was disabled, removed or paused.
+
+use proto::v1;
+
+use super::present;
+
+crate::view! {
+    pub struct Active(reply: &v1::ListActiveReply) {
+        measures: Vec<Measure> = reply.measures.iter().map(|one| Measure::new(one, reply.now_ms)).collect(),
+        left_out: u32, forgotten_runs: u32,
+    }
+
+    pub struct Measure(measure: &v1::ActiveMeasure, now_ms: u64) {
+        kind: String,
+        host: Option<String> = present(&measure.host),
+        connection: Option<String> = present(&measure.connection),
+        subject: String,
+        /// By the agent if it sees the measure, otherwise by the orders. None: it lasts until it is lifted.
+        left_ms: Option<u64> = until_ms(measure).map(|until_ms| until_ms.saturating_sub(now_ms)),
+        asked: Vec<AskedMeasure>,
+        observed: ObservedMeasure = ObservedMeasure::new(&measure.observed.clone().unwrap_or_default()),
+    }
+
+    pub struct AskedMeasure(asked: &v1::AskedMeasure) { run_id: String, at_ms: u64, until_ms: u64, in_doubt: bool }
+
+    pub struct ObservedMeasure(observed: &v1::ObservedMeasure) {
+        state: String, online: bool, until_ms: u64, run_ids: Vec<String>,
+    }
+}
+
+impl Measure {
+    /// The runs that hold it by either side, each once.
+    pub fn run_ids(&self) -> Vec<&str> {
+        let mut ids: Vec<&str> = self.asked.iter().map(|asked| asked.run_id.as_str()).collect();
+        for id in &self.observed.run_ids {
+            if !ids.contains(&id.as_str()) {
+                ids.push(id);
+            }
+        }
+        ids
+    }
+}
+
+fn until_ms(measure: &v1::ActiveMeasure) -> Option<u64> {
+    match &measure.observed {
+        Some(observed) if observed.state == "in_force" => present(&observed.until_ms),
+        _ if measure.asked.iter().any(|asked| asked.until_ms == 0) => None,
+        _ => measure.asked.iter().map(|asked| asked.until_ms).max(),
+    }
+}

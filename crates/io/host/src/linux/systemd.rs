@@ -1,0 +1,181 @@
+//! Masks, stops and starts the units of systemd.
+//!
+//! `systemctl mask` refuses a unit whose file is in `/etc/systemd/system`, where intruders put theirs, and
+//! `systemctl disable` deletes links that `enable` does not bring back. So the mask is a link in the folder that
+//! systemd searches first. It changes none of the unit's own files, and holds against timers and dependencies.
+
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use tokio_util::sync::CancellationToken;
+
+use super::tool;
+use crate::error::ActionError;
+
+/// The first folder of systemd's search path (systemd.unit(5)).
+const MASKS: &str = "/etc/systemd/system.control";
+const NULL: &str = "/dev/null";
+
+/// Where units are, in systemd's order.
+const FOLDERS: [&str; 5] = [
+    "/etc/systemd/system",
+    "/run/systemd/system",
+    "/usr/local/lib/systemd/system",
+    "/usr/lib/systemd/system",
+    "/lib/systemd/system",
+];
+
+/// A unit, as systemd sees it.
+#[derive(Clone, Debug)]
+pub struct Unit {
+    /// Its own name, also if it was found by an alias.
+    pub name: String,
+    /// None: there is no such file.
+    pub file: Option<PathBuf>,
+    /// It runs, starts or stops.
+    pub is_active: bool,
+    /// Cordon or somebody else has masked it.
+    pub is_masked: bool,
+}
+
+/// Asks systemd about a unit. Where systemd does not run, only the files count.
+///
+/// # Errors
+/// Those of `systemctl`.
+pub async fn unit(name: &str, cancel: &CancellationToken) -> Result<Unit, ActionError> {
+    if !is_running() {
+        return Ok(unit_on_disk(name));
+    }
+    let shown = systemctl(
+        &[
+            "show",
+            "--property=Id,LoadState,ActiveState,FragmentPath",
+            "--",
+            name,
+        ],
+        cancel,
+    )
+    .await?;
+    let property = |key: &str| {
+        shown
+            .lines()
+            .find_map(|line| line.strip_prefix(key))
+            .unwrap_or_default()
+    };
+    let name = Some(property("Id="))
+        .filter(|id| !id.is_empty() && !id.contains('/'))
+        .ok_or_else(|| ActionError::new("refused", format!("systemctl did not describe {name}")))?;
+    Ok(Unit {
+        name: name.to_owned(),
+        file: Some(property("FragmentPath="))
+            .filter(|file| !file.is_empty())
+            .map(PathBuf::from),
+        is_active: !matches!(property("ActiveState="), "inactive" | "failed"),
+        is_masked: property("LoadState=") == "masked",
+    })
+}
+
+/// Whether Cordon's mask of this unit exists.
+pub fn has_mask(name: &str) -> bool {
+    std::fs::read_link(Path::new(MASKS).join(name)).is_ok_and(|target| target == Path::new(NULL))
+}
+
+/// Masks a unit and stops it. The units that require it go on.
+///
+/// systemd forgets the unit's commands before it stops it, so an intruder's `ExecStop=` does not run.
+///
+/// # Errors
+/// `io`, and those of `systemctl`.
+pub async fn mask_and_stop(name: &str, cancel: &CancellationToken) -> Result<(), ActionError> {
+    if !has_mask(name) {
+        change_masks(name, |mask| {
+            std::fs::create_dir_all(MASKS)?;
+            std::os::unix::fs::symlink(NULL, mask)
+        })?;
+    }
+    if is_running() {
+        systemctl(&["daemon-reload"], cancel).await?;
+        systemctl(&["stop", "--job-mode=ignore-dependencies", "--", name], cancel).await?;
+    }
+    Ok(())
+}
+
+/// Removes Cordon's mask.
+///
+/// # Errors
+/// `io`, and those of `systemctl`.
+pub async fn unmask(name: &str, cancel: &CancellationToken) -> Result<(), ActionError> {
+    if has_mask(name) {
+        change_masks(name, |mask| std::fs::remove_file(mask))?;
+    }
+    match std::fs::remove_dir(MASKS) {
+        Err(error) if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::DirectoryNotEmpty) => {
+            return Err(ActionError::io(&format!("removing {MASKS}"), &error));
+        }
+        _ => {}
+    }
+    if is_running() {
+        systemctl(&["daemon-reload"], cancel).await?;
+    }
+    Ok(())
+}
+
+/// Starts a unit, where systemd runs.
+///
+/// # Errors
+/// Those of `systemctl`.
+pub async fn start(name: &str, cancel: &CancellationToken) -> Result<(), ActionError> {
+    if is_running() {
+        systemctl(&["start", "--", name], cancel).await?;
+    }
+    Ok(())
+}
+
+/// The service of the system in which a process runs, by its cgroup.
+pub fn service_of(pid: i32) -> Option<String> {
+    let cgroups = std::fs::read_to_string(format!("/proc/{pid}/cgroup")).ok()?;
+    let mut paths = cgroups
+        .lines()
+        .filter_map(|line| Some(line.split_once(":/system.slice/")?.1));
+    let service = paths.find_map(|path| path.split('/').find(|name| name.ends_with(".service")));
+    service.map(str::to_owned)
+}
+
+/// As sd_booted(3).
+fn is_running() -> bool {
+    Path::new("/run/systemd/system").is_dir()
+}
+
+fn unit_on_disk(name: &str) -> Unit {
+    let template = name.split_once('@').zip(name.rsplit_once('.'));
+    let template = template.map(|((prefix, _), (_, suffix))| format!("{prefix}@.{suffix}"));
+    let find = |name: &str| {
+        FOLDERS
+            .iter()
+            .find_map(|folder| Path::new(folder).join(name).canonicalize().ok())
+    };
+    let file = find(name).or_else(|| find(template.as_deref()?));
+    Unit {
+        name: name.to_owned(),
+        is_active: false,
+        is_masked: has_mask(name) || file.as_deref() == Some(Path::new(NULL)),
+        file,
+    }
+}
+
+fn change_masks(name: &str, change: impl FnOnce(&Path) -> io::Result<()>) -> Result<(), ActionError> {
+    let mask = Path::new(MASKS).join(name);
+    change(&mask)
+        .and_then(|()| std::fs::File::open(MASKS)?.sync_all())
+        .map_err(|error| ActionError::io(&format!("changing {}", mask.display()), &error))
+}
+
+async fn systemctl(arguments: &[&str], cancel: &CancellationToken) -> Result<String, ActionError> {
+    let child = tool::spawn(
+        tool::command("systemctl")
+            .arg("--no-ask-password")
+            .args(arguments),
+    )?;
+    let stdout = tool::wait(child, cancel).await?.success("systemctl")?;
+    Ok(String::from_utf8_lossy(&stdout).into_owned())
+}
