@@ -207,6 +207,7 @@ fn quarantine_loses_nothing_in_a_crash() {
         "cp -p original d/x".to_owned(),
         format!("cp -p original {}", temporary("old")),
         format!("echo impl >{}", temporary("new")),
+        format!("cp -p original {}", temporary("new")),
     ] {
         for is_repeated in [false, true] {
             let host = Host::new();

@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use host::ActionError;
 use host::confined::Fence;
+use host::place::refusal_at;
 use host::symlinks::target_of;
+use host::table::ssh_keys::paths_of;
 use host::threads::URGENT;
-use host::{ActionError, authorized_keys};
 use serde_json::{Value, json};
 
 use super::lines::{LINES_SHOWN_MAX, Lines, Text, Wanted};
@@ -29,8 +31,10 @@ pub(in crate::actions) async fn remove(context: Context) -> Result<Value, Action
     let work = move || {
         let fence = Fence::new(&context.environment.roots);
         let wanted = Wanted::Key { user, fingerprint };
-        let (mut lines, mut is_known, mut problem) = (Vec::new(), false, None);
-        for path in authorized_keys::files(&entry.name, entry.uid, &entry.home) {
+        let (paths, gaps) = paths_of(&entry.name, entry.uid, &entry.home);
+        let mut problem = gaps.all.first().map(|gap| refusal_at(&gap.path, gap.code));
+        let (mut lines, mut is_known) = (Vec::new(), false);
+        for path in paths {
             let taken = Text::open(&fence, &path).and_then(|text| {
                 let Some(text) = text else { return Ok(None) };
                 if text.has(&wanted) {
@@ -78,7 +82,7 @@ pub(in crate::actions) async fn restore(context: Context) -> Result<Value, Actio
             return Ok(restored(&held_by));
         }
         let fence = Fence::new(&context.environment.roots);
-        for path in authorized_keys::files(&entry.name, entry.uid, &entry.home) {
+        for path in paths_of(&entry.name, entry.uid, &entry.home).0 {
             if Text::open(&fence, &path)?.is_some_and(|text| text.has(&wanted)) {
                 return Ok(restored(&BTreeSet::new()));
             }
@@ -91,10 +95,14 @@ pub(in crate::actions) async fn restore(context: Context) -> Result<Value, Actio
 /// Refuses a file from which one of these users gets keys. Accounts can share such a file.
 pub(super) fn refuse_files_of(protected: &[Entry], path: &Path, fence: &Fence) -> Result<(), ActionError> {
     let real = |path: &Path| target_of(path, fence.mounts().remote()).map(|(real, _)| real);
-    let Some(wanted) = real(path) else { return Ok(()) };
+    // A link on the way, such as `~/.ssh`, is needed as much as the file.
+    let is_needed = |way: &Path| {
+        let entry = way.parent().and_then(real).zip(way.file_name());
+        entry.is_some_and(|(folder, name)| folder.join(name) == path) || real(way).as_deref() == Some(path)
+    };
     for user in protected {
-        let files = authorized_keys::files(&user.name, user.uid, &user.home);
-        if files.iter().any(|file| real(file).as_ref() == Some(&wanted)) {
+        let (files, _) = paths_of(&user.name, user.uid, &user.home);
+        if files.iter().flat_map(|file| file.ancestors()).any(is_needed) {
             let message = format!(
                 "{} holds the keys of {}, who is in this host's `protected_users`",
                 path.display(),

@@ -7,7 +7,8 @@ use std::path::Path;
 use catalogue::measure::Kind;
 use host::confined::Fence;
 use host::place::{Found, Place, follow_trusted_links, refusal_at};
-use host::{ActionError, ExactPath, authorized_keys};
+use host::table::ssh_keys::fingerprint_of;
+use host::{ActionError, ExactPath};
 use serde::{Deserialize, Serialize};
 
 use super::{Records, Removed, bytes_of, path_of, subject};
@@ -232,9 +233,7 @@ impl Wanted {
             Wanted::Text(text) => {
                 String::from_utf8_lossy(line).trim() == text || ExactPath::new(line).path.trim() == text
             }
-            Wanted::Key { fingerprint, .. } => {
-                authorized_keys::fingerprint(line).as_ref() == Some(fingerprint)
-            }
+            Wanted::Key { fingerprint, .. } => fingerprint_of(line).as_ref() == Some(fingerprint),
         }
     }
 }

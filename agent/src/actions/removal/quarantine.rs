@@ -258,13 +258,16 @@ fn remove(place: &Place, found: &Found, slot: &Slot) -> Result<(), ActionError> 
     aside.delete(found).map_err(ActionError::uncertain)
 }
 
-/// Deletes the file if a crash left it under its temporary name. Anything else there is not the agent's to delete.
+/// Deletes the file if a crash left it under a temporary name. Anything else there is not the agent's to delete.
 fn finish_removal(context: &Context, place: &Place, sha256: &str) -> Result<(), ActionError> {
-    let aside = place.temporary("old")?;
-    match aside.find() {
-        Ok(Some(found)) if has_hash(&found, sha256, context)? => aside.delete(&found),
-        _ => Ok(()),
+    for aside in [place.temporary("old")?, place.temporary("new")?] {
+        if let Ok(Some(found)) = aside.find()
+            && has_hash(&found, sha256, context)?
+        {
+            aside.delete(&found)?;
+        }
     }
+    Ok(())
 }
 
 fn put_back(context: &Context, place: &Place, file: &Quarantined, slot: &Slot) -> Result<(), ActionError> {

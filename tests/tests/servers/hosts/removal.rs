@@ -16,6 +16,28 @@ const PLANT: &str = r#"mkdir -p /etc/cron.d /etc/systemd/system
 const LOOK: &str = "find /etc/cron.d /etc/systemd /home | sort; stat -c '%u %a %y' /home/bob/x
     cat /etc/cron.d/jobs /home/bob/x /home/alice/.ssh/authorized_keys /etc/shadow | sha256sum";
 
+/// Starts a real systemd that knows only the test's units. It is init of a PID namespace within the machine's, and
+/// answers only there, so the agent gets a `systemctl` that enters it.
+const SYSTEMD: &str = r#"set -e
+    for folder in /usr/local/sbin /etc/systemd/system /lib/systemd/system /lib/systemd/system-generators; do
+        mount -t tmpfs tmpfs $folder
+    done
+    printf '#!/bin/sh\nexec nsenter -t $(pgrep -xo systemd) -p -m /usr/bin/systemctl "$@"\n' >/usr/local/sbin/systemctl
+    chmod +x /usr/local/sbin/systemctl
+    cd /etc/systemd/system
+    unit() { printf "[Unit]\nDefaultDependencies=no\n$2\n" >$1; }
+    unit default.target 'Wants=x.service other.service'
+    unit other.service 'Requires=x.service\n[Service]\nExecStart=/bin/sleep 601'
+    unit x.service 'RefuseManualStop=yes\n[Service]\nExecStart=/bin/sleep 602\nExecStop=/bin/touch /run/wiped\nRestart=always'
+    ln -s x.service alias.service
+    mkdir /run/cgroups; mount -t cgroup2 none /run/cgroups
+    own=$(mktemp -d /run/cgroups$(sed -n 's/^0:://p' /proc/self/cgroup)/cordon-test-XXXXXX)
+    inside='mount -o bind,ro /proc/sys /proc/sys; mount -t tmpfs tmpfs /sys; mkdir -p /sys/fs/cgroup
+        mount -t cgroup2 none /sys/fs/cgroup; mount -t tmpfs tmpfs /tmp; mount -t tmpfs tmpfs /var
+        exec env -i container=test setpriv --bounding-set=-sys_boot,-sys_module,-sys_time /lib/systemd/systemd'
+    sh -c "echo 0 >$own/cgroup.procs; exec unshare --cgroup --ipc --pid --fork --mount-proc sh -ec '$inside'" || true
+    find $own -depth -type d -delete"#;
+
 impl Host {
     /// Waits until `cordon active` has these kinds, each with its observed state.
     async fn active(&self, expected: &[(&str, &str)]) -> Result<Value> {
@@ -166,6 +188,41 @@ fn removals_and_diagnostics_keep_to_the_policy_of_the_host() {
         let listed = json!({"program": "/usr/bin/id", "arguments": ["-u"]});
         assert_eq!(host.output("host.diagnose", listed).await?["stdout"], "0\n");
         host.fails("host.diagnose", json!({"program": "/usr/bin/id"}), "denied")
+            .await?;
+        Ok(())
+    });
+}
+
+#[test]
+fn removal_stops_a_unit_of_a_running_systemd_and_the_undo_starts_it() {
+    in_real_world(async |mut world| {
+        let host = Host::start(&mut world, "").await?;
+        let machine = &host.agent.machine;
+        machine.spawn("systemd", host.script(SYSTEMD)).await?;
+        let runs = async || {
+            host.shell("pgrep -fx '/bin/sleep 601' && pgrep -fx '/bin/sleep 602'")
+                .await
+        };
+        eventually("the services", &runs).await?;
+
+        let disabled = host
+            .run("service.disable", json!({"unit": "alias.service"}))
+            .await?;
+        assert_eq!(
+            disabled.output("act")?,
+            json!({"unit": "x.service", "was_running": true, "was_disabled": false})
+        );
+        host.shell(
+            "! /usr/local/sbin/systemctl start x.service && ! /usr/local/sbin/systemctl start alias.service \
+             && ! pgrep -fx '/bin/sleep 602' && pgrep -fx '/bin/sleep 601' && test ! -e /run/wiped",
+        )
+        .await?;
+        host.roll_back(&disabled).await?;
+        eventually("the services", &runs).await?;
+
+        host.shell("kill -KILL $(pgrep -xo systemd)").await?;
+        machine
+            .wait("systemd", std::time::Duration::from_secs(60))
             .await?;
         Ok(())
     });

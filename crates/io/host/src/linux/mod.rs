@@ -1,7 +1,6 @@
 //! The host on Linux.
 
 pub mod attributes;
-pub mod authorized_keys;
 pub mod boot;
 pub mod confined;
 pub mod descendants;

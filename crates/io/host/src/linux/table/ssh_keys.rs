@@ -1,13 +1,15 @@
 //! The table `ssh_keys`.
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
 use catalogue::table::ssh_keys::SshKey;
 
 use super::system::disk::{self, Node, TEXT_BYTES_MAX, is_recent, present, required, shown};
 use super::system::sshd::Settings;
 use super::system::users::{self, Home};
-use super::{Query, Rows, Stop, text};
+use super::{Gaps, Query, Rows, Stop, text};
+use crate::confined::Fence;
 use crate::formats::{MALFORMED, authorized_keys, lines};
 
 /// The most keys of one file, so that one account cannot crowd out the others.
@@ -35,6 +37,39 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, SshKey>) -> Result<(), Stop> 
         }
     }
     Ok(())
+}
+
+/// The paths at which sshd looks for an account's keys, for an action that changes them. They need not exist. Their
+/// links are not resolved, because the account may have made those.
+pub fn paths_of(user: &str, uid: u32, folder: &Path) -> (BTreeSet<PathBuf>, Gaps) {
+    let (query, mut gaps) = (Query::new(Fence::new(&[])), Gaps::default());
+    let home = Home {
+        user: user.to_owned(),
+        uid,
+        folder: Some(crate::place::follow_trusted_links(folder)),
+        is_owner: true,
+    };
+    let mut paths = BTreeSet::new();
+    for (base, pattern) in Settings::read(&query, &mut gaps).key_patterns(&home) {
+        if !pattern.contains('*') {
+            paths.insert(base.join(pattern));
+            continue;
+        }
+        for node in disk::find(&query, base, &pattern, &mut gaps) {
+            match node.is_behind_link {
+                true => gaps.add(&node.path, "symlink"),
+                false => paths.extend([node.path]),
+            }
+        }
+    }
+    (paths, gaps)
+}
+
+/// The fingerprint that the table shows for a line, if the line holds a key.
+pub fn fingerprint_of(line: &[u8]) -> Option<String> {
+    let line = text(line);
+    let line = lines::plain(&line).next()?;
+    Some(authorized_keys::parse(&line.content)?.fingerprint)
 }
 
 fn push_keys(

@@ -42,7 +42,7 @@ pub struct Node {
     /// Of the entry itself.
     pub stat: Stat,
     /// Whether a link leads to the entry's folder.
-    is_behind_link: bool,
+    pub is_behind_link: bool,
 }
 
 /// The value, or `None`. Every error is a gap, except that nothing is there.

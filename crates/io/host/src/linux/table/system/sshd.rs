@@ -73,32 +73,32 @@ impl Settings {
         settings
     }
 
-    /// The files that may hold an account's keys, each once.
-    pub fn key_files(&self, query: &Query<'_>, home: &Home, gaps: &mut Gaps) -> Vec<Node> {
-        let mut nodes = Vec::new();
-        for pattern in &self.key_files {
+    /// Where an account's keys are looked for: each a folder, and a pattern from there on.
+    pub fn key_patterns<'a>(&self, home: &'a Home) -> Vec<(&'a Path, String)> {
+        let folder = home.folder.as_ref().map(disk::shown).unwrap_or_default();
+        let expand = |pattern: &String| {
             let in_home = pattern.strip_prefix("%h/").or(pattern.strip_prefix("~/"));
             let pattern = in_home.unwrap_or(pattern);
             let base = if pattern.starts_with('/') {
-                Some(Path::new("/"))
+                Path::new("/")
             } else {
-                home.folder.as_deref()
+                home.folder.as_deref()?
             };
-            let Some(base) = base else {
-                continue;
-            };
-            let folder = home.folder.as_ref().map(disk::shown).unwrap_or_default();
             let parts = pattern.split("%%").map(|part| {
                 part.replace("%U", &home.uid.to_string())
                     .replace("%u", &home.user)
                     .replace("%h", &folder)
             });
-            nodes.extend(disk::find(
-                query,
-                base,
-                &parts.collect::<Vec<_>>().join("%"),
-                gaps,
-            ));
+            Some((base, parts.collect::<Vec<_>>().join("%")))
+        };
+        self.key_files.iter().filter_map(expand).collect()
+    }
+
+    /// The files that may hold an account's keys, each once.
+    pub fn key_files(&self, query: &Query<'_>, home: &Home, gaps: &mut Gaps) -> Vec<Node> {
+        let mut nodes = Vec::new();
+        for (base, pattern) in self.key_patterns(home) {
+            nodes.extend(disk::find(query, base, &pattern, gaps));
         }
         nodes.sort_by(|one, other| one.path.cmp(&other.path));
         nodes.dedup_by(|one, other| one.path == other.path);
