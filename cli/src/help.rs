@@ -12,17 +12,21 @@ struct Group {
 const GROUPS: [Group; 8] = [
     Group {
         title: "Look at hosts",
-        commands: "hunt evidence",
-        examples: &["hunt iocs.csv"],
+        commands: "ps ls cat get collect query hunt evidence",
+        examples: &[
+            "ps web-2",
+            "query sockets --all --group-by port,exe",
+            "hunt iocs.csv",
+        ],
     },
     Group {
         title: "Contain and remove",
-        commands: "action active stop",
-        examples: &["action describe host.isolate"],
+        commands: "isolate kill block do active action stop",
+        examples: &["isolate web-2 --ttl 4h", "action describe host.isolate"],
     },
     Group {
         title: "Follow the response",
-        commands: "run approval incident audit",
+        commands: "results run approval incident audit",
         examples: &["run show last", "run list --host web-2 --since 2h"],
     },
     Group {

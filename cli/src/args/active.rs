@@ -6,9 +6,8 @@ use clap::builder::PossibleValuesParser;
 
 #[derive(Debug, Args)]
 pub struct Active {
-    /// Only the measures on this host.
-    #[arg(long, default_value = "", hide_default_value = true)]
-    pub host: String,
+    #[command(flatten)]
+    pub chosen: super::HostFlags,
     /// Only the measures that this run holds.
     #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
     pub run: String,

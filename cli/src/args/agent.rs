@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 
-use super::example;
+use super::{HOST_FLAGS, HostFlags, example};
 
 #[derive(Debug, Subcommand)]
 pub enum Agent {
@@ -17,13 +17,17 @@ pub enum Agent {
         /// Only agents that report that they are isolated.
         #[arg(long)]
         isolated: bool,
+        #[command(flatten)]
+        chosen: HostFlags,
     },
     /// Show an agent with its isolation, labels and facts.
     #[command(after_help = example("cordon agent show web-1"))]
     Show {
         /// The agent's id, host name or address.
-        #[arg(value_name = "HOST")]
-        id: String,
+        #[arg(required_unless_present_any = HOST_FLAGS, value_name = "HOST")]
+        id: Option<String>,
+        #[command(flatten)]
+        chosen: HostFlags,
     },
     /// Set labels (KEY=VALUE) and remove them (KEY-).
     ///
@@ -36,10 +40,12 @@ pub enum Agent {
     #[command(after_help = example("cordon agent label web-1 criticality=critical role-"))]
     Label {
         /// The agent's id or host name.
-        #[arg(value_name = "HOST")]
-        id: String,
-        #[arg(required = true, value_name = "KEY=VALUE|KEY-")]
+        #[arg(required_unless_present_any = HOST_FLAGS, value_name = "HOST")]
+        id: Option<String>,
+        #[arg(required_unless_present_any = HOST_FLAGS, value_name = "KEY=VALUE|KEY-")]
         labels: Vec<String>,
+        #[command(flatten)]
+        chosen: HostFlags,
     },
     /// Isolate hosts from the network. Runs library:isolate and follows the run.
     ///
@@ -48,8 +54,10 @@ pub enum Agent {
     #[command(after_help = example(r#"cordon agent isolate web-1 web-2 --reason "beacons to a known address""#))]
     Isolate {
         /// The agents' ids or host names.
-        #[arg(required = true, value_name = "HOST")]
+        #[arg(required_unless_present_any = HOST_FLAGS, value_name = "HOST")]
         hosts: Vec<String>,
+        #[command(flatten)]
+        chosen: HostFlags,
         /// Why, in at least 8 characters.
         #[arg(long)]
         reason: String,
@@ -75,8 +83,10 @@ pub enum Agent {
     #[command(after_help = example(r#"cordon agent release web-1 web-2 --reason "cleaned and patched""#))]
     Release {
         /// The agents' ids or host names.
-        #[arg(required = true, value_name = "HOST")]
+        #[arg(required_unless_present_any = HOST_FLAGS, value_name = "HOST")]
         hosts: Vec<String>,
+        #[command(flatten)]
+        chosen: HostFlags,
         /// Why, in at least 8 characters.
         #[arg(long)]
         reason: String,
@@ -89,28 +99,33 @@ pub enum Agent {
     /// Confirm the identity of agents that chose their own ids.
     ///
     /// A host that joined with a token without --agent-id chose its id itself. Until you confirm it, some things are
-    /// not done there; see docs/guides/plans.md#hosts-that-chose-their-ids-themselves.
+    /// not done there; see docs/guides/plans.md#hosts-that-chose-their-ids-themselves. With --all or --select, the
+    /// command lists the unconfirmed ones and asks first.
     #[command(after_help = example("cordon agent confirm web-1 web-2"))]
     Confirm {
         /// The agents' ids.
-        #[arg(value_name = "ID", required_unless_present = "all")]
+        #[arg(value_name = "ID", required_unless_present_any = HOST_FLAGS, conflicts_with = "all")]
         ids: Vec<String>,
-        /// Confirm all unconfirmed agents. Lists them and asks first.
-        #[arg(long, conflicts_with = "ids")]
-        all: bool,
+        #[command(flatten)]
+        chosen: HostFlags,
         /// Do not ask for confirmation.
-        #[arg(long, requires = "all")]
+        #[arg(long)]
         confirm: bool,
     },
     /// Revoke an agent's identity permanently and disconnect the agent.
     #[command(after_help = example(r#"cordon agent revoke web-1 --reason "disk was sold""#))]
     Revoke {
         /// The agent's id or host name.
-        #[arg(value_name = "HOST")]
-        id: String,
+        #[arg(required_unless_present_any = HOST_FLAGS, value_name = "HOST")]
+        id: Option<String>,
+        #[command(flatten)]
+        chosen: HostFlags,
         /// Why, for the audit.
         #[arg(long)]
         reason: String,
+        /// Do not ask for confirmation. The command asks unless it is given one name.
+        #[arg(long)]
+        confirm: bool,
     },
     /// Write a shell script that installs the agent on a host, enrols the host and starts the agent.
     ///

@@ -2,7 +2,7 @@
 
 use clap::{Subcommand, builder::NonEmptyStringValueParser};
 
-use super::{example, time::moment_ms};
+use super::{HostFlags, example, time::moment_ms};
 
 #[derive(Debug, Subcommand)]
 pub enum Audit {
@@ -27,9 +27,8 @@ pub enum Audit {
         /// Only records of this person's actions and runs, and of changes to this person.
         #[arg(long, value_parser = NonEmptyStringValueParser::new())]
         person: Option<String>,
-        /// Only records about this host.
-        #[arg(long, value_parser = NonEmptyStringValueParser::new())]
-        host: Option<String>,
+        #[command(flatten)]
+        chosen: HostFlags,
         /// Only this action (host.isolate), verb (run.start), or noun of either (run).
         #[arg(long, value_parser = NonEmptyStringValueParser::new())]
         action: Option<String>,

@@ -6,19 +6,21 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use values::Kind;
 
-use super::example;
+use super::{HostFlags, example};
 
 #[derive(Debug, Subcommand)]
 pub enum Evidence {
     /// List collected evidence.
-    #[command(after_help = example("cordon evidence list --agent web-1"))]
+    #[command(after_help = example("cordon evidence list --host web-1"))]
     List {
         /// Only evidence of this run.
         #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
         run: String,
-        /// Only evidence from this host.
+        /// Only evidence from this host, as with --host.
         #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
         agent: String,
+        #[command(flatten)]
+        chosen: HostFlags,
     },
     /// Download a piece of evidence and verify its hash.
     ///

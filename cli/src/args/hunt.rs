@@ -4,6 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use super::HostFlags;
+
 #[derive(Debug, Args)]
 pub(crate) struct Hunt {
     /// Lists of indicators: text, CSV, JSON, STIX 2.1 or MISP. `-` is standard input.
@@ -15,10 +17,12 @@ pub(crate) struct Hunt {
     /// Only show the indicators found in the files. Works offline.
     #[arg(long)]
     pub dry_run: bool,
-    /// Search this host [default: every host in your scope]
-    #[arg(long = "host", value_name = "HOST", value_delimiter = ',')]
-    pub hosts: Vec<String>,
-    /// Search only hosts with this label.
+    #[command(flatten)]
+    pub chosen: HostFlags,
+    /// Also search the hosts that come online within this time, such as `7d` [default: 1m]
+    #[arg(long, value_name = "DURATION", value_parser = super::oneline::wait_ms)]
+    pub until: Option<u64>,
+    /// Search only hosts with this label, as with --select.
     #[arg(long = "label", value_name = "KEY=VALUE")]
     pub labels: Vec<String>,
     /// Search only these places [default: all]
@@ -42,6 +46,6 @@ pub(crate) struct Hunt {
     #[arg(long, requires = "run", conflicts_with = "files")]
     pub no_wait: bool,
     /// Show the result of a hunt that was started earlier.
-    #[arg(long, value_name = "ID", conflicts_with_all = ["files", "columns", "dry_run", "hosts", "labels", "only", "roots", "logs", "max_file_size"])]
+    #[arg(long, value_name = "ID", conflicts_with_all = ["files", "columns", "dry_run", "host", "select", "all", "until", "labels", "only", "roots", "logs", "max_file_size"])]
     pub run: Option<String>,
 }

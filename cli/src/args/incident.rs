@@ -25,9 +25,8 @@ impl InIncident {
 pub struct OpenIncident {
     /// One line for people.
     pub title: String,
-    /// A host that it is about. The incident offers the runs that touched it.
-    #[arg(long = "host", value_name = "HOST", value_delimiter = ',')]
-    pub hosts: Vec<String>,
+    #[command(flatten)]
+    pub chosen: super::HostFlags,
     /// What kind it is, such as ransomware or phishing.
     #[arg(long, default_value = "other")]
     pub category: String,
@@ -61,8 +60,8 @@ pub struct AttachRuns {
 pub enum Incident {
     /// Open an incident.
     ///
-    /// Runs belong to it if they start with --incident or CORDON_INCIDENT, or if you attach them. See
-    /// docs/guides/incidents.md#by-hand.
+    /// It offers the runs that touched the chosen hosts. Runs belong to it if they start with --incident or
+    /// CORDON_INCIDENT, or if you attach them. See docs/guides/incidents.md#by-hand.
     #[command(after_help = example(r#"cordon incident open "Reverse shell on web-2" --host web-2 --severity high"#))]
     Open(OpenIncident),
     /// Add runs to an incident, for good. If no incident is named and only one is open, that one is meant.

@@ -11,9 +11,11 @@ mod event;
 mod evidence;
 mod guards;
 mod hook;
+mod hosts;
 mod hunt;
 mod incident;
 mod integration;
+mod oneline;
 mod playbook;
 mod policy;
 mod ruleset;
@@ -29,8 +31,8 @@ use clap::{Args, Parser, Subcommand};
 
 pub(crate) use self::{
     active::*, agent::*, approval::*, audit::*, certificate::*, cluster::*, connection::*, event::*,
-    evidence::*, guards::*, hook::*, hunt::*, incident::*, integration::*, playbook::*, policy::*,
-    ruleset::*, run::*, source::*, up::*, user::*,
+    evidence::*, guards::*, hook::*, hosts::*, hunt::*, incident::*, integration::*, oneline::*, playbook::*,
+    policy::*, ruleset::*, run::*, source::*, up::*, user::*,
 };
 use crate::output::Choice;
 
@@ -40,7 +42,7 @@ use crate::output::Choice;
     name = "cordon",
     version = env!("CORDON_VERSION"),
     propagate_version = true,
-    after_help = "Exit codes: 0 done, 1 the run or a check failed, 2 usage, 3 not found, 4 no coordinator, 5 denied, 6 refused, 7 invalid input, 8 answer not written, 9 a hunt found something, 10 a hunt is incomplete, 70 internal. See docs/reference/cli.md."
+    after_help = "Exit codes: 0 done, 1 the run or a check failed, 2 usage, 3 not found, 4 no coordinator, 5 denied, 6 refused, 7 invalid input, 8 answer not written, 9 a hunt found something, 10 a result is incomplete, 70 internal. See docs/reference/cli.md."
 )]
 pub(crate) struct Cli {
     #[command(flatten)]
@@ -132,12 +134,20 @@ pub enum Command {
     /// List and describe the actions that run on hosts and coordinators. Works offline.
     #[command(subcommand)]
     Action(Action),
+    #[command(flatten)]
+    OneLine(OneLine),
+    /// Print what the tasks of a run answered, and who has not answered.
+    ///
+    /// It works for any run, also one that goes on. The exit code is 1 if a task failed or a change was not made, and
+    /// 10 if an answer is missing or has a gap. See docs/guides/responding.md.
+    #[command(after_help = example("cordon results $RUN\ncordon results $RUN --step scan --group-by rule"))]
+    Results(Results),
     /// Search the fleet for a list of indicators: hashes, addresses, domains, URLs, file names.
     ///
     /// The exit code is 0 if nothing was found, 9 if something was found, and 10 if nothing was found but not
     /// everything was searched. A hunt continues if you interrupt the command; --run follows it again. With
     /// --no-wait, hosts that have not answered are gaps. See docs/guides/hunting.md.
-    #[command(after_help = example("cordon hunt iocs.csv bundle.json --label site=berlin --root /data"))]
+    #[command(after_help = example("cordon hunt iocs.csv bundle.json --select site=berlin --root /data"))]
     Hunt(Hunt),
     /// Start runs and follow them.
     #[command(subcommand)]

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
+use clap::{Args, Subcommand};
 
-use super::{InIncident, example, time::moment_ms};
+use super::{HostFlags, InIncident, example, time::moment_ms};
 
 #[derive(Debug, Subcommand)]
 pub enum Run {
@@ -16,6 +16,8 @@ pub enum Run {
     #[command(after_help = example(r#"cordon run start library:ioc-sweep --input 'hosts=["web-1","web-2"]' --input rules=@rules.yar --watch"#))]
     Start(Start),
     /// List runs, the newest first.
+    ///
+    /// With a choice of hosts, only the runs that have one of them among their targets.
     #[command(after_help = example("cordon run list --active\ncordon run list --host web-2 --status failed --since 2h"))]
     List(ListRuns),
     /// Show a run with its steps.
@@ -89,9 +91,8 @@ pub struct ListRuns {
     /// Only runs that have not ended.
     #[arg(long)]
     pub active: bool,
-    /// Only runs with one of these hosts among their targets.
-    #[arg(long = "host", value_name = "HOST", value_delimiter = ',', value_parser = NonEmptyStringValueParser::new())]
-    pub hosts: Vec<String>,
+    #[command(flatten)]
+    pub chosen: HostFlags,
     /// Only runs with one of these statuses.
     #[arg(long = "status", value_name = "STATUS", value_delimiter = ',', value_parser = [
         "running", "paused", "cancelling", "rolling_back", "succeeded", "failed", "cancelled",
@@ -138,6 +139,8 @@ pub(crate) struct PlanArgs {
     /// A JSON file with an object of inputs; --input overrides it.
     #[arg(long, value_name = "FILE")]
     pub inputs_file: Option<PathBuf>,
+    #[command(flatten)]
+    pub chosen: HostFlags,
 }
 
 #[derive(Debug, Subcommand)]
@@ -255,7 +258,7 @@ fn task_name(text: &str) -> Result<(String, u32), String> {
 }
 
 /// A hash in hex, as it is printed.
-fn sha256(text: &str) -> Result<String, String> {
+pub(super) fn sha256(text: &str) -> Result<String, String> {
     let is_hash = text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     is_hash
         .then(|| text.to_ascii_lowercase())

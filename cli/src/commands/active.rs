@@ -1,7 +1,7 @@
 //! `active`: the measures in force.
 
 use client::{Api, Client, view};
-use proto::v1::ListActiveRequest;
+use proto::v1::{ListActiveReply, ListActiveRequest};
 
 use crate::{
     args::Active,
@@ -11,12 +11,23 @@ use crate::{
 };
 
 pub async fn run(out: Output, client: &mut Client, args: Active) -> Result<u8> {
-    let request = ListActiveRequest {
-        host: args.host,
-        run_id: args.run,
-        kinds: args.kind,
-    };
-    let active = view::Active::new(&client.call(Api::list_active, &request).await?);
+    let hosts = super::hosts::filter(client, &args.chosen).await?;
+    let mut all = ListActiveReply::default();
+    for host in hosts.unwrap_or_else(|| vec![String::new()]) {
+        let request = ListActiveRequest {
+            host,
+            run_id: args.run.clone(),
+            kinds: args.kind.clone(),
+        };
+        let mut reply = client.call(Api::list_active, &request).await?;
+        all.measures.append(&mut reply.measures);
+        all = ListActiveReply {
+            measures: all.measures,
+            left_out: all.left_out + reply.left_out,
+            ..reply
+        };
+    }
+    let active = view::Active::new(&all);
     let columns = [
         column::name("kind"),
         column::name("where"),

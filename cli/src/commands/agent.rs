@@ -1,24 +1,19 @@
 //! `agent list|show|label|isolate|release|confirm|revoke|split`.
 
+pub(super) use adhoc::hosts::agents as all;
 use client::{Api, Client, request_id, view};
 use program::now_ms;
-use proto::v1::{
-    self, ConfirmAgentRequest, GetAgentRequest, ListAgentsRequest, RevokeAgentRequest, SetAgentLabelsRequest,
-    SplitAgentRequest,
-};
+use proto::v1::{self, ConfirmAgentRequest, GetAgentRequest, SetAgentLabelsRequest, SplitAgentRequest};
 
 use super::cluster::{SLOW_BUILD, short_version};
 use super::confirm::{ask, can_ask};
-use super::{Revoked, labels_text, warn, yes};
+use super::{agent_each, hosts, labels_text, yes};
 use crate::{
-    args::{Agent, PlanArgs, Start},
+    args::{Agent, HostFlags, PlanArgs, Start},
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, column, moment, print_stderr},
 };
-
-/// Agents per page.
-const PAGE: u32 = 500;
 
 /// The most isolating runs that are named for one host.
 const RUNS_NAMED_MAX: usize = 5;
@@ -26,19 +21,16 @@ const RUNS_NAMED_MAX: usize = 5;
 pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8> {
     match command {
         Agent::Installer(args) => return super::installer::run(out, client, args).await,
-        Agent::List { online, isolated } => list(out, client, online, isolated).await?,
-        Agent::Show { id } => {
-            let agent = get(client, &id).await?;
-            let runs = isolating_runs(client, &agent).await;
-            show(out, &agent, &runs)?;
-        }
-        Agent::Label { id, labels } => {
-            let agent = label(client, id, &labels).await?;
-            show(out, &view::Agent::new(&agent), &[])?;
-            warn(&agent.warnings);
-        }
+        Agent::List {
+            online,
+            isolated,
+            chosen,
+        } => list(out, client, online, isolated, &chosen).await?,
+        Agent::Show { id, chosen } => agent_each::show(out, client, &chosen.with(id)).await?,
+        Agent::Label { id, labels, chosen } => agent_each::label(out, client, id, labels, &chosen).await?,
         Agent::Isolate {
             hosts,
+            chosen,
             reason,
             ttl,
             allow,
@@ -46,34 +38,40 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
             incident,
             confirm,
         } => {
-            let asked = isolation(&hosts, &reason, ttl, &allow);
+            let asked = isolation(chosen.with(hosts), &reason, ttl, &allow);
             return start(out, client, asked, break_glass, incident, confirm).await;
         }
         Agent::Release {
             hosts,
+            chosen,
             reason,
             incident,
             confirm,
-        } => return start(out, client, release(&hosts, &reason), None, incident, confirm).await,
-        Agent::Confirm { ids, all, confirm } => {
-            let ids = match all {
-                true => unconfirmed(client, confirm).await?,
-                false => ids,
+        } => {
+            return start(
+                out,
+                client,
+                release(chosen.with(hosts), &reason),
+                None,
+                incident,
+                confirm,
+            )
+            .await;
+        }
+        Agent::Confirm { ids, chosen, confirm } => {
+            let chosen = chosen.with(ids);
+            let ids = match chosen.host.is_empty() {
+                true => unconfirmed(client, &chosen, confirm).await?,
+                false => hosts::choose_for_good(client, &chosen).await?,
             };
             confirm_all(out, client, ids).await?;
         }
-        Agent::Revoke { id, reason } => {
-            let request = RevokeAgentRequest {
-                id: id.clone(),
-                reason,
-                request_id: request_id(),
-            };
-            client.call(Api::revoke_agent, &request).await?;
-            out.one(
-                &format!("Revoked {id}. The id is never used again.\n"),
-                &Revoked::new(id),
-            )?;
-        }
+        Agent::Revoke {
+            id,
+            chosen,
+            reason,
+            confirm,
+        } => agent_each::revoke(out, client, &chosen.with(id), &reason, confirm).await?,
         Agent::Split { id, machine, new_id } => {
             let request = SplitAgentRequest {
                 id,
@@ -88,7 +86,7 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
 }
 
 /// The run that `agent isolate` is short for.
-pub fn isolation(hosts: &[String], reason: &str, ttl: Option<String>, allow: &[String]) -> PlanArgs {
+pub fn isolation(hosts: HostFlags, reason: &str, ttl: Option<String>, allow: &[String]) -> PlanArgs {
     let mut asked = library_run("isolate", hosts, reason);
     asked
         .inputs
@@ -98,19 +96,19 @@ pub fn isolation(hosts: &[String], reason: &str, ttl: Option<String>, allow: &[S
 }
 
 /// The run that `agent release` is short for.
-pub fn release(hosts: &[String], reason: &str) -> PlanArgs {
+pub fn release(hosts: HostFlags, reason: &str) -> PlanArgs {
     let mut asked = library_run("un-isolate", hosts, reason);
     // A rollback of the isolation asks about critical hosts only, and both ways must need the same people.
     asked.inputs.push("approve_all=false".to_owned());
     asked
 }
 
-fn library_run(playbook: &str, hosts: &[String], reason: &str) -> PlanArgs {
-    let hosts = hosts.iter().map(|host| format!("hosts={host}"));
+fn library_run(playbook: &str, chosen: HostFlags, reason: &str) -> PlanArgs {
     PlanArgs {
         playbook: format!("library:{playbook}"),
-        inputs: hosts.chain([format!("reason={reason}")]).collect(),
+        inputs: vec![format!("reason={reason}")],
         inputs_file: None,
+        chosen,
     }
 }
 
@@ -135,8 +133,8 @@ async fn start(
 }
 
 /// Returns the ids of unconfirmed agents, after the operator confirms that the hosts are who they claim to be.
-async fn unconfirmed(client: &mut Client, is_confirmed: bool) -> Result<Vec<String>> {
-    let agents = all(client, false, false).await?;
+async fn unconfirmed(client: &mut Client, chosen: &HostFlags, is_confirmed: bool) -> Result<Vec<String>> {
+    let agents = hosts::agents(client, chosen, false, false).await?;
     let waiting = agents
         .into_iter()
         .filter(|agent| agent.unconfirmed && !agent.revoked);
@@ -179,28 +177,14 @@ async fn confirm_all(out: Output, client: &mut Client, ids: Vec<String>) -> Resu
     })
 }
 
-/// Every agent, or those that are online, isolated or both, page by page.
-pub async fn all(client: &mut Client, online_only: bool, isolated_only: bool) -> Result<Vec<view::Agent>> {
-    let mut agents = Vec::new();
-    let mut after_id = String::new();
-    loop {
-        let request = ListAgentsRequest {
-            after_id,
-            limit: PAGE,
-            online_only,
-            isolated_only,
-        };
-        let page = client.call(Api::list_agents, &request).await?;
-        agents.extend(page.agents.iter().map(view::Agent::new));
-        if page.next_after_id.is_empty() {
-            return Ok(agents);
-        }
-        after_id = page.next_after_id;
-    }
-}
-
-async fn list(out: Output, client: &mut Client, online_only: bool, isolated_only: bool) -> Result<()> {
-    let agents = all(client, online_only, isolated_only).await?;
+async fn list(
+    out: Output,
+    client: &mut Client,
+    online_only: bool,
+    isolated_only: bool,
+    chosen: &HostFlags,
+) -> Result<()> {
+    let agents = hosts::agents(client, chosen, online_only, isolated_only).await?;
     let columns = [
         column::name("id"),
         column::status("state"),
@@ -279,7 +263,7 @@ pub(super) async fn get(client: &mut Client, id: &str) -> Result<view::Agent> {
 }
 
 /// Describes the runs that hold a host isolated: who started each, and why. A pruned run is shown by its id.
-async fn isolating_runs(client: &mut Client, agent: &view::Agent) -> Vec<String> {
+pub(super) async fn isolating_runs(client: &mut Client, agent: &view::Agent) -> Vec<String> {
     let ids = agent.isolation.iter().flat_map(|isolation| &isolation.run_ids);
     let mut runs = Vec::new();
     for id in ids.take(RUNS_NAMED_MAX) {
@@ -293,7 +277,7 @@ async fn isolating_runs(client: &mut Client, agent: &view::Agent) -> Vec<String>
     runs
 }
 
-fn show(out: Output, agent: &view::Agent, isolating: &[String]) -> Result<()> {
+pub(super) fn describe(out: Output, agent: &view::Agent, isolating: &[String]) -> String {
     let mut text = out.fields(&[
         ("id", agent.id.clone()),
         ("id chosen by", id_chosen_by(agent)),
@@ -345,7 +329,7 @@ fn show(out: Output, agent: &view::Agent, isolating: &[String]) -> Result<()> {
         text.push_str("\nReported by the agent:\n");
         text.push_str(&out.fields(&facts));
     }
-    out.one(&text, agent)
+    text
 }
 
 /// A hint to confirm an id that the host chose itself. Empty for a confirmed id.
@@ -378,7 +362,7 @@ async fn split(out: Output, client: &mut Client, request: SplitAgentRequest) -> 
 }
 
 /// The RPC replaces all labels, so what is there already is read first.
-async fn label(client: &mut Client, id: String, changes: &[String]) -> Result<v1::Agent> {
+pub(super) async fn label(client: &mut Client, id: String, changes: &[String]) -> Result<v1::Agent> {
     let agent = get(client, &id).await?;
     // A loose match may show a host but must not change it, so the request uses the name as it was typed.
     let mut labels = agent.labels;

@@ -23,17 +23,16 @@ pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8>
         limit,
         run,
         person,
-        host,
+        chosen,
         action,
         since,
         until,
     } = command;
     super::check_span(since, until)?;
-    let is_filtered = person.is_some() || host.is_some() || action.is_some() || since.or(until).is_some();
+    let is_filtered = person.is_some() || chosen.is_given() || action.is_some() || since.or(until).is_some();
     let filter = ListAuditRequest {
         run_id: run,
         person: person.unwrap_or_default(),
-        host: host.unwrap_or_default(),
         action: action.unwrap_or_default(),
         since_ms: since.unwrap_or(0),
         until_ms: until.unwrap_or(0),
@@ -41,10 +40,20 @@ pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8>
     };
     // Scripts page forward from the oldest record, so only tables default to the newest.
     let newest = newest || (after.is_none() && out.format == Format::Table);
-    let found = match newest {
-        true => newest_of(client, limit, &filter).await?,
-        false => records_after(client, after.unwrap_or(0), limit, &filter).await?,
-    };
+    let hosts = super::hosts::filter(client, &chosen).await?;
+    let hosts = hosts.unwrap_or_else(|| vec![String::new()]);
+    let mut found = ListAuditReply::default();
+    for host in &hosts {
+        let filter = ListAuditRequest {
+            host: host.clone(),
+            ..filter.clone()
+        };
+        let more = match newest {
+            true => newest_of(client, limit, &filter).await?,
+            false => records_after(client, after.unwrap_or(0), limit, &filter).await?,
+        };
+        found = merge(found, more, limit as usize, newest);
+    }
     if is_filtered && compat::ignores_audit_filters(&found) {
         let what = format!("{} can filter the audit only by --run", client.endpoint());
         return Err(CliError::new(exit_codes::REFUSED, what).with_hint("upgrade that coordinator"));
@@ -60,7 +69,7 @@ pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8>
         column::id("whom").extra(),
         column::text("detail").extra(),
     ];
-    out.list(&records, columns, |record| row(record, &filter.host))?;
+    out.list(&records, columns, |record| row(record, &hosts))?;
     if newest && found.records.len() as u32 == limit {
         print_stderr(format_args!(
             "these are the newest {limit}; --limit shows more, --after 0 begins with the oldest"
@@ -82,6 +91,24 @@ pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8>
         _ => print_stderr(format_args!("{begins}; the cluster no longer has older ones")),
     }
     Ok(exit_codes::OK)
+}
+
+/// Joins the records of two hosts, and keeps the newest or the oldest `limit` of them.
+fn merge(before: ListAuditReply, mut all: ListAuditReply, limit: usize, newest: bool) -> ListAuditReply {
+    if before.records.is_empty() {
+        return all;
+    }
+    all.records.extend(before.records);
+    all.records.sort_by_key(|record| record.sequence);
+    all.records.dedup_by_key(|record| record.sequence);
+    let surplus = all.records.len().saturating_sub(limit);
+    if newest {
+        all.records.drain(..surplus);
+    } else if surplus > 0 || before.next_after > 0 || all.next_after > 0 {
+        all.records.truncate(limit);
+        all.next_after = all.records.last().map_or(0, |last| last.sequence);
+    }
+    all
 }
 
 /// Fetches up to `limit` records that match the filter, oldest first, as one page.
@@ -134,14 +161,18 @@ async fn newest_of(client: &mut Client, limit: u32, filter: &ListAuditRequest) -
     Ok(found)
 }
 
-fn row(record: &view::AuditRecord, wanted_host: &str) -> [String; 8] {
+fn row(record: &view::AuditRecord, wanted_hosts: &[String]) -> [String; 8] {
     let (actor, person) = (&record.actor, record.person.as_str());
     let who = match person.is_empty() || actor.strip_prefix("operator/") == Some(person) {
         true => actor.clone(),
         false => format!("{actor} for {person}"),
     };
     let mut named: Vec<&str> = record.hosts.iter().map(String::as_str).collect();
-    named.sort_by_key(|host| !host.eq_ignore_ascii_case(wanted_host));
+    named.sort_by_key(|host| {
+        !wanted_hosts
+            .iter()
+            .any(|wanted| host.eq_ignore_ascii_case(wanted))
+    });
     named.truncate(HOSTS_SHOWN);
     let hosts = match (record.hosts_total as usize).saturating_sub(named.len()) {
         0 => named.join(", "),

@@ -17,7 +17,7 @@ use proto::v1::{EvidenceRecord, ListEvidenceRequest, VerifyEvidenceRequest};
 use sha2::{Digest, Sha256};
 
 use self::zip::{PASSWORD, Zip};
-use super::yes;
+use super::{hosts, yes};
 use crate::{
     args::Evidence,
     error::{CliError, Result},
@@ -34,17 +34,10 @@ client::view! {
 
 pub async fn run(out: Output, client: &mut Client, command: Evidence) -> Result<u8> {
     match command {
-        Evidence::List { run, agent } => {
-            list(
-                out,
-                client,
-                ListEvidenceRequest {
-                    run_id: run,
-                    agent_id: agent,
-                    skip: 0,
-                },
-            )
-            .await
+        Evidence::List { run, agent, chosen } => {
+            let chosen = chosen.with(Some(agent).filter(|agent| !agent.is_empty()));
+            let hosts = hosts::filter(client, &chosen).await?;
+            list(out, client, &run, hosts).await
         }
         Evidence::Get { sha256, to, zip } => get(out, client, &sha256, &to, zip).await,
         Evidence::Export(args) => export::run(out, client, args).await,
@@ -65,8 +58,16 @@ async fn records(client: &mut Client, mut request: ListEvidenceRequest) -> Resul
     }
 }
 
-async fn list(out: Output, client: &mut Client, request: ListEvidenceRequest) -> Result<u8> {
-    let records: Vec<view::Evidence> = view::list(&records(client, request).await?);
+async fn list(out: Output, client: &mut Client, run: &str, hosts: Option<Vec<String>>) -> Result<u8> {
+    let mut found: Vec<view::Evidence> = Vec::new();
+    for agent_id in hosts.unwrap_or_else(|| vec![String::new()]) {
+        let request = ListEvidenceRequest {
+            run_id: run.to_owned(),
+            agent_id,
+            skip: 0,
+        };
+        found.extend(records(client, request).await?.iter().map(view::Evidence::new));
+    }
     let columns = [
         column::id("sha256"),
         column::text("size"),
@@ -76,7 +77,7 @@ async fn list(out: Output, client: &mut Client, request: ListEvidenceRequest) ->
         column::text("note"),
         column::text("path"),
     ];
-    out.list(&records, columns, |record| {
+    out.list(&found, columns, |record| {
         [
             record.sha256.clone(),
             size(record.size_bytes),
@@ -209,20 +210,16 @@ async fn download(
     })
 }
 
-/// Reads the evidence of a long list into memory. The coordinator checks its hash.
-pub(super) async fn read(client: &mut Client, sha256: &str) -> Result<Vec<u8>> {
-    let mut content = Vec::new();
-    let append = |data: &[u8]| {
-        content.extend_from_slice(data);
-        match content.len() as u64 > catalogue::WHOLE_LIST_BYTES_MAX {
-            true => Err(CliError::invalid(format!(
-                "evidence {sha256} is larger than a list can be"
-            ))),
-            false => Ok(()),
+/// Writes evidence to a new file, and verifies its hash.
+pub(super) async fn save(client: &mut Client, sha256: &str, to: &Path) -> Result<()> {
+    let mut sink = Sink::open(to)?;
+    match download(client, sha256, false, &mut sink).await {
+        Ok(_) => sink.finish(sha256).map(drop),
+        Err(error) => {
+            sink.abandon();
+            Err(error)
         }
-    };
-    client.download(sha256, false, append).await?;
-    Ok(content)
+    }
 }
 
 /// The destination of a download: standard output, or a temporary file until the hash is verified.

@@ -5,13 +5,17 @@ mod matches;
 mod progress;
 mod result;
 
-use std::path::Path;
+use std::{ops::ControlFlow, path::Path, time::Instant};
 
+use adhoc::{hosts::LabelTest, job::Job};
 use client::Client;
 use indicators::{Kind, List};
 use serde_json::Value;
 
-use super::{inputs::Inputs, key_values, lists, plan, playbook, run as runs, warn, watch, with_client};
+use super::{
+    hosts, hosts::Choice, inputs::Inputs, key_values, lists, oneline, plan, playbook, run as runs, warn,
+    watch, with_client,
+};
 use crate::{
     args::{Global, Hunt},
     error::{CliError, Result},
@@ -19,9 +23,7 @@ use crate::{
     output::{Format, Output, clean, plural, print_stderr},
 };
 
-const PLAYBOOK: &str = "library:hunt";
-const EMPTY_TARGET_SET: &str = "E0512";
-const UNKNOWN_HOST: &str = "target set `named`: ";
+const PLAYBOOK: &str = "hunt";
 
 client::view! {
     struct DryRun(lists: &[lists::Summary], indicators: Value) {
@@ -33,6 +35,7 @@ client::view! {
 
 pub(super) fn run(out: Output, global: &Global, args: &Hunt) -> Result<u8> {
     check_flags(args)?;
+    let choice = choice(args)?;
     let mut list = List::default();
     let mut reports = Vec::new();
     for path in &args.files {
@@ -56,7 +59,7 @@ pub(super) fn run(out: Output, global: &Global, args: &Hunt) -> Result<u8> {
                 super::ids::run(client, &mut id).await?;
                 id
             }
-            None => start(client, args, list).await?,
+            None => start(client, args, choice, list).await?,
         };
         let mut run = runs::get(client, id.clone()).await?;
         host::search_step(&run)?;
@@ -65,8 +68,13 @@ pub(super) fn run(out: Output, global: &Global, args: &Hunt) -> Result<u8> {
             if args.run.is_some() && run.status != "cancelling" {
                 print_stderr("The hunt has not ended. --no-wait shows the result so far.");
             }
+            let began = Instant::now();
             run = watch::wait(out, client, &id, async |client, run, bar| {
-                progress.update(client, run, bar).await
+                progress.update(client, run, bar).await?;
+                match args.until {
+                    Some(_) => oneline::stop_if_only_offline(client, run, began).await,
+                    None => Ok(ControlFlow::Continue(())),
+                }
             })
             .await?;
         }
@@ -93,8 +101,18 @@ fn check_flags(args: &Hunt) -> Result<()> {
         values::parse(values::Kind::Size, size)
             .map_err(|error| CliError::invalid(format!("--max-file-size: {error}")))?;
     }
-    // A malformed label would select no host.
-    key_values(&args.labels).map(drop)
+    Ok(())
+}
+
+/// None: the playbook chooses every host in the scope.
+fn choice(args: &Hunt) -> Result<Option<Choice>> {
+    let mut choice = Choice::read(&args.chosen)?;
+    let selection = &mut choice.selection;
+    let labels = key_values(&args.labels)?;
+    selection
+        .tests
+        .extend(labels.iter().map(|(key, value)| LabelTest::has(key, value)));
+    Ok((!selection.names.is_empty() || !selection.tests.is_empty()).then_some(choice))
 }
 
 fn content(path: &Path) -> Result<Vec<u8>> {
@@ -106,26 +124,22 @@ fn content(path: &Path) -> Result<Vec<u8>> {
     })
 }
 
-/// Rewords the problems of the playbook's target sets.
-fn explain_targets(error: CliError) -> CliError {
-    let what = match error.what.lines().find_map(|line| line.split_once(UNKNOWN_HOST)) {
-        Some((_, why)) => format!("--host: {why}"),
-        None if error.what.contains(EMPTY_TARGET_SET) => "there is no host to search".to_owned(),
-        None => return error,
-    };
-    CliError::new(exit_codes::NOT_FOUND, what)
-        .with_hint("`cordon agent list` shows the hosts in your scope and their labels")
-}
-
 /// Starts the run and returns its id.
-async fn start(client: &mut Client, args: &Hunt, list: List) -> Result<String> {
+async fn start(client: &mut Client, args: &Hunt, choice: Option<Choice>, list: List) -> Result<String> {
+    let mut job = Job::library(PLAYBOOK)?;
+    if let Some(choice) = choice {
+        job.set_hosts(choice.resolve(client).await?);
+    }
+    if let Some(ms) = args.until {
+        job.wait_for_hosts(ms);
+    }
+    let yaml = job.yaml();
     let mut inputs = Inputs::default();
+    inputs.values = job.inputs;
     inputs.set_indicators("indicators", &list)?;
     let given = [
         ("indicators_unread", Value::from(list.unread())),
         ("accept_unread", args.accept_unread.into()),
-        ("hosts", args.hosts.clone().into()),
-        ("labels", args.labels.clone().into()),
         ("search", args.only.clone().into()),
         ("roots", args.roots.clone().into()),
         ("logs", args.logs.clone().into()),
@@ -135,11 +149,12 @@ async fn start(client: &mut Client, args: &Hunt, list: List) -> Result<String> {
     inputs
         .values
         .extend(given.map(|(name, value)| (name.to_owned(), value)));
-    let yaml = playbook::read(PLAYBOOK)?;
     let checked = playbook::check(PLAYBOOK, &yaml)?;
     let mut request = plan::Request::new(client, yaml, checked, inputs).await?;
     request.incident_id = super::incident::for_run(client, &args.incident).await?;
-    let plan = plan::fetch(client, &request).await.map_err(explain_targets)?;
+    let plan = plan::fetch(client, &request)
+        .await
+        .map_err(hosts::explain_targets)?;
     warn(&plan.warnings);
     let id = runs::submit(client, request, plan.plan_sha256).await?.run_id;
     print_stderr(clean(&format!(

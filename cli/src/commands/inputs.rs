@@ -97,6 +97,35 @@ impl Inputs {
         Ok(inputs)
     }
 
+    /// The parameters of one action as inputs. Its rules and indicators may be `@FILE`.
+    pub(super) fn of_action(action: &str, values: Map<String, Value>) -> Result<Inputs> {
+        let given = |name: &str| Some(values.get(name)?.as_str()?.to_owned());
+        let (indicators, rules) = (given("indicators"), given("rules"));
+        let mut inputs = Inputs {
+            values,
+            ..Inputs::default()
+        };
+        match (action, indicators, rules) {
+            ("scan.indicators", Some(text), _) if !text.starts_with("sha256:") => {
+                let list = read_indicators("indicators", &[&text], &mut inputs.notes)?;
+                if list.unread() > 0 {
+                    lists::show(&inputs.notes);
+                    return Err(CliError::invalid("some values of `indicators` could not be read")
+                        .with_hint("correct the list, or use `cordon hunt --accept-unread`"));
+                }
+                inputs.set_indicators("indicators", &list)?;
+            }
+            ("scan.yara", _, Some(text)) if text.starts_with('@') => {
+                inputs
+                    .values
+                    .insert("rules".to_owned(), read_rules(&text[1..])?.into());
+                inputs.move_long_rules("rules")?;
+            }
+            _ => {}
+        }
+        Ok(inputs)
+    }
+
     /// Makes an input name this list as evidence.
     pub(super) fn set_indicators(&mut self, name: &str, list: &List) -> Result<()> {
         let content = list
@@ -456,7 +485,7 @@ fn add_file(list: &mut List, file: &str, notes: &mut Vec<String>) -> Result<list
 }
 
 /// Splits `FILE#COLUMN`, unless a file has that name.
-fn file_and_column(text: &str) -> (&str, Vec<String>) {
+pub(super) fn file_and_column(text: &str) -> (&str, Vec<String>) {
     match text.rsplit_once('#') {
         Some((path, column)) if !Path::new(text).exists() => (path, vec![column.to_owned()]),
         _ => (text, Vec::new()),

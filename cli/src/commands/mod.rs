@@ -3,6 +3,7 @@
 mod action;
 mod active;
 mod agent;
+mod agent_each;
 mod allowlist;
 mod approval;
 mod audit;
@@ -21,6 +22,7 @@ mod evidence;
 mod explain;
 mod guards;
 mod hook;
+mod hosts;
 mod hunt;
 mod identity;
 mod ids;
@@ -34,6 +36,7 @@ mod login;
 mod manual;
 mod mapping;
 mod offline;
+mod oneline;
 mod passphrase;
 mod plan;
 mod playbook;
@@ -104,6 +107,8 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Playbook(command) => playbook::run(out, global, command),
         Command::Explain { code } => explain::run(out, code.as_deref()),
         Command::Action(command) => action::run(out, &command),
+        Command::OneLine(command) => oneline::run(out, global, &command),
+        Command::Results(args) => online(global, oneline::results, args),
         Command::Hunt(args) => hunt::run(out, global, &args),
         Command::Run(command) => online_with_ids(global, run::run, command),
         Command::Event(command) => online(global, event::run, command),

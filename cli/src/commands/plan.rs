@@ -64,7 +64,8 @@ pub async fn plan(out: Output, client: &mut Client, args: &PlanArgs) -> Result<u
 pub async fn prepare(client: &mut Client, args: &PlanArgs) -> Result<Request> {
     let yaml = super::published::text(client, &args.playbook).await?;
     let checked = check(&args.playbook, &yaml)?;
-    let inputs = Inputs::read(args, &checked.manifest)?;
+    let mut inputs = Inputs::read(args, &checked.manifest)?;
+    super::hosts::set_input(client, &args.chosen, &checked.manifest, &mut inputs.values).await?;
     Request::new(client, yaml, checked, inputs).await
 }
 
@@ -76,7 +77,8 @@ pub async fn prepare(client: &mut Client, args: &PlanArgs) -> Result<Request> {
 pub async fn read_only(client: &mut Client, args: &PlanArgs) -> Result<(String, String, Vec<String>)> {
     let yaml = super::published::text(client, &args.playbook).await?;
     let manifest = check(&args.playbook, &yaml)?.manifest;
-    let inputs = Inputs::read(args, &manifest)?;
+    let mut inputs = Inputs::read(args, &manifest)?;
+    super::hosts::set_input(client, &args.chosen, &manifest, &mut inputs.values).await?;
     let inputs_json = inputs.to_json(&yaml)?;
     Ok((yaml, inputs_json, inputs.into_submissions(&manifest)?))
 }

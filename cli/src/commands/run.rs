@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+pub(super) use adhoc::results::tasks as tasks_of;
 use client::{Api, Client, request_id, view};
 use proto::v1::{GetRunRequest, ListTasksRequest, StartRunRequest};
 use serde_json::Value;
@@ -21,9 +22,6 @@ use crate::{
     exit_codes,
     output::{Format, Output, clean, column, moment, plural, print_stderr},
 };
-
-/// Tasks per page.
-const PAGE: u32 = 200;
 
 client::view! {
     struct Shown(run: view::Run, isolated: &[view::Agent], offline: &[view::Agent], tasks: Option<Vec<view::Task>>) {
@@ -62,26 +60,10 @@ pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> 
     if shown {
         print_stderr(request.in_words(out, &plan).trim_end());
     }
-    if let Some(expected) = args.plan.filter(|expected| *expected != plan.plan_sha256) {
-        let what = format!(
-            "the plan has changed: its hash is now {}, but --plan is {expected}",
-            plan.plan_sha256
-        );
-        return Err(CliError::new(exit_codes::REFUSED, what).with_hint(
-            "compare the new plan with the approved one; if it is right, have it approved and pass its hash",
-        ));
-    }
-    if asks {
-        confirm(&plan)?;
-    }
+    agree(&plan, args.plan.as_deref(), asks)?;
     let reply = submit(client, request, plan.plan_sha256).await?;
     for warning in reply.warnings.iter().filter(|_| !shown) {
         print_stderr(format_args!("warning: {}", clean(warning)));
-    }
-    if args.break_glass.is_some() {
-        print_stderr(
-            "note: you broke the glass; `cordon status` shows that until another person has reviewed it",
-        );
     }
     let hosts: Vec<String> = reply
         .targets
@@ -105,6 +87,20 @@ pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> 
     }
 }
 
+/// Checks that the plan has the expected hash, and has it confirmed if `asks`.
+pub(super) fn agree(plan: &view::Plan, expected: Option<&str>, asks: bool) -> Result<()> {
+    if let Some(expected) = expected.filter(|expected| *expected != plan.plan_sha256) {
+        let what = format!(
+            "the plan has changed: its hash is now {}, but --plan is {expected}",
+            plan.plan_sha256
+        );
+        return Err(CliError::new(exit_codes::REFUSED, what).with_hint(
+            "compare the new plan with the approved one; if it is right, have it approved and pass its hash",
+        ));
+    }
+    if asks { confirm(plan) } else { Ok(()) }
+}
+
 /// Starts a run, but only with the plan that has this hash.
 pub(super) async fn submit(
     client: &mut Client,
@@ -125,6 +121,11 @@ pub(super) async fn submit(
         super::warn(&[format!(
             "this coordinator is too old to start a run in an incident: after its upgrade, run `cordon incident attach {incident} {run}`"
         )]);
+    }
+    if request.break_glass.is_some() {
+        print_stderr(
+            "note: you broke the glass; `cordon status` shows that until another person has reviewed it",
+        );
     }
     Ok(view::StartedRun::new(&reply))
 }
@@ -416,23 +417,4 @@ pub async fn task(client: &mut Client, run_id: &str, step: &str, item: u32) -> R
         .iter()
         .find(|task| task.item == item)
         .map(view::Task::new))
-}
-
-pub(super) async fn tasks_of(client: &mut Client, run_id: &str, step: &str) -> Result<Vec<view::Task>> {
-    let mut tasks = Vec::new();
-    let mut after = 0;
-    loop {
-        let request = ListTasksRequest {
-            run_id: run_id.to_owned(),
-            step: step.to_owned(),
-            after,
-            limit: PAGE,
-        };
-        let page = client.call(Api::list_tasks, &request).await?;
-        tasks.extend(page.tasks.iter().map(view::Task::new));
-        if page.next_after <= after {
-            return Ok(tasks);
-        }
-        after = page.next_after;
-    }
 }

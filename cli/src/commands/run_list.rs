@@ -13,32 +13,48 @@ use crate::{
 
 /// Runs per page.
 const PAGE: u32 = 200;
+/// The most hosts by which a coordinator filters in one request.
+const HOSTS_PER_REQUEST: usize = 100;
 
 pub async fn list(out: Output, client: &mut Client, args: ListRuns) -> Result<u8> {
     super::check_span(args.since, args.until)?;
-    let is_filtered =
-        !args.hosts.is_empty() || !args.statuses.is_empty() || args.since.or(args.until).is_some();
+    let hosts = super::hosts::filter(client, &args.chosen)
+        .await?
+        .unwrap_or_default();
+    let is_filtered = !hosts.is_empty() || !args.statuses.is_empty() || args.since.or(args.until).is_some();
     let mut request = ListRunsRequest {
         active_only: args.active,
-        hosts: args.hosts,
         statuses: args.statuses,
         since_ms: args.since.unwrap_or(0),
         until_ms: args.until.unwrap_or(0),
         ..ListRunsRequest::default()
     };
-    let mut runs = Vec::new();
-    while (runs.len() as u32) < args.limit {
-        request.limit = PAGE.min(args.limit - runs.len() as u32);
-        let page = client.call(Api::list_runs, &request).await?;
-        if is_filtered && !page.filtered {
-            let what = format!("{} can filter runs only by --active", client.endpoint());
-            return Err(CliError::new(exit_codes::REFUSED, what).with_hint("upgrade that coordinator"));
+    let (mut runs, mut is_more) = (Vec::new(), false);
+    let no_filter = hosts.is_empty().then_some(&[][..]);
+    for part in hosts.chunks(HOSTS_PER_REQUEST).chain(no_filter) {
+        (request.hosts, request.before_id) = (part.to_vec(), String::new());
+        let mut missing = args.limit;
+        while missing > 0 {
+            request.limit = PAGE.min(missing);
+            let page = client.call(Api::list_runs, &request).await?;
+            if is_filtered && !page.filtered {
+                let what = format!("{} can filter runs only by --active", client.endpoint());
+                return Err(CliError::new(exit_codes::REFUSED, what).with_hint("upgrade that coordinator"));
+            }
+            missing = missing.saturating_sub(page.runs.len() as u32);
+            runs.extend(page.runs.iter().map(view::Run::new));
+            request.before_id = page.next_before_id;
+            if request.before_id.is_empty() {
+                break;
+            }
         }
-        runs.extend(page.runs.iter().map(view::Run::new));
-        request.before_id = page.next_before_id;
-        if request.before_id.is_empty() {
-            break;
-        }
+        is_more |= !request.before_id.is_empty();
+    }
+    if hosts.len() > HOSTS_PER_REQUEST {
+        runs.sort_by(|one, other| (other.created_at_ms, &other.id).cmp(&(one.created_at_ms, &one.id)));
+        runs.dedup_by(|one, other| one.id == other.id);
+        is_more |= runs.len() > args.limit as usize;
+        runs.truncate(args.limit as usize);
     }
     let columns = [
         column::id("id"),
@@ -51,7 +67,7 @@ pub async fn list(out: Output, client: &mut Client, args: ListRuns) -> Result<u8
         column::text("reason"),
     ];
     out.list(&runs, columns, row)?;
-    if out.format == Format::Table && !request.before_id.is_empty() {
+    if out.format == Format::Table && is_more {
         print_stderr("There are older runs: raise --limit to see them.");
     }
     Ok(exit_codes::OK)

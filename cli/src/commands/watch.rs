@@ -1,7 +1,7 @@
 //! Follows a run and survives the loss of any node. A terminal shows live progress; other output gets a line per
 //! change.
 
-use std::{collections::HashMap, io::IsTerminal, time::Duration};
+use std::{collections::HashMap, io::IsTerminal, ops::ControlFlow, time::Duration};
 
 use client::{
     Api, Client,
@@ -35,18 +35,21 @@ const OUTPUT_BYTES_MAX: usize = 200;
 /// When there is no such run, or no node answers for two minutes.
 pub async fn watch(out: Output, client: &mut Client, run_id: &str) -> Result<u8> {
     let mut view = View::new(out);
-    let run = follow(&mut view, client, run_id, async |_, _, _| Ok(())).await?;
+    let run = follow(&mut view, client, run_id, async |_, _, _| {
+        Ok(ControlFlow::Continue(()))
+    })
+    .await?;
     view.finish(&run)
 }
 
 /// Waits until a run has ended or is being cancelled. Progress, pauses and approvals go to standard error.
 ///
-/// `on_tick` is called regularly with the latest state. It must suspend the bar to print.
+/// `on_tick` is called regularly with the latest state, and may end the wait. It must suspend the bar to print.
 pub(super) async fn wait(
     out: Output,
     client: &mut Client,
     run_id: &str,
-    on_tick: impl AsyncFnMut(&mut Client, &Run, &ProgressBar) -> Result<()>,
+    on_tick: impl AsyncFnMut(&mut Client, &Run, &ProgressBar) -> Result<ControlFlow<()>>,
 ) -> Result<Run> {
     let mut view = View {
         is_quiet: true,
@@ -61,7 +64,7 @@ async fn follow(
     view: &mut View,
     client: &mut Client,
     run_id: &str,
-    mut on_tick: impl AsyncFnMut(&mut Client, &Run, &ProgressBar) -> Result<()>,
+    mut on_tick: impl AsyncFnMut(&mut Client, &Run, &ProgressBar) -> Result<ControlFlow<()>>,
 ) -> Result<Run> {
     let (mut latest, mut tick_at) = (None, Instant::now() + TICK);
     let mut after_revision = 0;
@@ -78,10 +81,12 @@ async fn follow(
                     message = client.receive(&mut stream) => message,
                     () = sleep_until(tick_at) => {
                         let began = Instant::now();
-                        if let Some(run) = &latest
-                            && let Err(error) = on_tick(client, run, &view.bar).await
-                        {
-                            break error;
+                        if let Some(run) = &latest {
+                            match on_tick(client, run, &view.bar).await {
+                                Ok(ControlFlow::Continue(())) => {}
+                                Ok(ControlFlow::Break(())) => return Ok(Run::clone(run)),
+                                Err(error) => break error,
+                            }
                         }
                         // Slow calls, as in a large fleet, are made less often.
                         tick_at = Instant::now() + TICK + began.elapsed() * 4;

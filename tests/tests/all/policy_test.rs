@@ -14,8 +14,7 @@ use crate::support::{desk::Desk, on_loopback};
 /// Each command that calls the cluster, with the arguments that change the answer.
 const LINES: &str = include_str!("policy_test.txt");
 /// Codes and words of refusals that `policy test` foresees, but that do not exit with 5.
-const REFUSALS: [&str; 5] = [
-    "--host: there is no agent",
+const REFUSALS: [&str; 4] = [
     "own_role",
     "approval_late",
     "approval_repeated",

@@ -60,6 +60,7 @@ const NEVER: &[(&str, &[&str])] = &[
         "client",
         &["agent", "clap", "cli", "coordinator", "engine", "playbook"],
     ),
+    ("adhoc", &["agent", "clap", "cli", "coordinator", "engine"]),
     (
         "connect",
         &["agent", "cli", "coordinator", "engine", "playbook", "proto"],

@@ -13,6 +13,7 @@ mod inventory;
 mod isolation;
 mod library;
 mod library_runs;
+mod oneline;
 mod rollback;
 mod teams;
 
@@ -27,6 +28,7 @@ fn main() -> std::process::ExitCode {
         isolation::TESTS,
         library::TESTS,
         library_runs::TESTS,
+        oneline::TESTS,
         rollback::TESTS,
         teams::TESTS,
     ];

@@ -6,7 +6,7 @@ use client::{Client, view};
 use serde_json::Value;
 
 use crate::{
-    commands::{evidence, plan::named, run::tasks_of},
+    commands::{plan::named, run::tasks_of},
     error::{CliError, Result},
 };
 
@@ -70,9 +70,9 @@ pub(super) async fn load(client: &mut Client, run: &view::Run, id: &str, task: O
         output = Value::Null;
         gaps.push(format!("everything: {}", failure(run, task)));
     } else if let Some(sha256) = output["whole_list"]["sha256"].as_str() {
-        match all_matches(client, sha256).await {
-            Ok(matches) => output["matches"] = matches,
-            Err(error) => list_error = Some(error.what),
+        match adhoc::output::read_list(client, sha256).await {
+            Ok(matches) => output["matches"] = matches.into(),
+            Err(error) => list_error = Some(error.message),
         }
     }
     Host {
@@ -85,14 +85,6 @@ pub(super) async fn load(client: &mut Client, run: &view::Run, id: &str, task: O
 
 pub(super) fn is_open(task: &view::Task) -> bool {
     matches!(task.status.as_str(), "waiting" | "gated" | "assigned" | "running")
-}
-
-async fn all_matches(client: &mut Client, sha256: &str) -> Result<Value> {
-    let lines = evidence::read(client, sha256).await?;
-    let matches: serde_json::Result<Value> = serde_json::Deserializer::from_slice(&lines)
-        .into_iter::<Value>()
-        .collect();
-    matches.map_err(|error| CliError::invalid(format!("evidence {sha256} is not a list: {error}")))
 }
 
 fn failure(run: &view::Run, task: Option<&view::Task>) -> String {

@@ -1,4 +1,6 @@
 //! Which arguments of each command are ids. The matches are exhaustive, so that a new command must say.
+//!
+//! Hosts that may be chosen in several ways are expanded in `hosts`.
 
 use client::Client;
 use proto::v1::TestPolicyRequest;
@@ -17,8 +19,7 @@ pub trait HasIds {
 impl HasIds for Run {
     async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
         match self {
-            Run::Start(_) => Ok(()),
-            Run::List(args) => ids::hosts(client, &mut args.hosts).await,
+            Run::Start(_) | Run::List(_) => Ok(()),
             Run::Show { id, .. }
             | Run::Watch { id }
             | Run::Timeline { id, .. }
@@ -38,24 +39,22 @@ impl HasIds for Run {
 
 impl HasIds for Active {
     async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
-        ids::run(client, &mut self.run).await?;
-        ids::host(client, &mut self.host).await
+        ids::run(client, &mut self.run).await
     }
 }
 
 impl HasIds for Agent {
     async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
         match self {
-            Agent::List { .. } | Agent::Installer(_) => Ok(()),
-            Agent::Show { id } | Agent::Label { id, .. } => ids::host(client, id).await,
-            Agent::Isolate { hosts, .. } | Agent::Release { hosts, .. } => ids::hosts(client, hosts).await,
-            Agent::Revoke { id, .. } | Agent::Split { id, .. } => ids::host_for_good(client, id).await,
-            Agent::Confirm { ids: names, .. } => {
-                for name in names {
-                    ids::host_for_good(client, name).await?;
-                }
-                Ok(())
-            }
+            Agent::List { .. }
+            | Agent::Installer(_)
+            | Agent::Show { .. }
+            | Agent::Label { .. }
+            | Agent::Isolate { .. }
+            | Agent::Release { .. }
+            | Agent::Revoke { .. }
+            | Agent::Confirm { .. } => Ok(()),
+            Agent::Split { id, .. } => ids::host_for_good(client, id).await,
         }
     }
 }
@@ -72,10 +71,7 @@ impl HasIds for EnrollToken {
 impl HasIds for Evidence {
     async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
         match self {
-            Evidence::List { run, agent } => {
-                ids::run(client, run).await?;
-                ids::host(client, agent).await
-            }
+            Evidence::List { run, .. } => ids::run(client, run).await,
             Evidence::Export(args) => match (&mut args.run, &mut args.incident) {
                 (Some(run), _) => ids::run(client, run).await,
                 (None, Some(incident)) => ids::incident(client, incident).await,
@@ -102,17 +98,15 @@ impl HasIds for Approval {
 
 impl HasIds for Audit {
     async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
-        let Audit::List { run, host, .. } = self;
-        ids::run(client, run).await?;
-        ids::hosts(client, host.as_mut_slice()).await
+        let Audit::List { run, .. } = self;
+        ids::run(client, run).await
     }
 }
 
 impl HasIds for Incident {
     async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
         match self {
-            Incident::List { .. } | Incident::Accuracy { .. } => Ok(()),
-            Incident::Open(args) => ids::hosts(client, &mut args.hosts).await,
+            Incident::List { .. } | Incident::Accuracy { .. } | Incident::Open(_) => Ok(()),
             Incident::Attach(args) => {
                 for run in args.runs.iter_mut().filter(|word| !incident::is_id(word)) {
                     ids::run_to_change(client, run).await?;
@@ -142,7 +136,6 @@ impl HasIds for Trigger {
 
 impl HasIds for TestPolicyRequest {
     async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
-        ids::hosts(client, &mut self.hosts).await?;
         ids::run(client, &mut self.run_id).await?;
         ids::evidence(client, &mut self.evidence_sha256).await?;
         ids::incident(client, &mut self.incident_id).await?;

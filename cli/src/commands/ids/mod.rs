@@ -109,13 +109,6 @@ pub async fn host(client: &mut Client, name: &mut String) -> Result<()> {
     Ok(())
 }
 
-pub async fn hosts(client: &mut Client, names: &mut [String]) -> Result<()> {
-    for name in names {
-        host(client, name).await?;
-    }
-    Ok(())
-}
-
 /// For a change that cannot be taken back. A script that names a host which is gone must not hit another one.
 pub async fn host_for_good(client: &mut Client, name: &mut String) -> Result<()> {
     let typed = name.clone();

@@ -21,7 +21,9 @@ pub(super) async fn open(out: Output, client: &mut Client, args: OpenIncident) -
         severity: args.severity.map(|severity| severity.to_ascii_lowercase()),
         priority: args.priority.map(|priority| priority.to_ascii_uppercase()),
         owner: args.owner.map(|owner| owner.trim().to_owned()),
-        hosts: args.hosts,
+        hosts: crate::commands::hosts::filter(client, &args.chosen)
+            .await?
+            .unwrap_or_default(),
         request_id: request_id(),
     };
     let reply = client.call(Api::open_incident, &request).await?;

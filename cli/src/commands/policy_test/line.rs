@@ -1,9 +1,9 @@
 //! The command line that is tested. It is read by the real grammar, but every argument may be missing.
 
-use clap::{ArgMatches, Command, builder::Resettable, error::ErrorKind, parser::ValueSource};
+use clap::{ArgMatches, Command, Parser, builder::Resettable, error::ErrorKind, parser::ValueSource};
 
 use crate::{
-    args::Global,
+    args::{self, Cli, Global, HostFlags},
     error::{CliError, Result},
     exit_codes,
 };
@@ -12,6 +12,7 @@ pub struct Line {
     /// Such as `run cancel`.
     pub name: String,
     arguments: ArgMatches,
+    words: Vec<String>,
 }
 
 impl Line {
@@ -23,7 +24,7 @@ impl Line {
             words.insert(0, "cordon".to_owned());
         }
         let mut arguments = relaxed(crate::command())
-            .try_get_matches_from(words)
+            .try_get_matches_from(&words)
             .map_err(|error| not_understood(&error))?;
         let mut names = Vec::new();
         while let Some((name, inner)) = arguments.remove_subcommand() {
@@ -33,7 +34,32 @@ impl Line {
         Ok(Line {
             name: names.join(" "),
             arguments,
+            words,
         })
+    }
+
+    /// The command, if no argument is missing.
+    pub fn whole(&self) -> Option<args::Command> {
+        Cli::try_parse_from(&self.words).ok().map(|cli| cli.command)
+    }
+
+    /// The choice of hosts, with those that were given without a flag.
+    pub fn chosen(&self) -> HostFlags {
+        let flags = HostFlags {
+            host: self.all("host"),
+            select: self.all("select"),
+            all: self.one("all") == Some(true),
+        };
+        let mut named: Vec<String> = ["hosts", "ids", "agent"]
+            .iter()
+            .flat_map(|id| self.all(id))
+            .collect();
+        let is_label = self.name == "agent label" && flags.is_given();
+        named.extend(
+            self.text("id")
+                .filter(|_| self.name.starts_with("agent ") && !is_label),
+        );
+        flags.with(named.into_iter().filter(|name| !name.is_empty()))
     }
 
     /// Flags for all commands, such as `-o json`, belong to `policy test` also when they come last.

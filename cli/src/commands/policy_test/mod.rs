@@ -3,15 +3,24 @@
 mod line;
 mod rpcs;
 
-use client::Api;
-use proto::v1::{TestPolicyReply, TestPolicyRequest};
+use adhoc::hosts::LabelTest;
+use client::{Api, Client};
+use proto::v1::{ListUsersRequest, TestPolicyReply, TestPolicyRequest};
 
 use self::{line::Line, rpcs::RPCS};
 use super::{
-    agent, ids::HasIds, mapping::is_path, plan, playbook::LIBRARY, published::is_published, with_client,
+    agent,
+    hosts::{self, Choice},
+    ids::HasIds,
+    mapping::is_path,
+    oneline::Order,
+    plan,
+    playbook::{self, LIBRARY},
+    published::is_published,
+    with_client,
 };
 use crate::{
-    args::{Global, PlanArgs},
+    args::{Command, Global, HostFlags, PlanArgs},
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean},
@@ -53,15 +62,61 @@ pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
             notes: Vec::new(),
         });
     };
+    let order = match line.whole() {
+        Some(Command::OneLine(command)) => Some(Order::of(&command)?),
+        _ => None,
+    };
+    let mut choice = match &order {
+        Some(order) => order.choice.clone(),
+        None if line.chosen().is_given() => Some(Choice::read(&line.chosen())?),
+        None => None,
+    };
     with_client(&global, async |client| {
         let mut request = request(person, rpc, &line);
         request.expand_ids(client).await?;
-        if let Some(args) = planned(&line) {
-            (request.playbook_yaml, request.inputs_json, request.stores) =
-                plan::read_only(client, &args).await?;
+        if let Some(choice) = &mut choice {
+            choice.expand_names(client).await?;
+            request.hosts.clone_from(&choice.selection.names);
         }
+        // A refusal by role or scope comes before any fault of the plan.
+        let reply = client.call(Api::test_policy, &request).await?;
+        if !reply.allowed {
+            return print(reply);
+        }
+        if let Some(order) = order {
+            let (yaml, inputs) = order.into_run(hosts_of(client, person, choice).await?);
+            let manifest = playbook::check(&line.name, &yaml)?.manifest;
+            request.inputs_json = inputs.to_json(&yaml)?;
+            (request.playbook_yaml, request.stores) = (yaml, inputs.into_submissions(&manifest)?);
+            let reply = client.call(Api::test_policy, &request).await;
+            return print(reply.map_err(|error| hosts::explain_targets(error.into()))?);
+        }
+        let Some(mut args) = planned(&line) else {
+            return print(reply);
+        };
+        args.chosen.host = hosts_of(client, person, choice).await?;
+        (request.playbook_yaml, request.inputs_json, request.stores) = plan::read_only(client, &args).await?;
         print(client.call(Api::test_policy, &request).await?)
     })
+}
+
+/// The hosts that the person's own command would choose. Labels choose only within that person's scope.
+async fn hosts_of(client: &mut Client, person: &str, choice: Option<Choice>) -> Result<Vec<String>> {
+    let Some(mut choice) = choice else {
+        return Ok(Vec::new());
+    };
+    let selection = &mut choice.selection;
+    if selection.names.is_empty() {
+        let users = client.call(Api::list_users, &ListUsersRequest {}).await?.users;
+        let user = users
+            .iter()
+            .filter(|user| user.id.eq_ignore_ascii_case(person.trim()));
+        let scope = user.flat_map(|user| &user.scope);
+        selection
+            .tests
+            .extend(scope.map(|(key, value)| LabelTest::has(key, value)));
+    }
+    choice.resolve(client).await
 }
 
 /// The RPC of a command; None: it works offline. For a few commands the arguments decide.
@@ -71,6 +126,10 @@ fn rpc(line: &Line) -> Result<Option<&'static str>> {
         "stop" if line.one("lift") == Some(true) => Some("LiftStop"),
         "hunt" if line.one("dry_run") == Some(true) => None,
         "hunt" if line.text("run").is_some() => Some("GetRun"),
+        "kill" => Some("StartRun"),
+        name if line.one("dry_run") == Some(true) && RPCS.contains(&(name, Some("StartRun"))) => {
+            Some("PlanRun")
+        }
         "event send" if line.text("submission").is_some() => Some("Submit"),
         "playbook graph" if line.text("run").is_some() => Some("GetRun"),
         "playbook graph" if is_local("playbook") => None,
@@ -96,10 +155,6 @@ fn request(person: &str, rpc: &str, line: &Line) -> TestPolicyRequest {
     let mut request = TestPolicyRequest {
         operator_id: person.to_owned(),
         rpc: rpc.to_owned(),
-        hosts: ["hosts", "host", "ids", "agent"]
-            .iter()
-            .flat_map(|id| line.all::<String>(id))
-            .collect(),
         run_id: line.text("run").unwrap_or_default(),
         incident_id: line.text("incident").unwrap_or_default().trim().to_owned(),
         evidence_sha256: line.text("sha256").unwrap_or_default(),
@@ -112,7 +167,6 @@ fn request(person: &str, rpc: &str, line: &Line) -> TestPolicyRequest {
         ..TestPolicyRequest::default()
     };
     match line.name.split(' ').next() {
-        Some("agent") => request.hosts.extend(line.text("id")),
         Some("run") => request.run_id = line.text("id").unwrap_or_default(),
         Some("incident") if line.name == "incident attach" => {
             for word in line.all::<String>("runs") {
@@ -129,23 +183,24 @@ fn request(person: &str, rpc: &str, line: &Line) -> TestPolicyRequest {
     request
 }
 
-/// The run that the command would plan, if it names one.
+/// The run that the command would plan, if it names one, without its hosts.
 fn planned(line: &Line) -> Option<PlanArgs> {
-    let hosts: Vec<String> = line.all("hosts");
+    let (has_hosts, chosen) = (line.chosen().is_given(), HostFlags::default());
     let reason = line.text("reason").unwrap_or_else(|| REASON.to_owned());
     match line.name.as_str() {
         "run start" | "playbook plan" => Some(PlanArgs {
             playbook: line.text("playbook")?,
             inputs: line.all("inputs"),
             inputs_file: line.one("inputs_file"),
+            chosen,
         }),
-        "agent isolate" if !hosts.is_empty() => Some(agent::isolation(
-            &hosts,
+        "agent isolate" if has_hosts => Some(agent::isolation(
+            chosen,
             &reason,
             line.text("ttl"),
             &line.all::<String>("allow"),
         )),
-        "agent release" if !hosts.is_empty() => Some(agent::release(&hosts, &reason)),
+        "agent release" if has_hosts => Some(agent::release(chosen, &reason)),
         _ => None,
     }
 }

@@ -1,0 +1,33 @@
+//! The flags that choose hosts, in every command that takes hosts.
+
+use clap::Args;
+
+/// The ids of these flags, for an argument that they can replace.
+pub(crate) const HOST_FLAGS: [&str; 3] = ["host", "select", "all"];
+
+#[derive(Clone, Debug, Default, Args)]
+pub(crate) struct HostFlags {
+    /// These hosts: names with commas between them, or @FILE.
+    #[arg(long, value_name = "HOST")]
+    pub host: Vec<String>,
+    /// Only hosts with such labels: KEY=VALUE, KEY!=VALUE, KEY or !KEY, with commas between them.
+    #[arg(long, value_name = "LABELS")]
+    pub select: Vec<String>,
+    /// Every host in your scope.
+    #[arg(long, conflicts_with = "host")]
+    pub all: bool,
+}
+
+impl HostFlags {
+    pub(crate) fn is_given(&self) -> bool {
+        self.all || !self.host.is_empty() || !self.select.is_empty()
+    }
+
+    /// The same choice, with the hosts that were given without a flag.
+    pub(crate) fn with(&self, names: impl IntoIterator<Item = String>) -> HostFlags {
+        HostFlags {
+            host: names.into_iter().chain(self.host.iter().cloned()).collect(),
+            ..self.clone()
+        }
+    }
+}

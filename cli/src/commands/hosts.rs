@@ -1,0 +1,233 @@
+//! Turns `--host`, `--select`, `--all` and `@FILE` into hosts, for every command that takes hosts.
+
+use std::{collections::BTreeSet, path::Path};
+
+use adhoc::hosts::{LabelTest, Selection};
+use client::{Client, view};
+use playbook::manifest::{Manifest, Type};
+use serde_json::{Map, Value};
+
+use super::{ids, lists, warn};
+use crate::{
+    args::HostFlags,
+    error::{CliError, Result},
+    exit_codes,
+    output::{clean, plural, print_stderr},
+};
+
+const UNKNOWN_HOST: &str = "E0511";
+const EMPTY_TARGET_SET: &str = "E0512";
+
+/// A choice of hosts, with its files read.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Choice {
+    pub(super) selection: Selection,
+    /// The command cannot be taken back, so a short name must be confirmed.
+    pub(super) is_for_good: bool,
+    /// The names that may be short. An old name in a file must not come to mean another host.
+    typed: BTreeSet<String>,
+}
+
+impl Choice {
+    pub(super) fn read(flags: &HostFlags) -> Result<Choice> {
+        if flags.all && !flags.host.is_empty() {
+            return Err(usage("`--all` cannot be given together with names of hosts"));
+        }
+        let mut choice = Choice::default();
+        let Selection { names, tests, .. } = &mut choice.selection;
+        for text in &flags.select {
+            tests.extend(LabelTest::parse_all(text).map_err(|error| CliError {
+                exit_code: exit_codes::USAGE,
+                ..error.into()
+            })?);
+        }
+        for word in &flags.host {
+            // The name of a file may have commas.
+            for part in word.split(|c| c == ',' && !word.starts_with('@')).map(str::trim) {
+                match part.strip_prefix('@') {
+                    Some(file) => names.extend(read(file)?),
+                    None if part.is_empty() => {
+                        return Err(usage(format!("`{word}` has an empty name of a host")));
+                    }
+                    None => {
+                        names.push(part.to_owned());
+                        choice.typed.insert(part.to_owned());
+                    }
+                }
+            }
+        }
+        Ok(choice)
+    }
+
+    /// Replaces short names by ids, and keeps each name once.
+    pub(super) async fn expand_names(&mut self, client: &mut Client) -> Result<()> {
+        let typed = std::mem::take(&mut self.typed);
+        let names = &mut self.selection.names;
+        for name in names.iter_mut().filter(|name| typed.contains(*name)) {
+            match self.is_for_good {
+                true => ids::host_for_good(client, name).await?,
+                false => ids::host(client, name).await?,
+            }
+        }
+        let mut seen = BTreeSet::new();
+        names.retain(|name| seen.insert(name.clone()));
+        Ok(())
+    }
+
+    /// The hosts, of which there is at least one.
+    pub(super) async fn resolve(mut self, client: &mut Client) -> Result<Vec<String>> {
+        self.expand_names(client).await?;
+        let chosen = self.selection.resolve(client).await?;
+        warn(&chosen.warnings);
+        Ok(chosen.hosts)
+    }
+}
+
+/// The chosen hosts, of which there is at least one.
+pub(super) async fn choose(client: &mut Client, flags: &HostFlags) -> Result<Vec<String>> {
+    require(flags)?.resolve(client).await
+}
+
+/// As [`choose`], for a change that cannot be taken back.
+pub(super) async fn choose_for_good(client: &mut Client, flags: &HostFlags) -> Result<Vec<String>> {
+    let mut choice = require(flags)?;
+    choice.is_for_good = true;
+    choice.resolve(client).await
+}
+
+/// The hosts that a list is limited to, with revoked ones. None: it is not limited.
+pub(super) async fn filter(client: &mut Client, flags: &HostFlags) -> Result<Option<Vec<String>>> {
+    if !flags.is_given() {
+        return Ok(None);
+    }
+    let mut choice = Choice::read(flags)?;
+    choice.selection.with_revoked = true;
+    choice.resolve(client).await.map(Some)
+}
+
+/// The chosen agents, or without a choice all. The list may be empty.
+pub(super) async fn agents(
+    client: &mut Client,
+    flags: &HostFlags,
+    online_only: bool,
+    isolated_only: bool,
+) -> Result<Vec<view::Agent>> {
+    let mut choice = Choice::read(flags)?;
+    choice.expand_names(client).await?;
+    let Selection { names, tests, .. } = choice.selection;
+    let mut agents = adhoc::hosts::agents(client, online_only, isolated_only).await?;
+    let mut ids = BTreeSet::new();
+    for name in &names {
+        ids.insert(match agents.iter().any(|agent| agent.id == *name) {
+            true => name.clone(),
+            false => super::agent::get(client, name).await?.id,
+        });
+    }
+    agents.retain(|agent| {
+        (ids.is_empty() || ids.contains(&agent.id)) && tests.iter().all(|test| test.passes(&agent.labels))
+    });
+    Ok(agents)
+}
+
+/// A command never means the whole fleet because a shell variable was empty.
+pub(super) fn require(flags: &HostFlags) -> Result<Choice> {
+    match flags.is_given() {
+        true => Choice::read(flags),
+        false => Err(usage("no host was chosen").with_hint("name hosts, or give --select LABELS or --all")),
+    }
+}
+
+/// Whether the flags name one host, in a way that cannot mean more. Programs then get an object instead of a list.
+pub(super) fn is_one_name(flags: &HostFlags) -> bool {
+    matches!(&flags.host[..], [name] if !name.contains([',', '@'])) && flags.select.is_empty()
+}
+
+/// Gives the chosen hosts to a playbook's input of hosts.
+pub(super) async fn set_input(
+    client: &mut Client,
+    flags: &HostFlags,
+    manifest: &Manifest,
+    inputs: &mut Map<String, Value>,
+) -> Result<()> {
+    if !flags.is_given() {
+        return Ok(());
+    }
+    let takes_hosts = |kind: &Type| match kind {
+        Type::List(item) => matches!(**item, Type::Host),
+        kind => matches!(kind, Type::Host),
+    };
+    let mut fitting: Vec<_> = manifest
+        .inputs
+        .iter()
+        .filter(|(_, input)| takes_hosts(&input.kind))
+        .collect();
+    if fitting.len() > 1 {
+        fitting.retain(|(name, _)| *name == "hosts");
+    }
+    let [(name, input)] = fitting[..] else {
+        return Err(usage("the playbook has no single input for the chosen hosts")
+            .with_hint("give hosts with --input NAME=HOST; `cordon playbook show` shows the inputs"));
+    };
+    if inputs.contains_key(name) {
+        return Err(usage(format!(
+            "input `{name}` is given, and flags choose hosts too"
+        )));
+    }
+    let value = match (&input.kind, choose(client, flags).await?) {
+        (Type::Host, hosts) => only(hosts, &format!("input `{name}`"))?.into(),
+        (_, hosts) => hosts.into(),
+    };
+    inputs.shift_insert(0, name.clone(), value);
+    Ok(())
+}
+
+/// The one host that `what` takes.
+pub(super) fn only(hosts: Vec<String>, what: &str) -> Result<String> {
+    match <[String; 1]>::try_from(hosts) {
+        Ok([host]) => Ok(host),
+        Err(hosts) => Err(usage(format!(
+            "{what} takes one host, and {} were chosen: {}",
+            hosts.len(),
+            super::plan::named(&hosts)
+        ))),
+    }
+}
+
+/// Rewords the problems of target sets, for a playbook that the user has not written.
+pub(super) fn explain_targets(error: CliError) -> CliError {
+    let unknown = error.what.lines().find(|line| line.contains(UNKNOWN_HOST));
+    let what = match unknown.and_then(|line| line.split_once("`: ")) {
+        Some((_, why)) => why.to_owned(),
+        None if error.what.contains(EMPTY_TARGET_SET) => "there is no host".to_owned(),
+        None => return error,
+    };
+    CliError::new(exit_codes::NOT_FOUND, what)
+        .with_hint("`cordon agent list` shows the hosts in your scope and their labels")
+}
+
+/// Reads `FILE` or `FILE#COLUMN`. `-` is standard input.
+fn read(file: &str) -> Result<Vec<String>> {
+    let (path, columns) = super::inputs::file_and_column(file);
+    let text = match path {
+        "-" => CliError::decode(
+            "read the hosts in",
+            Path::new(path),
+            &lists::content(Path::new(path))?,
+        )?,
+        _ => CliError::read("read the hosts in", Path::new(path))?,
+    };
+    let names =
+        adhoc::host_file::names(&text, columns.first().map(String::as_str)).map_err(|error| CliError {
+            what: format!("cannot use {path}: {error}"),
+            ..error.into()
+        })?;
+    print_stderr(clean(&format!(
+        "Read {} from {path}",
+        plural(names.len() as u32, "host")
+    )));
+    Ok(names)
+}
+
+pub(super) fn usage(what: impl Into<String>) -> CliError {
+    CliError::new(exit_codes::USAGE, what)
+}

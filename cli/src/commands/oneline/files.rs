@@ -1,0 +1,225 @@
+//! `cat` and `get`: fetch the files that their run has collected.
+
+use std::{
+    fs::DirBuilder,
+    io::{self, Write},
+    os::unix::fs::DirBuilderExt,
+    path::{Component, Path, PathBuf},
+};
+
+use adhoc::{Row, results::Results};
+use client::Client;
+use serde_json::Value;
+
+use super::{
+    order::{CAT_BYTES_MAX, Order},
+    show,
+};
+use crate::{
+    commands::evidence,
+    error::{CliError, Result},
+    exit_codes,
+    output::{Format, Output, clean, print_stderr},
+};
+
+/// The file's name as the user typed it, if the order is for one file of one host.
+pub(super) fn single_name(order: &Order, hosts: &[String]) -> Option<PathBuf> {
+    let ([_], [path]) = (hosts, order.job.inputs.get("paths")?.as_array()?.as_slice()) else {
+        return None;
+    };
+    Path::new(path.as_str()?).file_name().map(PathBuf::from)
+}
+
+/// Refuses a destination that exists before anything is collected.
+pub(super) fn check_destination(order: &Order, hosts: &[String], to: &Path) -> Result<()> {
+    let taken = match single_name(order, hosts) {
+        Some(name) => Some(single_destination(to, &name)).filter(|path| path.exists()),
+        None => to.is_file().then(|| to.to_owned()),
+    };
+    taken.map_or(Ok(()), |path| {
+        let what = format!("{} exists; nothing is overwritten", path.display());
+        Err(CliError::new(exit_codes::REFUSED, what).with_hint("name another place with --to"))
+    })
+}
+
+pub(super) async fn cat(
+    out: Output,
+    client: &mut Client,
+    mut results: Results,
+    is_single: bool,
+) -> Result<u8> {
+    let mut is_whole = true;
+    for row in results.steps.iter_mut().flat_map(|step| &mut step.rows) {
+        let content = match read(client, row).await {
+            Ok(content) => content,
+            Err(error) => {
+                is_whole = false;
+                report(row, &error);
+                continue;
+            }
+        };
+        if row.get("changed_during_read") == Some(&Value::Bool(true)) {
+            print_stderr(clean(&format!(
+                "warning: {} changed while it was read",
+                place(row)
+            )));
+        }
+        if out.format != Format::Table {
+            row.insert("text".to_owned(), String::from_utf8_lossy(&content).into());
+            continue;
+        }
+        if !is_single {
+            out.line(&clean(&format!("==> {} <==", place(row))))?;
+        }
+        print_content(out, &content)?;
+        if (out.terminal || !is_single) && content.last().is_some_and(|last| *last != b'\n') {
+            out.line("")?;
+        }
+    }
+    if out.format != Format::Table {
+        show::print_result(out, &results)?;
+    }
+    Ok(conclude(&results, is_whole))
+}
+
+pub(super) async fn get(
+    out: Output,
+    client: &mut Client,
+    mut results: Results,
+    to: &Path,
+    single_name: Option<&Path>,
+) -> Result<u8> {
+    let mut is_whole = true;
+    for row in results.steps.iter_mut().flat_map(|step| &mut step.rows) {
+        let path = match single_name {
+            Some(name) => single_destination(to, name),
+            None => to.join(beneath(text(row, "agent"), text(row, "path"))),
+        };
+        match save(client, row, &path).await {
+            Ok(()) => drop(row.insert("saved_as".to_owned(), path.display().to_string().into())),
+            Err(error) => {
+                is_whole = false;
+                report(row, &error);
+            }
+        }
+    }
+    results.view.columns = ["agent", "path", "size_bytes", "sha256", "saved_as"]
+        .map(str::to_owned)
+        .into();
+    show::print_result(out, &results)?;
+    Ok(conclude(&results, is_whole))
+}
+
+/// The exit code. A file that is on none of the hosts is "not found", as for any other object.
+fn conclude(results: &Results, is_whole: bool) -> u8 {
+    if !is_whole {
+        show::print_problems(results);
+        return exit_codes::FAILED;
+    }
+    let code = show::conclude(results);
+    let is_absent = results.steps.iter().all(|step| step.rows.is_empty())
+        && results
+            .answers()
+            .all(|answer| !answer.gaps.is_empty() && answer.gaps.iter().all(|gap| gap.why == "not_found"));
+    if is_absent && code != exit_codes::OK {
+        exit_codes::NOT_FOUND
+    } else {
+        code
+    }
+}
+
+fn report(row: &Row, error: &CliError) {
+    print_stderr(clean(&format!(
+        "FAILED to fetch {}: {}. It is the evidence {}",
+        place(row),
+        error.what,
+        text(row, "sha256")
+    )));
+}
+
+async fn read(client: &mut Client, row: &Row) -> Result<Vec<u8>> {
+    if row.contains_key("unpacked_bytes") {
+        return Err(CliError::invalid(
+            "it is a sparse file, which is kept as a tar archive",
+        ));
+    }
+    let mut content = Vec::new();
+    let append = |data: &[u8]| {
+        content.extend_from_slice(data);
+        match content.len() as u64 > CAT_BYTES_MAX {
+            true => Err(CliError::invalid("it is larger than what was asked for")),
+            false => Ok(()),
+        }
+    };
+    client.download(text(row, "sha256"), false, append).await?;
+    Ok(content)
+}
+
+fn print_content(out: Output, content: &[u8]) -> Result<()> {
+    if out.terminal {
+        let text = String::from_utf8_lossy(content);
+        let line = |line: &str| line.split('\t').map(clean).collect::<Vec<_>>().join("\t");
+        return out.print(&text.split('\n').map(line).collect::<Vec<_>>().join("\n"));
+    }
+    let mut stdout = io::stdout().lock();
+    match stdout.write_all(content).and_then(|()| stdout.flush()) {
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(CliError::new(
+            exit_codes::OUTPUT,
+            format!("cannot write to standard output: {error}"),
+        )),
+        _ => Ok(()),
+    }
+}
+
+async fn save(client: &mut Client, row: &Row, path: &Path) -> Result<()> {
+    if let Some(folder) = path.parent() {
+        let made = DirBuilder::new().recursive(true).mode(0o700).create(folder);
+        made.map_err(|error| CliError::file("create", folder, &error))?;
+    }
+    evidence::save(client, text(row, "sha256"), path).await?;
+    if row.contains_key("unpacked_bytes") {
+        let note = format!(
+            "note: {} is a sparse file in a tar archive: `tar -xf` restores it",
+            path.display()
+        );
+        print_stderr(clean(&note));
+    }
+    Ok(())
+}
+
+/// A file named `-` must not mean standard output.
+fn single_destination(to: &Path, name: &Path) -> PathBuf {
+    match to.is_dir() || to.as_os_str().as_encoded_bytes().ends_with(b"/") {
+        true => to.join(name),
+        false => Path::new(".").join(to),
+    }
+}
+
+/// `HOST/PATH`. The host reports the path, so it must not lead out of the host's folder.
+fn beneath(agent: &str, path: &str) -> PathBuf {
+    let names = Path::new(path)
+        .components()
+        .filter(|part| matches!(part, Component::Normal(_)));
+    Path::new(agent).components().chain(names).collect()
+}
+
+fn place(row: &Row) -> String {
+    format!("{}:{}", text(row, "agent"), text(row, "path"))
+}
+
+fn text<'a>(row: &'a Row, name: &str) -> &'a str {
+    row.get(name).and_then(Value::as_str).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn saved_files_stay_in_the_folder_of_their_host() {
+        assert_eq!(
+            beneath("web-1", "/../../etc/./passwd"),
+            Path::new("web-1/etc/passwd")
+        );
+    }
+}

@@ -1,0 +1,130 @@
+//! `ps`, `ls`, `cat`, `get`, `collect`, `query`, `isolate`, `kill`, `block` and `do`: each starts an ordinary run and
+//! prints its result. `results` prints that of any run.
+
+mod files;
+mod kill;
+mod order;
+mod places;
+mod show;
+
+use std::{
+    ops::ControlFlow,
+    time::{Duration, Instant},
+};
+
+use adhoc::{
+    results::{Results, waits_only_for_offline_hosts},
+    view::View,
+};
+use client::{Client, view};
+
+pub(super) use self::order::Order;
+use super::{hosts, lists, plan, playbook, run as runs, warn, watch, with_client};
+use crate::{
+    args::{self, Global, OneLine},
+    error::Result,
+    exit_codes,
+    output::{Format, Output, clean, print_stderr},
+};
+
+/// A host that is only reconnecting has this long before a command stops waiting for it.
+const RECONNECT: Duration = Duration::from_secs(3);
+
+pub(super) fn run(out: Output, global: &Global, command: &OneLine) -> Result<u8> {
+    // Mistakes show before the cluster is asked anything.
+    let order = Order::of(command)?;
+    with_client(global, async |client| {
+        let hosts = order.choose_hosts(client).await?;
+        let order = match command {
+            OneLine::Kill(args) => Box::pin(kill::aim(out, client, args, &hosts)).await?,
+            OneLine::Get { to, .. } => {
+                files::check_destination(&order, &hosts, to)?;
+                order
+            }
+            _ => order,
+        };
+        let single_file = files::single_name(&order, &hosts);
+        let Some(results) = Box::pin(carry_out(out, client, order, hosts)).await? else {
+            return Ok(exit_codes::OK);
+        };
+        match command {
+            OneLine::Cat { .. } => files::cat(out, client, results, single_file.is_some()).await,
+            OneLine::Get { to, .. } => files::get(out, client, results, to, single_file.as_deref()).await,
+            _ => show::show(out, &results),
+        }
+    })
+}
+
+pub(super) async fn results(out: Output, client: &mut Client, mut args: args::Results) -> Result<u8> {
+    super::ids::run(client, &mut args.run).await?;
+    let run = runs::get(client, args.run).await?;
+    let results = Results::load(client, run, args.step.as_deref(), &order::view(&args.view)).await?;
+    show::show(out, &results)
+}
+
+/// Plans, confirms and starts the run of every command, and waits for its result. None: only the plan was asked for.
+async fn carry_out(
+    out: Output,
+    client: &mut Client,
+    order: Order,
+    hosts: Vec<String>,
+) -> Result<Option<Results>> {
+    let flags = order.flags.clone();
+    warn(&order.job.warnings);
+    let (yaml, inputs) = order.into_run(hosts);
+    let checked = playbook::check("the command's playbook", &yaml)?;
+    let mut request = plan::Request::new(client, yaml, checked, inputs).await?;
+    request.break_glass.clone_from(&flags.break_glass);
+    request.incident_id = super::incident::for_run(client, &flags.incident).await?;
+    lists::show(&request.notes);
+    let plan = plan::fetch(client, &request)
+        .await
+        .map_err(hosts::explain_targets)?;
+    if flags.dry_run {
+        return out.one(&request.in_words(out, &plan), &plan).map(|()| None);
+    }
+    let is_change = |step: &view::PlannedStep| !["", "observe", "collect"].contains(&step.impact.as_str());
+    let changes = plan.steps.iter().any(is_change);
+    // Reading a file of one host is as routine as listing its processes.
+    let is_grave = changes || (!plan.above_observe.is_empty() && plan.hosts_total > 1);
+    let asks = is_grave && !flags.confirm;
+    match asks || (is_grave && out.format == Format::Table) {
+        true => print_stderr(request.in_words(out, &plan).trim_end()),
+        false => warn(&plan.warnings),
+    }
+    runs::agree(&plan, flags.plan.as_deref(), asks)?;
+    let id = runs::submit(client, request, plan.plan_sha256.clone())
+        .await?
+        .run_id;
+    if is_grave {
+        print_stderr(clean(&format!("Started run {id}")));
+    }
+
+    let run = if flags.no_wait {
+        runs::get(client, id).await?
+    } else {
+        // Whether a change was made is known only when the short wait for offline hosts is over.
+        let (leaves_offline, began) = (!changes || flags.until.is_some(), Instant::now());
+        watch::wait(out, client, &id, async |client, run, _| match leaves_offline {
+            true => stop_if_only_offline(client, run, began).await,
+            false => Ok(ControlFlow::Continue(())),
+        })
+        .await?
+    };
+    let step = plan.steps.first().map(|step| step.name.as_str());
+    Ok(Some(Results::load(client, run, step, &View::default()).await?))
+}
+
+/// Ends a wait that began at this time when only offline hosts are left. The run goes on.
+pub(super) async fn stop_if_only_offline(
+    client: &mut Client,
+    run: &view::Run,
+    began: Instant,
+) -> Result<ControlFlow<()>> {
+    Ok(
+        match began.elapsed() >= RECONNECT && waits_only_for_offline_hosts(client, run).await? {
+            true => ControlFlow::Break(()),
+            false => ControlFlow::Continue(()),
+        },
+    )
+}

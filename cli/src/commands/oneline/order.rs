@@ -1,0 +1,245 @@
+//! The run that a command line asks for.
+
+use adhoc::{
+    job::{Job, WAIT_MS_DEFAULT},
+    parameters,
+    view::View,
+};
+use client::Client;
+use serde_json::{Map, Value, json};
+
+use super::{kill, places::Places};
+use crate::{
+    args::{CollectFlags, OneLine, RunFlags, ViewFlags},
+    commands::{
+        hosts::{self, Choice, usage},
+        inputs::Inputs,
+    },
+    error::Result,
+    output::moment,
+};
+
+/// The most bytes that `cat` reads of one host.
+pub(super) const CAT_BYTES_MAX: u64 = 32 << 20;
+
+/// A job, before its hosts are known.
+pub(in crate::commands) struct Order {
+    pub(super) job: Job,
+    pub(super) flags: RunFlags,
+    /// None: the coordinators carry it out.
+    pub(in crate::commands) choice: Option<Choice>,
+    /// The files that must become evidence first.
+    files: Inputs,
+}
+
+impl Order {
+    /// Checks a command line without the cluster.
+    pub(in crate::commands) fn of(command: &OneLine) -> Result<Order> {
+        match command {
+            OneLine::Ps { hosts, view, run } => {
+                Order::new(query("ps", "processes", json!({}), view)?, hosts, run)
+            }
+            OneLine::Ls {
+                places,
+                depth,
+                changed_since,
+                container,
+                view,
+                run,
+            } => {
+                let Places { hosts, paths } = Places::parse(places)?;
+                let since = changed_since.map(moment);
+                let with =
+                    json!({"paths": paths, "depth": depth, "changed_since": since, "container": container});
+                Order::new(query("ls", "files", with, view)?, &hosts, run)
+            }
+            OneLine::Query {
+                table,
+                hosts,
+                include,
+                paths,
+                depth,
+                changed_since,
+                container,
+                view,
+                run,
+            } => {
+                let with = json!({
+                    "include": include, "paths": paths, "depth": depth,
+                    "changed_since": changed_since.map(moment), "container": container,
+                });
+                Order::new(query(&format!("query-{table}"), table, with, view)?, hosts, run)
+            }
+            OneLine::Cat { places, secrets, run } => {
+                let Places { hosts, paths } = Places::parse(places)?;
+                let with =
+                    json!({"paths": paths, "max_bytes": CAT_BYTES_MAX, "secrets": secrets.then_some(true)});
+                Order::new(action("cat", "file.collect", with)?, &hosts, run)
+            }
+            OneLine::Get {
+                places, limits, run, ..
+            } => {
+                let Places { hosts, paths } = Places::parse(places)?;
+                Order::new(collect("get", json!({"paths": paths}), limits)?, &hosts, run)
+            }
+            OneLine::Collect {
+                places,
+                globs,
+                limits,
+                run,
+            } => {
+                let Places { hosts, paths } = Places::parse(places)?;
+                Order::new(
+                    collect("collect", files_and_folders(paths, globs)?, limits)?,
+                    &hosts,
+                    run,
+                )
+            }
+            OneLine::Isolate {
+                hosts,
+                ttl,
+                allow,
+                run,
+            } => {
+                // The library's playbook would find a wrong address only when the run has begun.
+                action("isolate", "host.isolate", json!({"ttl": ttl, "allow": allow}))?;
+                let mut job = Job::library("isolate")?;
+                job.set_input("reason", "no reason was given".into());
+                job.set_input("ttl", json!(ttl));
+                job.set_input("allow", json!(allow));
+                Order::new(job, hosts, run)
+            }
+            OneLine::Kill(args) => kill::outline(args),
+            OneLine::Block {
+                address,
+                hosts,
+                ttl,
+                run,
+            } => {
+                let with = json!({"address": address, "ttl": ttl, "reason": run.reason});
+                Order::new(action("block", "net.block", with)?, hosts, run)
+            }
+            OneLine::Do {
+                action,
+                hosts,
+                parameters,
+                run,
+            } => any_action(action, hosts, parameters, run),
+        }
+    }
+
+    pub(super) fn new(mut job: Job, named: &[String], flags: &RunFlags) -> Result<Order> {
+        let chosen = flags.chosen.with(named.iter().cloned());
+        let choice = if job.is_on_hosts() {
+            let mut choice = hosts::require(&chosen)?;
+            choice.is_for_good = job.is_for_good();
+            Some(choice)
+        } else if chosen.is_given() || flags.until.is_some() {
+            return Err(usage(
+                "the coordinators carry this action out, so it takes no hosts",
+            ));
+        } else {
+            None
+        };
+        job.wait_for_hosts(flags.until.unwrap_or(WAIT_MS_DEFAULT));
+        if let Some(reason) = &flags.reason {
+            job.set_input("reason", json!(reason));
+        }
+        Ok(Order {
+            job,
+            flags: flags.clone(),
+            choice,
+            files: Inputs::default(),
+        })
+    }
+
+    /// Empty for an action of the coordinators.
+    pub(in crate::commands) async fn choose_hosts(&self, client: &mut Client) -> Result<Vec<String>> {
+        match self.choice.clone() {
+            Some(choice) => choice.resolve(client).await,
+            None => Ok(Vec::new()),
+        }
+    }
+
+    /// The playbook and its inputs.
+    pub(in crate::commands) fn into_run(mut self, hosts: Vec<String>) -> (String, Inputs) {
+        if self.choice.is_some() {
+            self.job.set_hosts(hosts);
+        }
+        let yaml = self.job.yaml();
+        self.files.values = self.job.inputs;
+        (yaml, self.files)
+    }
+}
+
+pub(super) fn view(flags: &ViewFlags) -> View {
+    let trimmed = |names: &[String]| names.iter().map(|name| name.trim().to_owned()).collect();
+    View {
+        conditions: flags.conditions.clone(),
+        group_by: trimmed(&flags.group_by),
+        columns: trimmed(&flags.columns),
+    }
+}
+
+pub(super) fn action(name: &str, action: &str, with: Value) -> Result<Job> {
+    Ok(Job::action(name, parameters::action(action)?, given(with))?)
+}
+
+fn query(name: &str, table: &str, with: Value, flags: &ViewFlags) -> Result<Job> {
+    Ok(Job::query(name, table, given(with), &view(flags))?)
+}
+
+fn collect(name: &str, mut with: Value, limits: &CollectFlags) -> Result<Job> {
+    with["max_bytes"] = json!(limits.max_size);
+    with["max_files"] = json!(catalogue::schema::LISTING_LENGTH_MAX);
+    with["secrets"] = json!(limits.secrets.then_some(true));
+    action(name, "file.collect", with)
+}
+
+fn files_and_folders(paths: Vec<String>, globs: &[String]) -> Result<Value> {
+    let (roots, files): (Vec<_>, Vec<_>) = paths.into_iter().partition(|path| path.ends_with('/'));
+    match (roots.is_empty(), globs.is_empty()) {
+        (true, false) => {
+            Err(usage("`--glob` chooses files in folders").with_hint("end a folder's path with `/`"))
+        }
+        (false, true) => Ok(json!({"paths": files, "roots": roots, "globs": ["**"]})),
+        _ => Ok(json!({"paths": files, "roots": roots, "globs": globs})),
+    }
+}
+
+fn any_action(name: &str, named: &[String], words: &[String], flags: &RunFlags) -> Result<Order> {
+    let action = parameters::action(name)?;
+    let hint = format!("write `cordon do {name} HOST -- KEY=VALUE`");
+    if let Some(word) = named
+        .iter()
+        .find(|word| word.contains('=') && !word.starts_with('@'))
+    {
+        return Err(usage(format!("`{word}` is not a host")).with_hint(hint));
+    }
+    let mut pairs = Vec::new();
+    for word in words {
+        let pair = word.split_once('=').filter(|(key, _)| !key.starts_with('-'));
+        let wrong = || {
+            usage(format!("`{word}` is not KEY=VALUE")).with_hint(format!("{hint}, with flags before `--`"))
+        };
+        pairs.push(pair.ok_or_else(wrong)?);
+    }
+    if flags.reason.is_some() && pairs.iter().any(|(key, _)| *key == "reason") {
+        return Err(usage("both `--reason` and `reason=` are given").with_hint("give one of them"));
+    }
+    let files = Inputs::of_action(action.name, parameters::parse(action, &pairs)?)?;
+    let job = Job::action(&format!("do-{name}"), action, files.values.clone())?;
+    Ok(Order {
+        files,
+        ..Order::new(job, named, flags)?
+    })
+}
+
+/// The parameters without those of flags that were not given.
+fn given(with: Value) -> Map<String, Value> {
+    let Value::Object(mut with) = with else {
+        return Map::new();
+    };
+    with.retain(|_, value| !value.is_null() && !value.as_array().is_some_and(Vec::is_empty));
+    with
+}

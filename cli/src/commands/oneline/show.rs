@@ -1,0 +1,330 @@
+//! Prints a result: the rows on standard output, and on standard error what is missing and the verdict.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use adhoc::{
+    Row,
+    columns::{AGENT, Columns},
+    results::{Answer, Outcome, Results, StepResult, Verdict},
+    view::{Group, View, group},
+};
+use serde_json::Value;
+
+use crate::{
+    commands::{plan::named, run::rollback_text},
+    error::Result,
+    exit_codes,
+    output::{
+        Format, Output, clean,
+        column::{self, Column},
+        moment, plural, print_stderr,
+    },
+};
+
+const PROBLEMS_SHOWN_MAX: usize = 50;
+
+client::view! {
+    struct Document(results: &Results) {
+        run_id: String = results.run.id.clone(),
+        status: String = results.run.status.clone(),
+        verdict: Verdict = results.verdict(),
+        rows: Vec<Row> = rows(results),
+        groups: Vec<Group> = groups(results),
+        tasks: Vec<Answer> = results.answers().cloned().collect(),
+        gaps: Vec<String>,
+    }
+}
+
+/// Prints all of a result, and returns the exit code.
+pub(super) fn show(out: Output, results: &Results) -> Result<u8> {
+    print_result(out, results)?;
+    Ok(conclude(results))
+}
+
+pub(super) fn print_result(out: Output, results: &Results) -> Result<()> {
+    match out.format {
+        Format::Json => out.one("", &Document::new(results)),
+        Format::Jsonl if results.view.group_by.is_empty() => out.many(&rows(results)),
+        Format::Jsonl => out.many(&groups(results)),
+        Format::Csv => out.print(&csv(out, results)),
+        Format::Table => {
+            let parts = results
+                .steps
+                .iter()
+                .flat_map(|step| step_text(out, results, step));
+            out.print(&parts.collect::<Vec<_>>().join("\n"))
+        }
+    }
+}
+
+/// The rows for programs. Those of several steps name their step.
+fn rows(results: &Results) -> Vec<Row> {
+    let View {
+        group_by, columns, ..
+    } = &results.view;
+    let mut rows = Vec::new();
+    for step in results.steps.iter().filter(|_| group_by.is_empty()) {
+        for mut row in step.rows.iter().cloned() {
+            row.retain(|name, _| columns.is_empty() || columns.contains(name));
+            if results.steps.len() > 1 {
+                row.shift_insert(0, "step".to_owned(), step.name.clone().into());
+            }
+            rows.push(row);
+        }
+    }
+    rows
+}
+
+fn groups(results: &Results) -> Vec<Group> {
+    let by = &results.view.group_by;
+    let steps = results.steps.iter().filter(|_| !by.is_empty());
+    steps.flat_map(|step| group(&step.rows, by)).collect()
+}
+
+/// One table with every column.
+fn csv(out: Output, results: &Results) -> String {
+    let View {
+        group_by, columns, ..
+    } = &results.view;
+    if !group_by.is_empty() {
+        return group_table(out, &groups(results), group_by);
+    }
+    let rows = rows(results);
+    let mut all = match &results.steps[..] {
+        [step] => step.columns.clone(),
+        _ => Columns::default(),
+    };
+    all.extend_from(&rows);
+    match columns.is_empty() {
+        true => table(out, &all.shown(&rows, true), &rows),
+        false => table(out, columns, &rows),
+    }
+}
+
+/// The tables of a step, and the texts that have several lines.
+fn step_text(out: Output, results: &Results, step: &StepResult) -> Vec<String> {
+    let View {
+        group_by, columns, ..
+    } = &results.view;
+    let mut parts = Vec::new();
+    if !step.rows.is_empty() {
+        parts.push(match (group_by.is_empty(), columns.is_empty()) {
+            (false, _) => group_table(out, &group(&step.rows, group_by), group_by),
+            (true, false) => table(out, columns, &step.rows),
+            (true, true) => rows_text(out, step),
+        });
+    }
+    for (name, rows) in step.details() {
+        let mut columns = Columns::default();
+        columns.extend_from(&rows);
+        parts.push(format!(
+            "{}:\n{}",
+            clean(&name),
+            table(out, &columns.shown(&rows, true), &rows)
+        ));
+    }
+    if let Some(first) = parts.first_mut().filter(|_| results.steps.len() > 1) {
+        let heading = format!("Step {} {}", step.name, step.action);
+        first.insert_str(0, &format!("{}\n", clean(heading.trim_end())));
+    }
+    parts
+}
+
+/// The output of a program is unreadable in a cell, so it stands below the table.
+fn rows_text(out: Output, step: &StepResult) -> String {
+    let is_block = |name: &String| ["stdout", "stderr"].contains(&name.as_str());
+    let (blocks, columns): (Vec<_>, Vec<_>) = step
+        .columns
+        .shown(&step.rows, out.wide)
+        .into_iter()
+        .partition(is_block);
+    let mut text = table(out, &columns, &step.rows);
+    for row in &step.rows {
+        for name in &blocks {
+            let content = cell(name, row.get(name));
+            if !content.is_empty() {
+                text += &format!("\n{name} of {}:\n", clean(&cell(AGENT, row.get(AGENT))));
+                text.extend(
+                    content
+                        .lines()
+                        .map(|line| format!("  {}\n", clean(&line.replace('\t', "    ")))),
+                );
+            }
+        }
+    }
+    text
+}
+
+fn table(out: Output, columns: &[String], rows: &[Row]) -> String {
+    let cells = |row: &Row| columns.iter().map(|name| cell(name, row.get(name))).collect();
+    let names: Vec<Column<'_>> = columns.iter().map(|name| heading(name)).collect();
+    out.table(&names, &rows.iter().map(cells).collect::<Vec<Vec<String>>>())
+}
+
+/// What people type into the next command is never cut.
+fn heading(name: &str) -> Column<'_> {
+    match name {
+        AGENT | "pid" | "port" => column::name(name),
+        _ if name.ends_with("sha256") => column::id(name),
+        _ if name.ends_with("_ms") => column::time(name),
+        _ => column::text(name),
+    }
+}
+
+fn group_table(out: Output, groups: &[Group], by: &[String]) -> String {
+    let counts = ["hosts", "rows"].map(column::name);
+    let names = counts.into_iter().chain(by.iter().map(|name| heading(name)));
+    let names = names.chain([column::text("on")]);
+    let cells = |group: &Group| {
+        let counts = [group.agents.len(), group.rows].map(|count| count.to_string());
+        let values = by.iter().map(|name| cell(name, group.values.get(name)));
+        let hosts = Vec::from_iter(group.agents.iter().map(String::as_str));
+        let hosts = match out.format == Format::Csv || out.wide {
+            true => hosts.join(", "),
+            false => named(&hosts),
+        };
+        counts.into_iter().chain(values).chain([hosts]).collect()
+    };
+    out.table(
+        &Vec::from_iter(names),
+        &groups.iter().map(cells).collect::<Vec<Vec<String>>>(),
+    )
+}
+
+/// A value as text, not yet escaped.
+pub(super) fn cell(name: &str, value: Option<&Value>) -> String {
+    match value {
+        None | Some(Value::Null) => String::new(),
+        Some(Value::String(text)) => text.clone(),
+        Some(Value::Array(items)) => Vec::from_iter(items.iter().map(|item| cell("", Some(item)))).join(" "),
+        Some(value) => match value.as_u64() {
+            Some(at_ms) if name.ends_with("_ms") => moment(at_ms),
+            _ => value.to_string(),
+        },
+    }
+}
+
+/// Prints what is missing and the verdict, and returns the exit code.
+pub(super) fn conclude(results: &Results) -> u8 {
+    print_problems(results);
+    let (run, verdict) = (&results.run, results.verdict());
+    let mut lines = Vec::new();
+    if run.ended_at_ms == 0 {
+        lines.push(format!(
+            "The run goes on. For later answers: cordon results {}",
+            run.id
+        ));
+    } else if run.rollback.is_empty() && can_be_undone(results) {
+        lines.push(format!("To undo it: cordon run rollback {} --reason ...", run.id));
+    }
+    let is_unexplained = results.answers().all(|answer| answer.outcome >= Outcome::Partial);
+    if verdict == Verdict::Failed && is_unexplained {
+        lines.push(format!("The run ended as {}: {}", run.status, run.reason));
+    }
+    lines.push(format!(
+        "{} (run {}{})",
+        summary(results),
+        run.id,
+        rollback_text(run)
+    ));
+    lines.iter().for_each(|line| print_stderr(clean(line)));
+    match verdict {
+        Verdict::Complete => exit_codes::OK,
+        Verdict::Incomplete => exit_codes::INCOMPLETE,
+        Verdict::Failed => exit_codes::FAILED,
+    }
+}
+
+fn can_be_undone(results: &Results) -> bool {
+    results.steps.iter().any(|step| {
+        let was_done = |answer: &Answer| {
+            matches!(
+                answer.outcome,
+                Outcome::Done | Outcome::Partial | Outcome::Unknown
+            )
+        };
+        catalogue::find(&step.action).is_some_and(|action| action.inverse.is_some())
+            && step.answers.iter().any(was_done)
+    })
+}
+
+/// A host counts only if none of its tasks is open or went wrong.
+fn summary(results: &Results) -> String {
+    let mut worst: BTreeMap<&str, Outcome> = BTreeMap::new();
+    for answer in results.answers().filter(|answer| !answer.agent_id.is_empty()) {
+        let outcome = worst.entry(&answer.agent_id).or_insert(answer.outcome);
+        *outcome = answer.outcome.min(*outcome);
+    }
+    let answered = worst
+        .values()
+        .filter(|outcome| matches!(outcome, Outcome::Done | Outcome::Partial));
+    let hosts = format!("{} of {}", answered.count(), plural(worst.len() as u32, "host"));
+    let rows = results.steps.iter().map(|step| step.rows.len()).sum::<usize>();
+    let rows = match &results.view.conditions[..] {
+        [] => plural(rows as u32, "row"),
+        conditions => format!(
+            "{} with `{}`",
+            plural(rows as u32, "row"),
+            conditions.join("` and `")
+        ),
+    };
+    let is_change = results.answers().any(|answer| answer.is_change);
+    let counts = match (is_change, worst.is_empty()) {
+        (true, false) => format!("succeeded on {hosts}"),
+        (false, false) => format!("{rows} from {hosts}"),
+        (_, true) => rows,
+    };
+    match results.verdict() {
+        Verdict::Complete if is_change => format!("Done: {counts}"),
+        Verdict::Complete => counts,
+        Verdict::Incomplete => format!("INCOMPLETE: {counts}"),
+        Verdict::Failed => format!("FAILED: {counts}"),
+    }
+}
+
+/// One line for all hosts with the same problem, the gravest first.
+pub(super) fn print_problems(results: &Results) {
+    let mut problems: BTreeMap<(Outcome, String), BTreeSet<&str>> = BTreeMap::new();
+    for answer in results.answers() {
+        let mut by_reason: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for gap in &answer.gaps {
+            let places = by_reason.entry(&gap.why).or_default();
+            places.extend(Some(gap.place.as_str()).filter(|place| !place.is_empty()));
+        }
+        let gaps = by_reason.iter().map(|(why, places)| match places.is_empty() {
+            true => (Outcome::Partial, (*why).to_owned()),
+            false => (Outcome::Partial, format!("{}: {why}", named(places))),
+        });
+        // The gaps say better why an answer is partial.
+        let is_said =
+            answer.problem.is_empty() || (answer.outcome == Outcome::Partial && !answer.gaps.is_empty());
+        for (outcome, mut why) in gaps.chain((!is_said).then(|| (answer.outcome, answer.problem.clone()))) {
+            if results.steps.len() > 1 {
+                why = format!("step {}: {why}", answer.step);
+            }
+            let host = if answer.agent_id.is_empty() {
+                "the coordinator"
+            } else {
+                &answer.agent_id
+            };
+            problems.entry((outcome, why)).or_default().insert(host);
+        }
+    }
+    for ((outcome, why), hosts) in problems.iter().take(PROBLEMS_SHOWN_MAX) {
+        let label = match outcome {
+            Outcome::Unknown => "MAY OR MAY NOT BE DONE on",
+            Outcome::Failed => "FAILED on",
+            Outcome::Silent => "NO ANSWER from",
+            Outcome::Pending => "NO ANSWER YET from",
+            Outcome::Partial | Outcome::Done | Outcome::Skipped => "GAP on",
+        };
+        let hosts = named(&Vec::from_iter(hosts.iter().copied()));
+        print_stderr(clean(&format!("{label} {hosts}: {why}")));
+    }
+    if let more @ 1.. = problems.len().saturating_sub(PROBLEMS_SHOWN_MAX) {
+        print_stderr(format_args!("and {more} more; -o json lists them"));
+    }
+    for gap in &results.gaps {
+        print_stderr(clean(&format!("GAP: {gap}")));
+    }
+}

@@ -1,0 +1,47 @@
+//! Finds the values that a condition requires of its names, so that a sender can leave out what cannot fit.
+
+use std::collections::BTreeMap;
+
+use cel::common::ast::{Expr, IdedExpr, LiteralValue, operators};
+use serde_json::Value;
+
+use super::program::Parsed;
+
+/// The names of which each must have one of its values for the condition to hold. It may require more than this.
+pub fn required_values(parsed: &Parsed) -> BTreeMap<String, Vec<Value>> {
+    let (mut required, mut nodes) = (BTreeMap::new(), vec![parsed.program.expression()]);
+    while let Some(node) = nodes.pop() {
+        // A typed value also equals its other spellings.
+        let (Expr::Call(call), false) = (&node.expr, parsed.typed.contains_key(&node.id)) else {
+            continue;
+        };
+        match (call.func_name.as_str(), call.args.as_slice()) {
+            (operators::LOGICAL_AND, parts) => nodes.extend(parts),
+            (operators::EQUALS, [left, right]) => {
+                required.extend(one_of(left, std::slice::from_ref(right)));
+                required.extend(one_of(right, std::slice::from_ref(left)));
+            }
+            (operators::IN, [name, list]) => {
+                if let Expr::List(list) = &list.expr {
+                    required.extend(one_of(name, &list.elements));
+                }
+            }
+            _ => {}
+        }
+    }
+    required
+}
+
+fn one_of(name: &IdedExpr, values: &[IdedExpr]) -> Option<(String, Vec<Value>)> {
+    let Expr::Ident(name) = &name.expr else {
+        return None;
+    };
+    let literal = |node: &IdedExpr| match &node.expr {
+        Expr::Literal(LiteralValue::String(text)) => Some(Value::from(text.inner())),
+        Expr::Literal(LiteralValue::Int(number)) => Some(Value::from(*number.inner())),
+        Expr::Literal(LiteralValue::Boolean(flag)) => Some(Value::from(*flag.inner())),
+        _ => None,
+    };
+    let values: Vec<Value> = values.iter().map(literal).collect::<Option<_>>()?;
+    (!values.is_empty()).then(|| (name.clone(), values))
+}

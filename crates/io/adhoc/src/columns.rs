@@ -1,0 +1,155 @@
+//! The columns of an action's rows.
+
+use catalogue::{
+    Action,
+    table::{Kind, Table},
+};
+use client::{ErrorKind, Result};
+use expr::nearest;
+use serde_json::{Value, json};
+
+use crate::{Row, invalid, output, refusal};
+
+/// The column that Cordon adds to each row: the id of its host.
+pub const AGENT: &str = "agent";
+
+/// The columns that rows may have, in the order in which they are shown.
+#[derive(Clone, Debug)]
+pub struct Columns(Vec<Column>);
+
+#[derive(Clone, Debug)]
+struct Column {
+    name: String,
+    schema: Value,
+    is_default: bool,
+}
+
+/// Finds a table of `host.query`.
+///
+/// # Errors
+/// There is none of this name.
+pub fn table(name: &str) -> Result<&'static Table> {
+    catalogue::table::find(name).ok_or_else(|| {
+        let hint = nearest::hint(name, catalogue::table::all().iter().map(|table| table.name));
+        refusal(ErrorKind::NotFound, format!("there is no table `{name}`"), hint)
+    })
+}
+
+/// The value of `include` without which a column stays empty.
+pub fn include_for(table: &Table, column: &str) -> Option<&'static str> {
+    let wanted = if column.ends_with("sha256") {
+        "hash"
+    } else {
+        column
+    };
+    let mut offered = catalogue::query::INCLUDE.iter().copied();
+    offered.find(|include| *include == wanted && table.takes.contains(include))
+}
+
+impl Columns {
+    /// The columns of a host's table. Those that were read on request are shown by default.
+    pub fn of_table(table: &Table, included: &[Value]) -> Columns {
+        Columns::with_agent(table.columns.iter().map(|column| {
+            let include = include_for(table, column.name);
+            Column {
+                name: column.name.to_owned(),
+                schema: match column.kind {
+                    Kind::Text => json!({"type": "string"}),
+                    Kind::Int => json!({"type": "integer"}),
+                    Kind::Bool => json!({"type": "boolean"}),
+                    Kind::List => json!({"type": "array", "items": {"type": "string"}}),
+                },
+                is_default: column.is_default || included.iter().any(|one| one.as_str() == include),
+            }
+        }))
+    }
+
+    /// The fields of an action's list, or of its output if it has no such list.
+    pub fn of_action(action: &Action) -> Columns {
+        let schema = action.output_schema();
+        let row = output::row_list(action).map_or(schema, |list| &schema["properties"][list]["items"]);
+        let fields = row["properties"].as_object().into_iter().flatten();
+        Columns::with_agent(fields.map(|(name, schema)| Column {
+            name: name.clone(),
+            schema: schema.clone(),
+            is_default: true,
+        }))
+    }
+
+    /// Adds the fields that only these rows show, for outputs without a closed schema.
+    pub fn extend_from(&mut self, rows: &[Row]) {
+        for name in rows.iter().flat_map(Row::keys) {
+            if self.schema(name).is_none() {
+                self.0.push(Column {
+                    name: name.clone(),
+                    schema: json!({}),
+                    is_default: true,
+                });
+            }
+        }
+    }
+
+    /// The columns that some row has: the default ones, or with `is_wide` all.
+    pub fn shown(&self, rows: &[Row], is_wide: bool) -> Vec<String> {
+        let is_used = |name: &String| rows.is_empty() || rows.iter().any(|row| row.contains_key(name));
+        let wanted = self.0.iter().filter(|column| is_wide || column.is_default);
+        wanted.map(|column| column.name.clone()).filter(is_used).collect()
+    }
+
+    pub(crate) fn schema(&self, name: &str) -> Option<&Value> {
+        let found = self.0.iter().find(|column| column.name == name);
+        found.map(|column| &column.schema)
+    }
+
+    pub(crate) fn check(&self, name: &str) -> Result<()> {
+        if self.schema(name).is_some() {
+            return Ok(());
+        }
+        let hint = nearest::hint(name, self.0.iter().map(|column| column.name.as_str()));
+        Err(invalid(format!("there is no column `{name}`"), hint))
+    }
+
+    fn with_agent(columns: impl Iterator<Item = Column>) -> Columns {
+        let agent = Column {
+            name: AGENT.to_owned(),
+            schema: json!({"type": "string"}),
+            is_default: true,
+        };
+        Columns(std::iter::once(agent).chain(columns).collect())
+    }
+}
+
+impl Default for Columns {
+    fn default() -> Columns {
+        Columns::with_agent(std::iter::empty())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tables_leave_the_name_of_the_added_column_free() {
+        assert!(
+            catalogue::table::all()
+                .iter()
+                .all(|table| table.column(AGENT).is_none())
+        );
+    }
+
+    /// Otherwise a condition on such a column would find nothing, because hosts were not asked for it.
+    #[test]
+    fn every_include_of_a_table_is_known_by_its_column() {
+        for table in catalogue::table::all() {
+            for include in catalogue::query::INCLUDE
+                .iter()
+                .filter(|one| table.takes.contains(one))
+            {
+                let is_its =
+                    |column: &catalogue::table::Column| include_for(table, column.name) == Some(include);
+                assert!(table.columns.iter().any(is_its), "{}: {include}", table.name);
+            }
+        }
+    }
+}

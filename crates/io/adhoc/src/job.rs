@@ -1,0 +1,301 @@
+//! The playbook and inputs of a run: one action, or a playbook of the library.
+
+use catalogue::{Action, CONNECTION, Impact, RunsOn, format_duration, parse_duration};
+use client::{ErrorKind, Result};
+use serde_json::{Map, Value, json};
+
+use crate::{
+    columns::{self, Columns},
+    parameters::{self, misfit},
+    refusal,
+    view::{Filter, View},
+};
+
+/// How long a job waits for an offline host, unless it is told otherwise.
+pub const WAIT_MS_DEFAULT: u64 = 60_000;
+/// The name of a job's target set.
+pub const TARGETS: &str = "all";
+/// The input that keeps a query's [`View`], so that its result reads the same later.
+pub(crate) const VIEW_INPUT: &str = "view";
+/// The planner reads these before the run, to know where a step runs and how grave it is.
+const LITERAL: [&str; 2] = [CONNECTION, "method"];
+
+/// A run that can be planned and started.
+#[derive(Clone, Debug)]
+pub struct Job {
+    playbook: Value,
+    pub inputs: Map<String, Value>,
+    /// Notes on values that were given defanged.
+    pub warnings: Vec<String>,
+}
+
+impl Job {
+    /// One action. `name` is the playbook's, as lists of runs show it.
+    ///
+    /// # Errors
+    /// The parameters do not fit the action.
+    pub fn action(name: &str, action: &Action, given: Map<String, Value>) -> Result<Job> {
+        let given = Value::Object(given);
+        let mut with = given.clone();
+        catalogue::canonical(action.parameters_schema(), &mut with);
+        let mut findings = action.check_parameters(&with);
+        findings.extend(misplaced(action, &with));
+        if !findings.is_empty() {
+            return Err(misfit(action, &findings.join("; ")));
+        }
+        let mut job = Job::unchecked(name, action, &with);
+        let refanged = values::summarize_refanged(&values::refanged_texts(&given, &with));
+        job.warnings
+            .extend(refanged.map(|summary| format!("a value is {summary}")));
+        Ok(job)
+    }
+
+    /// `host.query`, with the costly columns that the view reads. Hosts leave out rows that cannot fit it.
+    ///
+    /// # Errors
+    /// An unknown table or column, a wrong condition, or parameters that the table does not take.
+    pub fn query(name: &str, table: &str, mut given: Map<String, Value>, view: &View) -> Result<Job> {
+        let table = columns::table(table)?;
+        let filter = Filter::new(view, &Columns::of_table(table, &[]))?;
+        let asked = given.get("include").and_then(Value::as_array);
+        let mut include = asked.cloned().unwrap_or_default();
+        for needed in filter
+            .columns()
+            .filter_map(|name| columns::include_for(table, name))
+        {
+            if !include.iter().any(|asked| asked == needed) {
+                include.push(needed.into());
+            }
+        }
+        let mut equals = filter.required_values();
+        equals.retain(|name, _| table.column(name).is_some());
+        given.insert("table".into(), table.name.into());
+        if !include.is_empty() {
+            given.insert("include".into(), include.into());
+        }
+        if !equals.is_empty() {
+            given.insert("equals".into(), json!(equals));
+        }
+        let mut job = Job::action(name, parameters::action("host.query")?, given)?;
+        if *view != View::default() {
+            job.set_input(VIEW_INPUT, json!(view));
+        }
+        Ok(job)
+    }
+
+    /// A playbook of the library whose steps act on the set [`TARGETS`].
+    ///
+    /// # Errors
+    /// There is no such playbook.
+    pub fn library(name: &str) -> Result<Job> {
+        let tree = playbook::library::find(name).and_then(|text| expr::yaml::read(text).ok());
+        let tree = tree.ok_or_else(|| {
+            let what = format!("there is no `{name}` in the library");
+            refusal(
+                ErrorKind::NotFound,
+                what,
+                "`cordon playbook list` names its playbooks",
+            )
+        })?;
+        Ok(Job {
+            playbook: tree.to_json(),
+            inputs: Map::new(),
+            warnings: Vec::new(),
+        })
+    }
+
+    /// Whether it needs hosts. Otherwise the coordinators carry it out.
+    pub fn is_on_hosts(&self) -> bool {
+        self.playbook.get("targets").is_some()
+    }
+
+    /// Whether it does something that cannot be undone.
+    pub fn is_for_good(&self) -> bool {
+        let steps = self.playbook["steps"].as_object().into_iter().flatten();
+        let mut actions = steps.filter_map(|(_, step)| catalogue::find(step["do"].as_str()?));
+        actions.any(|action| action.impact >= Impact::Destroy)
+    }
+
+    /// Makes exactly these hosts the targets. The cluster refuses one that is unknown or outside the scope.
+    pub fn set_hosts(&mut self, hosts: Vec<String>) {
+        self.playbook["inputs"]["hosts"] = json!({"type": "list<host>", "min": 1, "distinct": true});
+        self.playbook["targets"] = json!({TARGETS: {"hosts": "${inputs.hosts}"}});
+        self.inputs.insert("hosts".into(), hosts.into());
+    }
+
+    /// Sets an input, and declares it if the playbook does not.
+    pub fn set_input(&mut self, name: &str, value: Value) {
+        if self.playbook["inputs"].get(name).is_none() {
+            let kind = if value.is_string() { "string" } else { "json" };
+            self.playbook["inputs"][name] = json!({"type": kind});
+        }
+        self.inputs.insert(name.to_owned(), value);
+    }
+
+    /// Lets each task wait this long for its host. The limits that include the wait grow by it.
+    pub fn wait_for_hosts(&mut self, ms: u64) {
+        let extend = |limit: Option<&mut Value>| {
+            if let Some(limit) = limit
+                && let Some(before) = limit.as_str().and_then(|text| parse_duration(text).ok())
+            {
+                *limit = format_duration(before.saturating_add(ms)).into();
+            }
+        };
+        extend(self.playbook.pointer_mut("/limits/timeout"));
+        let steps = self.playbook["steps"].as_object_mut().into_iter().flatten();
+        for (_, step) in steps.filter(|(_, step)| step.get("targets").is_some()) {
+            step["timeout"]["queue"] = format_duration(ms).into();
+            extend(step.pointer_mut("/timeout/total"));
+        }
+    }
+
+    /// The playbook's text. JSON is YAML.
+    pub fn yaml(&self) -> String {
+        values::escape::json(&format!("{:#}", self.playbook))
+    }
+
+    fn unchecked(name: &str, action: &Action, with: &Value) -> Job {
+        let name = name.replace(['.', '_'], "-");
+        let mut job = Job {
+            playbook: json!({"playbook": name, "version": 1}),
+            inputs: Map::new(),
+            warnings: Vec::new(),
+        };
+        job.playbook["inputs"] = json!({});
+        let mut step = json!({"do": action.name, "with": {}});
+        for (key, value) in with.as_object().into_iter().flatten() {
+            let is_condition =
+                catalogue::schema::is_condition(&action.parameters_schema()["properties"][key]);
+            step["with"][key] = match value.as_str() {
+                Some(text) if is_condition || LITERAL.contains(&key.as_str()) => {
+                    text.replace("${", "$${").into()
+                }
+                _ => {
+                    job.set_input(key, value.clone());
+                    format!("${{inputs.{key}}}").into()
+                }
+            };
+        }
+        if !action.is_call(with.get(CONNECTION).is_some()) {
+            job.set_hosts(Vec::new());
+            step["targets"] = TARGETS.into();
+            // One host's failure must not keep the others from being asked.
+            step["strategy"] = json!({"fail_when": "ok + failed + unknown == total && ok < total"});
+            step["timeout"] = json!({"queue": format_duration(WAIT_MS_DEFAULT)});
+            if action.impact <= Impact::Collect {
+                step["timeout"]["heartbeat"] = "1m".into();
+                step["retry"] = json!({"max": 2, "initial": "1s", "when": "error.code == \"interrupted\""});
+            }
+        }
+        job.playbook["steps"] = json!({action.name.replace('.', "_"): step});
+        job
+    }
+}
+
+/// The parameters that do not fit the place where the action will run.
+fn misplaced(action: &Action, with: &Value) -> Vec<String> {
+    let (placement, here) = match (action.runs_on, with.get(CONNECTION)) {
+        (RunsOn::Either, Some(_)) => (action.over_connection(), "over a connection"),
+        (RunsOn::Either, None) => (action.on_hosts(), "on hosts"),
+        _ => return Vec::new(),
+    };
+    let missing = placement.required.iter().filter(|name| with.get(name).is_none());
+    let refused = placement.refused.iter().filter(|name| with.get(name).is_some());
+    missing
+        .map(|name| format!("`{name}` is missing"))
+        .chain(refused.map(|name| format!("`{name}` does not apply {here}")))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use playbook::manifest::{Kind, Manifest, Template};
+
+    use super::*;
+
+    fn compile(job: &Job) -> Manifest {
+        let compiled =
+            playbook::compile(&job.yaml()).unwrap_or_else(|problems| panic!("{problems}\n{}", job.yaml()));
+        let warnings: Vec<_> = compiled.warnings.iter().map(playbook::Problem::in_line).collect();
+        assert!(warnings.is_empty(), "{warnings:?}\n{}", job.yaml());
+        compiled.manifest
+    }
+
+    fn job(name: &str, with: Value) -> Result<Job> {
+        Job::action(
+            "test",
+            parameters::action(name)?,
+            with.as_object().unwrap().clone(),
+        )
+    }
+
+    #[test]
+    fn job_compiles_for_every_action_with_every_parameter() {
+        for action in catalogue::all() {
+            let places = match action.runs_on {
+                RunsOn::Either => vec![action.on_hosts().refused, action.over_connection().refused],
+                _ => vec![&[][..]],
+            };
+            for refused in places {
+                let mut with = json!({});
+                for parameter in action.parameters() {
+                    let name = parameter.name.as_str();
+                    if !refused.contains(&name) {
+                        with[name] = match name {
+                            CONNECTION => "other".into(),
+                            "method" => "GET".into(),
+                            "where" => "true".into(),
+                            _ => json!({}),
+                        };
+                    }
+                }
+                compile(&Job::unchecked(action.name, action, &with));
+            }
+        }
+    }
+
+    #[test]
+    fn job_never_reads_a_value_as_an_expression() {
+        let path = "/tmp/${run.id} \u{85}\"";
+        let hash = job("file.hash", json!({"paths": [path]})).unwrap();
+        assert!(!hash.yaml().contains("run.id"));
+        assert_eq!(hash.inputs["paths"], json!([path]));
+
+        let condition = "event.message == '${run.id} $${x} \u{85}'";
+        let with = json!({"class": "authentication", "where": condition, "within": "1h"});
+        let manifest = compile(&Job::unchecked(
+            "test",
+            parameters::action("events.search").unwrap(),
+            &with,
+        ));
+        let Kind::Do { with, .. } = &manifest.steps[0].kind else {
+            panic!("the step is an action");
+        };
+        assert_eq!(with["where"], Template::Literal(condition.into()));
+    }
+
+    #[test]
+    fn job_refuses_parameters_of_the_other_place() {
+        let error = job("host.isolate", json!({"device": "a"})).unwrap_err().message;
+        assert!(
+            error.contains("`ttl` is missing; `device` does not apply on hosts"),
+            "{error}"
+        );
+        let call = job("host.isolate", json!({"connection": "edr", "device": "a"})).unwrap();
+        assert!(!call.is_on_hosts());
+    }
+
+    #[test]
+    fn job_waits_for_hosts_within_longer_limits() {
+        for name in ["hunt", "isolate"] {
+            let mut job = Job::library(name).unwrap();
+            job.set_hosts(vec!["web-1".into()]);
+            job.wait_for_hosts(7 * 86_400_000);
+            let manifest = compile(&job);
+            let timeout = &manifest.steps[0].timeout;
+            assert_eq!(timeout.queue_ms, Some(7 * 86_400_000));
+            assert!(manifest.limits.timeout_ms > timeout.queue_ms);
+            assert!(timeout.total_ms.is_none() || timeout.total_ms > timeout.queue_ms);
+        }
+    }
+}

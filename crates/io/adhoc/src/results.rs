@@ -1,0 +1,450 @@
+//! What the tasks of a run answered, and who did not answer.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use catalogue::{Action, table::Table};
+use client::{
+    Api, Client, ErrorKind, Result,
+    view::{Run, Step, Task},
+};
+use expr::nearest;
+use proto::v1::ListTasksRequest;
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::{
+    Row,
+    columns::{self, Columns},
+    hosts, invalid,
+    job::VIEW_INPUT,
+    output::{self, Gap},
+    refusal,
+    view::{Filter, View},
+};
+
+/// The most rows of a step that are kept in memory. Further ones are a gap.
+pub const RESULT_ROWS_MAX: usize = 1_000_000;
+/// Tasks per page.
+const PAGE: u32 = 200;
+
+/// The result of a run so far.
+#[derive(Debug)]
+pub struct Results {
+    pub run: Run,
+    /// The view that was applied, with the one that the run was started with.
+    pub view: View,
+    pub steps: Vec<StepResult>,
+    /// What is missing besides the answers of tasks, in sentences.
+    pub gaps: Vec<String>,
+}
+
+/// The result of one step.
+#[derive(Debug)]
+pub struct StepResult {
+    pub name: String,
+    pub action: String,
+    pub columns: Columns,
+    /// The rows of all answers that fit the view.
+    pub rows: Vec<Row>,
+    pub answers: Vec<Answer>,
+}
+
+/// What became of one task.
+#[derive(Clone, Debug, Serialize)]
+pub struct Answer {
+    pub step: String,
+    pub item: u32,
+    /// Empty: the coordinators had the task.
+    pub agent_id: String,
+    pub outcome: Outcome,
+    /// Why it is not done. Empty if it is.
+    pub problem: String,
+    pub gaps: Vec<Gap>,
+    /// The output, without the list that became rows.
+    pub output: Value,
+    /// Whether the task does more than read.
+    #[serde(skip)]
+    pub is_change: bool,
+}
+
+/// The state of a task, as far as it matters for the result.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Outcome {
+    /// Nobody knows whether it was done.
+    Unknown,
+    Failed,
+    /// It ended without an answer.
+    Silent,
+    /// It may still answer.
+    Pending,
+    /// It answered, with gaps.
+    Partial,
+    Done,
+    /// The playbook left it out.
+    Skipped,
+}
+
+/// How far a result can be trusted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Verdict {
+    Complete,
+    /// An answer has gaps, is missing, or has not come yet.
+    Incomplete,
+    /// A task failed, or a change was not made.
+    Failed,
+}
+
+impl Results {
+    /// Reads the tasks of a run, or of one step, with their long lists. `view` narrows the run's own view.
+    ///
+    /// # Errors
+    /// An unknown step or column, a wrong condition, or a call that failed.
+    pub async fn load(client: &mut Client, run: Run, only: Option<&str>, view: &View) -> Result<Results> {
+        let inputs = run.inputs.value();
+        let steps = chosen_steps(&run, only)?;
+        if steps.len() > 1 && *view != View::default() {
+            let names: Vec<&str> = steps.iter().map(|step| step.name.as_str()).collect();
+            let what = "conditions, groups and columns apply to one step, and the run has several";
+            return Err(invalid(what, format!("name one of them: {}", names.join(", "))));
+        }
+        let view = match &run.steps[..] {
+            [step] if step.action == "host.query" => narrowed(&inputs[VIEW_INPUT], view),
+            _ => view.clone(),
+        };
+        let is_waiting = steps.iter().any(|step| step.tasks.waiting > 0);
+        let online = if is_waiting {
+            online(client).await?
+        } else {
+            BTreeSet::new()
+        };
+        let mut gaps: Vec<String> = run
+            .left_out
+            .iter()
+            .map(|hosts| format!("left out: {hosts}"))
+            .collect();
+        let mut results = Vec::new();
+        for step in steps {
+            let tasks = tasks(client, &run.id, &step.name).await?;
+            if tasks.len() < step.tasks.total as usize {
+                gaps.push(format!(
+                    "the cluster no longer keeps the tasks of step {}",
+                    step.name
+                ));
+            }
+            results.push(StepResult::load(client, step, &tasks, &inputs, &view, &online).await?);
+        }
+        let has_first_step = only.is_none_or(|name| run.steps.first().is_some_and(|step| step.name == name));
+        if run.status != "succeeded" && has_first_step && gaps.is_empty() {
+            add_unasked(&run, &mut results);
+        }
+        Ok(Results {
+            run,
+            view,
+            steps: results,
+            gaps,
+        })
+    }
+
+    /// The answers of all steps.
+    pub fn answers(&self) -> impl Iterator<Item = &Answer> {
+        self.steps.iter().flat_map(|step| &step.answers)
+    }
+
+    /// The worst that can be said of the answers and of the run.
+    pub fn verdict(&self) -> Verdict {
+        let of_answers = self.answers().map(|answer| match answer.outcome {
+            Outcome::Unknown | Outcome::Failed => Verdict::Failed,
+            Outcome::Silent if answer.is_change => Verdict::Failed,
+            Outcome::Silent | Outcome::Pending | Outcome::Partial => Verdict::Incomplete,
+            Outcome::Done | Outcome::Skipped => Verdict::Complete,
+        });
+        match (
+            of_answers.max().unwrap_or(Verdict::Complete),
+            self.run.status.as_str(),
+        ) {
+            (Verdict::Complete, "succeeded") if self.gaps.is_empty() => Verdict::Complete,
+            (Verdict::Complete, "failed" | "cancelled") => Verdict::Failed,
+            (Verdict::Complete, _) => Verdict::Incomplete,
+            (worse, _) => worse,
+        }
+    }
+}
+
+impl StepResult {
+    /// The further lists of the outputs, each with the rows of all answers.
+    pub fn details(&self) -> BTreeMap<String, Vec<Row>> {
+        let mut details: BTreeMap<String, Vec<Row>> = BTreeMap::new();
+        for answer in &self.answers {
+            for (name, entries) in output::tables(&answer.output) {
+                let rows = entries
+                    .iter()
+                    .map(|entry| output::row(&answer.agent_id, entry.clone()));
+                details.entry(name).or_default().extend(rows);
+            }
+        }
+        details
+    }
+
+    async fn load(
+        client: &mut Client,
+        step: &Step,
+        tasks: &[Task],
+        inputs: &Value,
+        view: &View,
+        online: &BTreeSet<String>,
+    ) -> Result<StepResult> {
+        let action = catalogue::find(&step.action);
+        let mut answers: Vec<Answer> = tasks.iter().map(|task| Answer::new(task, online)).collect();
+        if tasks.is_empty() && !step.output.value().is_null() {
+            answers.push(Answer {
+                output: step.output.value(),
+                ..Answer::without_task(&step.name, "", Outcome::Done, "")
+            });
+        }
+        let (columns, filter) = columns_and_filter(action, &answers, inputs, view)?;
+        let mut rows = Vec::new();
+        for answer in &mut answers {
+            if let Some(action) = action {
+                answer.gaps = output::complete(client, action, &mut answer.output).await;
+            }
+            answer.move_rows(action.and_then(output::row_list), &filter, &mut rows);
+            if answer.outcome == Outcome::Done && !answer.gaps.is_empty() {
+                answer.outcome = Outcome::Partial;
+            }
+        }
+        let mut result = StepResult {
+            name: step.name.clone(),
+            action: step.action.clone(),
+            columns,
+            rows,
+            answers,
+        };
+        result.columns.extend_from(&result.rows);
+        Ok(result)
+    }
+}
+
+impl Answer {
+    fn new(task: &Task, online: &BTreeSet<String>) -> Answer {
+        let is_change = !["", "observe", "collect"].contains(&task.impact.as_str());
+        let (code, error) = match &task.error {
+            Some(error) => (error.code.as_str(), format!("{} ({})", error.message, error.code)),
+            None => ("", format!("the task ended as {}", task.status)),
+        };
+        let output = task.output.value();
+        let is_offline = !task.agent_id.is_empty() && !online.contains(&task.agent_id);
+        let (outcome, problem) = match task.status.as_str() {
+            "succeeded" => (Outcome::Done, ""),
+            "skipped" => (Outcome::Skipped, ""),
+            "waiting" if is_offline => (
+                Outcome::Pending,
+                "offline; it is asked if it comes online in time",
+            ),
+            "gated" => (Outcome::Pending, "it waits for approval"),
+            "waiting" | "assigned" | "running" => (Outcome::Pending, "it has not answered yet"),
+            "expired" => (Outcome::Silent, "it was offline or busy until the time was over"),
+            "cancelled" => (Outcome::Silent, "its task was cancelled"),
+            "failed" if !is_change && code == "heartbeat" => {
+                (Outcome::Silent, "it went offline while it worked")
+            }
+            "failed" if !is_change && code == "incomplete" && !output.is_null() => {
+                (Outcome::Partial, error.as_str())
+            }
+            "failed" => (Outcome::Failed, error.as_str()),
+            _ => (Outcome::Unknown, error.as_str()),
+        };
+        Answer {
+            item: task.item,
+            output,
+            is_change,
+            ..Answer::without_task(&task.step, &task.agent_id, outcome, problem)
+        }
+    }
+
+    fn without_task(step: &str, agent_id: &str, outcome: Outcome, problem: &str) -> Answer {
+        Answer {
+            step: step.to_owned(),
+            item: 0,
+            agent_id: agent_id.to_owned(),
+            outcome,
+            problem: problem.to_owned(),
+            gaps: Vec::new(),
+            output: Value::Null,
+            is_change: false,
+        }
+    }
+
+    /// Adds the rows that fit the filter to `rows`. A row that is lost on the way is a gap.
+    fn move_rows(&mut self, list: Option<&str>, filter: &Filter, rows: &mut Vec<Row>) {
+        let taken = list.and_then(|list| self.output.as_object_mut()?.shift_remove(list));
+        let own: Vec<Row> = match taken {
+            Some(Value::Array(entries)) => {
+                let entries = entries.into_iter();
+                entries.map(|entry| output::row(&self.agent_id, entry)).collect()
+            }
+            _ => Vec::from_iter(output::summary(&self.agent_id, &self.output)),
+        };
+        let mut lost = None;
+        for row in own {
+            match filter.holds(&row) {
+                Ok(false) => {}
+                Ok(true) if rows.len() < RESULT_ROWS_MAX => rows.push(row),
+                Ok(true) => {
+                    lost = Some(format!(
+                        "a result has at most {RESULT_ROWS_MAX} rows; add a condition"
+                    ))
+                }
+                Err(why) => lost = Some(format!("the condition failed for some rows: {why}")),
+            }
+        }
+        self.gaps.extend(lost.map(Gap::of_all));
+    }
+}
+
+/// The named step, or those that do something or have an output.
+fn chosen_steps<'a>(run: &'a Run, only: Option<&str>) -> Result<Vec<&'a Step>> {
+    let Some(name) = only else {
+        let has_result =
+            |step: &&Step| step.kind == "do" || step.tasks.total > 0 || !step.output.value().is_null();
+        return Ok(run.steps.iter().filter(has_result).collect());
+    };
+    let step = run.steps.iter().find(|step| step.name == name);
+    step.map(|step| vec![step]).ok_or_else(|| {
+        let hint = nearest::hint(name, run.steps.iter().map(|step| step.name.as_str()));
+        refusal(ErrorKind::NotFound, format!("the run has no step `{name}`"), hint)
+    })
+}
+
+/// The saved conditions always apply, because hosts left out rows by them.
+fn narrowed(saved: &Value, asked: &View) -> View {
+    let mut view: View = serde_json::from_value(saved.clone()).unwrap_or_default();
+    view.conditions.extend(asked.conditions.iter().cloned());
+    if !asked.group_by.is_empty() || !asked.columns.is_empty() {
+        view.group_by.clone_from(&asked.group_by);
+        view.columns.clone_from(&asked.columns);
+    }
+    view
+}
+
+fn columns_and_filter(
+    action: Option<&Action>,
+    answers: &[Answer],
+    inputs: &Value,
+    view: &View,
+) -> Result<(Columns, Filter)> {
+    let included = inputs["include"].as_array().map_or(&[][..], Vec::as_slice);
+    let table = action.and_then(|action| queried_table(action, answers, inputs));
+    let columns = match (table, action) {
+        (Some(table), _) => Columns::of_table(table, included),
+        (None, Some(action)) => Columns::of_action(action),
+        (None, None) => {
+            let rows = answers
+                .iter()
+                .filter_map(|answer| output::summary("", &answer.output));
+            let mut columns = Columns::default();
+            columns.extend_from(&Vec::from_iter(rows));
+            columns
+        }
+    };
+    let filter = Filter::new(view, &columns)?;
+    // Only the inputs of a job tell what the hosts were asked for.
+    if let Some(table) = table.filter(|table| inputs["table"] == table.name) {
+        for column in filter.columns() {
+            if columns::include_for(table, column)
+                .is_some_and(|needed| !included.iter().any(|one| one == needed))
+            {
+                let what = format!("the hosts were not asked for the column `{column}`");
+                return Err(invalid(what, "name it in a new query"));
+            }
+        }
+    }
+    Ok((columns, filter))
+}
+
+/// The table of a step of `host.query`, if all its tasks read the same one.
+fn queried_table(action: &Action, answers: &[Answer], inputs: &Value) -> Option<&'static Table> {
+    let named: BTreeSet<&str> = answers
+        .iter()
+        .filter_map(|answer| answer.output["table"].as_str())
+        .collect();
+    let name = match named.len() {
+        _ if action.name != "host.query" => None,
+        0 => inputs["table"].as_str(),
+        1 => named.first().copied(),
+        _ => None,
+    };
+    catalogue::table::find(name?)
+}
+
+/// Names the targets that no step has a task for, as in a run that was cancelled or has only just begun.
+fn add_unasked(run: &Run, steps: &mut [StepResult]) {
+    let answers = steps.iter().flat_map(|step| &step.answers);
+    let asked: BTreeSet<String> = answers.map(|answer| answer.agent_id.clone()).collect();
+    let targets: BTreeSet<&String> = run.targets.iter().flat_map(|set| &set.agent_ids).collect();
+    let (outcome, problem) = match run.ended_at_ms {
+        0 => (Outcome::Pending, "it has not been asked yet"),
+        _ => (Outcome::Silent, "the run ended before it was asked"),
+    };
+    let Some(first) = steps.first_mut() else { return };
+    let is_change =
+        catalogue::find(&first.action).is_some_and(|action| action.impact > catalogue::Impact::Collect);
+    for id in targets.into_iter().filter(|id| !asked.contains(*id)) {
+        first.answers.push(Answer {
+            is_change,
+            ..Answer::without_task(&first.name, id, outcome, problem)
+        });
+    }
+}
+
+/// Whether nothing more will happen in a run until an offline host comes online.
+///
+/// # Errors
+/// A call failed.
+pub async fn waits_only_for_offline_hosts(client: &mut Client, run: &Run) -> Result<bool> {
+    let is_busy = |step: &Step| step.tasks.running + step.tasks.gated > 0;
+    let waiting: Vec<&Step> = run.steps.iter().filter(|step| step.tasks.waiting > 0).collect();
+    if run.status != "running" || waiting.is_empty() || run.steps.iter().any(is_busy) {
+        return Ok(false);
+    }
+    let online = online(client).await?;
+    let can_go_on = |task: &Task| match task.status.as_str() {
+        "waiting" => task.agent_id.is_empty() || online.contains(&task.agent_id),
+        status => ["gated", "assigned", "running"].contains(&status),
+    };
+    for step in waiting {
+        if tasks(client, &run.id, &step.name).await?.iter().any(can_go_on) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+async fn online(client: &mut Client) -> Result<BTreeSet<String>> {
+    let agents = hosts::agents(client, true, false).await?;
+    Ok(agents.into_iter().map(|agent| agent.id).collect())
+}
+
+/// All tasks of a step.
+///
+/// # Errors
+/// There is no such run or step, or a call failed.
+pub async fn tasks(client: &mut Client, run_id: &str, step: &str) -> Result<Vec<Task>> {
+    let mut tasks = Vec::new();
+    let mut after = 0;
+    loop {
+        let request = ListTasksRequest {
+            run_id: run_id.to_owned(),
+            step: step.to_owned(),
+            after,
+            limit: PAGE,
+        };
+        let page = client.call(Api::list_tasks, &request).await?;
+        tasks.extend(page.tasks.iter().map(Task::new));
+        if page.next_after <= after {
+            return Ok(tasks);
+        }
+        after = page.next_after;
+    }
+}

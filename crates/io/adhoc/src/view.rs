@@ -1,0 +1,262 @@
+//! Conditions on rows, and their groups.
+
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
+
+use client::Result;
+use expr::{
+    Expression,
+    eval::{self, Read, Scope, TypeError},
+};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::{
+    Row,
+    columns::{AGENT, Columns},
+    invalid,
+};
+
+/// Which rows and columns somebody wants to see.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct View {
+    /// Expressions over the columns. A row must fit all.
+    pub conditions: Vec<String>,
+    pub group_by: Vec<String>,
+    /// Empty: the default ones.
+    pub columns: Vec<String>,
+}
+
+/// A [`View`] that was checked against the columns.
+#[derive(Debug)]
+pub struct Filter {
+    /// Each with the columns that it reads.
+    conditions: Vec<(Expression, BTreeSet<String>)>,
+    named: BTreeSet<String>,
+    required: BTreeMap<String, Vec<Value>>,
+}
+
+/// The rows that have the same values in some columns.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Group {
+    pub values: Row,
+    pub rows: usize,
+    pub agents: BTreeSet<String>,
+}
+
+impl Filter {
+    /// Checks the names and types in a view.
+    ///
+    /// # Errors
+    /// An unknown column, or a condition that is not valid or can never hold.
+    pub fn new(view: &View, columns: &Columns) -> Result<Filter> {
+        let mut filter = Filter {
+            conditions: Vec::new(),
+            named: view.group_by.iter().chain(&view.columns).cloned().collect(),
+            required: BTreeMap::new(),
+        };
+        filter.named.iter().try_for_each(|name| columns.check(name))?;
+        for source in &view.conditions {
+            let parsed = check(source, columns)?;
+            filter.required.extend(eval::required_values(&parsed));
+            filter.named.extend(parsed.names.iter().cloned());
+            filter.conditions.push((Expression(source.clone()), parsed.names));
+        }
+        Ok(filter)
+    }
+
+    /// Every column that the view names.
+    pub fn columns(&self) -> impl Iterator<Item = &str> {
+        self.named.iter().map(String::as_str)
+    }
+
+    /// Columns with the values of which a fitting row must have one.
+    pub fn required_values(&self) -> BTreeMap<String, Vec<Value>> {
+        self.required.clone()
+    }
+
+    /// Whether a row fits. An empty cell is null, and a condition that cannot use null does not hold, as in SQL.
+    ///
+    /// # Errors
+    /// Why a condition could not be evaluated.
+    pub fn holds(&self, row: &Row) -> std::result::Result<bool, String> {
+        for (condition, names) in &self.conditions {
+            let cell = |name: &String| row.get(name).unwrap_or(&Value::Null);
+            let mut scope = Scope::new();
+            for name in names {
+                scope.bind(name, cell(name));
+            }
+            match scope.test(condition) {
+                Ok(true) => {}
+                Err(error) if !names.iter().any(|name| cell(name).is_null()) => return Err(error.to_string()),
+                _ => return Ok(false),
+            }
+        }
+        Ok(true)
+    }
+}
+
+fn check(source: &str, columns: &Columns) -> Result<eval::Parsed> {
+    let example = "write a condition such as `state == \"listen\" && port < 1024`";
+    let wrong = |why: &str, hint: &str| invalid(format!("the condition `{source}`: {why}"), hint);
+    let parsed = eval::parse(source).map_err(|error| wrong(&error.message, example))?;
+    for name in &parsed.names {
+        columns.check(name).map_err(|error| {
+            let hint = error.hint.unwrap_or_default();
+            wrong(
+                &error.message,
+                &format!("put text in quotes; for a column: {hint}"),
+            )
+        })?;
+    }
+    let schema_of = |path: &[String]| eval::follow(columns.schema(&path[0]).map(Cow::Borrowed), path, 1);
+    for path in &parsed.paths {
+        if let Read::Missing(at, fields) = schema_of(path) {
+            let (why, hint) = eval::missing(path, at, &fields);
+            return Err(wrong(&why, &hint));
+        }
+    }
+    let (gives, mistakes) = eval::form_of(&parsed, &|path| match schema_of(path) {
+        Read::Known(schema) => schema,
+        Read::Missing(..) => None,
+    });
+    if let Some(
+        TypeError::Field { message, hint }
+        | TypeError::Comparison { message, hint }
+        | TypeError::Operand { message, hint }
+        | TypeError::Share { message, hint },
+    ) = mistakes.first()
+    {
+        return Err(wrong(message, hint));
+    }
+    match gives.as_deref().and_then(eval::types) {
+        Some(types) if !types.contains("boolean") => Err(wrong("it must be true or false", example)),
+        _ => Ok(parsed),
+    }
+}
+
+/// Groups rows by these columns. The rarest group is first: the one on the fewest hosts, then with the fewest rows.
+pub fn group(rows: &[Row], by: &[String]) -> Vec<Group> {
+    let mut groups: BTreeMap<Vec<(Option<i64>, String)>, Group> = BTreeMap::new();
+    for row in rows {
+        let cell = |name: &String| row.get(name).unwrap_or(&Value::Null);
+        let key = by
+            .iter()
+            .map(|name| (cell(name).as_i64(), cell(name).to_string()));
+        let group = groups.entry(key.collect()).or_insert_with(|| Group {
+            values: by.iter().map(|name| (name.clone(), cell(name).clone())).collect(),
+            rows: 0,
+            agents: BTreeSet::new(),
+        });
+        group.rows += 1;
+        group
+            .agents
+            .extend(row.get(AGENT).and_then(Value::as_str).map(str::to_owned));
+    }
+    let mut groups: Vec<Group> = groups.into_values().collect();
+    groups.sort_by_key(|group| (group.agents.len(), group.rows));
+    groups
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn filter(condition: &str) -> Result<Filter> {
+        let view = View {
+            conditions: vec![condition.to_owned()],
+            ..View::default()
+        };
+        Filter::new(
+            &view,
+            &Columns::of_action(catalogue::find("process.list").unwrap()),
+        )
+    }
+
+    fn row(value: Value) -> Row {
+        value.as_object().unwrap().clone()
+    }
+
+    #[test]
+    fn filter_refuses_what_could_never_find_a_row() {
+        for (condition, words) in [
+            ("nme == 'sh'", "did you mean `name`"),
+            ("name == sh", "put text in quotes"),
+            ("pid == '1'", "never equal"),
+            ("name.first == 'a'", "first"),
+            ("pid", "true or false"),
+            ("pid = 1", "the condition"),
+        ] {
+            let error = filter(condition).unwrap_err();
+            assert!(format!("{error} {:?}", error.hint).contains(words), "{error:?}");
+        }
+    }
+
+    #[test]
+    fn filter_reads_an_empty_cell_as_null_and_reports_other_failures() {
+        let row = row(json!({"agent": "a", "pid": 7, "name": "${x}"}));
+        for (condition, expected) in [
+            ("name == '${x}' && agent == 'a'", true),
+            ("exe == null", true),
+            ("exe != '/bin/sh'", true),
+            ("exe.startsWith('/tmp')", false),
+            ("uid > 0 || pid == 7", true),
+        ] {
+            assert_eq!(
+                filter(condition).unwrap().holds(&row),
+                Ok(expected),
+                "{condition}"
+            );
+        }
+        filter("int(name) > 1").unwrap().holds(&row).unwrap_err();
+    }
+
+    #[test]
+    fn filter_requires_only_values_that_every_fitting_row_has() {
+        for (condition, expected) in [
+            (
+                "name == 'sh' && (7 == pid && uid in [0, 1])",
+                json!({"name": ["sh"], "pid": [7], "uid": [0, 1]}),
+            ),
+            ("name == 'sh' || pid == 7", json!({})),
+            (
+                "!(name == 'sh') && pid != 7 && uid == ppid && uid in [0, pid] && uid in []",
+                json!({}),
+            ),
+            (&format!("exe_sha256 == '{}'", "AB".repeat(32)), json!({})),
+        ] {
+            assert_eq!(
+                json!(filter(condition).unwrap().required_values()),
+                expected,
+                "{condition}"
+            );
+        }
+    }
+
+    #[test]
+    fn groups_begin_with_the_fewest_hosts() {
+        let rows = [
+            ("a", 22),
+            ("b", 22),
+            ("b", 4444),
+            ("b", 4444),
+            ("b", 4444),
+            ("a", 100),
+            ("a", 80),
+        ];
+        let rows = rows.map(|(agent, port)| row(json!({"agent": agent, "port": port})));
+        let groups = group(&rows, &["port".to_owned()]);
+        let counts = groups
+            .iter()
+            .map(|group| json!([group.values["port"], group.agents.len(), group.rows]));
+        assert_eq!(
+            Value::from_iter(counts),
+            json!([[80, 1, 1], [100, 1, 1], [4444, 1, 3], [22, 2, 2]])
+        );
+    }
+}
