@@ -97,6 +97,7 @@ fn host(abilities: &Abilities) -> String {
 /// talk to each other.
 fn connected(own: &BTreeSet<String>) -> Vec<String> {
     let others: BTreeSet<String> = host::sockets::tcp_peers()
+        .into_iter()
         .filter(|address| !address.is_loopback())
         .map(|address| address.to_string())
         .collect();

@@ -121,7 +121,7 @@ impl Policy {
             let message = format!("{action} runs on the coordinator, not on a host");
             return failure(NOT_IMPLEMENTED, message);
         }
-        let parameters = match serde_json::from_str(&assignment.parameters_json) {
+        let parameters: serde_json::Value = match serde_json::from_str(&assignment.parameters_json) {
             Ok(parameters) => parameters,
             Err(error) => {
                 return failure(
@@ -130,6 +130,16 @@ impl Policy {
                 );
             }
         };
+        // The cluster judges a whole step, so it does not see a parameter that is computed for each host.
+        let impact = known.impact_with(|name| parameters.get(name).cloned());
+        if impact > assignment.impact.max(known.impact) {
+            let message = format!(
+                "with these parameters {action} is {}, but it was ordered as {}: give them the same value for all hosts",
+                impact.as_str(),
+                assignment.impact.as_str()
+            );
+            return failure("denied", message);
+        }
         let mut problems = known.check_parameters(&parameters);
         let misplaced = known
             .on_hosts()
@@ -270,6 +280,16 @@ mod tests {
                 "{parameters}"
             );
         }
+    }
+
+    #[test]
+    fn environments_are_not_read_by_an_order_that_only_observes() {
+        let query = |extra: &str| {
+            let parameters = format!(r#"{{"table":"processes","include":["{extra}"]}}"#);
+            code(&Policy::default(), "host.query", &parameters)
+        };
+        assert_eq!(query("hash"), None);
+        assert_eq!(query("environment").as_deref(), Some("denied"));
     }
 
     #[test]

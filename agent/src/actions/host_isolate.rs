@@ -4,14 +4,21 @@
 
 use std::sync::Arc;
 
+use catalogue::schema::LISTING_LENGTH_MAX;
+use catalogue::table::Row;
+use catalogue::table::sockets::Socket;
 use host::ActionError;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::parameters;
+use super::whole_list::LongList;
 use crate::context::{Context, Environment, IsolationMode};
 use crate::isolation::{IsolationRequest, isolate};
 use crate::peer::Peer;
+
+/// The part of the answer for the connections that were cut.
+const CUT_BYTES_MAX: usize = 32 * 1024;
 
 type Parameters = catalogue::host::Isolate<Allowed>;
 
@@ -40,7 +47,7 @@ impl TryFrom<String> for Allowed {
 
 /// Runs the action.
 pub async fn run(context: Context) -> Result<Value, ActionError> {
-    let parameters: Parameters = parameters::parse(context.parameters)?;
+    let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     let ttl = parameters
         .ttl
         .ok_or_else(|| ActionError::new("invalid_parameters", "`ttl` is required on hosts"))?;
@@ -49,7 +56,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         _ => None,
     });
     let order = IsolationRequest {
-        run_id: context.key.run_id,
+        run_id: context.key.run_id.clone(),
         dns: parameters.allow.contains(&Allowed::Dns),
         programs: parameters.allow.contains(&Allowed::Programs),
         peers: peers.collect(),
@@ -58,14 +65,44 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     };
     let environment = isolation_environment(&context.environment, parameters.dry_run)?;
     let isolated = isolate(order, &environment, &context.cancel).await?;
-    Ok(json!({
+    let mut output = json!({
         "isolated": isolated.isolated,
         "lease_until_ms": isolated.lease_until_ms,
         "allowed": isolated.allowed,
-        "connections_cut": isolated.connections_cut,
+        "connections_cut": isolated.cut.count,
         "ruleset_sha256": isolated.ruleset_sha256,
         "warnings": isolated.warnings,
-    }))
+    });
+    if isolated.cut.count > 0 {
+        output["cut"] = list(isolated.cut.rows, &context).await;
+    }
+    match isolated.failure {
+        None => Ok(output),
+        Some(error) => Err(error.with_output(output)),
+    }
+}
+
+/// The output's `cut`. The host is isolated, so nothing here may fail the task.
+async fn list(rows: Vec<Socket>, context: &Context) -> Value {
+    let mut list = LongList::new(LISTING_LENGTH_MAX as usize, CUT_BYTES_MAX);
+    for mut row in rows {
+        row.shorten(&mut |_| {});
+        if !list.push(row) {
+            break;
+        }
+    }
+    let start = json!(list.shown());
+    let Ok(listed) = list
+        .finish(context, "host.isolate/connections.jsonl", false)
+        .await
+    else {
+        return json!({"connections": start, "truncated": true});
+    };
+    let mut cut = json!({"connections": start, "truncated": listed.truncated});
+    if let Some(whole) = listed.whole {
+        cut["whole_list"] = json!(whole);
+    }
+    cut
 }
 
 /// Returns the environment to use. For a dry run, it only checks rules.

@@ -2,6 +2,7 @@
 
 use std::cell::LazyCell;
 use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
 
 use catalogue::query::Since;
 use catalogue::schema::LISTING_LENGTH_MAX;
@@ -68,13 +69,7 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
     // Tables of the kernel open no file, and should not pay for the search.
     let secrets = LazyCell::new(|| Secrets::find(secret_paths, &fence));
     let check = |path: &[u8], opened: RegularFile| secrets.check(path, opened);
-    if parameters.container.is_some() {
-        return Err(ActionError::new(
-            "unsupported",
-            "this agent cannot enter containers",
-        ));
-    }
-    let query = Query {
+    let mut query = Query {
         fence: fence.clone(),
         include: parameters.include,
         paths: parameters.paths.into_iter().map(|path| path.0).collect(),
@@ -84,6 +79,13 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
         secrets: secret_paths.map(|_| &check as SecretCheck<'_>),
         cancel: context.cancel.clone(),
     };
+    if let Some(name) = &parameters.container
+        && let Err(code) = query.narrow_to_container(&parameters.table, name)
+    {
+        let mut gaps = Gaps::default();
+        gaps.add_missing(Path::new(host::containers::FOLDER).join(name), code);
+        return Ok((rows, gaps));
+    }
     let gaps = table::read(&parameters.table, &query, &mut rows)?;
     Ok((rows, gaps))
 }

@@ -3,10 +3,9 @@
 //! Kernel threads are left out: they run no program and cannot be killed. A program that only calls
 //! itself `[kworker/0:1]` is listed.
 
-use std::collections::HashMap;
-
-use host::process::{self, Process, ProcessFilter};
-use host::threads::{FILES, blocking};
+use host::process::{self, CMDLINE_BYTES_MAX, ProcessFilter, ProgramHashes};
+use host::running::{self, GONE};
+use host::threads::blocking;
 use host::{ActionError, ExactPath, MissingTargets};
 use serde::Serialize;
 use serde_json::Value;
@@ -89,49 +88,41 @@ fn list(parameters: &Parameters, cancel: &CancellationToken) -> Result<(LongList
             format!("/proc/stat does not say when the host started ({refusal})"),
         )
     })?;
-    let mut pids = process::pids().map_err(|error| ActionError::io("listing /proc", &error))?;
-    if is_child() {
-        // Omit this process: it exists only to produce the list.
-        pids.retain(|pid| *pid != rustix::process::getpid().as_raw_pid());
-    }
-    let mut hashes = HashMap::new();
-    let mut unseen = 0;
+    // This process exists only to produce the list.
+    let own = is_child().then(|| rustix::process::getpid().as_raw_pid());
+    let (mut unseen, mut unread) = (0, 0);
+    let all = running::all()?
+        .filter_map(|running| running.inspect_err(|_| unread += 1).ok())
+        .filter(|running| !running.process.kernel_thread && Some(running.process.pid) != own);
+    let mut hashes = ProgramHashes::default();
     let mut processes = LongList::new(PROCESSES_MAX, LISTS_BYTES_MAX);
-    for pid in pids {
+    for (running, command) in running::with_commands(all, CMDLINE_BYTES_MAX) {
         if cancel.is_cancelled() {
             return Err(ActionError::cancelled());
         }
-        let Some(process) = process::read(pid).filter(|process| !process.kernel_thread) else {
-            continue;
-        };
-        let exe = process::executable(pid).map(|exe| exe.path).unwrap_or_default();
-        unseen += u64::from(exe.is_empty() && process::is_hidden(pid));
-        if !chosen.admits(&process, &exe) || file.is_some_and(|file| file != exe) {
+        let exe = running.executable();
+        unseen += u64::from(exe == Err("denied"));
+        let (process, exe) = (&running.process, exe.map(|exe| exe.path).unwrap_or_default());
+        if !chosen.admits(process, &exe) || file.is_some_and(|file| file != exe) {
             continue;
         }
-        let exe_sha256 = if parameters.with_hash {
-            hash_once(&mut hashes, &process, &exe, cancel)
-        } else {
-            None
+        let is_hashed = parameters.with_hash && !exe.is_empty();
+        let exe_sha256 = is_hashed.then(|| hashes.of(process.pid, cancel).ok()).flatten();
+        // This comes last. If it succeeds, the hash is of this process, and not of one that reused its id.
+        let uid = match running.status() {
+            Err(GONE) => continue,
+            status => status.map_or(u32::MAX, |status| status.euid),
         };
-        // If the PID was reused meanwhile, the data read may come from two processes.
-        if process::read(pid).is_none_or(|now| now.start_ticks != process.start_ticks) {
-            continue;
-        }
         let exe = ExactPath::new(&exe);
         let listed = Listed {
-            pid,
+            pid: process.pid,
             ppid: process.ppid,
-            name: process.name,
+            name: process.name.clone(),
             exe: exe.path,
             exe_base64: exe.path_base64,
             exe_sha256,
-            // The arguments are in the process's memory, which stays locked during a page fault on an unreachable
-            // share.
-            cmdline: FILES
-                .run_within(process::ANSWER_WITHIN, move || process::arguments(pid))
-                .unwrap_or_default(),
-            uid: process::uid(pid).unwrap_or(u32::MAX),
+            cmdline: process::split_arguments(&command.unwrap_or_default()),
+            uid,
             start_ticks: process.start_ticks,
             started_at_ms: boot_ms + process::ticks_to_ms(process.start_ticks),
         };
@@ -139,28 +130,5 @@ fn list(parameters: &Parameters, cancel: &CancellationToken) -> Result<(LongList
             break;
         }
     }
-    Ok((processes, unseen))
-}
-
-/// Many processes run one program: each file is hashed once, whatever path it is known by.
-fn hash_once(
-    hashes: &mut HashMap<(u64, u64), Option<String>>,
-    process: &Process,
-    exe: &[u8],
-    cancel: &CancellationToken,
-) -> Option<String> {
-    if exe.is_empty() {
-        return None;
-    }
-    let pid = process.pid;
-    let opened = FILES
-        .run_within(process::ANSWER_WITHIN, move || process::open_executable(pid))?
-        .ok()?;
-    hashes
-        .entry((opened.stat.st_dev, opened.stat.st_ino))
-        .or_insert_with(|| {
-            let hashed = process::hash_opened(&opened, cancel).ok();
-            hashed.map(|hashed| hashed.sha256)
-        })
-        .clone()
+    Ok((processes, unseen + unread))
 }

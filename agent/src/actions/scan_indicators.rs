@@ -9,6 +9,7 @@ mod processes;
 mod results;
 mod sockets;
 
+use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use catalogue::indicators::Place;
@@ -66,10 +67,12 @@ struct Roots {
     paths: Vec<PathBuf>,
     /// A host may lack a default root. A root that somebody named must exist.
     is_default: bool,
+    /// The roots of the containers in which the same default paths are searched.
+    containers: Vec<PathBuf>,
 }
 
 impl Roots {
-    fn new(named: &[FilePath], default: Vec<PathBuf>) -> Roots {
+    fn new(named: &[FilePath], default: Vec<PathBuf>, containers: &[PathBuf]) -> Roots {
         let is_default = named.is_empty();
         let mut paths = if is_default {
             default
@@ -78,7 +81,26 @@ impl Roots {
         };
         paths.sort();
         paths.dedup();
-        Roots { paths, is_default }
+        let containers = if is_default {
+            containers.to_vec()
+        } else {
+            Vec::new()
+        };
+        Roots {
+            paths,
+            is_default,
+            containers,
+        }
+    }
+
+    /// These paths of the host, and the same ones in each container.
+    fn everywhere(&self, paths: &[PathBuf]) -> Vec<PathBuf> {
+        let inside = self.containers.iter().flat_map(|root| {
+            paths
+                .iter()
+                .map(|path| root.components().chain(path.components().skip(1)).collect())
+        });
+        paths.iter().cloned().chain(inside).collect()
     }
 }
 
@@ -128,10 +150,10 @@ pub(crate) async fn fetch_set(context: &Context) -> Result<Vec<u8>, ActionError>
 impl Search {
     fn run(&self, parameters: &Parameters, policy_roots: &[PathBuf]) -> Result<Results, ActionError> {
         let mut results = Results::new(parameters.max_matches, self.set.kinds().collect());
+        let containers = self.enter_containers(parameters, &mut results);
         // The most volatile places come first.
         for place in [Place::Sockets, Place::Processes, Place::Files, Place::Logs] {
-            let is_chosen = parameters.search.is_empty() || parameters.search.contains(&place);
-            if !is_chosen || results.is_stopped || !self.set.kinds().any(|kind| can_hold(place, kind)) {
+            if results.is_stopped || !self.searches(parameters, place) {
                 continue;
             }
             let was_searched = match place {
@@ -139,12 +161,12 @@ impl Search {
                 Place::Processes => processes::search(self, &mut results)?,
                 Place::Files => files::search(
                     self,
-                    &Roots::new(&parameters.roots, default_roots(policy_roots)),
+                    &Roots::new(&parameters.roots, default_roots(policy_roots), &containers),
                     &mut results,
                 )?,
                 Place::Logs => logs::search(
                     self,
-                    &Roots::new(&parameters.logs, vec![DEFAULT_LOGS.into()]),
+                    &Roots::new(&parameters.logs, vec![DEFAULT_LOGS.into()], &containers),
                     &mut results,
                 )?,
             };
@@ -153,7 +175,34 @@ impl Search {
                 .kinds_not_searched
                 .retain(|kind| !(was_searched && can_hold(place, *kind)));
         }
+        for root in containers {
+            results.roots.push(root.to_string_lossy().into_owned());
+        }
         Ok(results)
+    }
+
+    fn searches(&self, parameters: &Parameters, place: Place) -> bool {
+        let is_chosen = parameters.search.is_empty() || parameters.search.contains(&place);
+        is_chosen && self.set.kinds().any(|kind| can_hold(place, kind))
+    }
+
+    /// The containers whose default folders are searched. One that cannot be entered is a gap.
+    fn enter_containers(&self, parameters: &Parameters, results: &mut Results) -> Vec<PathBuf> {
+        let has_defaults = |place, named: &[FilePath]| named.is_empty() && self.searches(parameters, place);
+        if !has_defaults(Place::Files, &parameters.roots) && !has_defaults(Place::Logs, &parameters.logs) {
+            return Vec::new();
+        }
+        let mut roots = self.fence.container_roots();
+        roots.retain(|root| match self.fence.open_folder(root) {
+            Ok(_) => true,
+            // It has just stopped.
+            Err("not_found") => false,
+            Err(code) => {
+                results.skip(root.as_os_str().as_bytes(), code);
+                false
+            }
+        });
+        roots
     }
 
     fn check_cancelled(&self) -> Result<(), ActionError> {

@@ -86,6 +86,11 @@ impl<T: Serialize> LongList<T> {
         self.count(kept)
     }
 
+    /// The items that go into the answer.
+    pub(crate) fn shown(&self) -> &[T] {
+        self.shown.items()
+    }
+
     fn count(&mut self, kept: std::io::Result<()>) -> bool {
         match kept {
             Ok(()) => self.entries += 1,

@@ -20,6 +20,7 @@ mod apply;
 pub(crate) mod blocks;
 mod boot;
 mod compat;
+mod cut;
 mod frames;
 mod hold;
 mod holder_thread;
@@ -37,14 +38,15 @@ use std::path::Path;
 use std::time::Duration;
 
 use host::ActionError;
+use host::firewall::links;
 use host::firewall::nft::{Nft, NftError};
-use host::firewall::{connections, links};
 use host::lock::Lock;
 use program::now_ms;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use self::apply::{apply_and_list, narrow_to_kernel, put_in_place, remember, remove};
+pub use self::cut::Cut;
 pub use self::hold::{Restored, hold, restore};
 pub use self::holder_thread::IsolationGuard;
 use self::lease::{Lease, seconds};
@@ -98,7 +100,9 @@ pub struct Isolated {
     /// Descriptions of the destinations that stay reachable.
     pub allowed: Vec<String>,
     /// TCP connections that were live and are not any more.
-    pub connections_cut: u64,
+    pub cut: Cut,
+    /// The rules did not stay in place. The action fails with this error, but the connections were cut all the same.
+    pub failure: Option<ActionError>,
     /// The hash of the rules.
     pub ruleset_sha256: String,
     /// Warning codes, such as for protection that this host lacks.
@@ -243,26 +247,17 @@ pub async fn isolate(
             warnings.push("free_at_boot_until_agent_runs");
         }
     }
-    let connections_cut = match connections::cut(|port, peer| !spec.allows_tcp(port, peer)) {
-        Ok((cut, 0)) => cut,
-        Ok((cut, _)) => {
-            warnings.push("connections_blocked_not_ended");
-            cut
-        }
-        Err(_) => {
-            warnings.push("connections_not_counted");
-            0
-        }
-    };
+    let cut = cut::cut(&spec, &mut warnings).await;
     // The holder needs the lock from here on.
     drop(lock);
     boot::start().await;
-    wait_until_held(&nft, &spec).await?;
+    let failure = wait_until_held(&nft, &spec).await.err();
     Ok(Isolated {
-        isolated: true,
+        isolated: failure.is_none(),
         lease_until_ms,
         allowed: spec.allowed(),
-        connections_cut,
+        cut,
+        failure,
         ruleset_sha256: spec.sha256(),
         warnings,
     })
@@ -414,7 +409,8 @@ async fn check(mut spec: Spec, mut warnings: Vec<&'static str>) -> Result<Isolat
         isolated: false,
         lease_until_ms: 0,
         allowed: spec.allowed(),
-        connections_cut: 0,
+        cut: Cut::default(),
+        failure: None,
         ruleset_sha256: spec.sha256(),
         warnings,
     })

@@ -14,6 +14,7 @@ use crate::network::{
 
 pub const TESTS: &[Test] = tests![
     an_isolated_host_reaches_its_coordinators_and_nobody_else,
+    cut_connections_become_evidence_if_they_are_many,
     the_kernel_ends_the_isolation_with_its_lease,
     without_confirmation_the_rules_are_taken_back,
     foreign_edits_are_told,
@@ -79,6 +80,15 @@ fn an_isolated_host_reaches_its_coordinators_and_nobody_else() {
     assert_eq!(output["isolated"], true);
     assert_eq!(world.warnings(&output), [""; 0]);
     assert!(output["connections_cut"].as_u64() >= Some(2), "{output:#}");
+    let cut = output["cut"]["connections"].as_array().expect("a list");
+    let cut = crate::tables::lines(cut, "state remote_address remote_port pid");
+    for peer in ["10.9.2.1", "fd00:9:2::1"] {
+        assert!(
+            cut.contains(&format!("established {peer} 80 {}", std::process::id())),
+            "{output:#}"
+        );
+    }
+    assert!(!cut.iter().any(|line| line.contains(" 7401 ")), "{output:#}");
     everything(false);
     assert!(
         echoes(&to_coordinator),
@@ -101,6 +111,21 @@ fn an_isolated_host_reaches_its_coordinators_and_nobody_else() {
         world.release(),
         json!({"released": true, "was_isolated": false, "foreign_edits": []})
     );
+}
+
+fn cut_connections_become_evidence_if_they_are_many() {
+    let world = World::new();
+    let connections = Vec::from_iter((0..150).map(|_| world.host.connect(OTHER).expect("connects")));
+    let output = world.isolate("1h");
+    assert_eq!(output["connections_cut"], connections.len());
+    // A child that another test has just forked holds them too.
+    assert!(
+        output["cut"]["whole_list"]["entries"].as_u64() >= Some(150),
+        "{}",
+        output["cut"]["whole_list"]
+    );
+    assert_eq!(output["cut"]["whole_list"]["truncated"], false);
+    assert!(catalogue::find("host.isolate").is_some_and(catalogue::Action::gives_whole_lists));
 }
 
 fn the_kernel_ends_the_isolation_with_its_lease() {

@@ -10,21 +10,25 @@ mod needs;
 mod support;
 
 mod blocks;
+mod containers;
 mod full_disk;
 mod holding;
 mod isolation;
 mod network;
 mod removal;
 mod soak;
+mod tables;
 
 fn main() -> std::process::ExitCode {
     let modules = [
         blocks::TESTS,
+        containers::TESTS,
         full_disk::TESTS,
         holding::TESTS,
         isolation::TESTS,
         removal::TESTS,
         soak::TESTS,
+        tables::TESTS,
     ];
     needs::run(&libtest_mimic::Arguments::from_args(), &modules)
 }

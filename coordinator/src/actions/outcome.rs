@@ -124,7 +124,8 @@ struct LongList {
 impl LongList {
     /// Leaves only the start of the list in the output. None: the action has no long list, or the rest is too large.
     fn take(action: &Action, output: &mut Value) -> Option<LongList> {
-        let schema = action.gives_whole_lists().then(|| action.output_schema())?;
+        let schema = action.output_schema();
+        schema["properties"].get("whole_list")?;
         let mut required = schema["required"].as_array()?.iter().filter_map(Value::as_str);
         let field = required.find(|name| schema["properties"][*name]["type"] == "array")?;
         let all = std::mem::take(output[field].as_array_mut()?);

@@ -20,11 +20,13 @@ mod mail;
 mod memory;
 mod neighbour;
 mod plan;
+mod query;
 mod scan;
 mod search;
 mod signatures;
 mod steps;
 mod swarm;
+mod tables;
 mod validate;
 
 use std::path::PathBuf;
@@ -66,6 +68,30 @@ enum Bench {
         /// Runs over all of them.
         #[arg(long, default_value_t = 5)]
         rounds: usize,
+    },
+    /// A query of every agent of a swarm, beside a fan-out of `host.info`.
+    Query {
+        /// Agents.
+        #[arg(long, default_value_t = 1_000)]
+        agents: usize,
+        /// Rows in each agent's answer, one measurement each.
+        #[arg(long, value_delimiter = ',', default_values_t = [10, 100], value_parser = clap::value_parser!(u16).range(1..=150))]
+        rows: Vec<u16>,
+        /// Runs of each.
+        #[arg(long, default_value_t = 5)]
+        rounds: usize,
+    },
+    /// Processor time of tables of `host.query`, beside `ss -anp`, `ps -ef` and `dpkg --verify`. It needs root.
+    Tables {
+        /// Processes that are added to the host, each with a connection.
+        #[arg(long, default_value_t = 300)]
+        processes: usize,
+        /// Times that each quick table and its tool run.
+        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
+        rounds: u32,
+        /// The agent's executable, such as target/release/cordon-agent; by default this one is the agent too.
+        #[arg(long, value_name = "FILE")]
+        agent: Option<PathBuf>,
     },
     /// Five dependent steps on each of many hosts at once.
     Steps {
@@ -228,6 +254,12 @@ fn main() -> anyhow::Result<ExitCode> {
             }
             Bench::Disk { seconds } => disk::run(seconds),
             Bench::Fanout { agents, rounds } => fanout::run(&agents, rounds).await,
+            Bench::Query { agents, rows, rounds } => Box::pin(query::run(agents, &rows, rounds)).await,
+            Bench::Tables {
+                processes,
+                rounds,
+                agent,
+            } => Box::pin(tables::run(processes, rounds, agent)).await,
             Bench::Steps { hosts, seconds } => {
                 disk::run(3)?;
                 steps::many(hosts, seconds).await

@@ -113,7 +113,7 @@ pub async fn run(folder: &Path, rules: usize, rounds: usize) -> anyhow::Result<(
 }
 
 /// Lets the agent look into the folder, which is outside of its own.
-fn allow(config: &Path, folder: &Path) -> anyhow::Result<()> {
+pub fn allow(config: &Path, folder: &Path) -> anyhow::Result<()> {
     let mut agent: toml::Table = std::fs::read_to_string(config)?.parse()?;
     let policy = agent.get_mut("policy").and_then(toml::Value::as_table_mut);
     let roots = vec![folder.to_string_lossy().into_owned()];

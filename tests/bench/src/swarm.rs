@@ -261,6 +261,7 @@ impl Executor for Noop {
                     "hostname": &*agent, "os": "linux", "os_version": "", "kernel": "", "arch": "",
                     "boot_id": "", "uptime_s": 1, "cpus": 1, "memory_bytes": 1, "interfaces": [], "disks": [],
                 })),
+                "host.query" => Ok(crate::query::answer(&context.parameters)),
                 ENDLESS => {
                     context.cancel.cancelled().await;
                     Err(ActionError::cancelled())

@@ -4,11 +4,10 @@ use std::ffi::OsStr;
 use std::io::{BufRead, BufReader, Read};
 use std::ops::ControlFlow;
 use std::os::unix::ffi::OsStrExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use host::confined::{RegularFile, code_of_io};
 use host::patterns::Patterns;
-use host::symlinks::target_of;
 use host::walk::{Step, walk};
 use host::{ActionError, ExactPath, Refusal};
 use indicators::{Indicator, Kind};
@@ -24,7 +23,7 @@ type Open<'a> = &'a dyn Fn() -> Result<RegularFile, Refusal>;
 
 /// Returns whether anything was compared.
 pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> Result<bool, ActionError> {
-    look_up_paths(search, results)?;
+    look_up_paths(search, roots, results)?;
     let has_hashes = search.set.kinds().any(Kind::is_hash);
     if !has_hashes && !search.set.has(Kind::Filename) {
         return Ok(true);
@@ -51,9 +50,10 @@ pub(super) fn visit_files(
     mut visit: impl FnMut(&[u8], Open<'_>, &mut Results) -> Result<(), Refusal>,
 ) -> Result<u64, ActionError> {
     let (mut visited, mut failed_roots) = (0, Vec::new());
+    let starts = roots.everywhere(&roots.paths);
     let walked = walk(
         &search.fence,
-        &roots.paths,
+        &starts,
         &Patterns::new("exclude", &[])?,
         &search.cancel,
         |step| {
@@ -69,7 +69,7 @@ pub(super) fn visit_files(
                 },
                 Step::Problem(path, code) => (*path, Err(*code)),
             };
-            let is_root = || roots.paths.iter().any(|root| root == as_path(path));
+            let is_root = || starts.iter().any(|root| root == as_path(path));
             match outcome {
                 Ok(()) => visited += 1,
                 // This mount has a walk of its own.
@@ -77,8 +77,10 @@ pub(super) fn visit_files(
                 Err(code) if is_root() && code != "partly_outside_policy" => {
                     failed_roots.push(as_path(path).to_owned());
                     let leads_to_root = || {
-                        resolve(search, as_path(path))
-                            .is_some_and(|real| real != as_path(path) && roots.paths.contains(&real))
+                        search
+                            .fence
+                            .resolve(as_path(path))
+                            .is_ok_and(|real| real != as_path(path) && starts.contains(&real))
                     };
                     if !(roots.is_default && (code == "not_found" || leads_to_root())) {
                         results.skip(path, code);
@@ -145,33 +147,33 @@ pub(super) fn file_name(path: &[u8]) -> &[u8] {
 }
 
 /// Paths need no walk, so they are found outside the roots too, as far as the host's policy allows.
-fn look_up_paths(search: &Search, results: &mut Results) -> Result<(), ActionError> {
-    for path in search.set.paths() {
-        search.check_cancelled()?;
-        let opened = match search.fence.open_file(as_path(path)) {
-            // `/bin` and `/lib` are links on most hosts.
-            Err("symlink") => resolve(search, as_path(path))
-                .ok_or("not_found")
-                .and_then(|real| search.fence.open_file(&real)),
-            opened => opened,
-        };
-        match opened {
-            Ok(_) | Err("not_regular") => {
-                let indicator = Indicator {
-                    kind: Kind::Path,
-                    value: String::from_utf8_lossy(path).into_owned(),
-                };
-                results.add(Match::new(indicator, "file", path, None));
+fn look_up_paths(search: &Search, roots: &Roots, results: &mut Results) -> Result<(), ActionError> {
+    let host = Path::new("/");
+    for root in std::iter::once(host).chain(roots.containers.iter().map(AsRef::as_ref)) {
+        for wanted in search.set.paths() {
+            search.check_cancelled()?;
+            let mut path = root.as_os_str().as_bytes().to_vec();
+            path.truncate(if root == host { 0 } else { path.len() });
+            path.extend(wanted);
+            let opened = match search.fence.open_file(as_path(&path)) {
+                // `/bin` and `/lib` are links on most hosts.
+                Err("symlink") => search.fence.open_through_links(as_path(&path)),
+                opened => opened,
+            };
+            match opened {
+                Ok(_) | Err("not_regular") => {
+                    let indicator = Indicator {
+                        kind: Kind::Path,
+                        value: String::from_utf8_lossy(wanted).into_owned(),
+                    };
+                    results.add(Match::new(indicator, "file", &path, None));
+                }
+                Err("not_found" | "not_a_folder") => {}
+                Err(code) => results.skip(&path, code),
             }
-            Err("not_found" | "not_a_folder") => {}
-            Err(code) => results.skip(path, code),
         }
     }
     Ok(())
-}
-
-fn resolve(search: &Search, path: &Path) -> Option<PathBuf> {
-    target_of(path, search.fence.mounts().remote()).map(|(real, _)| real)
 }
 
 fn as_path(bytes: &[u8]) -> &Path {

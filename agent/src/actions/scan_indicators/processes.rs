@@ -32,7 +32,7 @@ pub(super) fn search(search: &Search, results: &mut Results) -> Result<bool, Act
 }
 
 /// The processes that run a program.
-pub(super) fn running() -> Result<impl Iterator<Item = Process>, ActionError> {
+fn running() -> Result<impl Iterator<Item = Process>, ActionError> {
     let pids = process::pids().map_err(|error| ActionError::io("listing /proc", &error))?;
     Ok(pids
         .into_iter()
@@ -41,7 +41,7 @@ pub(super) fn running() -> Result<impl Iterator<Item = Process>, ActionError> {
 }
 
 /// A process that ended during the search is not a gap. An exiting process loses its program first.
-pub(super) fn is_running(process: &Process) -> bool {
+fn is_running(process: &Process) -> bool {
     process::read(process.pid).is_some_and(|now| now.start_ticks == process.start_ticks)
         && (process::executable(process.pid).is_some() || process::is_hidden(process.pid))
 }

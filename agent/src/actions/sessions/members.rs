@@ -147,6 +147,7 @@ mod tests {
                 start_ticks: 0,
                 kernel_thread: false,
                 threads: 1,
+                ..Process::default()
             },
             real_uid,
             login_uid,

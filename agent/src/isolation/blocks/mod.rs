@@ -96,7 +96,8 @@ pub(crate) async fn block(
         lease: lease(ttl.max(blocked_for(&own, network)))?,
     });
     change(&ledger, &before, &orders).await?;
-    if let Err(error) = connections::cut(|_, peer| network.contains(&peer.ip())) {
+    let selected = connections::select(|_, peer| network.contains(&peer.ip()));
+    if let Err(error) = selected.and_then(|selected| connections::end(&selected)) {
         tracing::info!(%error, "connections to a blocked address are stalled, but not closed");
     }
     Ok(Blocked {

@@ -151,6 +151,7 @@ fn explain<'a>(code: &'a str, paths: &[&str]) -> &'a str {
         }
         "journal_damaged" => "a damaged file of journald, searched only in part",
         "limit" => "too many different indicators match; split the list",
+        "ambiguous" => "several containers have this name; use the id",
         "no_files" => "no file was read there",
         "denied" => "the agent may not read it",
         "too_large" => "larger than --max-file-size",

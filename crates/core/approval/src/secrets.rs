@@ -46,10 +46,10 @@ const PUBLIC_PATTERNS: &[&str] = &[
 ];
 
 /// Whether a task asks for secret files: with `secrets: true`, or by naming one in the `paths` of `file.collect`.
-/// Any other task runs without signatures, and the host leaves secret files out.
+/// The environments of processes in `host.query` are secret too. Any other task runs without signatures, and the host leaves secret files out.
 pub fn are_asked_for(action: &str, parameters_json: &str) -> bool {
     // Most tasks end here, so their parameters are not parsed.
-    if action != "file.collect" && !parameters_json.contains("\"secrets\"") {
+    if !matches!(action, "file.collect" | "host.query") && !parameters_json.contains("\"secrets\"") {
         return false;
     }
     let Ok(parameters) = serde_json::from_str::<Value>(parameters_json) else {
@@ -62,7 +62,12 @@ pub fn are_asked_for(action: &str, parameters_json: &str) -> bool {
         .into_iter()
         .flatten()
         .filter_map(|path| path.as_str().or(path["path"].as_str()));
-    parameters["secrets"] == true || paths.any(|path| is_secret(path.as_bytes(), &[]))
+    let included = parameters["include"]
+        .as_array()
+        .filter(|_| action == "host.query");
+    parameters["secrets"] == true
+        || included.is_some_and(|extras| extras.contains(&"environment".into()))
+        || paths.any(|path| is_secret(path.as_bytes(), &[]))
 }
 
 /// Whether an absolute path is secret by the defaults, or by one of the host's `own` patterns.
@@ -168,6 +173,8 @@ mod tests {
             ("file.collect", r#"{"roots":["/etc"],"secrets":false}"#, false),
             ("file.collect", r#"{"paths":["/etc/hosts"]}"#, false),
             ("file.hash", r#"{"paths":["/etc/shadow"]}"#, false),
+            ("host.query", r#"{"include":["hash","environment"]}"#, true),
+            ("host.query", r#"{"include":["hash"]}"#, false),
             ("file.collect", "[", false),
             ("file.collect", "7", false),
         ] {

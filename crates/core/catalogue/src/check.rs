@@ -11,8 +11,8 @@ use crate::net::{ADDRESS_PATTERN, parse_address};
 use crate::query::{SINCE, Since};
 use crate::removal::{FINGERPRINT_PATTERN, UNIT_PATTERN};
 use crate::schema::{
-    BASE64_PATTERN, DURATION_PATTERN, HOST_PATTERN, NAME_PATTERN, PATH_PATTERN, PERCENT_PATTERN,
-    REQUEST_PATH_PATTERN, RULESET_PATTERN, SHA256_PATTERN, SIZE_PATTERN, TIMESTAMP_PATTERN,
+    BASE64_PATTERN, CONTAINER_PATTERN, DURATION_PATTERN, HOST_PATTERN, NAME_PATTERN, PATH_PATTERN,
+    PERCENT_PATTERN, REQUEST_PATH_PATTERN, RULESET_PATTERN, SHA256_PATTERN, SIZE_PATTERN, TIMESTAMP_PATTERN,
 };
 use crate::typed::is_integer;
 use crate::units::{parse_duration, parse_size};
@@ -117,6 +117,7 @@ fn describe(error: &ValidationError<'_>) -> String {
             PATH_PATTERN => "must be an absolute path".to_owned(),
             UNIT_PATTERN => "must be a service, timer, socket or path unit, such as `miner.service`; of a template, one instance".to_owned(),
             FINGERPRINT_PATTERN => "must be a fingerprint as `ssh-keygen -l` prints it: `SHA256:` and 43 characters".to_owned(),
+            CONTAINER_PATTERN => "must be the name or the id of a container".to_owned(),
             HOST_PATTERN => "must be an agent's id".to_owned(),
             NAME_PATTERN => "must be a name: 1 to 63 of a-z, 0-9, `_`, `.` and `-`".to_owned(),
             PERCENT_PATTERN => "must be a percentage from `1%` to `100%`".to_owned(),

@@ -14,6 +14,8 @@ use crate::schema::{
     name, object, one_of, path, path_base64, path_errors, percent, ruleset, secrets, sha256, size, some,
     text, whole_list,
 };
+use crate::table::sockets::Socket;
+use crate::table::{Row, row_schema};
 use crate::{Action, Impact, RunsOn};
 
 pub(crate) const fn info() -> Action {
@@ -216,6 +218,9 @@ parameters! {
         paths: Option<Vec<File>> = None => some(path()),
         /// How far back in the logs. Default: `7d`.
         within: Span = Span(Duration::from_hours(7 * 24)) => duration(),
+        /// Also scan the files of running containers, unless `paths` is given. Otherwise `skipped` names them. Default:
+        /// false.
+        containers: bool = false => boolean(),
         /// How much of one processor it may use. Default: `50%`.
         max_cpu: String = "50%".to_owned() => percent(),
         /// Larger files are skipped. Default: `64MiB`.
@@ -231,6 +236,8 @@ parameters! {
         files: Option<Vec<String>> = None => globs(),
         /// Folders to collect from. Default: every local file system.
         roots: Option<Vec<File>> = None => some(path()),
+        /// Also collect from running containers, unless `roots` is given. Otherwise `skipped` names them. Default: false.
+        containers: bool = false => boolean(),
         /// Logs by their common names, e.g. `security`, `system`, `audit`, `sysmon`, `journal`. `skipped` names those
         /// that the host does not have.
         logs: BTreeSet<String> = BTreeSet::new() => list(name(), 64),
@@ -342,6 +349,17 @@ fn isolate_output() -> Value {
             "lease_until_ms": about(count(), "0 over a connection: it lasts until it is released."),
             "allowed": listing(text(128)),
             "connections_cut": count(),
+            "cut": about(
+                object(
+                    json!({
+                        "connections": listing(row_schema(Socket::TABLE.columns)),
+                        "whole_list": whole_list(),
+                        "truncated": boolean(),
+                    }),
+                    &["connections", "truncated"],
+                ),
+                "On a host: the TCP connections that were cut, with their processes, as rows of the table `sockets`.",
+            ),
             "ruleset_sha256": about(
                 json!({"type": "string", "title": "sha256", "pattern": "^([0-9a-f]{64})?$"}),
                 "Empty over a connection.",

@@ -48,9 +48,9 @@ parameters! {
         /// What is searched. Default, and if empty: all four.
         search: Vec<Place> = Vec::new() => list(Place::schema(), 4),
         /// Folders whose files are compared by hash and name. Default, and if empty: the usual folders of users,
-        /// services and programs, and the roots of the host's policy.
+        /// services and programs, also in containers, and the roots of the host's policy.
         roots: Vec<File> = Vec::new() => list(given_file(), FOLDERS_MAX),
-        /// Logs, or folders of logs. Default, and if empty: `/var/log`.
+        /// Logs, or folders of logs. Default, and if empty: `/var/log`, also in containers.
         logs: Vec<File> = Vec::new() => list(given_file(), FOLDERS_MAX),
         /// Larger files are skipped, and logs are read up to this size. Default: `1GiB`.
         max_file_bytes: Size = Size(1 << 30) => size(),

@@ -139,7 +139,7 @@ pub struct Action {
     pub summary: &'static str,
     /// What "succeeded" means for this action, and which doubts fail the task.
     pub success: &'static str,
-    /// The impact in the worst case. [`Action::impact_with`] gives it for known parameters.
+    /// The impact while the parameters are not known. [`Action::impact_with`] gives it for known ones.
     pub impact: Impact,
     /// The action that undoes it. It gets the same parameters, as far as it has them.
     pub inverse: Option<&'static str>,
@@ -236,6 +236,11 @@ impl Action {
 
     /// The impact with these parameters. `parameter` returns the value of a parameter, if it is known.
     pub fn impact_with(&self, parameter: impl Fn(&str) -> Option<Value>) -> Impact {
+        if self.name == "host.query"
+            && parameter("include").is_some_and(|extras| query::copies_secrets(&extras))
+        {
+            return Impact::Collect;
+        }
         let only_reads =
             self.name == "http.call" && parameter("method").is_some_and(|m| http::only_reads(&m));
         if only_reads { Impact::Observe } else { self.impact }
@@ -246,9 +251,14 @@ impl Action {
         ALL.iter().any(|action| action.inverse == Some(self.name))
     }
 
-    /// Whether it can store a long list as evidence (`whole_list` in its output).
+    /// Whether it can store a long list as evidence (`whole_list` in its output, or in a field of that).
     pub fn gives_whole_lists(&self) -> bool {
-        self.output_schema()["properties"]["whole_list"].is_object()
+        let has_one = |object: &Value| object["properties"]["whole_list"].is_object();
+        let mut fields = self.output_schema()["properties"]
+            .as_object()
+            .into_iter()
+            .flatten();
+        has_one(self.output_schema()) || fields.any(|(_, field)| has_one(field))
     }
 
     /// The parameters, for people: required ones first, then by name.

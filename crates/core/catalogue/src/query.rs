@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use crate::parameters::{Missing, parameters};
 use crate::schema::{
@@ -46,7 +46,8 @@ parameters! {
     pub struct Query<File> {
         /// Which table.
         table: String => table_name(),
-        /// Columns that are costly or private, and so only read on request.
+        /// Columns that are costly or private, and so only read on request. With `environment` the impact is `collect`, and
+        /// a host that demands signatures waits for them.
         include: Vec<String> = Vec::new() => list(one_of(INCLUDE), INCLUDE.len() as u64),
         /// Where to look, for tables of files.
         paths: Vec<File> = Vec::new() => some(given_file()),
@@ -91,6 +92,13 @@ impl<'de> Deserialize<'de> for Since {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         Since::parse(&String::deserialize(from)?).map_err(Error::custom)
     }
+}
+
+/// Whether this value of `include` copies what may be secret. The task's impact is then `collect`.
+pub(crate) fn copies_secrets(include: &Value) -> bool {
+    include
+        .as_array()
+        .is_some_and(|extras| extras.iter().any(|extra| extra == "environment"))
 }
 
 /// Finds parameters that do not fit the chosen table. The schema has accepted them.
@@ -142,13 +150,10 @@ fn cell() -> Value {
 
 fn output() -> Value {
     let columns = table::all().iter().flat_map(|table| table.columns);
-    let columns: Map<String, Value> = columns
-        .map(|column| (column.name.to_owned(), column.kind.schema()))
-        .collect();
     object(
         json!({
             "table": table_name(),
-            "rows": about(listing(object(columns.into(), &[])), "Each row has columns of its table."),
+            "rows": about(listing(table::row_schema(columns)), "Each row has columns of its table."),
             "whole_list": whole_list(),
             "gaps": about(path_errors(), "What could not be read or parsed, and why."),
             "complete": about(boolean(), "Whether there is no gap, and every row is in `rows` or in `whole_list`."),

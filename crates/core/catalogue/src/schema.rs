@@ -34,6 +34,8 @@ pub(crate) const PERCENT_PATTERN: &str = "^([1-9][0-9]?|100)%$";
 pub(crate) const NAME_PATTERN: &str = "^[a-z0-9][a-z0-9_.-]{0,62}$";
 /// A path beneath the address of a connection, without a query.
 pub const REQUEST_PATH_PATTERN: &str = "^/[^\\x00-\\x20\\x7f#?]*$";
+/// The name or the id of a container.
+pub(crate) const CONTAINER_PATTERN: &str = "^[A-Za-z0-9][A-Za-z0-9_.-]{0,252}$";
 /// The most entries in a map with free keys.
 pub(crate) const MAP_LENGTH_MAX: u64 = 256;
 
@@ -144,7 +146,7 @@ pub(crate) fn secrets() -> Value {
 /// The container in which a task looks.
 pub(crate) fn container() -> Value {
     about(
-        filled_text(256),
+        json!({"type": "string", "pattern": CONTAINER_PATTERN}),
         "Look in this container instead of the host: its name, or the beginning of its id. Paths are as the container sees them.",
     )
 }

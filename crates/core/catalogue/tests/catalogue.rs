@@ -168,6 +168,104 @@ fn the_page_of_actions_says_what_the_catalogue_says() {
     }
 }
 
+#[test]
+#[allow(clippy::disallowed_methods, reason = "the test keeps a page up to date")]
+fn tables_are_on_their_page() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/tables.md");
+    let page = std::fs::read_to_string(path).expect("the page");
+    let mut expected = page.split_inclusive("-->\n").next().expect("the head").to_owned();
+    for table in catalogue::table::all() {
+        expected += &format!("\n## {}\n{}\n", table.name, table.summary);
+        let (extras, others): (Vec<&str>, Vec<&str>) = table
+            .takes
+            .iter()
+            .partition(|name| catalogue::query::INCLUDE.contains(name));
+        for (label, names) in [("It takes", others), ("`include` can have", extras)] {
+            if !names.is_empty() {
+                expected += &format!("{label} `{}`.\n", names.join("`, `"));
+            }
+        }
+        expected += "\n| column | type | meaning |\n|---|---|---|\n";
+        for column in table.columns {
+            let (name, kind, about) = (
+                column.name,
+                column.kind.as_str(),
+                column.about.replace('|', "\\|"),
+            );
+            let bold = if column.is_default { "**" } else { "" };
+            let optional = if column.is_optional { "?" } else { "" };
+            expected += &format!("| {bold}`{name}`{bold} | {kind}{optional} | {about} |\n");
+        }
+    }
+    match std::env::var_os("UPDATE") {
+        Some(_) => std::fs::write(path, expected).expect("written"),
+        None => assert!(
+            page == expected,
+            "docs/reference/tables.md is out of date: run this test with UPDATE=1"
+        ),
+    }
+}
+
+#[test]
+fn tables_are_sorted_and_agree_on_the_type_of_each_column() {
+    let tables = catalogue::table::all();
+    assert!(tables.is_sorted_by_key(|table| table.name));
+    let mut kinds = std::collections::BTreeMap::new();
+    for table in tables {
+        assert!(
+            table.columns.iter().any(|column| column.is_default),
+            "{}",
+            table.name
+        );
+        for column in table.columns {
+            let (kind, first) = *kinds.entry(column.name).or_insert((column.kind, table.name));
+            assert_eq!(
+                column.kind, kind,
+                "`{}` in {first} and {}",
+                column.name, table.name
+            );
+        }
+    }
+}
+
+#[test]
+fn tables_refuse_parameters_that_they_do_not_have() {
+    let query = find("host.query").expect("an action");
+    for (parameters, expected) in [
+        (
+            json!({"table": "sockets", "equals": {"port": [22], "state": ["listen"]}}),
+            "",
+        ),
+        (
+            json!({"table": "sockets", "equals": {"port": ["22"]}}),
+            "`equals.port`: the column has the type int",
+        ),
+        (
+            json!({"table": "mounts", "equals": {"port": [22]}}),
+            "`equals`: the table `mounts` has no column `port`; it has path, type, device, flags, root, remote",
+        ),
+        (
+            json!({"table": "sockets", "include": ["hash"]}),
+            "`include`: the table `sockets` has no `hash`",
+        ),
+        (
+            json!({"table": "kernel", "container": "web"}),
+            "`container`: the table `kernel` does not take it",
+        ),
+        (
+            json!({"table": "mounts", "container": "../1"}),
+            "`container`: must be the name or the id of a container",
+        ),
+    ] {
+        assert_eq!(query.check_parameters(&parameters).join(" | "), expected);
+    }
+    let impact = |extra: &str| query.impact_with(|name| (name == "include").then(|| json!([extra])));
+    assert_eq!(
+        (impact("hash"), impact("environment")),
+        (Impact::Observe, Impact::Collect)
+    );
+}
+
 const SHA256: &str = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
 #[test]

@@ -4,7 +4,8 @@
 //! |---|---|
 //! | [`confined`], [`walk`], [`hashing`] | opens, lists and hashes files within the roots of the host's policy |
 //! | [`mounts`], [`symlinks`], [`patterns`], [`times`] | the mount table, the targets of links, globs, when a file changed |
-//! | [`process`], [`descendants`], [`sockets`] | processes, their children, their connections |
+//! | [`process`], [`running`], [`descendants`], [`owners`] | one process, all of them, their children, their users |
+//! | [`sockets`], [`containers`] | the sockets of all namespaces with their processes; the containers that run |
 //! | [`table`] | the tables of `host.query` |
 //! | [`place`], [`attributes`], [`systemd`] | removes files and puts them back as they were; masks units |
 //! | [`firewall`] | nft, the network's links, and live connections |

@@ -21,6 +21,7 @@ impl MissingTargets {
             "outside_policy" => "is outside of this host's policy",
             "secret" => "is secret on this host: add `secrets: true`, and approvers sign the task",
             "symlink" => "is a symbolic link or is behind one: use the link's target",
+            "ambiguous" => "fits several containers: use the id",
             "not_a_folder" => "is not a folder",
             "not_regular" => "is not a regular file",
             "not_packaged" => "belongs to no deb or rpm package",

@@ -5,7 +5,7 @@
 //! of one kind cannot starve another.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::mpsc;
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use tokio::sync::oneshot;
@@ -73,6 +73,39 @@ impl Threads {
         // The caller may have stopped waiting.
         self.begin(move || drop(say.send(work()))).ok()?;
         result.recv_timeout(within).ok()
+    }
+
+    /// As [`Threads::run_within`] for each item, but one thread serves them all until an item holds it up.
+    pub fn each_within<I: Send + Sync + 'static, T: Send + 'static>(
+        &'static self,
+        within: Duration,
+        items: &Arc<[I]>,
+        work: impl Fn(&I) -> T + Copy + Send + 'static,
+    ) -> Vec<Option<T>> {
+        let mut results = Vec::with_capacity(items.len());
+        while results.len() < items.len() {
+            // Nobody waits on the first channel, so a result wakes no thread.
+            let ((say, said), (end, ended)) = (mpsc::channel(), mpsc::channel::<()>());
+            let (theirs, from) = (items.clone(), results.len());
+            // Without a thread both channels close, and the item gets no result.
+            let _ = self.begin(move || {
+                let _end = end;
+                // The caller may have stopped waiting.
+                let _ = theirs[from..].iter().try_for_each(|item| say.send(work(item)));
+            });
+            loop {
+                let is_busy = ended.recv_timeout(within) == Err(mpsc::RecvTimeoutError::Timeout);
+                let before = results.len();
+                results.extend(said.try_iter().map(Some));
+                if !is_busy || results.len() == before {
+                    break;
+                }
+            }
+            if results.len() < items.len() {
+                results.push(None);
+            }
+        }
+        results
     }
 
     fn begin(&'static self, work: impl FnOnce() + Send + 'static) -> Result<(), ThreadError> {
@@ -152,7 +185,7 @@ impl Worker {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::{Arc, Mutex};
+    use std::sync::Mutex;
 
     use super::*;
 
@@ -177,6 +210,17 @@ mod tests {
         while HANGING.run(|| 7).await != Ok(7) {
             tokio::task::yield_now().await;
         }
+    }
+
+    #[test]
+    fn each_within_leaves_out_only_the_item_that_hangs() {
+        static SOME: Threads = Threads::new("some", 4);
+        let items: Arc<[Mutex<u8>]> = Arc::new([1, 2, 3].map(Mutex::new));
+        let _held = items[1].lock();
+        let results = SOME.each_within(Duration::from_secs(1), &items, |item| {
+            item.lock().map_or(0, |n| *n)
+        });
+        assert_eq!(results, [Some(1), None, Some(3)]);
     }
 
     #[tokio::test]

@@ -5,11 +5,16 @@
 
 pub mod accounts;
 mod cell;
+pub mod containers;
 pub mod files;
+pub mod kernel;
 pub mod logins;
 pub mod mounts;
+pub mod network;
 pub mod package_changes;
 pub mod packages;
+pub mod processes;
+pub mod sockets;
 pub mod ssh_keys;
 pub mod startup;
 
@@ -20,13 +25,17 @@ pub use cell::{Cell, Kind, LIST_BYTES_MAX, LIST_LENGTH_MAX, TEXT_BYTES_MAX};
 
 /// Sorted by name.
 static ALL: &[&Table] = &[
-    // One line for each table.
     accounts::Account::TABLE,
+    containers::Container::TABLE,
     files::File::TABLE,
+    kernel::KernelItem::TABLE,
     logins::Login::TABLE,
     mounts::Mount::TABLE,
+    network::NetworkItem::TABLE,
     package_changes::PackageChange::TABLE,
     packages::Package::TABLE,
+    processes::Process::TABLE,
+    sockets::Socket::TABLE,
     ssh_keys::SshKey::TABLE,
     startup::Startup::TABLE,
 ];
@@ -86,6 +95,14 @@ impl Table {
     pub fn column(&self, name: &str) -> Option<&'static Column> {
         self.columns.iter().find(|column| column.name == name)
     }
+}
+
+/// The schema of a row that may have these columns.
+pub(crate) fn row_schema(columns: impl IntoIterator<Item = &'static Column>) -> Value {
+    let columns = columns
+        .into_iter()
+        .map(|column| (column.name, column.kind.schema()));
+    crate::schema::object(columns.collect(), &[])
 }
 
 /// The name of a field without the `r#` of a keyword.

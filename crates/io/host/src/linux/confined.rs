@@ -5,6 +5,9 @@
 //! opens no device and wakes no writer of a FIFO, looked at, and only then, being regular, opened for
 //! reading through that very handle.
 
+mod entering;
+
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs::File;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
@@ -27,6 +30,7 @@ pub struct Fence {
     mounts: mounts::Mounts,
     /// The folder that `/` stands for, if that is not the host's root. `roots` is then only `/`.
     top: Option<Arc<OwnedFd>>,
+    entered: Arc<entering::Entered>,
 }
 
 /// An open regular file, and what `fstat` said when it was opened.
@@ -61,6 +65,7 @@ impl Fence {
             roots,
             mounts: mounts::Mounts::read(),
             top: None,
+            entered: Arc::default(),
         }
     }
 
@@ -69,13 +74,19 @@ impl Fence {
     /// # Errors
     /// A code, see [`code`].
     pub fn beneath(folder: &Path) -> Result<Self, Refusal> {
-        let flags = OFlags::PATH | OFlags::DIRECTORY | OFlags::CLOEXEC;
-        let top = rustix::fs::open(folder, flags, Mode::empty()).map_err(code)?;
         Ok(Fence {
             roots: vec![PathBuf::from("/")],
             mounts: mounts::Mounts::default(),
-            top: Some(Arc::new(top)),
+            top: Some(Fence::open_top(folder)?),
+            entered: Arc::default(),
         })
+    }
+
+    fn open_top(folder: &Path) -> Result<Arc<OwnedFd>, Refusal> {
+        let flags = OFlags::PATH | OFlags::DIRECTORY | OFlags::CLOEXEC;
+        rustix::fs::open(folder, flags, Mode::empty())
+            .map(Arc::new)
+            .map_err(code)
     }
 
     /// The path that is left when all links are followed. Opening it checks it against the roots.
@@ -88,11 +99,44 @@ impl Fence {
 
     /// See [`super::symlinks::target_of`].
     pub(crate) fn target_of(&self, path: &Path) -> Option<(PathBuf, bool)> {
-        target_beneath(&self.on_host(Path::new("/")), path, self.mounts.remote())
+        let Some(inside) = self.inside(path) else {
+            return target_beneath(&self.on_host(Path::new("/")), path, self.mounts.remote());
+        };
+        let inside = inside.ok()?;
+        let (real, is_remote) = inside.fence.target_of(&inside.path)?;
+        Some((
+            inside
+                .root
+                .components()
+                .chain(real.components().skip(1))
+                .collect(),
+            is_remote,
+        ))
+    }
+
+    /// See [`mounts::Mounts::check`].
+    pub(crate) fn check_answers(&self, path: &Path) -> Result<(), Refusal> {
+        self.mounts.check_beneath(&self.on_host(Path::new("/")), path)
+    }
+
+    /// See [`mounts::Mounts::beneath`].
+    pub fn mounts_beneath(&self, folder: &Path) -> BTreeMap<Vec<u8>, bool> {
+        match self.inside(folder) {
+            Some(inside) => inside
+                .map(|inside| inside.fence.mounts_beneath(&inside.path))
+                .unwrap_or_default(),
+            None => self
+                .target_of(folder)
+                .map(|(real, _)| self.mounts.beneath(&real))
+                .unwrap_or_default(),
+        }
     }
 
     /// A name by which this process reaches a path that has no links.
     pub(crate) fn on_host(&self, path: &Path) -> PathBuf {
+        if let Some(Ok(inside)) = self.inside(path) {
+            return inside.fence.on_host(&inside.path);
+        }
         match &self.top {
             Some(top) => PathBuf::from(format!("/proc/self/fd/{}", top.as_raw_fd()))
                 .join(path.strip_prefix("/").unwrap_or(path)),
@@ -114,7 +158,7 @@ impl Fence {
             Err(refusal) => return (Vec::new(), Some(refusal)),
         };
         if self.roots.iter().any(|root| wanted.starts_with(root)) {
-            return (vec![wanted], None);
+            return (self.expand(wanted), None);
         }
         let inside: Vec<PathBuf> = self
             .roots
@@ -127,7 +171,10 @@ impl Fence {
         } else {
             "partly_outside_policy"
         };
-        (inside, Some(refusal))
+        (
+            inside.into_iter().flat_map(|root| self.expand(root)).collect(),
+            Some(refusal),
+        )
     }
 
     /// Whether the policy lets a file be read that is, or was, at this path.
@@ -155,6 +202,19 @@ impl Fence {
         regular(handle)
     }
 
+    /// As [`Fence::open_file`], but links are followed. Their target must be within the roots.
+    ///
+    /// # Errors
+    /// As [`Fence::open_file`].
+    pub fn open_through_links(&self, path: &Path) -> Result<RegularFile, Refusal> {
+        match self.open_file(path) {
+            Err("symlink" | "invalid_path") => self.open_file(&self.resolve(path)?),
+            // The path may lead into the roots. If it does not, the error must not tell whether the file exists.
+            Err("outside_policy") => self.open_file(&self.resolve(path).map_err(|_| "outside_policy")?),
+            opened => opened,
+        }
+    }
+
     fn open(&self, path: &Path, flags: OFlags) -> Result<OwnedFd, Refusal> {
         let path = plain(path)?;
         // Use the longest root that contains the path. The host's owner chose the root, so it may contain symlinks. The
@@ -165,7 +225,10 @@ impl Fence {
             .filter(|root| path.starts_with(root))
             .max_by_key(|root| root.as_os_str().len())
             .ok_or("outside_policy")?;
-        self.mounts.check(&path)?;
+        if let Some(inside) = self.inside(&path) {
+            return inside.and_then(|inside| inside.fence.open(&inside.path, flags));
+        }
+        self.check_answers(&path)?;
         let opened;
         let start = match &self.top {
             Some(top) => top.as_fd(),

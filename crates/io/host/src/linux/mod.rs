@@ -2,16 +2,21 @@
 
 pub mod attributes;
 pub mod boot;
+mod bpf;
 pub mod confined;
+pub mod containers;
 pub mod descendants;
 pub mod firewall;
 pub mod hashing;
 pub mod lock;
 pub mod mounts;
+mod netlink;
+pub mod owners;
 pub mod place;
 pub mod privileges;
 pub mod process;
 mod resolve;
+pub mod running;
 pub mod sockets;
 pub mod symlinks;
 pub mod systemd;

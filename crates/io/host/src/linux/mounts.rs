@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use rustix::fs::{Mode, OFlags, StatVfs};
 
-use super::symlinks::target_of;
+use super::symlinks::target_beneath;
 use crate::error::Refusal;
 use crate::threads::FILES;
 
@@ -79,6 +79,16 @@ impl Mounts {
         Mounts::of(parse(&text))
     }
 
+    /// From the mount table of a container's process. Its root was opened already, so it does not count as remote.
+    pub(crate) fn of_container(text: &[u8]) -> Mounts {
+        let mounts = Mounts::of(parse(text));
+        let remote = mounts.remote.iter().filter(|point| *point != Path::new("/"));
+        Mounts {
+            remote: remote.cloned().collect(),
+            ..mounts
+        }
+    }
+
     fn of(all: Vec<Mount>) -> Mounts {
         let remote = all.iter().filter(|mount| mount.is_remote());
         Mounts {
@@ -115,10 +125,15 @@ impl Mounts {
     /// # Errors
     /// `not_responding`.
     pub fn check(&self, path: &Path) -> Result<(), Refusal> {
+        self.check_beneath(Path::new("/"), path)
+    }
+
+    /// As [`Mounts::check`], for a system whose root is the folder `top`.
+    pub(crate) fn check_beneath(&self, top: &Path, path: &Path) -> Result<(), Refusal> {
         if self.remote.is_empty() {
             return Ok(());
         }
-        let Some((target, true)) = target_of(path, &self.remote) else {
+        let Some((target, true)) = target_beneath(top, path, &self.remote) else {
             return Ok(());
         };
         // Path resolution crosses each of these mounts.
@@ -127,7 +142,7 @@ impl Mounts {
             let mut answers = self.answers.lock().unwrap_or_else(PoisonError::into_inner);
             let known = answers.get(point).copied();
             if !known.unwrap_or_else(|| {
-                let answers_now = responds(point);
+                let answers_now = responds(&top.join(point.strip_prefix("/").unwrap_or(point)));
                 answers.insert(point.clone(), answers_now);
                 answers_now
             }) {

@@ -1,8 +1,10 @@
 //! Reads process information from procfs.
 
+use std::collections::HashMap;
+use std::ffi::OsStr;
 use std::fs::File;
 use std::io::Read;
-use std::os::unix::ffi::OsStrExt;
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -23,7 +25,7 @@ pub const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 const EXE_BYTES_MAX: u64 = 1 << 30;
 
 /// Of the command line, at most this much is read.
-const CMDLINE_BYTES_MAX: u64 = 4096;
+pub const CMDLINE_BYTES_MAX: usize = 4096;
 
 /// Arguments shown, at most.
 const ARGUMENTS_MAX: usize = 64;
@@ -36,7 +38,7 @@ const TICKS_PER_SECOND: u64 = 100;
 const KERNEL_THREAD: u64 = 0x0020_0000;
 
 /// One process, as `/proc/PID/stat` describes it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Process {
     /// Its id.
     pub pid: i32,
@@ -52,6 +54,12 @@ pub struct Process {
     pub kernel_thread: bool,
     /// How many threads it has.
     pub threads: u32,
+    /// Its processor time in the program.
+    pub user_ticks: u64,
+    /// Its processor time in the kernel.
+    pub system_ticks: u64,
+    /// The pages of memory that it uses.
+    pub resident_pages: u64,
 }
 
 impl Process {
@@ -69,6 +77,51 @@ pub struct Executable {
     pub path: Vec<u8>,
     /// The file is not in any folder any more.
     pub deleted: bool,
+}
+
+impl Executable {
+    /// From the target of the `link` in procfs. The file may be on an unreachable share, so it is only accessed if its
+    /// name ends in ` (deleted)`.
+    pub(super) fn new(path: Vec<u8>, link: impl FnOnce() -> PathBuf) -> Executable {
+        let Some(plain) = path.strip_suffix(b" (deleted)").map(<[u8]>::to_vec) else {
+            return Executable { path, deleted: false };
+        };
+        let (link, name) = (link(), PathBuf::from(OsStr::from_bytes(&path)));
+        // The count of links does not tell: a deleted name of a file can have another one beside it.
+        let is_real_name = move || {
+            let id = |path: &PathBuf| rustix::fs::stat(path).ok().map(|stat| (stat.st_dev, stat.st_ino));
+            let in_its_root = link
+                .with_file_name("root")
+                .join(name.strip_prefix("/").unwrap_or(&name));
+            id(&link).is_some_and(|program| id(&in_its_root) == Some(program) || id(&name) == Some(program))
+        };
+        // On a timeout, assume that it is deleted: few real names have this suffix.
+        let deleted = FILES.run_within(ANSWER_WITHIN, is_real_name) != Some(true);
+        Executable {
+            path: if deleted { plain } else { path },
+            deleted,
+        }
+    }
+}
+
+/// The hashes of programs. Many processes run one program, so each file is read once, whatever path it is known by.
+#[derive(Debug, Default)]
+pub struct ProgramHashes(HashMap<(u64, u64), Result<String, Refusal>>);
+
+impl ProgramHashes {
+    /// The SHA-256 of the file that a process was started from.
+    ///
+    /// # Errors
+    /// As [`hash_executable`].
+    pub fn of(&mut self, pid: i32, cancel: &CancellationToken) -> Result<String, Refusal> {
+        let opened = FILES.run_within(ANSWER_WITHIN, move || open_executable(pid));
+        let opened = opened.ok_or("not_responding")??;
+        let hash = || hash_opened(&opened, cancel).map(|hashed| hashed.sha256);
+        self.0
+            .entry((opened.stat.st_dev, opened.stat.st_ino))
+            .or_insert_with(hash)
+            .clone()
+    }
 }
 
 /// A filter on processes.
@@ -150,13 +203,16 @@ pub fn uid(pid: i32) -> Option<u32> {
 pub fn arguments(pid: i32) -> Vec<String> {
     let mut bytes = Vec::new();
     let read = File::open(format!("/proc/{pid}/cmdline"))
-        .and_then(|file| file.take(CMDLINE_BYTES_MAX).read_to_end(&mut bytes));
+        .and_then(|file| file.take(CMDLINE_BYTES_MAX as u64).read_to_end(&mut bytes));
     if read.is_err() {
         return Vec::new();
     }
-    if bytes.last() == Some(&0) {
-        bytes.pop();
-    }
+    split_arguments(&bytes)
+}
+
+/// The arguments in a command line, cut at the limit.
+pub fn split_arguments(command: &[u8]) -> Vec<String> {
+    let bytes = command.strip_suffix(b"\0").unwrap_or(command);
     if bytes.is_empty() {
         return Vec::new();
     }
@@ -185,23 +241,11 @@ fn executable_link(pid: i32) -> PathBuf {
     links.into_iter().find(|link| !is_gone(link)).unwrap_or(own)
 }
 
-/// Returns the executable of a process, or `None` for a kernel thread, a zombie, or denied access. The file may be on
-/// an unreachable share, so it is only accessed if its name ends in ` (deleted)`.
+/// Returns the executable of a process, or `None` for a kernel thread, a zombie, or denied access.
 pub fn executable(pid: i32) -> Option<Executable> {
     let link = executable_link(pid);
-    let mut path = std::fs::read_link(&link).ok()?.as_os_str().as_bytes().to_vec();
-    let mut deleted = false;
-    if let Some(plain) = path.strip_suffix(b" (deleted)") {
-        let look = move || rustix::fs::stat(&link).map(|stat| stat.st_nlink == 0);
-        // On a timeout, assume that it is deleted: few real names have this suffix.
-        deleted = FILES
-            .run_within(ANSWER_WITHIN, look)
-            .is_none_or(|deleted| deleted == Ok(true));
-        if deleted {
-            path = plain.to_vec();
-        }
-    }
-    Some(Executable { path, deleted })
+    let target = std::fs::read_link(&link).ok()?;
+    Some(Executable::new(target.into_os_string().into_vec(), || link))
 }
 
 /// Whether the agent is denied access to the process's executable link.
@@ -266,14 +310,14 @@ pub fn ticks_to_ms(ticks: u64) -> u64 {
 }
 
 /// `pid (comm) state ppid ...`: the name may hold spaces and brackets, so the last `)` ends it.
-fn parse_stat(stat: &[u8]) -> Option<Process> {
+pub(super) fn parse_stat(stat: &[u8]) -> Option<Process> {
     let open = stat.iter().position(|byte| *byte == b'(')?;
     let close = stat.iter().rposition(|byte| *byte == b')')?;
     let pid = std::str::from_utf8(stat.get(..open)?).ok()?.trim().parse().ok()?;
     let name = ExactPath::new(stat.get(open + 1..close)?).path;
     let rest = std::str::from_utf8(stat.get(close + 1..)?).ok()?;
     // proc_pid_stat(5) counts from 1, and `state` is field 3.
-    let fields: Vec<&str> = rest.split_whitespace().collect();
+    let fields: Vec<&str> = rest.split_ascii_whitespace().take(22).collect();
     let field = |number: usize| fields.get(number - 3).copied();
     Some(Process {
         pid,
@@ -283,6 +327,9 @@ fn parse_stat(stat: &[u8]) -> Option<Process> {
         start_ticks: field(22)?.parse().ok()?,
         kernel_thread: field(9)?.parse::<u64>().ok()? & KERNEL_THREAD != 0,
         threads: field(20)?.parse().ok()?,
+        user_ticks: field(14)?.parse().ok()?,
+        system_ticks: field(15)?.parse().ok()?,
+        resident_pages: field(24)?.parse().unwrap_or(0),
     })
 }
 

@@ -6,7 +6,6 @@
 //! name them as roots to search them. Remote ones are not even inspected, because the kernel blocks if the server is
 //! unreachable, as it is from an isolated host.
 
-use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::ops::ControlFlow;
 use std::os::fd::{AsFd, BorrowedFd};
@@ -169,9 +168,7 @@ fn walk_one(
     let root_len = path.len() + 1;
     let visited_before = walked.visited;
     // Use the mount table: probing a folder could trigger an automount and block on its server.
-    let mounted = fence
-        .target_of(root)
-        .map_or_else(BTreeMap::new, |(real, _)| fence.mounts().beneath(&real));
+    let mounted = fence.mounts_beneath(root);
     let mut levels = vec![Level {
         dir,
         path_len: path.len(),
@@ -290,6 +287,7 @@ fn walk_one(
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
     use std::os::unix::fs::symlink;
     use std::sync::Arc;
     use std::sync::atomic::{AtomicBool, Ordering};

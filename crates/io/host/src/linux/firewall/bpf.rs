@@ -49,21 +49,10 @@ fn count(link: u32, attach_type: u32) -> rustix::io::Result<u32> {
         ..Query::default()
     };
     // SAFETY: the kernel writes into `query` only, whose size it is told; without room for ids it gives the count.
-    let answer = unsafe {
-        libc::syscall(
-            libc::SYS_bpf,
-            BPF_PROG_QUERY,
-            &raw mut query,
-            std::mem::size_of::<Query>(),
-        )
-    };
-    if answer == 0 {
-        return Ok(query.count);
-    }
-    let error = std::io::Error::last_os_error();
-    match Errno::from_io_error(&error).unwrap_or(Errno::IO) {
+    match unsafe { crate::linux::bpf::call(BPF_PROG_QUERY, &mut query) } {
+        Ok(_) => Ok(query.count),
         // The kernel has no such programs, or the link has just gone.
-        Errno::INVAL | Errno::NOSYS | Errno::NODEV => Ok(0),
-        error => Err(error),
+        Err(Errno::INVAL | Errno::NOSYS | Errno::NODEV) => Ok(0),
+        Err(error) => Err(error),
     }
 }

@@ -6,7 +6,7 @@ use rustix::io::Errno;
 use rustix::net::{RecvFlags, netlink as protocol, recv};
 use tokio::io::unix::AsyncFd;
 
-use super::netlink::{attribute, attributes, messages, open, text};
+use crate::linux::netlink::{attribute, attributes, messages, open, text};
 
 /// linux/netfilter/nfnetlink.h: `NFNLGRP_NFTABLES` (7), as a bit.
 const FIREWALL: u32 = 1 << 6;

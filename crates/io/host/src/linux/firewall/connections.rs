@@ -9,7 +9,8 @@ use std::os::fd::OwnedFd;
 use rustix::io::Errno;
 use rustix::net::{AddressFamily, netlink as protocol};
 
-use super::netlink;
+use crate::linux::netlink;
+use crate::sockets::{Socket, tcp_state};
 
 const SOCK_DIAG_BY_FAMILY: u16 = 20;
 const SOCK_DESTROY: u16 = 21;
@@ -18,6 +19,8 @@ const SOCK_DESTROY: u16 = 21;
 const ID_BYTES: usize = 48;
 /// `struct inet_diag_msg` up to and with its socket id.
 const MESSAGE_BYTES: usize = 4 + ID_BYTES;
+/// The place of `idiag_inode` in it.
+const INODE_AT: usize = MESSAGE_BYTES + 16;
 
 const TCP: u8 = 6;
 /// Every state but TIME_WAIT (6), CLOSE (7) and LISTEN (10): tcp_states.h.
@@ -26,48 +29,45 @@ const LIVE_STATES: u32 = 0xfff & !(1 << 6 | 1 << 7 | 1 << 10 | 1);
 /// Connections looked at, at most.
 const CONNECTIONS_MAX: usize = 200_000;
 
-/// A connection, as the kernel names it.
-struct Connection {
+/// A live TCP connection.
+#[derive(Debug)]
+pub struct Connection {
     family: u8,
     id: [u8; ID_BYTES],
-    local: IpAddr,
-    local_port: u16,
-    peer: SocketAddr,
+    /// Its addresses, state and inode.
+    pub socket: Socket,
 }
 
-/// Ends every live TCP connection of this network namespace that `is_cut` selects by its local port and its peer.
-/// Returns how many were selected, and how many of those could not be ended: the rules stop their
-/// packets all the same.
+/// The live TCP connections of this network namespace to other hosts that `is_cut` selects by local port and peer.
 ///
 /// # Errors
 /// The kernel lists no connections.
-pub fn cut(is_cut: impl Fn(u16, &SocketAddr) -> bool) -> std::io::Result<(u64, u64)> {
+pub fn select(is_cut: impl Fn(u16, &SocketAddr) -> bool) -> std::io::Result<Vec<Connection>> {
     let socket = netlink::open(Some(protocol::SOCK_DIAG), 0)?;
-    let (mut cut, mut left) = (0, 0);
+    let mut connections = Vec::new();
     for family in [AddressFamily::INET, AddressFamily::INET6] {
         let family = u8::try_from(family.as_raw()).map_err(|_| Errno::AFNOSUPPORT)?;
-        for connection in list(&socket, family)? {
-            if connection.is_within_host() || !is_cut(connection.local_port, &connection.peer) {
-                continue;
-            }
-            match destroy(&socket, &connection) {
-                Ok(()) => cut += 1,
-                // It ended by itself meanwhile.
-                Err(Errno::NOENT) => {}
-                Err(_) => {
-                    cut += 1;
-                    left += 1;
-                }
-            }
-        }
+        connections.extend(list(&socket, family)?);
     }
-    Ok((cut, left))
+    connections.retain(|connection| {
+        let ends = connection.socket.local.zip(connection.socket.remote);
+        ends.is_some_and(|(local, peer)| {
+            !peer.ip().is_loopback() && peer.ip() != local.ip() && is_cut(local.port(), &peer)
+        })
+    });
+    Ok(connections)
 }
 
-impl Connection {
-    fn is_within_host(&self) -> bool {
-        self.peer.ip().is_loopback() || self.peer.ip() == self.local
-    }
+/// Ends these connections. Returns how many could not be ended: the rules stop their packets all the same.
+///
+/// # Errors
+/// The kernel cannot be asked.
+pub fn end(connections: &[Connection]) -> std::io::Result<usize> {
+    let socket = netlink::open(Some(protocol::SOCK_DIAG), 0)?;
+    // `NOENT`: it ended by itself meanwhile.
+    let is_left =
+        |connection: &&Connection| !matches!(destroy(&socket, connection), Ok(()) | Err(Errno::NOENT));
+    Ok(connections.iter().filter(is_left).count())
 }
 
 fn list(socket: &OwnedFd, family: u8) -> rustix::io::Result<Vec<Connection>> {
@@ -110,8 +110,13 @@ fn parse(body: &[u8]) -> Option<Connection> {
     Some(Connection {
         family,
         id,
-        local,
-        local_port: port(0),
-        peer: SocketAddr::new(peer, port(2)),
+        socket: Socket {
+            protocol: "tcp",
+            state: tcp_state(body[1]),
+            local: Some(SocketAddr::new(local, port(0))),
+            remote: Some(SocketAddr::new(peer, port(2))),
+            inode: u32::from_ne_bytes(*body.get(INODE_AT..)?.first_chunk::<4>()?).into(),
+            ..Socket::default()
+        },
     })
 }

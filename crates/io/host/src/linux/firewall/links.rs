@@ -6,8 +6,8 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::netlink::{attribute, attributes, list, open, text};
 use crate::error::ActionError;
+use crate::linux::netlink::{attribute, attributes, list, open, text};
 
 /// rtnetlink(7): linux/rtnetlink.h.
 const RTM_GETLINK: u16 = 18;

@@ -5,5 +5,4 @@ pub mod changes;
 pub mod connections;
 pub mod document;
 pub mod links;
-mod netlink;
 pub mod nft;

@@ -5,13 +5,18 @@
 //! test. Whatever it cannot read or parse is a gap.
 
 pub mod accounts;
+pub mod containers;
 pub mod files;
+pub mod kernel;
 pub mod logins;
 pub mod mounts;
+pub mod network;
 pub mod package_changes;
 pub mod packages;
+pub mod processes;
 mod query;
 mod rows;
+pub mod sockets;
 pub mod ssh_keys;
 pub mod startup;
 mod system;
@@ -39,11 +44,16 @@ pub trait Sink {
 pub fn read(table: &str, query: &Query<'_>, sink: &mut impl Sink) -> Result<Gaps, ActionError> {
     match table {
         "accounts" => each(accounts::read, query, |row| sink.take(&row)),
+        "containers" => each(containers::read, query, |row| sink.take(&row)),
         "files" => each(files::read, query, |row| sink.take(&row)),
+        "kernel" => each(kernel::read, query, |row| sink.take(&row)),
         "logins" => each(logins::read, query, |row| sink.take(&row)),
         "mounts" => each(mounts::read, query, |row| sink.take(&row)),
+        "network" => each(network::read, query, |row| sink.take(&row)),
         "package_changes" => each(package_changes::read, query, |row| sink.take(&row)),
         "packages" => each(packages::read, query, |row| sink.take(&row)),
+        "processes" => each(processes::read, query, |row| sink.take(&row)),
+        "sockets" => each(sockets::read, query, |row| sink.take(&row)),
         "ssh_keys" => each(ssh_keys::read, query, |row| sink.take(&row)),
         "startup" => each(startup::read, query, |row| sink.take(&row)),
         _ => Err(ActionError::new(

@@ -48,6 +48,21 @@ impl Query<'_> {
         }
     }
 
+    /// Asks only about one container. A table with the column `container` keeps its rows, any other reads its files.
+    ///
+    /// # Errors
+    /// As [`Fence::enter`].
+    pub fn narrow_to_container(&mut self, table: &str, name: &str) -> Result<(), Refusal> {
+        if catalogue::table::find(table).is_none_or(|table| table.column("container").is_none()) {
+            self.fence = self.fence.enter(name)?;
+            return Ok(());
+        }
+        let id = self.fence.container(name)?.short_id();
+        let ids = Vec::from_iter(self.wants("container", id).then(|| id.into()));
+        self.equals.insert("container".to_owned(), ids);
+        Ok(())
+    }
+
     /// Whether `include` has this value.
     pub fn includes(&self, extra: &str) -> bool {
         self.include.iter().any(|included| included == extra)
@@ -81,11 +96,6 @@ impl Query<'_> {
     /// # Errors
     /// As [`Fence::open_file`].
     pub fn open_unshown(&self, path: &Path) -> Result<RegularFile, Refusal> {
-        match self.fence.open_file(path) {
-            Err("symlink" | "invalid_path" | "outside_policy") => {
-                self.fence.open_file(&self.fence.resolve(path)?)
-            }
-            opened => opened,
-        }
+        self.fence.open_through_links(path)
     }
 }

@@ -116,3 +116,43 @@ impl<'a, R: Row> Rows<'a, R> {
         self.gaps
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use catalogue::table::processes::Process;
+    use catalogue::table::{LIST_LENGTH_MAX, TEXT_BYTES_MAX};
+
+    use super::*;
+    use crate::confined::Fence;
+
+    #[test]
+    fn rows_are_filtered_and_a_cut_cell_is_a_gap() {
+        fn read(_: &Query<'_>, rows: &mut Rows<'_, Process>) -> Result<(), Stop> {
+            (1..=3).try_for_each(|pid| {
+                rows.push(Process {
+                    pid,
+                    cmdline: format!("x{}", "é".repeat(TEXT_BYTES_MAX)),
+                    ancestors: vec![pid.to_string(); LIST_LENGTH_MAX + 1],
+                    ..Process::default()
+                })
+            })
+        }
+        let mut query = Query::new(Fence::new(&[]));
+        query.equals.insert("pid".into(), vec![1.into(), 2.into()]);
+        query
+            .equals
+            .insert("ancestors".into(), vec!["2".into(), "3".into()]);
+        let (rows, gaps) = crate::table::collect(read, &query).expect("reads");
+        let seen = Vec::from_iter(
+            rows.iter()
+                .map(|row| (row.pid, row.cmdline.len(), row.ancestors.len())),
+        );
+        assert_eq!(seen, [(2, TEXT_BYTES_MAX - 1, LIST_LENGTH_MAX)]);
+        let gaps = Vec::from_iter(
+            gaps.all
+                .iter()
+                .map(|gap| format!("{} {}", gap.path.display(), gap.code)),
+        );
+        assert_eq!(gaps, ["column ancestors too_long", "column cmdline too_long"]);
+    }
+}

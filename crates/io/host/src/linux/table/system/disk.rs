@@ -130,7 +130,7 @@ impl Folder {
     /// Refuses an entry that is the mount point of a share that does not answer.
     pub fn check_share(&self, query: &Query<'_>, name: &OsStr) -> Result<(), Refusal> {
         match self.share(query, name) {
-            Some(point) => query.fence.mounts().check(point),
+            Some(point) => query.fence.check_answers(point),
             None => Ok(()),
         }
     }

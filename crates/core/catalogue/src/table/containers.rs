@@ -1,0 +1,33 @@
+//! The table `containers`.
+
+super::table! {
+    /// The containers that have a process, by their control groups and the state files of their runtimes.
+    pub struct Container in "containers" takes [] {
+        /// The first 12 characters of `id`, as other tables have it.
+        container: String = shown,
+        /// Its name.
+        name: String = shown,
+        /// The image, as it was named at the start.
+        image: String = shown,
+        /// `docker`, `containerd`, `podman`, `cri-o` or `lxc`. Empty if it is not known.
+        runtime: &'static str = shown,
+        /// Its id.
+        id: String,
+        /// The image's digest, if the runtime's files have it.
+        image_id: String,
+        /// In Kubernetes: its pod, as `NAMESPACE/NAME`.
+        pod: String,
+        /// Its oldest process, by the id on the host.
+        pid: i32 = shown,
+        /// When that process started, in ticks since boot.
+        start_ticks: u64,
+        /// When that process started, in seconds since 1970.
+        start_time: u64,
+        /// The program of that process.
+        exe: String,
+        /// The number of its processes.
+        processes: u32,
+        /// The path under which actions reach its files.
+        root: String,
+    }
+}

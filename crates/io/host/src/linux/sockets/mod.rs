@@ -1,0 +1,122 @@
+//! The sockets of the host, and the processes that hold them.
+//!
+//! They are read from the tables in `/proc/PID/net`. Unlike sock_diag(7), those need no module of the kernel, and no
+//! entry into the namespace.
+
+mod holders;
+mod namespaces;
+mod parse;
+
+use std::fs::File;
+use std::io::{BufRead, BufReader};
+use std::net::{IpAddr, SocketAddr};
+
+pub use holders::{Holder, Holders};
+pub use namespaces::Namespaces;
+
+use super::confined::code_of_io;
+use super::table::Gaps;
+
+/// The kernel's tables: the name of each file, and its protocol.
+const TABLES: [(&str, &str); 10] = [
+    ("tcp", "tcp"),
+    ("tcp6", "tcp"),
+    ("udp", "udp"),
+    ("udp6", "udp"),
+    ("raw", "raw"),
+    ("raw6", "raw"),
+    ("icmp", "icmp"),
+    ("icmp6", "icmp"),
+    ("packet", "packet"),
+    ("unix", "unix"),
+];
+
+/// A socket in one of the kernel's tables.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Socket {
+    /// `tcp`, `udp`, `raw`, `icmp`, `packet` or `unix`.
+    pub protocol: &'static str,
+    /// See [`catalogue::table::sockets::Socket::state`].
+    pub state: &'static str,
+    /// Its own IP address and port.
+    pub local: Option<SocketAddr>,
+    /// Its peer, if it has one.
+    pub remote: Option<SocketAddr>,
+    /// The name of a Unix socket.
+    pub path: Vec<u8>,
+    /// The IP protocol of a raw socket, or the EtherType of a packet socket.
+    pub protocol_number: Option<u16>,
+    /// 0 if no process can hold it any more.
+    pub inode: u64,
+    /// The inode of its network namespace, if the agent may know it.
+    pub namespace: Option<u64>,
+}
+
+/// One table of one namespace. The open file keeps the namespace alive.
+#[derive(Debug)]
+pub struct Table {
+    path: String,
+    protocol: &'static str,
+    namespace: Option<u64>,
+    file: File,
+}
+
+impl Table {
+    /// Passes each socket to `visit`, until that fails.
+    ///
+    /// # Errors
+    /// Those of `visit`.
+    pub fn read<E>(self, gaps: &mut Gaps, mut visit: impl FnMut(Socket) -> Result<(), E>) -> Result<(), E> {
+        let (mut lines, mut line) = (BufReader::new(self.file), Vec::new());
+        for is_heading in std::iter::once(true).chain(std::iter::repeat(false)) {
+            line.clear();
+            match lines.read_until(b'\n', &mut line) {
+                Ok(0) => break,
+                Ok(_) if is_heading => {}
+                Ok(_) => match parse::line(self.protocol, line.strip_suffix(b"\n").unwrap_or(&line)) {
+                    Some(socket) => visit(Socket {
+                        namespace: self.namespace,
+                        ..socket
+                    })?,
+                    None => gaps.add(&self.path, "malformed"),
+                },
+                Err(error) => {
+                    gaps.add(&self.path, code_of_io(&error));
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The remote address of each established TCP connection of this network namespace, as far as they can be read.
+pub fn tcp_peers() -> Vec<IpAddr> {
+    let (mut peers, mut gaps) = (Vec::new(), Gaps::default());
+    for table in Namespaces::new(|protocol| protocol == "tcp").of_folder("/proc/thread-self", &mut gaps) {
+        let Ok(()) = table.read(&mut gaps, |socket| {
+            let peer = socket.remote.filter(|_| socket.state == "established");
+            peers.extend(peer.map(|peer| peer.ip()));
+            Ok::<(), std::convert::Infallible>(())
+        });
+    }
+    peers
+}
+
+/// The name of a state of TCP (tcp_states.h).
+pub(crate) fn tcp_state(number: u8) -> &'static str {
+    match number {
+        1 => "established",
+        2 => "syn_sent",
+        3 | 12 => "syn_recv",
+        4 => "fin_wait1",
+        5 => "fin_wait2",
+        6 => "time_wait",
+        7 => "close",
+        8 => "close_wait",
+        9 => "last_ack",
+        10 => "listen",
+        11 => "closing",
+        _ => "unknown",
+    }
+}

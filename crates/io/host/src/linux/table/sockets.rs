@@ -1,0 +1,106 @@
+//! The table `sockets`.
+//!
+//! The descriptors are read before the kernel's tables. A socket that is held before and after, and that no table
+//! has, gets a row too: it has another protocol, has no address yet, or is hidden.
+
+use std::collections::{BTreeSet, HashSet};
+
+use catalogue::table::sockets::Socket;
+
+use super::{Gaps, Query, Rows, Stop};
+use crate::running::{self, Running};
+use crate::sockets::{Holders, Namespaces, Table};
+
+/// Reads the table.
+///
+/// # Errors
+/// See [`Stop`].
+pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Socket>) -> Result<(), Stop> {
+    let (mut holders, mut folders) = (Holders::new(), vec!["/proc/thread-self".to_owned()]);
+    for running in running::all()? {
+        match running {
+            Ok(running) if running.runs_a_program() => {
+                holders.add(&running, |_| true, rows.gaps());
+                folders.push(running.path());
+            }
+            Ok(_) => {}
+            Err((pid, code)) => rows.gaps().add_of_process(pid, "stat", code),
+        }
+    }
+    let mut namespaces = Namespaces::new(|protocol| query.wants("protocol", protocol));
+    let mut listing = Listing {
+        query,
+        holders: &holders,
+        unlisted: holders.inodes().collect(),
+    };
+    for folder in folders {
+        listing.add(namespaces.of_folder(&folder, rows.gaps()), rows)?;
+    }
+    for mount in query.fence.mounts().all() {
+        listing.add(namespaces.of_mount(mount, rows.gaps()), rows)?;
+    }
+
+    // A single thread can have a namespace of its own. That is rare, so only the holders of what is left are asked.
+    let mut left: Vec<(u64, String)> = (listing.unlisted.iter())
+        .filter_map(|inode| Some((*inode, protocol_of(&holders, *inode)?)))
+        .filter(|(_, protocol)| query.wants("protocol", protocol.as_str()))
+        .collect();
+    left.sort_unstable();
+    let pids: BTreeSet<i32> = (left.iter())
+        .filter(|(_, protocol)| protocol != "netlink")
+        .flat_map(|(inode, _)| holders.of(*inode))
+        .filter(|(holder, _)| holder.process.threads > 1)
+        .map(|(holder, _)| holder.process.pid)
+        .collect();
+    for pid in pids {
+        for thread in Running::open(pid).iter().flat_map(Running::threads) {
+            let tables = namespaces.of_folder(&format!("/proc/{pid}/task/{thread}"), rows.gaps());
+            listing.add(tables, rows)?;
+        }
+    }
+
+    left.retain(|(inode, _)| listing.unlisted.contains(inode));
+    for (socket, protocol) in left {
+        let row = Socket {
+            protocol,
+            state: "unlisted",
+            socket,
+            ..Socket::default()
+        };
+        holders.with_holders(row).try_for_each(|row| rows.push(row))?;
+    }
+    Ok(())
+}
+
+/// Turns the kernel's tables into rows.
+struct Listing<'a> {
+    query: &'a Query<'a>,
+    holders: &'a Holders,
+    /// Sockets that are held, and that no table has had so far.
+    unlisted: HashSet<u64>,
+}
+
+impl Listing<'_> {
+    fn add(&mut self, tables: Vec<Table>, rows: &mut Rows<'_, Socket>) -> Result<(), Stop> {
+        for table in tables {
+            let mut gaps = Gaps::default();
+            let outcome = table.read(&mut gaps, |socket| {
+                self.unlisted.remove(&socket.inode);
+                match self.query.wants("state", socket.state) {
+                    true => self.holders.rows(&socket).try_for_each(|row| rows.push(row)),
+                    false => Ok(()),
+                }
+            });
+            gaps.all.into_iter().for_each(|gap| rows.gap(gap.path, gap.code));
+            outcome?;
+        }
+        Ok(())
+    }
+}
+
+/// None: the socket has been closed.
+fn protocol_of(holders: &Holders, inode: u64) -> Option<String> {
+    holders
+        .of(inode)
+        .find_map(|(holder, descriptor)| holder.protocol_of(inode, descriptor))
+}
