@@ -115,12 +115,11 @@ fn step_text(out: Output, results: &Results, step: &StepResult) -> Vec<String> {
         });
     }
     for (name, rows) in step.details() {
-        let mut columns = Columns::default();
-        columns.extend_from(&rows);
+        let columns = Columns::of_rows(&rows);
         parts.push(format!(
             "{}:\n{}",
             clean(&name),
-            table(out, &columns.shown(&rows, true), &rows)
+            table(out, &columns.shown(&rows, out.wide), &rows)
         ));
     }
     if let Some(first) = parts.first_mut().filter(|_| results.steps.len() > 1) {

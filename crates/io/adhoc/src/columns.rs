@@ -37,13 +37,18 @@ pub fn table(name: &str) -> Result<&'static Table> {
 
 /// The value of `include` without which a column stays empty.
 pub fn include_for(table: &Table, column: &str) -> Option<&'static str> {
-    let wanted = if column.ends_with("sha256") {
-        "hash"
-    } else {
-        column
+    let wanted = match column {
+        "sha256" | "secret" => "hash",
+        other => other,
     };
     let mut offered = catalogue::query::INCLUDE.iter().copied();
     offered.find(|include| *include == wanted && table.takes.contains(include))
+}
+
+/// The spelling of a value in a column's description, if it differs only by case, as osquery's `LISTEN` does.
+pub(crate) fn other_spelling(table: &Table, column: &str, value: &str) -> Option<&'static str> {
+    let mut quoted = table.column(column)?.about.split('`').skip(1).step_by(2);
+    quoted.find(|known| *known != value && known.eq_ignore_ascii_case(value))
 }
 
 impl Columns {
@@ -74,6 +79,18 @@ impl Columns {
             schema: schema.clone(),
             is_default: true,
         }))
+    }
+
+    /// The columns of rows without a known schema. Rows of a host's table get that table's default columns.
+    pub fn of_rows(rows: &[Row]) -> Columns {
+        let fits = |table: &&&Table| {
+            let is_there = |name| rows.first().is_some_and(|row| row.contains_key(name));
+            (table.columns.iter()).all(|column| column.is_optional || is_there(column.name))
+        };
+        let table = catalogue::table::all().iter().find(fits);
+        let mut columns = table.map_or_else(Columns::default, |table| Columns::of_table(table, &[]));
+        columns.extend_from(rows);
+        columns
     }
 
     /// Adds the fields that only these rows show, for outputs without a closed schema.
@@ -136,6 +153,13 @@ mod tests {
                 .iter()
                 .all(|table| table.column(AGENT).is_none())
         );
+    }
+
+    #[test]
+    fn columns_know_the_spelling_of_their_values() {
+        let files = table("files").unwrap();
+        assert_eq!(other_spelling(files, "type", "SYMLINK"), Some("symlink"));
+        assert_eq!(other_spelling(files, "type", "symlink"), None);
     }
 
     /// Otherwise a condition on such a column would find nothing, because hosts were not asked for it.

@@ -25,7 +25,7 @@ const LITERAL: [&str; 2] = [CONNECTION, "method"];
 pub struct Job {
     playbook: Value,
     pub inputs: Map<String, Value>,
-    /// Notes on values that were given defanged.
+    /// Notes on values that were given defanged, or look mistyped.
     pub warnings: Vec<String>,
 }
 
@@ -69,6 +69,14 @@ impl Job {
         }
         let mut equals = filter.required_values();
         equals.retain(|name, _| table.column(name).is_some());
+        let mut warnings = Vec::new();
+        for (column, values) in &equals {
+            for value in values.iter().filter_map(Value::as_str) {
+                let known = columns::other_spelling(table, column, value);
+                warnings
+                    .extend(known.map(|known| format!("`{column}` has the value `{known}`, not `{value}`")));
+            }
+        }
         given.insert("table".into(), table.name.into());
         if !include.is_empty() {
             given.insert("include".into(), include.into());
@@ -77,6 +85,7 @@ impl Job {
             given.insert("equals".into(), json!(equals));
         }
         let mut job = Job::action(name, parameters::action("host.query")?, given)?;
+        job.warnings.extend(warnings);
         if *view != View::default() {
             job.set_input(VIEW_INPUT, json!(view));
         }

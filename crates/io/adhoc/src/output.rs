@@ -81,6 +81,7 @@ pub(crate) async fn complete(client: &mut Client, action: &Action, output: &mut 
             continue;
         };
         gaps.extend(named_gaps(part));
+        is_cut |= !pointer.is_empty() && part["truncated"] == true && part[WHOLE_LIST].is_null();
         let (Some(sha256), Some(list)) = (part[WHOLE_LIST]["sha256"].as_str(), first_list(schema)) else {
             continue;
         };
@@ -140,7 +141,8 @@ pub(crate) fn summary(agent_id: &str, output: &Value) -> Option<Row> {
     };
     let fits = |(name, value): &(&String, &Value)| {
         let is_empty = value.as_array().is_some_and(Vec::is_empty);
-        !MARKS.contains(&name.as_str()) && !is_empty && !is_table(value)
+        let is_part = MARKS.iter().any(|mark| value.get(mark).is_some());
+        !MARKS.contains(&name.as_str()) && !is_empty && !is_table(value) && !is_part
     };
     let fields = fields.iter().filter(fits);
     let fields: Row = fields

@@ -343,9 +343,7 @@ fn columns_and_filter(
             let rows = answers
                 .iter()
                 .filter_map(|answer| output::summary("", &answer.output));
-            let mut columns = Columns::default();
-            columns.extend_from(&Vec::from_iter(rows));
-            columns
+            Columns::of_rows(&Vec::from_iter(rows))
         }
     };
     let filter = Filter::new(view, &columns)?;
