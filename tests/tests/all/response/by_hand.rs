@@ -1,6 +1,7 @@
 //! An incident that a person opens, with the runs that the person starts.
 
 use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 
 use crate::harness::{Cordon, on_loopback};
 use crate::support::desk::Desk;
@@ -84,4 +85,76 @@ fn incident_by_hand_takes_runs_within_scopes() {
         scoped.ok("evidence export --incident 1");
         Ok(())
     });
+}
+
+#[test]
+fn incident_by_hand_reports_what_was_found_removed_and_restored() {
+    on_loopback(async |mut world| {
+        let (cluster, first) = Desk::with_cluster(&mut world, 1, "").await?;
+        let operator = cluster.operator()?;
+        let cordon = Cordon { operator, cluster };
+        let agent = cordon.agent(&mut world, "web-1", "").await?;
+        first.ok("policy sign cluster --approvers 0 --reason alone");
+        first.ok("policy apply policy-change.pem");
+        let file_action = |desk: &Desk, action: &str, name: &str| {
+            let (path, sha256) = (agent.disk.join(name), hex::encode(Sha256::digest(name)));
+            let parameters = format!("path={} sha256={sha256}", path.display());
+            desk.ok(&format!("do {action} web-1 --confirm -- {parameters}"));
+        };
+        for name in ["implant", "dropper", "harmless"] {
+            std::fs::write(agent.disk_outside.join(name), name)?;
+        }
+        first.ok("incident open implant --host web-1");
+        let in_it = first.with("CORDON_INCIDENT", "INC-1");
+        in_it.ok(&format!("ls web-1:{}", agent.disk.display()));
+        let metrics = || first.json("incident report 1")["metrics"].clone();
+        assert!(metrics()["time_to_first_containment_ms"].is_null());
+
+        // This run is only offered, and its time counts.
+        file_action(&first, "file.quarantine", "implant");
+        let contained_ms = metrics()["time_to_first_containment_ms"].as_u64().unwrap();
+        first.ok("incident attach last");
+        file_action(&in_it, "file.quarantine", "harmless");
+        file_action(&in_it, "file.restore", "harmless");
+        file_action(&in_it, "file.quarantine", "dropper");
+        first.ok("run rollback last --reason mistaken --confirm");
+        first.ok("run watch last");
+
+        let report = first.json("incident report 1");
+        assert_eq!(report["metrics"]["time_to_first_containment_ms"], contained_ms);
+        assert!(report["findings"][0]["output"].to_string().contains("dropper"));
+        let changes = report["changes"].as_array().unwrap().iter().map(|row| {
+            let name = row["object"]["path"].as_str().unwrap().rsplit('/').next();
+            json!([row["host"], row["action"], name, row["restored_by"]])
+        });
+        assert_eq!(
+            Value::from_iter(changes),
+            json!([
+                ["web-1", "file.quarantine", "implant", null],
+                ["web-1", "file.quarantine", "harmless", "file.restore in run 4"],
+                ["web-1", "file.quarantine", "dropper", "file.restore in run 5"],
+            ])
+        );
+        in_it.ok("evidence export");
+        let archive = std::fs::read(world.folder().join("INC-1.tar"))?;
+        assert!(String::from_utf8_lossy(&archive).contains("/implant"));
+        Ok(())
+    });
+}
+
+#[test]
+fn incident_flag_is_on_every_command_that_starts_a_run() {
+    let root = cordon::command();
+    let commands = root.get_subcommands();
+    let commands = commands.flat_map(|command| command.get_subcommands().chain([command]));
+    let mut seen = 0;
+    for command in commands {
+        let flag = |id: &str| command.get_arguments().find(|flag| flag.get_id() == id);
+        if flag("break_glass").is_some() || ["hunt", "release"].contains(&command.get_name()) {
+            let variable = flag("incident").and_then(|flag| flag.get_env());
+            assert_eq!(variable, Some("CORDON_INCIDENT".as_ref()), "{command}");
+            seen += 1;
+        }
+    }
+    assert!(seen >= 14, "{seen}");
 }
