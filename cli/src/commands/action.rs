@@ -88,7 +88,8 @@ fn describe(out: Output, name: &str) -> Result<()> {
     ]);
     text += &format!("\n{}", parameters(out, action));
     if let Some(example) = action.example() {
-        text += &format!("\nExample, as a step of a playbook:\n{}", step(action, &example));
+        let (line, step) = (command_line(action, &example), step(action, &example));
+        text += &format!("\nExample:\n  {line}\nThe same as a step of a playbook:\n{step}");
     }
     let output = out.wrapped(&action.output_fields(), ["output", "type", "meaning"], |field| {
         [field.name.clone(), field.kind.clone(), field.description.clone()]
@@ -134,6 +135,23 @@ fn parameters(out: Output, action: &catalogue::Action) -> String {
         );
     }
     text
+}
+
+fn command_line(action: &catalogue::Action, parameters: &Value) -> String {
+    let mut words = vec![format!("cordon do {}", action.name)];
+    words.extend((action.runs_on != RunsOn::Coordinator).then(|| "web-2".to_owned()));
+    for (at, (name, value)) in parameters.as_object().into_iter().flatten().enumerate() {
+        let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let is_plain = value
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || "+-./:@_".contains(c));
+        words.extend((at == 0).then(|| "--".to_owned()));
+        words.push(match is_plain {
+            true => format!("{name}={value}"),
+            false => format!("{name}='{}'", value.replace('\'', r"'\''")),
+        });
+    }
+    words.join(" ")
 }
 
 /// A step in YAML, of which JSON is a part.

@@ -55,7 +55,7 @@ async fn list(out: Output, client: &mut Client) -> Result<u8> {
         [
             column::name("name"),
             column::text("version"),
-            column::id("sha256"),
+            column::hash("sha256"),
             column::time("published"),
             column::text("by"),
         ],

@@ -17,6 +17,7 @@ pub(super) enum Kind {
     Text,
     Name,
     Id,
+    Hash,
     Time,
     Status,
 }
@@ -31,9 +32,14 @@ pub fn name(name: &str) -> Column<'_> {
     Column::new(name, Kind::Name)
 }
 
-/// Ids of runs and hashes, shown as their [`short_id`].
+/// Ids of runs and hashes of evidence, shown as their [`short_id`].
 pub fn id(name: &str) -> Column<'_> {
     Column::new(name, Kind::Id)
+}
+
+/// Hashes that the cluster may not know, such as those of a host's files. Their short form shows that it is cut.
+pub fn hash(name: &str) -> Column<'_> {
+    Column::new(name, Kind::Hash)
 }
 
 /// Cells from [`moment`](super::moment), shown as `5m ago` or `in 2h`.
@@ -67,8 +73,9 @@ impl<'a> Column<'a> {
     pub(super) fn shorten(self, cell: &str, now_ms: u64) -> String {
         match self.kind {
             Kind::Id => short_id(cell),
+            Kind::Hash if cell.parse::<Digest>().is_ok() => short_id(cell) + "…",
             Kind::Time => relative(cell, now_ms).unwrap_or_else(|| cell.to_owned()),
-            Kind::Text | Kind::Name | Kind::Status => cell.to_owned(),
+            Kind::Text | Kind::Name | Kind::Hash | Kind::Status => cell.to_owned(),
         }
     }
 }

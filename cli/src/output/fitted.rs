@@ -115,7 +115,7 @@ impl<'a> Filled<'a> {
     fn width_within(&self, limit: usize) -> usize {
         match self.column.kind {
             Kind::Text | Kind::Status => self.width.min(limit.max(self.cells[0].width())),
-            Kind::Name | Kind::Id | Kind::Time => self.width,
+            Kind::Name | Kind::Id | Kind::Hash | Kind::Time => self.width,
         }
     }
 

@@ -8,8 +8,9 @@ use crate::support::executable;
 use crate::up::{Computer, until};
 
 const HOSTS: [&str; 2] = ["web-10", "web-20-with-a-long-name"];
-const LISTS: [&str; 19] = [
+const LISTS: [&str; 20] = [
     "action list",
+    "active",
     "agent list",
     "allowlist list",
     "approval list --all",
@@ -200,4 +201,25 @@ fn short_ids_filters_and_completion_find_their_objects() {
     let output = computer.run("doctor");
     let says_fix = String::from_utf8_lossy(&output.stdout).contains("start the coordinator");
     assert!(output.status.code() == Some(4) && says_fix, "{output:?}");
+}
+
+#[test]
+fn examples_of_actions_on_hosts_can_be_planned_as_printed() {
+    let computer = fleet();
+    for name in [
+        "file.find",
+        "host.isolate",
+        "process.kill",
+        "scan.yara",
+        "ssh_key.remove",
+    ] {
+        let text = computer.ok(&format!("action describe {name}"));
+        assert!(text.contains("\nPARAMETER  "), "{text}");
+        let line = text
+            .lines()
+            .find(|line| line.starts_with("  cordon do "))
+            .unwrap();
+        let line = line.replace(" web-2 ", " web-10 --dry-run ");
+        assert!(on_terminal(&computer, 200, &line).contains(name), "{line}");
+    }
 }

@@ -213,6 +213,8 @@ mod tests {
             ("run list --status x", Some("")),
             ("action describe host.iso", Some("host.isolate")),
             ("run start --watch library:un-", Some("library:un-isolate")),
+            ("do host.iso", Some("host.isolate")),
+            ("query mou", Some("mounts")),
             ("run start ./", None),
             ("evidence get abc --to ", None),
         ] {

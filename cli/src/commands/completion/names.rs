@@ -25,6 +25,7 @@ pub enum Names {
     Evidence,
     Tokens,
     Actions,
+    Tables,
     /// Files, `library:NAME` and `published:NAME`.
     Playbooks,
     /// Published playbooks by their bare names.
@@ -42,11 +43,14 @@ impl Names {
                 value.map_or("", |name| name.as_str()),
             ) {
                 (_, _, "HOST:PATH") => Names::HostsOfPaths,
-                (_, _, "HOST") | ("agent", "id" | "ids", _) | ("evidence", "agent", _) => Names::Hosts,
+                (_, _, "HOST" | "HOST PID") | ("agent", "id" | "ids", _) | ("evidence", "agent", _) => {
+                    Names::Hosts
+                }
                 (_, _, "RUN") | (_, "run", _) | ("run", "id", _) => Names::Runs,
                 ("evidence", "sha256", _) => Names::Evidence,
                 ("enroll-token", "id", _) => Names::Tokens,
                 (_, _, "ACTION") | ("action", "name", _) => Names::Actions,
+                ("query", "table", _) => Names::Tables,
                 (_, _, value) if value.contains(LIBRARY) => Names::Playbooks,
                 ("playbook", "from" | "to", _) if argument.is_positional() => Names::Playbooks,
                 ("playbook", "name", _) | ("trigger", "playbook", _) => Names::Published,
@@ -81,6 +85,11 @@ impl Names {
             Names::Actions => {
                 let all = catalogue::all().iter();
                 all.map(|action| (action.name.to_owned(), action.summary.to_owned()))
+                    .collect()
+            }
+            Names::Tables => {
+                let all = catalogue::table::all().iter();
+                all.map(|table| (table.name.to_owned(), table.summary.to_owned()))
                     .collect()
             }
             Names::Playbooks => {

@@ -46,7 +46,10 @@ pub async fn run_to_change(client: &mut Client, id: &mut String) -> Result<()> {
 }
 
 pub async fn evidence(client: &mut Client, sha256: &mut String) -> Result<()> {
-    let digits = sha256.strip_prefix("sha256:").unwrap_or(sha256);
+    let digits = sha256
+        .strip_prefix("sha256:")
+        .unwrap_or(sha256)
+        .trim_end_matches('…');
     if is_short(digits, 64) {
         *sha256 = only(client, "evidence", digits).await?.id;
     }

@@ -164,7 +164,7 @@ fn table(out: Output, columns: &[String], rows: &[Row]) -> String {
 fn heading(name: &str) -> Column<'_> {
     match name {
         AGENT | "pid" | "port" => column::name(name),
-        _ if name.ends_with("sha256") => column::id(name),
+        _ if name.ends_with("sha256") => column::hash(name),
         _ if name.ends_with("_ms") => column::time(name),
         _ => column::text(name),
     }

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::Action;
 
-/// Stands for a piece of evidence.
+/// Stands for a piece of evidence, or a file's hash.
 const SHA256: &str = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08";
 
 impl Action {
@@ -22,8 +22,10 @@ impl Action {
             "file.collect" => json!({"paths": ["/etc/crontab"], "max_bytes": "10MiB"}),
             "file.find" => json!({"roots": ["/tmp", "/dev/shm"], "newer_than": "24h", "hash": true}),
             "file.hash" => json!({"paths": ["/usr/sbin/sshd"]}),
+            "file.quarantine" | "file.restore" => json!({"path": "/tmp/.x", "sha256": SHA256}),
             "file.scan" => json!({"artifact": SHA256, "yara": "ruleset://maldoc"}),
             "host.collect" => json!({"files": ["**/*.php"], "roots": ["/var/www"], "max_bytes": "200MiB"}),
+            "host.diagnose" => json!({"program": "/usr/bin/ss", "arguments": ["-anp"]}),
             "host.info" => json!({}),
             "host.isolate" => json!({"ttl": "4h", "allow": ["coordinator", "10.0.9.7:22"]}),
             "host.query" => json!({"table": "mounts"}),
@@ -44,11 +46,17 @@ impl Action {
             "mail.search" => json!({"connection": "mail", "sender": "billing@example.net", "within": "7d"}),
             "net.block" => json!({"address": "203.0.113.9", "ttl": "24h"}),
             "net.unblock" => json!({"address": "203.0.113.9"}),
+            "process.dump" => process,
             "process.kill" => json!({"processes": [process], "signal": "KILL"}),
             "process.list" => json!({"exe": "/tmp/**", "with_hash": true}),
+            "process.pause" | "process.resume" => json!({"processes": [process]}),
             "scan.indicators" => json!({"indicators": format!("sha256:{SHA256}"), "roots": ["/home"]}),
             "scan.yara" => {
                 json!({"rules": "rule miner { strings: $a = \"stratum+tcp\" condition: $a }", "roots": ["/tmp"]})
+            }
+            "service.disable" | "service.enable" => json!({"unit": "updater.service"}),
+            "ssh_key.remove" | "ssh_key.restore" => {
+                json!({"user": "deploy", "fingerprint": "SHA256:n4bQgYhMfWWaL+qgxVrQFaO/TxsrC4Is0V1sFbDwCgg"})
             }
             _ => return None,
         })
