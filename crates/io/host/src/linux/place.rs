@@ -68,7 +68,12 @@ impl Place {
             Err("symlink" | "not_a_folder") => fence.open_folder(&follow_trusted_links(parent)),
             opened => opened,
         };
-        let folder = folder.map_err(refused)?;
+        let folder = folder.map_err(|refusal| match refusal {
+            // The kernel says this of a link in the last place, too.
+            "not_a_folder" if parent.is_symlink() => refused("symlink"),
+            "not_a_folder" => refused("not_found"),
+            other => refused(other),
+        })?;
         let real = std::fs::read_link(name_of(folder.as_fd()))
             .map_err(|error| ActionError::io(&format!("resolving {}", parent.display()), &error))?;
         Ok(Place {
@@ -300,9 +305,7 @@ pub fn refusal_at(path: &Path, refusal: Refusal) -> ActionError {
         "not_found" => "does not exist: look again, it may have been moved",
         "changed" => "is no longer what was seen: look at it again",
         "occupied" => "is taken by another file: move or quarantine that one first",
-        "symlink" | "not_a_folder" => {
-            "leads through a file, or a link that a user can change: give the real path"
-        }
+        "symlink" => "leads through a link that a user can change: give the real path",
         "not_regular" => "is neither a regular file nor a link: name each file in it",
         "outside_policy" => "is outside of this host's policy: see `roots` in its agent.toml",
         "invalid_path" => "is not an absolute path without `..`",
