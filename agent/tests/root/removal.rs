@@ -186,6 +186,13 @@ fn quarantine_refuses_what_changed_or_is_protected() {
     ] {
         assert_eq!(host.refusal("file.quarantine", &host.file(name)), code, "{name}");
     }
+    with_own_mounts(|| {
+        rustix::mount::mount_bind(host.path("d"), "/usr/local").unwrap();
+        assert_eq!(
+            host.refusal("file.quarantine", &host.file("/usr/local/x")),
+            "unsigned"
+        );
+    });
     host.environment.roots = vec![host.path("home")];
     assert_eq!(
         host.refusal("file.quarantine", &host.file("d/x")),

@@ -306,6 +306,14 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
             )
         }
         ["pruned-report", name, record] => pruned_report(state, run(name), record == "stored"),
+        ["active"] => {
+            let all = engine::active::active(state, view, state.now()).measures;
+            joined(
+                all.keys()
+                    .map(|key| format!("{}:{}", key.kind.as_str(), key.subject)),
+                " ",
+            )
+        }
         ["signers", host] => world.signers(host),
         ["in-flight"] => state.tasks_in_flight().to_string(),
         ["halted"] => joined(state.emergency_stop().map(|stop| stop.runs()), ""),
