@@ -44,6 +44,11 @@ fn main() -> std::io::Result<()> {
             fs::write(corpus(target)?.join(number.to_string()), seed)?;
         }
     }
+    let rules = fs::read_to_string(here.join("../../crates/formats/rulesets/tests/data/rules.yml"))?;
+    let record = "type=EXECVE msg=audit(1.000:1): a0=6120";
+    for (number, rule) in rules.split("---\n").enumerate() {
+        fs::write(corpus("rulesets")?.join(number.to_string()), format!("{rule}---\n{record}\n"))?;
+    }
     let mut words = BTreeSet::new();
     let cacao = corpus("cacao")?;
     let mut terms = BTreeSet::new();

@@ -9,6 +9,7 @@ const PURE: &[(&str, &[&str])] = &[
     ("values", &[]),
     ("approval", &[]),
     ("indicators", &["values"]),
+    ("rulesets", &["values"]),
     ("catalogue", &["values"]),
     ("expr", &["values"]),
     ("playbook", &["catalogue", "expr", "values"]),
