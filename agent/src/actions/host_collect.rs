@@ -1,5 +1,6 @@
-//! `host.collect`: copies logs and files into evidence, and signs their hashes on request.
+//! `host.collect`: copies logs, files and artifacts into evidence, and signs their hashes on request.
 
+mod artifacts;
 mod logs;
 mod signing;
 
@@ -29,6 +30,8 @@ struct Output {
     files: file_collect::Output,
     logs: Vec<Log>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    listed_paths: Option<artifacts::Listed>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     signed_hashes: Option<SignedHashes>,
 }
 
@@ -39,10 +42,22 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
     let hashes = Arc::new(HashList::new(&context));
     Arc::make_mut(&mut context.environment).evidence = hashes.clone();
     let bytes_max = parameters.max_bytes.0;
+    // A wrong name fails the task before anything is copied.
+    let mut artifacts = None;
+    if !parameters.artifacts.is_empty() {
+        let definitions = parameters.definitions.ok_or_else(|| {
+            ActionError::new(
+                "invalid_parameters",
+                "`artifacts` needs `definitions`, such as `ruleset://artifacts`",
+            )
+        })?;
+        artifacts = Some(artifacts::find(&context, definitions, parameters.artifacts).await?);
+    }
+    let wants_files = parameters.files.is_some() || artifacts.is_some();
 
     // Each log gets an equal share of what is left, and the files count as one more. So none crowds out the others.
     let mut logs = Logs::default();
-    let shares = parameters.logs.len() as u64 + u64::from(parameters.files.is_some());
+    let shares = parameters.logs.len() as u64 + u64::from(wants_files);
     for (done, name) in (0..).zip(&parameters.logs) {
         let share = bytes_max.saturating_sub(logs.total_bytes) / (shares - done);
         logs.collect(&context, name, parameters.within.0, share).await?;
@@ -50,17 +65,25 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
 
     let mut is_partial = !logs.skipped.is_empty();
     let mut files = file_collect::Output::default();
-    if let Some(globs) = parameters.files {
+    let mut listed_paths = None;
+    if wants_files {
         let are_roots_named = parameters.roots.is_some();
-        let roots = parameters
-            .roots
-            .unwrap_or_else(|| local_roots(&context.environment.roots));
-        let wanted = catalogue::file::Collect {
-            roots: roots.clone(),
-            globs,
+        let mut wanted = catalogue::file::Collect {
             max_bytes: catalogue::Size(bytes_max.saturating_sub(logs.total_bytes)),
             ..parameters::parse(json!({"max_bytes": 0}))?
         };
+        if let Some(globs) = parameters.files {
+            wanted.globs = globs;
+            wanted.roots = parameters
+                .roots
+                .unwrap_or_else(|| local_roots(&context.environment.roots));
+        }
+        if let Some(found) = &artifacts {
+            wanted.paths = found.files.iter().cloned().map(FilePath).collect();
+            wanted.max_files = artifacts::FILES_MAX;
+            listed_paths = found.keep_names(&context).await?;
+        }
+        let (roots, are_sources_named) = (wanted.roots.clone(), are_roots_named || !wanted.paths.is_empty());
         let gathered = file_collect::gather(
             &context,
             wanted,
@@ -68,11 +91,17 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
             FILES_SHOWN_BYTES_MAX,
         )
         .await?;
-        is_partial |= gathered.left_out > 0 || (are_roots_named && !gathered.unseen.is_empty());
+        is_partial |= gathered.left_out > 0 || (are_sources_named && !gathered.unseen.is_empty());
         files = gathered.output;
         drop_searched_mounts(&mut files.skipped, &roots);
     }
-    if logs.skipped.iter().any(|problem| problem.code == "over_limit") {
+    let mut is_cut = logs.skipped.iter().any(|problem| problem.code == "over_limit");
+    if let Some(found) = artifacts {
+        is_cut |= found.is_cut;
+        is_partial |= !found.gaps.items().is_empty();
+        files.skipped.splice(..0, found.gaps.into_items());
+    }
+    if is_cut {
         files.truncated = true;
         files.whole_list.iter_mut().for_each(|list| list.truncated = true);
     }
@@ -81,9 +110,11 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
     let mut result = Output {
         files,
         logs: logs.collected,
+        listed_paths,
         signed_hashes: None,
     };
-    if is_partial && result.files.files.is_empty() && result.logs.is_empty() {
+    if is_partial && result.files.files.is_empty() && result.logs.is_empty() && result.listed_paths.is_none()
+    {
         return Err(
             ActionError::new("incomplete", "nothing was collected: `skipped` says why")
                 .with_output(output::to_json(result)?),
@@ -98,13 +129,18 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
     output::to_json(result)
 }
 
-fn memory_file() -> Result<File, ActionError> {
+pub(super) fn memory_file() -> Result<File, ActionError> {
     memfd_create("cordon-collect", MemfdFlags::CLOEXEC)
         .map(File::from)
         .map_err(|error| ActionError::io("making a file in memory", &error.into()))
 }
 
-async fn upload(context: &Context, file: File, name: &str, bytes_max: u64) -> Result<Receipt, ActionError> {
+pub(super) async fn upload(
+    context: &Context,
+    file: File,
+    name: &str,
+    bytes_max: u64,
+) -> Result<Receipt, ActionError> {
     let (key, cancel) = (context.key.clone(), context.cancel.clone());
     context
         .environment

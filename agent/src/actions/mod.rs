@@ -21,15 +21,23 @@ mod host_isolate;
 mod host_query;
 mod host_release;
 mod host_run;
+mod logs;
 mod missing;
 mod mount_roots;
 mod net;
 mod output;
+mod owners;
+#[cfg(feature = "yara")]
+mod pace;
 mod parameters;
+mod process_dump;
 mod process_kill;
 mod process_list;
 pub(crate) mod removal;
+mod rules;
 pub(crate) mod scan_indicators;
+#[cfg(feature = "yara")]
+mod scan_sigma;
 #[cfg(feature = "yara")]
 mod scan_yara;
 mod sessions;
@@ -68,6 +76,7 @@ const SUPPORTED: &[&str] = &[
     "identity.revoke_sessions",
     "net.block",
     "net.unblock",
+    "process.dump",
     "process.kill",
     "process.list",
     "process.pause",
@@ -108,6 +117,7 @@ pub async fn run(action: &str, context: Context) -> Result<serde_json::Value, Ac
         "identity.revoke_sessions" => sessions::revoke(context).await,
         "net.block" => net::block(context).await,
         "net.unblock" => net::unblock(context).await,
+        "process.dump" => process_dump::run(context).await,
         "process.kill" => process_kill::run(context).await,
         "process.list" => process_list::run(context).await,
         "process.pause" => removal::pause::pause(context).await,

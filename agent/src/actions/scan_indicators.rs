@@ -5,7 +5,7 @@
 mod files;
 mod journald;
 mod logs;
-mod processes;
+pub(super) mod processes;
 mod results;
 mod sockets;
 

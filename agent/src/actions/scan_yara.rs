@@ -3,13 +3,10 @@
 //! This side walks, opens beneath the policy's roots and hands each file over ([`queue`]); the child ([`yara::scan`]) sees
 //! the content alone. Processes ([`processes`]) are handed over as their open memory.
 
-mod pace;
 mod processes;
 mod queue;
-mod rules;
 pub(super) mod whole_host;
 
-use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use host::confined::{Fence, RegularFile};
@@ -22,14 +19,15 @@ use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 use yara::scan::{ChildKiller, Item, Limits, Match, Request, StringMatch};
 
-use self::pace::Pace;
 use self::processes::Processes;
 use self::queue::{Queue, ScanSettings, Subject, Verdict};
 use super::filter::Filter;
 use super::missing;
 use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
-use super::parameters;
+use super::owners::Owners;
+use super::pace::Pace;
 use super::whole_list::{LongList, WholeList};
+use super::{parameters, rules, scan_sigma};
 use crate::context::Context;
 use crate::guard::Secrets;
 
@@ -51,12 +49,14 @@ enum Form {
     /// It uses only this share of one processor.
     HostScan {
         cpu_percent: u32,
+        /// The part of the answer that other lists take.
+        reserved_bytes: usize,
     },
 }
 
 #[derive(Debug, Serialize)]
 struct Output {
-    matches: Vec<FileMatch>,
+    matches: Vec<AnyMatch>,
     #[serde(skip_serializing_if = "Option::is_none")]
     whole_list: Option<WholeList>,
     scanned: u64,
@@ -73,6 +73,13 @@ struct ProcessOutput {
     whole_list: Option<WholeList>,
     scanned: u64,
     skipped: Vec<ProcessProblem>,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+enum AnyMatch {
+    Yara(FileMatch),
+    Sigma(scan_sigma::Match),
 }
 
 #[derive(Debug, Serialize)]
@@ -126,15 +133,15 @@ struct ProcessProblem {
 pub async fn run(mut context: Context) -> Result<Value, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.take())?;
     let missing = parameters.missing;
-    let (output, unseen) = search(&context, parameters, Form::ScanYara).await?;
-    missing::end(missing, &unseen, output)
+    let (results, unseen) = search(&context, parameters, Form::ScanYara).await?;
+    missing::end(missing, &unseen, results.into_output(&context).await?)
 }
 
 async fn search(
     context: &Context,
     mut parameters: Parameters,
     form: Form,
-) -> Result<(Output, MissingTargets), ActionError> {
+) -> Result<(Results, MissingTargets), ActionError> {
     parameters.rules = rules::text(context, std::mem::take(&mut parameters.rules)).await?;
     let fence = Fence::new(&context.environment.roots);
     let killer = ChildKiller::default();
@@ -148,16 +155,14 @@ async fn search(
         }
     });
     let mut work = std::pin::pin!(work);
-    let done = tokio::select! {
+    tokio::select! {
         done = &mut work => done,
         () = context.cancel.cancelled() => {
             // The scan cannot check for cancellation while it waits for its child.
             killer.kill();
             work.await
         }
-    };
-    let (results, unseen) = done?;
-    Ok((results.into_output(context).await?, unseen))
+    }
 }
 
 fn scan(
@@ -173,7 +178,7 @@ fn scan(
     let threads = std::thread::available_parallelism().map_or(1, |threads| threads.get().min(THREADS_MAX));
     let mut pace = match form {
         Form::ScanYara => None,
-        Form::HostScan { cpu_percent } => Some(Pace::new(cpu_percent)),
+        Form::HostScan { cpu_percent, .. } => Some(Pace::new(cpu_percent)),
     };
     let request = Request {
         limits: Limits {
@@ -289,7 +294,7 @@ fn scan(
 
 /// The results so far, within the output limits.
 struct Results {
-    files: LongList<FileMatch>,
+    files: LongList<AnyMatch>,
     files_scanned: u64,
     skipped: Listing<FileProblem>,
     processes: LongList<ProcessMatch>,
@@ -304,7 +309,11 @@ impl Results {
     fn new(matches_max: usize, with_processes: bool, form: Form) -> Results {
         // Files and processes share the room when both are looked at.
         let shares = 1 + usize::from(with_processes);
-        let bytes_max = (LISTS_BYTES_MAX - ERRORS_BYTES_MAX * shares) / shares;
+        let reserved_bytes = match form {
+            Form::ScanYara => 0,
+            Form::HostScan { reserved_bytes, .. } => reserved_bytes,
+        };
+        let bytes_max = (LISTS_BYTES_MAX - reserved_bytes - ERRORS_BYTES_MAX * shares) / shares;
         Results {
             files: LongList::new(matches_max, bytes_max),
             files_scanned: 0,
@@ -338,8 +347,12 @@ impl Results {
                 self.files_scanned += 1;
                 let mut matches = found.matches.into_iter();
                 flow(matches.all(|matched| {
-                    self.files
-                        .push(FileMatch::new(&path, &found.sha256, matched, self.form))
+                    self.files.push(AnyMatch::Yara(FileMatch::new(
+                        &path,
+                        &found.sha256,
+                        matched,
+                        self.form,
+                    )))
                 }))
             }
             Some(process) => {
@@ -425,27 +438,5 @@ impl ProcessMatch {
             tags: matched.tags,
             strings: matched.strings,
         }
-    }
-}
-
-/// The names of local users. Directory services are not queried, because an unreachable one would block.
-struct Owners(BTreeMap<u32, String>);
-
-impl Owners {
-    fn read() -> Owners {
-        let users = std::fs::read("/etc/passwd").unwrap_or_default();
-        let users = String::from_utf8_lossy(&users);
-        let user = |line: &str| {
-            let mut fields = line.split(':');
-            let name = fields.next()?.to_owned();
-            Some((fields.nth(1)?.parse().ok()?, name))
-        };
-        // The first entry for a uid wins, as in the C library.
-        Owners(users.lines().rev().filter_map(user).collect())
-    }
-
-    /// Returns the user name, or the numeric uid if there is none.
-    fn name(&self, uid: u32) -> String {
-        self.0.get(&uid).cloned().unwrap_or_else(|| uid.to_string())
     }
 }

@@ -5,6 +5,7 @@ mod common;
 #[path = "../support/mod.rs"]
 mod support;
 
+mod artifacts;
 mod away;
 mod driver;
 mod files;
@@ -12,9 +13,12 @@ mod machine;
 mod odd_files;
 mod old_kernels;
 mod process;
+mod process_dump;
 mod processes;
 mod programs;
 mod runner;
 mod scan_indicators;
 mod secrets;
+#[cfg(feature = "yara")]
+mod sigma;
 mod stolen;

@@ -28,6 +28,14 @@ pub struct Shelf {
     pub named: Mutex<Vec<Vec<u8>>>,
 }
 
+impl Shelf {
+    /// Keeps a rule set, and returns its name as the leader pins it.
+    pub fn publish(&self, text: &str) -> Value {
+        self.named.lock().expect("not poisoned").push(text.into());
+        format!("ruleset://set@sha256:{}", hex::encode(Sha256::digest(text))).into()
+    }
+}
+
 impl EvidenceSink for Shelf {
     fn put(
         &self,

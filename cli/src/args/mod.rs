@@ -170,7 +170,7 @@ pub enum Command {
     /// Read the evidence that runs collected.
     #[command(subcommand)]
     Evidence(Evidence),
-    /// Publish the YARA rules that playbooks name as `ruleset://NAME`.
+    /// Publish the rules and artifacts that playbooks name as `ruleset://NAME`.
     #[command(subcommand)]
     Ruleset(Ruleset),
     /// See and change the cluster's members.

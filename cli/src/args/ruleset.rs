@@ -8,11 +8,17 @@ use super::example;
 
 #[derive(Debug, Subcommand)]
 pub enum Ruleset {
-    /// Check a file of YARA rules, and make it the newest version of `ruleset://NAME`.
+    /// Check YARA rules, Sigma rules or definitions of artifacts, and make them the newest version of `ruleset://NAME`.
     ///
-    /// See docs/guides/mail.md#rule-sets.
-    #[command(after_help = example("cordon ruleset publish maldoc maldoc.yar"))]
-    Publish { name: String, file: PathBuf },
+    /// Sigma rules and definitions that cannot be used are named, and the others are published. See
+    /// docs/guides/rule-sets.md.
+    #[command(after_help = example("cordon ruleset publish linux sigma/rules/linux"))]
+    Publish {
+        name: String,
+        /// One file of YARA rules, or YAML files and folders of them.
+        #[arg(required = true, value_name = "FILE")]
+        files: Vec<PathBuf>,
+    },
     /// List the rule sets, with the hash of each one's newest version.
     ///
     /// JSON output also has the earlier versions.

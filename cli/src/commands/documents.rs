@@ -10,6 +10,18 @@ client::view! {
 }
 
 pub async fn publish(out: Output, client: &mut Client, kind: &str, name: &str, text: &str) -> Result<u8> {
+    let (sentence, document) = send(client, kind, name, text).await?;
+    out.one(&sentence, &document)?;
+    Ok(exit_codes::OK)
+}
+
+/// Publishes a document. Returns a line that says so, and the document.
+pub(super) async fn send(
+    client: &mut Client,
+    kind: &str,
+    name: &str,
+    text: &str,
+) -> Result<(String, view::PublishedDocument)> {
     let request = v1::PublishDocumentRequest {
         kind: kind.to_owned(),
         name: name.to_owned(),
@@ -19,15 +31,11 @@ pub async fn publish(out: Output, client: &mut Client, kind: &str, name: &str, t
     let reply = client.call(Api::publish_document, &request).await?;
     let document = view::PublishedDocument::new(&reply.document.unwrap_or_default(), reply.unchanged);
     let state = if reply.unchanged { "was already" } else { "is" };
-
-    out.one(
-        &format!(
-            "The {kind} {name} {state} published as version {}.\n",
-            document.version
-        ),
-        &document,
-    )?;
-    Ok(exit_codes::OK)
+    let sentence = format!(
+        "The {kind} {name} {state} published as version {}.\n",
+        document.version
+    );
+    Ok((sentence, document))
 }
 
 pub async fn remove(out: Output, client: &mut Client, kind: &str, name: &str) -> Result<u8> {

@@ -49,6 +49,7 @@ mod revocation;
 mod role;
 mod rollback;
 mod ruleset;
+mod ruleset_files;
 mod run;
 mod run_commands;
 mod run_list;

@@ -1,46 +1,75 @@
 //! `ruleset publish|list|remove`.
 
-use std::path::Path;
+use std::path::PathBuf;
 
 use client::{Client, request_id, view};
 use playbook::YaraRules;
 use proto::v1::SubmitHeader;
+use rulesets::Kind;
+use serde::Serialize;
 
-use super::{documents, submission};
+use super::ruleset_files::{self, RefusedRule};
+use super::{documents, submission, warn};
 use crate::{
     args::Ruleset,
     error::{CliError, Result},
     exit_codes,
-    output::{Output, column, moment},
+    output::{Output, column, moment, plural},
 };
 
 const KIND: &str = "ruleset";
 
 pub async fn run(out: Output, client: &mut Client, command: Ruleset) -> Result<u8> {
     match command {
-        Ruleset::Publish { name, file } => publish(out, client, &name, &file).await,
+        Ruleset::Publish { name, files } => publish(out, client, &name, &files).await,
         Ruleset::List => list(out, client).await,
         Ruleset::Remove { name } => documents::remove(out, client, KIND, &name).await,
     }
 }
 
-async fn publish(out: Output, client: &mut Client, name: &str, file: &Path) -> Result<u8> {
-    let bytes = submission::read(file, yara::TEXT_BYTES_MAX as u64, "YARA rules")?;
-    // The coordinator checks too, but only after a wrong file has become evidence.
-    yara::child::check(&CliError::decode("read", file, &bytes)?)
-        .map_err(|error| CliError::new(exit_codes::INTERNAL, error.to_string()))?
-        .map_err(|error| CliError::invalid(format!("{}: {error}", file.display())))?;
+#[derive(Serialize)]
+struct Published {
+    #[serde(flatten)]
+    document: view::PublishedDocument,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    loaded: Option<usize>,
+    refused: Vec<RefusedRule>,
+}
+
+async fn publish(out: Output, client: &mut Client, name: &str, paths: &[PathBuf]) -> Result<u8> {
+    let set = ruleset_files::gather(paths)?;
+    let describe = |rule: &RefusedRule| format!("{}: refused {}: {}", rule.file, rule.name, rule.reason);
+    warn(&set.refused.iter().map(describe).collect::<Vec<_>>());
+    if set.loaded == Some(0) {
+        return Err(
+            CliError::invalid("nothing was published: no rule or definition can be used").with_hint(
+                "a folder needs files whose names end in .yml or .yaml; see docs/guides/rule-sets.md",
+            ),
+        );
+    }
+    let extension = if set.kind == Kind::Yara { "yar" } else { "yaml" };
     let header = SubmitHeader {
         submission: YaraRules::SUBMISSION.to_owned(),
-        file: format!("{name}.yar"),
+        file: format!("{name}.{extension}"),
         media: "text/plain".to_owned(),
-        size_bytes: bytes.len() as u64,
+        size_bytes: set.bytes.len() as u64,
         request_id: request_id(),
         keep_only: true,
         ..SubmitHeader::default()
     };
-    let stored = submission::submit(client, &header, &bytes.into()).await?;
-    documents::publish(out, client, KIND, name, &stored.sha256).await
+    let stored = submission::submit(client, &header, &set.bytes.into()).await?;
+    let (mut text, document) = documents::send(client, KIND, name, &stored.sha256).await?;
+    if let Some(loaded) = set.loaded {
+        let loaded = plural(loaded as u32, set.kind.noun());
+        text += &format!("It has {loaded}; {} refused.\n", set.refused.len());
+    }
+    let published = Published {
+        document,
+        loaded: set.loaded,
+        refused: set.refused,
+    };
+    out.one(&text, &published)?;
+    Ok(exit_codes::OK)
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<u8> {

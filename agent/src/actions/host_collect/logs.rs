@@ -15,6 +15,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
 use super::{memory_file, upload};
 use crate::actions::file_collect;
+use crate::actions::logs::{journalctl, may_read_journal};
 use crate::actions::output::FileProblem;
 use crate::context::Context;
 use crate::guard::Secrets;
@@ -24,8 +25,6 @@ const JOURNAL_BYTES_MAX: u64 = 128 << 20;
 
 /// The most log files and exports of one task.
 const LOGS_MAX: usize = 64;
-
-const JOURNAL_FOLDERS: [&str; 2] = ["/var/log/journal", "/run/log/journal"];
 
 /// For each name: its files on Debian and Red Hat, and its matches for `journalctl`.
 const SOURCES: [(&str, &[&str], &[&str]); 6] = [
@@ -73,9 +72,7 @@ impl Logs {
         let mut problem = Some("unsupported");
         if let Some(&(_, files, matches)) = SOURCES.iter().find(|(known, ..)| *known == name) {
             let fence = Fence::new(&context.environment.roots);
-            let may_read_journal = JOURNAL_FOLDERS
-                .iter()
-                .any(|folder| fence.holds(Path::new(folder)));
+            let may_read_journal = may_read_journal(&fence);
             let environment = context.environment.clone();
             let found = blocking(move || {
                 let secrets = Secrets::find(environment.secret_paths.as_deref(), &fence);
@@ -136,17 +133,7 @@ impl Logs {
         since_s: u64,
         bytes_max: u64,
     ) -> Result<Option<Refusal>, ActionError> {
-        let mut command = tool::command("journalctl");
-        command
-            .args([
-                "--quiet",
-                "--all",
-                "--reverse",
-                "--output=json",
-                &format!("--since=@{since_s}"),
-            ])
-            .args(matches);
-        let mut journalctl = match tool::spawn(command.stderr(std::process::Stdio::null())) {
+        let mut journalctl = match tool::spawn(journalctl(since_s).arg("--reverse").args(matches)) {
             Err(error) if error.code == "unsupported" => return Ok(Some("not_found")),
             spawned => spawned?,
         };

@@ -87,6 +87,7 @@ fn read(action: &str, parameters: &Value) -> Result<(), String> {
         "mail.search" => typed::<mail::Search>,
         "net.block" => typed::<net::Block<Peer>>,
         "net.unblock" => typed::<net::Unblock<Peer>>,
+        "process.dump" => typed::<process::Dump>,
         "process.kill" => typed::<process::Kill<Program>>,
         "process.list" => typed::<process::List<Program>>,
         "process.pause" => typed::<catalogue::removal::Pause<Program>>,

@@ -1,9 +1,8 @@
 //! Searches logs. A match names the line and copies nothing of it, because the action only observes.
 
 use std::collections::BTreeMap;
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufRead, Read};
 
-use flate2::bufread::MultiGzDecoder;
 use host::confined::{RegularFile, code_of_io};
 use host::{ActionError, Refusal};
 use indicators::Indicator;
@@ -11,18 +10,10 @@ use indicators::Indicator;
 use super::files::visit_files;
 use super::results::{Match, Results};
 use super::{MATCHES_MAX, Roots, Search, journald};
+use crate::actions::logs;
 
 /// A longer line is searched in pieces.
 const PIECE_BYTES: usize = 64 << 10;
-const GZIP: &[u8] = b"\x1f\x8b";
-/// The first bytes of xz, zstd, bzip2, lz4 and zip.
-const OTHER_COMPRESSIONS: &[&[u8]] = &[
-    b"\xfd7zXZ",
-    b"\x28\xb5\x2f\xfd",
-    b"BZh",
-    b"\x04\x22\x4d\x18",
-    b"PK\x03\x04",
-];
 
 /// The state of the search in one log.
 #[derive(Default)]
@@ -61,26 +52,8 @@ pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> R
 }
 
 fn read_log(search: &Search, opened: RegularFile, found: &mut Found) -> Result<(), Refusal> {
-    let size_bytes = u64::try_from(opened.stat.st_size).unwrap_or(0);
-    let mut reader = BufReader::with_capacity(PIECE_BYTES, opened.file.take(size_bytes));
-    if reader
-        .fill_buf()
-        .map_err(|error| code_of_io(&error))?
-        .starts_with(GZIP)
-    {
-        read_content(search, &mut BufReader::new(MultiGzDecoder::new(reader)), found)
-    } else {
-        read_content(search, &mut reader, found)
-    }
-}
-
-fn read_content(search: &Search, reader: &mut dyn BufRead, found: &mut Found) -> Result<(), Refusal> {
-    let start = reader.fill_buf().map_err(|error| code_of_io(&error))?;
-    if start.starts_with(GZIP) || OTHER_COMPRESSIONS.iter().any(|magic| start.starts_with(magic)) {
-        Err("compressed")
-    } else if is_utf16(start) {
-        Err("utf16")
-    } else if start.starts_with(journald::MAGIC) {
+    let reader = &mut logs::content(opened)?;
+    if logs::start_of(reader)?.starts_with(journald::MAGIC) {
         found.is_journal = true;
         let outcome = journald::read(reader, |field| read_lines(search, field, found));
         // The rest of a damaged file still has plain fields.
@@ -88,12 +61,6 @@ fn read_content(search: &Search, reader: &mut dyn BufRead, found: &mut Found) ->
     } else {
         read_lines(search, reader, found)
     }
-}
-
-/// Without a byte-order mark, UTF-16 shows as characters that alternate with zeros.
-fn is_utf16(start: &[u8]) -> bool {
-    let alternates = |bytes: &[u8]| bytes.windows(2).all(|pair| (pair[0] == 0) != (pair[1] == 0));
-    matches!(start, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) || start.get(..16).is_some_and(alternates)
 }
 
 fn read_lines(search: &Search, reader: &mut dyn BufRead, found: &mut Found) -> Result<(), Refusal> {

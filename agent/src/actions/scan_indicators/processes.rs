@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 
-use host::confined::code_of_io;
 use host::process::{self, ANSWER_WITHIN, Process};
 use host::threads::FILES;
 use host::{ActionError, Refusal};
@@ -32,7 +31,7 @@ pub(super) fn search(search: &Search, results: &mut Results) -> Result<bool, Act
 }
 
 /// The processes that run a program.
-fn running() -> Result<impl Iterator<Item = Process>, ActionError> {
+pub(crate) fn running() -> Result<impl Iterator<Item = Process>, ActionError> {
     let pids = process::pids().map_err(|error| ActionError::io("listing /proc", &error))?;
     Ok(pids
         .into_iter()
@@ -41,7 +40,7 @@ fn running() -> Result<impl Iterator<Item = Process>, ActionError> {
 }
 
 /// A process that ended during the search is not a gap. An exiting process loses its program first.
-fn is_running(process: &Process) -> bool {
+pub(crate) fn is_running(process: &Process) -> bool {
     process::read(process.pid).is_some_and(|now| now.start_ticks == process.start_ticks)
         && (process::executable(process.pid).is_some() || process::is_hidden(process.pid))
 }
@@ -71,13 +70,7 @@ fn compare(
         .iter()
         .for_each(|indicator| add("process", indicator.clone()));
     if !set.kinds().all(Kind::is_hash) {
-        // The kernel limits its length. Reading it can hang on a share that is gone.
-        let read = FILES.run_within(ANSWER_WITHIN, move || {
-            std::fs::read(format!("/proc/{pid}/cmdline"))
-        });
-        let line = read
-            .ok_or("not_responding")?
-            .map_err(|error| code_of_io(&error))?;
+        let line = process::command_line(pid)?;
         let names = line
             .split(|byte| *byte == 0)
             .flat_map(by_name)

@@ -17,8 +17,8 @@ use host::{ActionError, ExactPath, Refusal};
 use tokio_util::sync::CancellationToken;
 use yara::scan::Item;
 
-use super::Owners;
 use super::queue::Subject;
+use crate::actions::owners::Owners;
 
 /// One process may take this long.
 const PROCESS_TIMEOUT_S: u64 = 600;
@@ -27,20 +27,12 @@ const PROCESS_TIMEOUT_S: u64 = 600;
 pub struct Processes<'a> {
     fence: &'a Fence,
     owners: &'a Owners,
-    own: i32,
-    own_exe: Vec<u8>,
 }
 
 impl Processes<'_> {
     /// For this agent and its policy.
     pub fn new<'a>(fence: &'a Fence, owners: &'a Owners) -> Processes<'a> {
-        let own = rustix::process::getpid().as_raw_pid();
-        Processes {
-            fence,
-            owners,
-            own,
-            own_exe: process::executable(own).map(|exe| exe.path).unwrap_or_default(),
-        }
+        Processes { fence, owners }
     }
 
     /// Maps each selected PID to the conditions that its process must meet.
@@ -90,14 +82,7 @@ impl Processes<'_> {
         let process = process::read(pid)
             .filter(|process| !process.has_ended())
             .ok_or("gone")?;
-        let program = process::executable(pid).map(|exe| exe.path).unwrap_or_default();
-        let is_own = pid == self.own || (process.ppid == self.own && program == self.own_exe);
-        if pid == 1 || process.kernel_thread || is_own {
-            return Err("protected");
-        }
-        if program.is_empty() && process::is_hidden(pid) {
-            return Err("denied");
-        }
+        let program = process::readable_program(&process)?;
         if !self.fence.holds(Path::new(OsStr::from_bytes(&program))) {
             return Err("outside_policy");
         }

@@ -1,4 +1,4 @@
-//! The YARA rules of a playbook, compiled before any host is asked to scan with them.
+//! Checks the YARA rules of playbooks, and published rule sets, before any host is asked to use them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -51,7 +51,7 @@ impl Operators {
         }
     }
 
-    /// Compiles a new version of a rule set, and returns the set's document with it. The caller names it by its hash.
+    /// Checks a new version of a rule set, and returns the set's document with it. The caller names it by its hash.
     pub(super) async fn add_ruleset_version(&self, name: &str, sha256: &str) -> Result<String, ApiError> {
         let invalid = |problem| ApiError::Invalid {
             field: "text",
@@ -78,13 +78,27 @@ impl Operators {
                 "no rules are stored as {sha256}: use `cordon ruleset publish`"
             )));
         }
-        let rules = YaraRules {
-            text: YaraRules::named(&sha256.to_string()),
-            step: String::new(),
-        };
-        self.check_set(&rules)
-            .await?
-            .map_err(|error| invalid(error.to_string()))?;
+        let text = self.text_of(sha256).await?;
+        let text = text.map_err(|error| invalid(error.to_string()))?;
+        match rulesets::Kind::of(&text) {
+            rulesets::Kind::Yara => {
+                let rules = YaraRules {
+                    text: YaraRules::named(&sha256.to_string()),
+                    step: String::new(),
+                };
+                self.check_set(&rules)
+                    .await?
+                    .map_err(|error| invalid(error.to_string()))?;
+            }
+            kind => {
+                let checked = run_blocking(move || Ok::<_, ApiError>(kind.check(&text))).await?;
+                if let Some(checked) = checked.filter(|checked| checked.loaded == 0) {
+                    let first = checked.refused.first().map(|rule| format!(": {rule}"));
+                    let (noun, first) = (kind.noun(), first.unwrap_or_default());
+                    return Err(invalid(format!("no {noun} can be used{first}")));
+                }
+            }
+        }
         let line = format!("{sha256}\n");
         Ok(if before.ends_with(&line) {
             before

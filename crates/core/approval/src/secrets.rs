@@ -45,9 +45,13 @@ const PUBLIC_PATTERNS: &[&str] = &[
     "*.pub",
 ];
 
-/// Whether a task asks for secret files: with `secrets: true`, or by naming one in the `paths` of `file.collect`.
-/// The environments of processes in `host.query` are secret too. Any other task runs without signatures, and the host leaves secret files out.
+/// Whether a task asks for secrets: with `secrets: true`, by naming a secret file in the `paths` of `file.collect`, or
+/// for the memory or the environment of a process. Any other task runs without signatures, and the host leaves secret
+/// files out.
 pub fn are_asked_for(action: &str, parameters_json: &str) -> bool {
+    if action == "process.dump" {
+        return true;
+    }
     // Most tasks end here, so their parameters are not parsed.
     if !matches!(action, "file.collect" | "host.query") && !parameters_json.contains("\"secrets\"") {
         return false;
@@ -175,6 +179,7 @@ mod tests {
             ("file.hash", r#"{"paths":["/etc/shadow"]}"#, false),
             ("host.query", r#"{"include":["hash","environment"]}"#, true),
             ("host.query", r#"{"include":["hash"]}"#, false),
+            ("process.dump", r#"{"pid":7,"start_ticks":9}"#, true),
             ("file.collect", "[", false),
             ("file.collect", "7", false),
         ] {

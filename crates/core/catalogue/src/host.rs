@@ -11,7 +11,7 @@ use crate::parameters::{Size, Span, choice, parameters};
 use crate::placement::connection;
 use crate::schema::{
     about, any_of, between, boolean, code, count, duration, filled_text, found_path, globs, list, listing,
-    name, object, one_of, path, path_base64, path_errors, percent, ruleset, secrets, sha256, size, some,
+    name, object, one_of, path, path_base64, path_errors, percent, pid, ruleset, secrets, sha256, size, some,
     text, whole_list,
 };
 use crate::table::sockets::Socket;
@@ -94,8 +94,8 @@ pub(crate) const fn release() -> Action {
 pub(crate) const fn scan() -> Action {
     Action {
         name: "host.scan",
-        summary: "Searches for signs of an intrusion: files with YARA rules, with limited use of the CPU.",
-        success: "Everything that was named was searched, except what `skipped` names and `truncated` left out.",
+        summary: "Searches for signs of an intrusion: files with YARA rules, processes and logs with Sigma rules.",
+        success: "Everything that was named was searched, except what `skipped` names and `truncated` left out. Sigma rules that had nothing to test are in `sigma.not_evaluated`.",
         impact: Impact::Observe,
         inverse: None,
         idempotent: true,
@@ -113,7 +113,7 @@ pub(crate) const fn scan() -> Action {
 pub(crate) const fn collect() -> Action {
     Action {
         name: "host.collect",
-        summary: "Copies a host's files and logs into evidence, and hashes them while reading.",
+        summary: "Copies a host's files, logs and artifacts into evidence, and hashes them while reading.",
         success: "Everything that was named was read, and all that fits is evidence, except what `skipped` names.",
         impact: Impact::Collect,
         inverse: None,
@@ -123,7 +123,12 @@ pub(crate) const fn collect() -> Action {
         opt_in: false,
         platforms: &["linux"],
         default_timeout_ms: 3_600_000,
-        parameters: || any_of(Collect::schema(), &[&["files"], &["logs"]]),
+        parameters: || {
+            any_of(
+                Collect::schema(),
+                &[&["files"], &["logs"], &["artifacts", "definitions"]],
+            )
+        },
         output: collect_output,
         schemas: OnceLock::new(),
     }
@@ -212,10 +217,12 @@ parameters! {
     pub struct Scan<File> {
         /// Rules for files.
         yara: Option<String> = None => ruleset(),
-        /// Rules for the host's logs. The agent for Linux cannot evaluate them, and says so in `skipped`.
+        /// Rules for the running processes and the logs.
         sigma: Option<String> = None => ruleset(),
-        /// Folders to scan. Default: every local file system.
+        /// Folders to scan with `yara`. Default: every local file system.
         paths: Option<Vec<File>> = None => some(path()),
+        /// Text logs, or folders of them, to search with `sigma`. Default: `/var/log` and the journal.
+        logs: Option<Vec<File>> = None => some(path()),
         /// How far back in the logs. Default: `7d`.
         within: Span = Span(Duration::from_hours(7 * 24)) => duration(),
         /// Also scan the files of running containers, unless `paths` is given. Otherwise `skipped` names them. Default:
@@ -223,7 +230,7 @@ parameters! {
         containers: bool = false => boolean(),
         /// How much of one processor it may use. Default: `50%`.
         max_cpu: String = "50%".to_owned() => percent(),
-        /// Larger files are skipped. Default: `64MiB`.
+        /// `yara` skips larger files. Default: `64MiB`.
         max_file_bytes: Size = Size(64 << 20) => size(),
         secrets: bool = false => secrets(),
         /// Stop after this many matches. Default: 1000.
@@ -241,6 +248,11 @@ parameters! {
         /// Logs by their common names, e.g. `security`, `system`, `audit`, `sysmon`, `journal`. `skipped` names those
         /// that the host does not have.
         logs: BTreeSet<String> = BTreeSet::new() => list(name(), 64),
+        /// Artifacts by their names in `definitions`, e.g. `LinuxScheduleFiles`. `skipped` names the sources that are
+        /// not carried out, such as commands.
+        artifacts: BTreeSet<String> = BTreeSet::new() => artifact_names(),
+        /// The published definitions of ForensicArtifacts.
+        definitions: Option<String> = None => ruleset(),
         /// How far back in the logs. Default: `7d`.
         within: Span = Span(Duration::from_hours(7 * 24)) => duration(),
         /// The limit for all files together. `skipped` names the others.
@@ -321,6 +333,12 @@ fn mode() -> Value {
     mode
 }
 
+fn artifact_names() -> Value {
+    let mut names = list(filled_text(200), 64);
+    names["minItems"] = 1.into();
+    names
+}
+
 fn device() -> Value {
     about(
         filled_text(253),
@@ -385,20 +403,42 @@ fn scan_output() -> Value {
             "by": one_of(&["yara", "sigma"]),
             "rule": text(256),
             "tags": list(text(128), 64),
-            "path": about(found_path(), "The file, or the log."),
+            "path": about(found_path(), "The file, the log, `log:journal`, or the program of a process."),
             "path_base64": path_base64(),
             "sha256": sha256(),
-            "at_ms": about(count(), "When, for a match in a log."),
-            "record": about(text(4096), "The log's record."),
+            "id": about(text(256), "The Sigma rule's id."),
+            "level": about(text(256), "The Sigma rule's level, e.g. `high`."),
+            "author": about(text(256), "The Sigma rule's author."),
+            "pid": about(pid(), "For a running process."),
+            "start_ticks": count(),
+            "at_ms": about(count(), "The time of the log's record, or the start of the process."),
+            "record": about(text(4096), "The log's record, or the command line."),
         }),
         &["by", "rule", "tags", "path"],
+    );
+    let not_evaluated = object(
+        json!({
+            "rule": text(256),
+            "source": about(text(256), "Its category or service."),
+            "code": about(one_of(&["no_log", "no_such_records", "refused"]), "Why it had nothing to test."),
+        }),
+        &["rule", "code"],
+    );
+    let sigma = object(
+        json!({
+            "evaluated": about(count(), "The rules that had something to test."),
+            "not_evaluated": listing(not_evaluated),
+            "whole_list": whole_list(),
+        }),
+        &["evaluated", "not_evaluated"],
     );
     object(
         json!({
             "matches": listing(found),
             "whole_list": whole_list(),
             "scanned": about(count(), "Files."),
-            "records": about(count(), "Records of logs."),
+            "records": about(count(), "Records of logs, and processes."),
+            "sigma": sigma,
             "skipped": path_errors(),
             "truncated": boolean(),
         }),
@@ -428,6 +468,10 @@ fn collect_output() -> Value {
             "files": listing(file),
             "logs": list(log, 64),
             "whole_list": whole_list(),
+            "listed_paths": about(
+                object(json!({"sha256": sha256(), "size_bytes": count(), "entries": count()}), &["sha256", "size_bytes", "entries"]),
+                "As evidence, one JSON object a line: the paths that artifacts of the type `PATH` name.",
+            ),
             "signed_hashes": about(
                 object(
                     json!({"list": sha256(), "signature": sha256(), "certificate": sha256()}),

@@ -163,7 +163,7 @@ pub struct Action {
 }
 
 /// Sorted by name, for the binary search in `find`. A test checks the order.
-static ALL: [Action; 45] = [
+static ALL: [Action; 46] = [
     account::disable(),
     account::enable(),
     artifact::quarantine(),
@@ -199,6 +199,7 @@ static ALL: [Action; 45] = [
     mail::search(),
     net::block(),
     net::unblock(),
+    process::dump(),
     process::kill(),
     process::list_processes(),
     removal::pause(),

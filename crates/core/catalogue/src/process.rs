@@ -1,13 +1,13 @@
-//! `process.*`: lists and ends processes.
+//! `process.*`: lists, dumps and ends processes.
 
 use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
-use crate::parameters::{Missing, choice, parameters};
+use crate::parameters::{Missing, Size, choice, parameters};
 use crate::schema::{
-    about, boolean, code, count, found_path, given_file, glob, list, listing, missing, object, path_base64,
-    pid, sha256, some, text, whole_list,
+    about, between, boolean, code, count, found_path, given_file, glob, list, listing, missing, object,
+    path_base64, path_errors, pid, sha256, size, some, text, whole_list,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -26,6 +26,25 @@ pub(crate) const fn list_processes() -> Action {
         default_timeout_ms: 60_000,
         parameters: List::schema,
         output: list_output,
+        schemas: OnceLock::new(),
+    }
+}
+
+pub(crate) const fn dump() -> Action {
+    Action {
+        name: "process.dump",
+        summary: "Copies the memory of a process into evidence, as an ELF core file.",
+        success: "The process was the one that was seen, and its memory is evidence, except the mappings that `skipped` names. It ran on meanwhile. Memory holds secrets, so on a host that demands signatures the task waits for them.",
+        impact: Impact::Collect,
+        inverse: None,
+        idempotent: true,
+        urgent: false,
+        runs_on: RunsOn::Agent,
+        opt_in: false,
+        platforms: &["linux"],
+        default_timeout_ms: 1_800_000,
+        parameters: Dump::schema,
+        output: dump_output,
         schemas: OnceLock::new(),
     }
 }
@@ -66,6 +85,16 @@ parameters! {
         missing: Missing = Missing::Fail => missing(),
     }
 
+    /// The parameters of `process.dump`.
+    pub struct Dump {
+        /// The process.
+        pid: i32 => pid(),
+        /// Its start time from `process.list`, which tells it from a later process with the same id.
+        start_ticks: u64 => count(),
+        /// The most memory that is copied, and never more than half of what the host has free. Default: `1GiB`.
+        max_bytes: Size = Size(1 << 30) => size(),
+    }
+
     /// The parameters of `process.kill`.
     pub struct Kill<Program> {
         /// The processes: `pid` and `start_ticks` from `process.list`. `exe` or `exe_sha256` are checked too, if given.
@@ -92,6 +121,31 @@ fn or_found_file(mut schema: Value) -> Value {
         schema[keyword] = file[keyword].clone();
     }
     schema
+}
+
+fn dump_output() -> Value {
+    object(
+        json!({
+            "pid": pid(),
+            "name": text(256),
+            "exe": found_path(),
+            "sha256": about(sha256(), "The core file."),
+            "size_bytes": count(),
+            "copies": between(0, 1_000),
+            "skipped": about(path_errors(), "Mappings that are missing in whole or in part, by their addresses and names."),
+            "truncated": boolean(),
+        }),
+        &[
+            "pid",
+            "name",
+            "exe",
+            "sha256",
+            "size_bytes",
+            "copies",
+            "skipped",
+            "truncated",
+        ],
+    )
 }
 
 fn list_output() -> Value {

@@ -293,6 +293,7 @@ fn good_parameters_pass() {
             "scan.yara",
             json!({"rules": "rule a {condition: true}", "roots": ["/srv"]}),
         ),
+        ("process.dump", json!({"pid": 10, "start_ticks": 5})),
         ("process.list", json!({"name": "evil*"})),
         (
             "process.kill",

@@ -28,7 +28,7 @@ pub struct YaraRules {
 }
 
 impl YaraRules {
-    /// The submission under which `cordon` stores long sets of rules.
+    /// The submission under which `cordon` stores long YARA rules, and rule sets of every kind.
     pub const SUBMISSION: &str = "yara-rules";
 
     /// The distinct rule texts that can be rendered from these values. Steps that the values skip are ignored. `config`

@@ -8,6 +8,7 @@
 //! | [`sockets`], [`containers`] | the sockets of all namespaces with their processes; the containers that run |
 //! | [`table`] | the tables of `host.query` |
 //! | [`place`], [`attributes`], [`systemd`] | removes files and puts them back as they were; masks units |
+//! | [`memory`], [`core_file`] | reads the memory of a process, and writes it as a core file |
 //! | [`firewall`] | nft, the network's links, and live connections |
 //! | [`boot`], [`privileges`] | this boot and its clock; what the kernel lets the agent do |
 //! | [`tool`], [`threads`], [`lock`] | runs the host's programs, and calls that may never return; locks folders |

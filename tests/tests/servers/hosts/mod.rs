@@ -3,6 +3,7 @@
 mod accounts;
 mod backups;
 mod removal;
+mod rule_sets;
 mod triage;
 
 use std::path::PathBuf;

@@ -35,9 +35,9 @@ fn a_host_is_scanned_and_collected_and_says_what_it_cannot_do() {
         assert_eq!(scan["matches"][0]["path"], "/home/disk/README.txt");
         assert_eq!(
             scan["skipped"],
-            json!([{"path": "sigma:ruleset://logs", "code": "unsupported"}])
+            json!([{"path": "sigma:ruleset://logs", "code": "not_found"}])
         );
-        host.fails("host.scan", json!({"sigma": "ruleset://logs"}), "unsupported")
+        host.fails("host.scan", json!({"sigma": "ruleset://logs"}), "not_found")
             .await?;
         host.fails(
             "host.scan",

@@ -1,4 +1,4 @@
-//! Published YARA rules. Their texts are evidence. The document of a rule set lists the hashes of its versions, one a
+//! Published rule sets. Their texts are evidence. The document of a rule set lists the hashes of its versions, one a
 //! line, the newest last.
 
 use serde_json::Value;
@@ -8,7 +8,7 @@ use crate::id::Digest;
 use crate::state::State;
 
 /// The parameters of actions that may name a rule set.
-const PARAMETERS: [&str; 2] = ["rules", "yara"];
+const PARAMETERS: [&str; 4] = ["definitions", "rules", "sigma", "yara"];
 
 impl State {
     /// The evidence that `ruleset://NAME` or `ruleset://NAME@sha256:PREFIX` names. None if it is not published.

@@ -224,7 +224,7 @@ pub fn split_arguments(command: &[u8]) -> Vec<String> {
 }
 
 /// The procfs link to the executable. Uses another thread's link if the main thread has exited.
-fn executable_link(pid: i32) -> PathBuf {
+pub(super) fn executable_link(pid: i32) -> PathBuf {
     let own = PathBuf::from(format!("/proc/{pid}/exe"));
     let is_gone = |link: &PathBuf| {
         std::fs::read_link(link).is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound)
@@ -246,6 +246,37 @@ pub fn executable(pid: i32) -> Option<Executable> {
     let link = executable_link(pid);
     let target = std::fs::read_link(&link).ok()?;
     Some(Executable::new(target.into_os_string().into_vec(), || link))
+}
+
+/// The program of a process whose memory may be read.
+///
+/// # Errors
+/// `protected` for init, kernel threads, and this program with its threads and the copies that it started. `denied`.
+pub fn readable_program(process: &Process) -> Result<Vec<u8>, Refusal> {
+    let program_of = |pid| executable(pid).map(|exe| exe.path).unwrap_or_default();
+    let (pid, own) = (process.pid, rustix::process::getpid().as_raw_pid());
+    let program = program_of(pid);
+    // procfs takes the id of a thread for that of its process.
+    let is_thread_of = |group: i32| std::path::Path::new(&format!("/proc/{group}/task/{pid}")).exists();
+    let is_own_copy = process.ppid == own && program == program_of(own);
+    if is_thread_of(1) || process.kernel_thread || is_thread_of(own) || is_own_copy {
+        Err("protected")
+    } else if program.is_empty() && is_hidden(pid) {
+        Err("denied")
+    } else {
+        Ok(program)
+    }
+}
+
+/// All arguments of a process, each ended by a zero. The kernel limits their length.
+///
+/// # Errors
+/// A code, as for files; `not_responding` when they lie on a share that does not answer.
+pub fn command_line(pid: i32) -> Result<Vec<u8>, Refusal> {
+    let read = FILES.run_within(ANSWER_WITHIN, move || {
+        std::fs::read(format!("/proc/{pid}/cmdline"))
+    });
+    read.ok_or("not_responding")?.map_err(|error| code_of_io(&error))
 }
 
 /// Whether the agent is denied access to the process's executable link.

@@ -112,6 +112,7 @@ fn is_promised(step: &Step, action: &str, field: &str) -> bool {
     match (action, field) {
         ("file.find", "sha256") => is_set("hash") || is_set("sha256"),
         ("scan.yara", "processes") => is_set("processes"),
+        ("host.scan", "sigma" | "records") => is_set("sigma") && !is_set("yara"),
         // The other system's API decides on the body, as it does on every field in it.
         ("http.call", "json" | "text") => true,
         _ => false,

@@ -1,0 +1,71 @@
+//! What the actions that read logs share: compressed files, and the journal.
+
+use std::io::{BufRead, BufReader, Read};
+use std::path::Path;
+
+use flate2::bufread::MultiGzDecoder;
+use host::confined::{Fence, RegularFile, code_of_io};
+use host::{Refusal, tool};
+use tokio::process::Command;
+
+const JOURNAL_FOLDERS: [&str; 2] = ["/var/log/journal", "/run/log/journal"];
+
+const BUFFER_BYTES: usize = 64 << 10;
+const GZIP: &[u8] = b"\x1f\x8b";
+/// The first bytes of xz, zstd, bzip2, lz4 and zip.
+const OTHER_COMPRESSIONS: &[&[u8]] = &[
+    b"\xfd7zXZ",
+    b"\x28\xb5\x2f\xfd",
+    b"BZh",
+    b"\x04\x22\x4d\x18",
+    b"PK\x03\x04",
+];
+
+/// The content of a log up to its size when it was opened, without gzip's compression.
+///
+/// # Errors
+/// `compressed` in another way, `utf16`, or the code of a failed read.
+pub(super) fn content(opened: RegularFile) -> Result<Box<dyn BufRead>, Refusal> {
+    let size_bytes = u64::try_from(opened.stat.st_size).unwrap_or(0);
+    let mut file = BufReader::with_capacity(BUFFER_BYTES, opened.file.take(size_bytes));
+    let mut reader: Box<dyn BufRead> = match start_of(&mut file)?.starts_with(GZIP) {
+        true => Box::new(BufReader::new(MultiGzDecoder::new(file))),
+        false => Box::new(file),
+    };
+    let start = start_of(&mut reader)?;
+    if start.starts_with(GZIP) || OTHER_COMPRESSIONS.iter().any(|magic| start.starts_with(magic)) {
+        Err("compressed")
+    } else if is_utf16(start) {
+        Err("utf16")
+    } else {
+        Ok(reader)
+    }
+}
+
+/// The next bytes, which stay unread.
+pub(super) fn start_of(reader: &mut dyn BufRead) -> Result<&[u8], Refusal> {
+    reader.fill_buf().map_err(|error| code_of_io(&error))
+}
+
+/// Whether the policy's roots include the journal.
+pub(super) fn may_read_journal(fence: &Fence) -> bool {
+    JOURNAL_FOLDERS
+        .iter()
+        .any(|folder| fence.holds(Path::new(folder)))
+}
+
+/// Prints the journal's records since that time as JSON lines.
+pub(super) fn journalctl(since_s: u64) -> Command {
+    let mut command = tool::command("journalctl");
+    command
+        .args(["--quiet", "--all", "--output=json"])
+        .arg(format!("--since=@{since_s}"))
+        .stderr(std::process::Stdio::null());
+    command
+}
+
+/// Without a byte-order mark, UTF-16 shows as characters that alternate with zeros.
+fn is_utf16(start: &[u8]) -> bool {
+    let alternates = |bytes: &[u8]| bytes.windows(2).all(|pair| (pair[0] == 0) != (pair[1] == 0));
+    matches!(start, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) || start.get(..16).is_some_and(alternates)
+}

@@ -1,0 +1,202 @@
+//! The Sigma part of `host.scan`: tests the running processes, the text logs and the journal with the rules.
+
+mod logs;
+mod processes;
+mod verdicts;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use host::confined::Fence;
+use host::threads::blocking;
+use host::{ActionError, Refusal, tool};
+use rulesets::Kind;
+use rulesets::sigma::{PROCESS_CREATION, Set};
+use serde::Serialize;
+use tokio_util::sync::CancellationToken;
+
+pub(super) use self::verdicts::Match;
+use self::verdicts::{NotEvaluated, Verdicts};
+use super::logs::{journalctl, may_read_journal};
+use super::output::{FileProblem, Listing};
+use super::owners::Owners;
+use super::pace::Pace;
+use super::rules;
+use super::whole_list::{LongList, WholeList};
+use crate::context::Context;
+use crate::guard::Secrets;
+
+const NOT_EVALUATED_BYTES_MAX: usize = 16 * 1024;
+const SKIPPED_BYTES_MAX: usize = 4 * 1024;
+/// The part of the answer that Sigma's own lists take.
+pub(super) const ANSWER_BYTES_MAX: usize = NOT_EVALUATED_BYTES_MAX + SKIPPED_BYTES_MAX;
+
+const DEFAULT_LOGS: &str = "/var/log";
+
+/// What to search.
+pub(super) struct Order {
+    /// None: `/var/log` and the journal.
+    pub logs: Option<Vec<PathBuf>>,
+    pub within: Duration,
+    pub cpu_percent: u32,
+    pub matches_max: usize,
+}
+
+/// A finished search.
+pub(super) struct Searched {
+    /// The highest level comes first.
+    pub matches: Vec<Match>,
+    pub records: u64,
+    pub skipped: Vec<FileProblem>,
+    /// Matches or gaps were left out.
+    pub is_cut: bool,
+    pub coverage: Coverage,
+}
+
+/// Which rules had something to test.
+#[derive(Serialize)]
+pub(super) struct Coverage {
+    pub evaluated: usize,
+    not_evaluated: Vec<NotEvaluated>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub whole_list: Option<WholeList>,
+}
+
+/// The state of a search.
+struct Search {
+    verdicts: Verdicts,
+    skipped: Listing<FileProblem>,
+    owners: Owners,
+    since_ms: u64,
+    /// A folder of logs has files of journald.
+    has_journal: bool,
+    pace: Pace,
+    cancel: CancellationToken,
+}
+
+/// Fetches and loads a rule set.
+///
+/// # Errors
+/// `not_found` if it is not published, `invalid_rules` if it has no Sigma rule, and those of fetching evidence.
+pub(super) async fn load(context: &Context, ruleset: &str) -> Result<Set, ActionError> {
+    let text = rules::text(context, ruleset.to_owned()).await?;
+    let set = blocking(move || Ok((Kind::of(&text) == Kind::Sigma).then(|| Set::load(&text)))).await?;
+    set.ok_or_else(|| ActionError::new("invalid_rules", format!("{ruleset} has no Sigma rules")))
+}
+
+/// # Errors
+/// `cancelled`, or `/proc` cannot be listed. A log that cannot be read is in `skipped`.
+pub(super) async fn search(context: &Context, set: Set, order: Order) -> Result<Searched, ActionError> {
+    let fence = Fence::new(&context.environment.roots);
+    let (wants_journal, may_read) = (order.logs.is_none(), may_read_journal(&fence));
+    let (environment, cancel) = (context.environment.clone(), context.cancel.clone());
+    let mut search = blocking(move || {
+        let mut search = Search {
+            verdicts: Verdicts::new(set, order.matches_max),
+            skipped: Listing::new(200, SKIPPED_BYTES_MAX),
+            owners: Owners::read(),
+            since_ms: program::now_ms().saturating_sub(order.within.as_millis() as u64),
+            has_journal: false,
+            pace: Pace::new(order.cpu_percent),
+            cancel,
+        };
+        if search.verdicts.has_rules_for(PROCESS_CREATION) {
+            processes::search(&mut search)?;
+        }
+        let secrets = Secrets::find(environment.secret_paths.as_deref(), &fence);
+        let roots = order.logs.unwrap_or_else(|| vec![DEFAULT_LOGS.into()]);
+        logs::search_files(&mut search, &fence, &secrets, &roots)?;
+        Ok(search)
+    })
+    .await?;
+    let problem;
+    (search, problem) = match (wants_journal, may_read) {
+        (true, true) => search_journal(search).await?,
+        (true, false) => (search, Some("outside_policy")),
+        (false, _) => {
+            let problem = search.has_journal.then_some("unsupported");
+            (search, problem)
+        }
+    };
+    if context.cancel.is_cancelled() {
+        return Err(ActionError::cancelled());
+    }
+    search.finish(context, problem).await
+}
+
+/// Returns why records are missing, if they are.
+async fn search_journal(mut search: Search) -> Result<(Search, Option<Refusal>), ActionError> {
+    let mut child = match tool::spawn(&mut journalctl(search.since_ms / 1000)) {
+        Err(error) if error.code == "unsupported" => {
+            let problem = search.has_journal.then_some("unsupported");
+            return Ok((search, problem));
+        }
+        spawned => spawned?,
+    };
+    let stdout = child.stdout.take().expect("a tool's output is piped");
+    let stdout = stdout
+        .into_owned_fd()
+        .map_err(|error| ActionError::io("reading the journal", &error))?;
+    let cancel = search.cancel.clone();
+    let reading = blocking(move || {
+        let read = logs::search_journal(&mut search, stdout.into());
+        Ok((search, read))
+    });
+    // A cancel ends the tool, and with it the reading.
+    let (reading, exited) = tokio::join!(reading, tool::wait(child, &cancel));
+    let ((search, read), exited) = (reading?, exited?);
+    let failure = (!exited.status.success()).then_some("io");
+    // To other users journalctl shows only a part, and does not fail.
+    let denial = (!rustix::process::geteuid().is_root()).then_some("denied");
+    Ok((search, read.err().or(failure).or(denial)))
+}
+
+impl Search {
+    fn skip(&mut self, path: &[u8], code: Refusal) {
+        self.skipped.push(FileProblem::new(path, code));
+    }
+
+    /// Keeps to the share of the processor.
+    fn rest(&mut self) -> Result<(), Refusal> {
+        if self.pace.is_pause_due() {
+            self.pace.pause(&self.cancel);
+        }
+        match self.cancel.is_cancelled() {
+            true => Err("cancelled"),
+            false => Ok(()),
+        }
+    }
+
+    async fn finish(self, context: &Context, journal: Option<Refusal>) -> Result<Searched, ActionError> {
+        let judged = self.verdicts.finish();
+        // What limits whole sources comes first, so that unreadable files cannot crowd it out.
+        let mut skipped = Listing::new(200, SKIPPED_BYTES_MAX);
+        let journal = journal.map(|code| FileProblem::new(b"log:journal", code));
+        let is_cut = judged.is_cut || self.skipped.truncated();
+        for problem in journal
+            .into_iter()
+            .chain(judged.gaps)
+            .chain(self.skipped.into_items())
+        {
+            skipped.push(problem);
+        }
+        let mut rules = LongList::new(10_000, NOT_EVALUATED_BYTES_MAX);
+        for rule in judged.not_evaluated {
+            rules.push(rule);
+        }
+        let rules = rules
+            .finish(context, "host.scan/not_evaluated.jsonl", false)
+            .await?;
+        Ok(Searched {
+            matches: judged.matches,
+            records: judged.records,
+            is_cut: is_cut || skipped.truncated() || rules.is_incomplete(),
+            skipped: skipped.into_items(),
+            coverage: Coverage {
+                evaluated: judged.evaluated,
+                not_evaluated: rules.items,
+                whole_list: rules.whole,
+            },
+        })
+    }
+}

@@ -1,0 +1,244 @@
+//! Tests events with the rules, and keeps what each rule has seen and found.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, RandomState};
+
+use host::ExactPath;
+use host::process::Process;
+use rulesets::Refused;
+use rulesets::sigma::{Event, PROCESS_CREATION, Rule, Set};
+use serde::Serialize;
+
+use crate::actions::output::FileProblem;
+
+/// The most of a record that a match shows.
+const RECORD_BYTES_MAX: usize = 2048;
+
+/// Where an event was read.
+#[derive(Clone, Copy)]
+pub(super) enum Place<'a> {
+    /// With the path of its program.
+    Process(&'a Process, &'a [u8]),
+    File(&'a [u8]),
+    Journal,
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct Match {
+    by: &'static str,
+    rule: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    id: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    level: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    author: Option<String>,
+    tags: Vec<String>,
+    #[serde(flatten)]
+    path: ExactPath,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pid: Option<i32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    start_ticks: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    at_ms: Option<u64>,
+    record: String,
+    /// For a match in a file: the hash of the event's identity, until the journal shows the same event.
+    #[serde(skip)]
+    fingerprint: Option<u64>,
+}
+
+#[derive(Serialize)]
+pub(super) struct NotEvaluated {
+    rule: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    source: Option<String>,
+    code: &'static str,
+}
+
+pub(super) struct Verdicts {
+    /// The rules of each source.
+    sources: BTreeMap<String, Vec<Tested>>,
+    refused: Vec<Refused>,
+    /// The sources of rules of which a log had an event.
+    logged: BTreeSet<String>,
+    records: u64,
+    /// How many more matches are kept.
+    room: usize,
+    is_cut: bool,
+    hasher: RandomState,
+}
+
+struct Tested {
+    rule: Rule,
+    /// It has seen an event that it could have matched.
+    is_evaluated: bool,
+    matches: Vec<Match>,
+}
+
+/// The outcome of all rules.
+pub(super) struct Judged {
+    pub matches: Vec<Match>,
+    pub records: u64,
+    pub is_cut: bool,
+    pub evaluated: usize,
+    pub not_evaluated: Vec<NotEvaluated>,
+    /// One for each source that the host lacks in whole or in part.
+    pub gaps: Vec<FileProblem>,
+}
+
+impl Verdicts {
+    pub fn new(set: Set, matches_max: usize) -> Verdicts {
+        let mut sources = BTreeMap::<_, Vec<_>>::new();
+        for rule in set.rules {
+            sources.entry(rule.source.clone()).or_default().push(Tested {
+                rule,
+                is_evaluated: false,
+                matches: Vec::new(),
+            });
+        }
+        Verdicts {
+            sources,
+            refused: set.refused,
+            logged: BTreeSet::new(),
+            records: 0,
+            room: matches_max,
+            is_cut: false,
+            hasher: RandomState::new(),
+        }
+    }
+
+    pub fn has_rules_for(&self, source: &str) -> bool {
+        self.sources.contains_key(source)
+    }
+
+    /// Tests the events of one record or process.
+    pub fn test(&mut self, events: &[Event], place: Place<'_>) {
+        self.records += u64::from(!events.is_empty());
+        for event in events {
+            for source in &event.sources {
+                self.test_rules_of(source, event, place);
+            }
+        }
+    }
+
+    fn test_rules_of(&mut self, source: &str, event: &Event, place: Place<'_>) {
+        let Some(rules) = self.sources.get_mut(source) else {
+            return;
+        };
+        if !matches!(place, Place::Process(..)) && !self.logged.contains(source) {
+            self.logged.insert(source.to_owned());
+        }
+        let mut added = 0;
+        for tested in rules {
+            tested.is_evaluated = tested.is_evaluated || tested.rule.fits(event);
+            if tested.is_evaluated && tested.rule.matches(event) {
+                let fingerprint = self
+                    .hasher
+                    .hash_one((event.at_ms.map(|at| at / 1000), &event.identity));
+                added += usize::from(tested.add(event, place, fingerprint));
+            }
+        }
+        (0..added).for_each(|_| self.take_room());
+    }
+
+    /// When there is no room, the rule with the most matches loses one. So a noisy rule hides no other.
+    fn take_room(&mut self) {
+        if self.room > 0 {
+            self.room -= 1;
+            return;
+        }
+        self.is_cut = true;
+        let rules = self.sources.values_mut().flatten();
+        let noisiest = rules.max_by_key(|tested| (tested.matches.len(), tested.urgency()));
+        if let Some(tested) = noisiest {
+            tested.matches.pop();
+        }
+    }
+
+    pub fn finish(self) -> Judged {
+        let mut judged = Judged {
+            matches: Vec::new(),
+            records: self.records,
+            is_cut: self.is_cut,
+            evaluated: 0,
+            not_evaluated: Vec::new(),
+            gaps: Vec::new(),
+        };
+        let mut evaluated = Vec::new();
+        for (source, rules) in self.sources {
+            let (ran, idle): (Vec<_>, Vec<_>) = rules.into_iter().partition(|tested| tested.is_evaluated);
+            let (is_logged, has_processes) = (self.logged.contains(&source), source == PROCESS_CREATION);
+            let code = if is_logged || has_processes {
+                "no_such_records"
+            } else {
+                "no_log"
+            };
+            let gap = |code| FileProblem::new(format!("sigma:{source}").as_bytes(), code);
+            judged.gaps.extend((!idle.is_empty()).then(|| gap(code)));
+            judged
+                .gaps
+                .extend((has_processes && !is_logged).then(|| gap("only_running")));
+            judged
+                .not_evaluated
+                .extend(idle.into_iter().map(|tested| NotEvaluated {
+                    rule: tested.rule.title,
+                    source: Some(source.clone()),
+                    code,
+                }));
+            evaluated.extend(ran);
+        }
+        for refused in &self.refused {
+            judged.not_evaluated.push(NotEvaluated {
+                rule: refused.name.clone(),
+                source: None,
+                code: "refused",
+            });
+        }
+        if !self.refused.is_empty() {
+            judged.gaps.push(FileProblem::new(b"sigma:rules", "refused"));
+        }
+        judged.evaluated = evaluated.len();
+        evaluated.sort_by_key(Tested::urgency);
+        judged.matches = evaluated.into_iter().flat_map(|tested| tested.matches).collect();
+        judged
+    }
+}
+
+impl Tested {
+    /// Sorts the highest level first.
+    fn urgency(&self) -> std::cmp::Reverse<usize> {
+        std::cmp::Reverse(self.rule.severity())
+    }
+
+    /// Returns false for a record of the journal that a file has shown already.
+    fn add(&mut self, event: &Event, place: Place<'_>, fingerprint: u64) -> bool {
+        let (path, process) = match place {
+            Place::Process(process, program) => (program, Some(process)),
+            Place::File(path) => (path, None),
+            Place::Journal => {
+                let mut known = self.matches.iter_mut();
+                if let Some(twin) = known.find(|known| known.fingerprint == Some(fingerprint)) {
+                    twin.fingerprint = None;
+                    return false;
+                }
+                (&b"log:journal"[..], None)
+            }
+        };
+        self.matches.push(Match {
+            by: "sigma",
+            rule: self.rule.title.clone(),
+            id: self.rule.id.clone(),
+            level: self.rule.level.clone(),
+            author: self.rule.author.clone(),
+            tags: self.rule.tags.clone(),
+            path: ExactPath::new(path),
+            pid: process.map(|process| process.pid),
+            start_ticks: process.map(|process| process.start_ticks),
+            at_ms: event.at_ms,
+            record: values::first_bytes(event.text(), RECORD_BYTES_MAX).to_owned(),
+            fingerprint: matches!(place, Place::File(_)).then_some(fingerprint),
+        });
+        true
+    }
+}
