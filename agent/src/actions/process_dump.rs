@@ -37,7 +37,7 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
         if identify(&wanted, &fence).map_err(refused)?.1 != program {
             return Err(refused("gone"));
         }
-        let bytes_max = wanted.max_bytes.0.min(spare_memory_bytes());
+        let bytes_max = wanted.max_bytes.0.min(spare_memory_bytes()?);
         let written = core_file::write(&memory, &process, &file, bytes_max, &cancel).map_err(refused)?;
         Ok((file, process, program, written))
     })
@@ -74,13 +74,14 @@ fn identify(wanted: &Dump, fence: &Fence) -> Result<(process::Process, Vec<u8>),
 }
 
 /// Half of what the host, or the agent's container, has free, so that a dump gets no process killed.
-fn spare_memory_bytes() -> u64 {
-    let mut system = sysinfo::System::new();
+fn spare_memory_bytes() -> Result<u64, ActionError> {
+    let mut system = sysinfo::System::new()
+        .map_err(|error| ActionError::new("io", format!("cannot measure the free memory: {error}")))?;
     system.refresh_memory();
     let of_group = system
         .cgroup_limits()
         .map(|limits| limits.total_memory.saturating_sub(limits.rss));
-    system.available_memory().min(of_group.unwrap_or(u64::MAX)) / 2
+    Ok(system.available_memory().min(of_group.unwrap_or(u64::MAX)) / 2)
 }
 
 fn explain(pid: i32, code: Refusal) -> ActionError {

@@ -120,7 +120,8 @@ fn space_after_key(text: &str, line: usize) -> Option<String> {
 }
 
 fn build<'a>(events: impl Iterator<Item = Event<'a>>, size_bytes: usize) -> Result<Node, String> {
-    let is_content = |event: &Event<'_>| event.is_node() || matches!(event, Event::SequenceEnd | Event::MappingEnd);
+    let is_content =
+        |event: &Event<'_>| event.is_node() || matches!(event, Event::SequenceEnd | Event::MappingEnd);
     let events: Vec<_> = events.filter(is_content).collect();
     let mut reader = Reader {
         events: events.into_iter(),

@@ -10,7 +10,11 @@ use serde_json::json;
 fn read(path: &str, text: &str) -> Vec<Event> {
     let users = BTreeMap::from([(33, "www-data".to_owned())]);
     let written: Timestamp = "2026-01-02T00:00:00Z".parse().unwrap();
-    let mut reader = Reader::new(path, written.to_zoned_datetime(TimeZone::fixed(tz::offset(1))), &users);
+    let mut reader = Reader::new(
+        path,
+        written.to_zoned_datetime(TimeZone::fixed(tz::offset(1))),
+        &users,
+    );
     let mut events = Vec::new();
     for line in text.lines() {
         events.extend(match path {
