@@ -26,7 +26,6 @@ mod missing;
 mod mount_roots;
 mod net;
 mod output;
-mod owners;
 #[cfg(feature = "yara")]
 mod pace;
 mod parameters;

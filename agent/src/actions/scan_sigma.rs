@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use host::confined::Fence;
+use host::owners::Owners;
 use host::threads::blocking;
 use host::{ActionError, Refusal, tool};
 use rulesets::Kind;
@@ -19,7 +20,6 @@ pub(super) use self::verdicts::Match;
 use self::verdicts::{NotEvaluated, Verdicts};
 use super::logs::{journalctl, may_read_journal};
 use super::output::{FileProblem, Listing};
-use super::owners::Owners;
 use super::pace::Pace;
 use super::rules;
 use super::whole_list::{LongList, WholeList};

@@ -10,6 +10,7 @@ pub(super) mod whole_host;
 use std::ops::ControlFlow;
 
 use host::confined::{Fence, RegularFile};
+use host::owners::Owners;
 use host::process::Process;
 use host::threads::blocking;
 use host::walk::{Step, walk};
@@ -24,7 +25,6 @@ use self::queue::{Queue, ScanSettings, Subject, Verdict};
 use super::filter::Filter;
 use super::missing;
 use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
-use super::owners::Owners;
 use super::pace::Pace;
 use super::whole_list::{LongList, WholeList};
 use super::{parameters, rules, scan_sigma};

@@ -8,6 +8,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 
 use host::confined::Fence;
+use host::owners::Owners;
 use host::threads::blocking;
 use host::{ActionError, ExactPath, Refusal};
 use rulesets::Kind;
@@ -17,7 +18,6 @@ use serde::Serialize;
 use self::expand::Expander;
 use super::{memory_file, upload};
 use crate::actions::output::{FileProblem, Listing};
-use crate::actions::owners::Owners;
 use crate::actions::rules;
 use crate::context::Context;
 

@@ -130,7 +130,7 @@ fn search_lines(
         Place::File(path) => String::from_utf8_lossy(path),
         _ => "".into(),
     };
-    let users = search.owners.names.clone();
+    let users = search.owners.names();
     let mut reader = Reader::new(&name, written, &users);
     let test = |search: &mut Search, mut events: Vec<Event>| {
         events.retain(|event| event.at_ms.is_none_or(|at_ms| at_ms >= search.since_ms));

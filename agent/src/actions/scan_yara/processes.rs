@@ -11,6 +11,7 @@ use std::path::Path;
 
 use catalogue::scan::ProcessSelector;
 use host::confined::{Fence, code_of_io};
+use host::owners::Owners;
 use host::process::{self, Process, ProcessFilter};
 use host::threads::FILES;
 use host::{ActionError, ExactPath, Refusal};
@@ -18,7 +19,6 @@ use tokio_util::sync::CancellationToken;
 use yara::scan::Item;
 
 use super::queue::Subject;
-use crate::actions::owners::Owners;
 
 /// One process may take this long.
 const PROCESS_TIMEOUT_S: u64 = 600;

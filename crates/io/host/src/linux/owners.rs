@@ -1,11 +1,15 @@
 //! The names of local users. Directory services are not queried, because an unreachable one would block.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-/// The name and the home of each user id in the host's `/etc/passwd`.
+/// The id, the name and the home of each account in the host's `/etc/passwd`.
 #[derive(Debug, Default)]
-pub struct Owners(BTreeMap<u32, (String, PathBuf)>);
+pub struct Owners {
+    by_uid: BTreeMap<u32, (String, PathBuf)>,
+    /// Also those of accounts that share an id.
+    pub homes: BTreeSet<PathBuf>,
+}
 
 impl Owners {
     /// Without the file, every user is known by number.
@@ -20,19 +24,30 @@ impl Owners {
             let (name, uid) = (fields.next()?, fields.nth(1)?.parse().ok()?);
             Some((uid, (name.to_owned(), fields.nth(2).unwrap_or_default().into())))
         };
-        // The first entry for a uid wins, as in the C library.
-        Owners(users.lines().rev().filter_map(user).collect())
+        let users: Vec<(u32, (String, PathBuf))> = users.lines().filter_map(user).collect();
+        let homes = users.iter().map(|(_, (_, home))| home.clone());
+        Owners {
+            homes: homes.filter(|home| home.is_absolute()).collect(),
+            // The first entry for a uid wins, as in the C library.
+            by_uid: users.into_iter().rev().collect(),
+        }
+    }
+
+    /// The name of each user id.
+    pub fn names(&self) -> BTreeMap<u32, String> {
+        let users = self.by_uid.iter();
+        users.map(|(uid, (name, _))| (*uid, name.clone())).collect()
     }
 
     /// Returns the user name, or the numeric uid if there is none.
     pub fn name(&self, uid: u32) -> String {
-        self.0
+        self.by_uid
             .get(&uid)
             .map_or_else(|| uid.to_string(), |(name, _)| name.clone())
     }
 
     /// The user's home folder.
     pub(crate) fn home(&self, uid: u32) -> Option<&Path> {
-        self.0.get(&uid).map(|(_, home)| home.as_path())
+        self.by_uid.get(&uid).map(|(_, home)| home.as_path())
     }
 }
