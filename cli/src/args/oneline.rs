@@ -72,14 +72,30 @@ pub(crate) enum OneLine {
     },
     /// Keep files and folders of hosts as evidence.
     ///
-    /// A path that ends in `/` is a folder, with all that is beneath it.
-    #[command(after_help = example("cordon collect web-2:/etc/passwd web-2:/var/spool/cron/\ncordon collect /var/log/ --glob 'auth.log*' --all"))]
+    /// A path that ends in `/` is a folder, with all that is beneath it. With `--artifact`, name only hosts.
+    #[command(after_help = example("cordon collect web-2:/etc/passwd web-2:/var/spool/cron/\ncordon collect /var/log/ --glob 'auth.log*' --all\ncordon collect web-2 --artifact LinuxScheduleFiles"))]
     Collect {
-        #[arg(required = true, value_name = "HOST:PATH")]
+        #[arg(required_unless_present = "artifacts", value_name = "HOST:PATH")]
         places: Vec<String>,
         /// Only the files in the folders whose name or path fits this pattern.
         #[arg(long = "glob", value_name = "PATTERN")]
         globs: Vec<String>,
+        /// An artifact of ForensicArtifacts. See docs/guides/rule-sets.md#artifacts.
+        #[arg(
+            long = "artifact",
+            value_name = "NAME",
+            value_delimiter = ',',
+            conflicts_with = "globs"
+        )]
+        artifacts: Vec<String>,
+        /// The published rule set that defines the artifacts.
+        #[arg(
+            long,
+            value_name = "RULESET",
+            default_value = "artifacts",
+            requires = "artifacts"
+        )]
+        definitions: String,
         #[command(flatten)]
         limits: CollectFlags,
         #[command(flatten)]

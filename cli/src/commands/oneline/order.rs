@@ -84,9 +84,18 @@ impl Order {
             }
             OneLine::Collect {
                 places,
+                artifacts,
+                definitions,
+                limits,
+                run,
+                ..
+            } if !artifacts.is_empty() => collect_artifacts(places, artifacts, definitions, limits, run),
+            OneLine::Collect {
+                places,
                 globs,
                 limits,
                 run,
+                ..
             } => {
                 let Places { hosts, paths } = Places::parse(places)?;
                 Order::new(
@@ -194,6 +203,27 @@ fn collect(name: &str, mut with: Value, limits: &CollectFlags) -> Result<Job> {
     with["max_files"] = json!(catalogue::schema::LISTING_LENGTH_MAX);
     with["secrets"] = json!(limits.secrets.then_some(true));
     action(name, "file.collect", with)
+}
+
+fn collect_artifacts(
+    hosts: &[String],
+    artifacts: &[String],
+    definitions: &str,
+    limits: &CollectFlags,
+    flags: &RunFlags,
+) -> Result<Order> {
+    let has_path = |word: &&String| word.starts_with('/') || word.contains(":/");
+    if let Some(word) = hosts.iter().find(has_path) {
+        let message = format!("`{word}` has a path, but `--artifact` takes only hosts");
+        return Err(usage(message).with_hint("collect paths with a command of their own"));
+    }
+    let with = json!({
+        "artifacts": artifacts,
+        "definitions": format!("ruleset://{}", definitions.trim_start_matches("ruleset://")),
+        "max_bytes": limits.max_size,
+        "secrets": limits.secrets.then_some(true),
+    });
+    Order::new(action("collect", "host.collect", with)?, hosts, flags)
 }
 
 fn files_and_folders(paths: Vec<String>, globs: &[String]) -> Result<Value> {

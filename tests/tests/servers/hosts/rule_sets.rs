@@ -65,9 +65,9 @@ fn sigma_rules_and_artifacts_are_published_as_folders_and_used() {
             "mkdir -p /home/gone /home/.store; echo x >/home/.store/a; ln -s /home/.store /home/gone/notes",
         )
         .await?;
-        let with = json!({"artifacts": ["Notes"], "definitions": "ruleset://artifacts", "max_bytes": "1MiB"});
-        let collected = host.output("host.collect", with).await?;
-        assert_eq!(collected["files"][0]["path"], "/home/.store/a");
+        let arguments = ["collect", "web-1", "--artifact", "Notes", "-o", "json"];
+        let collected: Value = serde_json::from_str(&host.cordon.cli(&arguments)?)?;
+        assert_eq!(collected["rows"][0]["path"], "/home/.store/a", "{collected:#}");
         Ok(())
     });
 }
