@@ -176,6 +176,26 @@ fn rpm_packages_and_changes_agree_with_rpm_in_sqlite_and_berkeley_db() {
     check_damage_is_survived(&system, "/var/lib/rpm/Packages");
 }
 
+/// Debian's rpm neither reads nor writes SUSE's format, so the same headers are laid out by hand.
+#[test]
+fn rpm_changes_are_the_same_in_ndb() {
+    let system = with_changed_rpms();
+    let expected = sorted(cells(&system.rows(package_changes::read), "path changes"));
+    shell(
+        &system,
+        r#"cd var/lib/rpm; sqlite3 rpmdb.sqlite 'select hex(blob) from Packages' | perl -ne '
+          chomp; $blob = pack "a4 V3 a* x![16]", "BlbS", $., 1, length() / 2, pack "H*", $_;
+          $slots .= pack "a4 V3", "Slot", $., 256 + length($blobs) / 16, length($blob) / 16; $blobs .= $blob;
+          END { print pack("a4 V3 x16", "RpmP", 0, 1, 1), $slots, pack("a16", "Slot") x (254 - $.), $blobs }
+        ' >Packages.db; rm rpmdb.sqlite*"#,
+    );
+    assert_eq!(
+        sorted(cells(&system.rows(package_changes::read), "path changes")),
+        expected
+    );
+    check_damage_is_survived(&system, "/var/lib/rpm/Packages.db");
+}
+
 /// A database that is cut short is a gap. One with wrong bytes must neither crash nor hang the reader.
 fn check_damage_is_survived(system: &System, path: &str) {
     let whole = std::fs::read(system.at(path)).unwrap();

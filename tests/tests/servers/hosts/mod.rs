@@ -2,8 +2,10 @@
 
 mod accounts;
 mod backups;
+mod intrusion;
 mod removal;
 mod rule_sets;
+mod system_tables;
 mod triage;
 
 use std::path::PathBuf;
