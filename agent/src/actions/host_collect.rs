@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use self::logs::{Log, Logs};
 use self::signing::{HashList, SignedHashes};
-use super::mount_roots::{drop_searched_mounts, local_roots};
+use super::mount_roots::Roots;
 use super::parameters::{self, FilePath};
 use super::{file_collect, output};
 use crate::context::{Context, Receipt};
@@ -72,18 +72,18 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
             max_bytes: catalogue::Size(bytes_max.saturating_sub(logs.total_bytes)),
             ..parameters::parse(json!({"max_bytes": 0}))?
         };
+        let mut roots = Roots::default();
         if let Some(globs) = parameters.files {
             wanted.globs = globs;
-            wanted.roots = parameters
-                .roots
-                .unwrap_or_else(|| local_roots(&context.environment.roots));
+            roots = Roots::choose(&context, parameters.roots, parameters.containers).await?;
+            wanted.roots.clone_from(&roots.paths);
         }
         if let Some(found) = &artifacts {
             wanted.paths = found.files.iter().cloned().map(FilePath).collect();
             wanted.max_files = artifacts::FILES_MAX;
             listed_paths = found.keep_names(&context).await?;
         }
-        let (roots, are_sources_named) = (wanted.roots.clone(), are_roots_named || !wanted.paths.is_empty());
+        let are_sources_named = are_roots_named || !wanted.paths.is_empty();
         let gathered = file_collect::gather(
             &context,
             wanted,
@@ -93,7 +93,7 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
         .await?;
         is_partial |= gathered.left_out > 0 || (are_sources_named && !gathered.unseen.is_empty());
         files = gathered.output;
-        drop_searched_mounts(&mut files.skipped, &roots);
+        roots.correct(&mut files.skipped);
     }
     let mut is_cut = logs.skipped.iter().any(|problem| problem.code == "over_limit");
     if let Some(found) = artifacts {

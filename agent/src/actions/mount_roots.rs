@@ -4,53 +4,75 @@ use std::collections::BTreeSet;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use host::ActionError;
 use host::confined::Fence;
+use host::threads::blocking;
 
 use super::output::FileProblem;
 use super::parameters::FilePath;
+use crate::context::Context;
 
 /// Beyond this many containers, one entry of `skipped` stands for all.
 const NAMED_CONTAINERS_MAX: usize = 20;
 
-/// The policy's roots, and the local file systems that are mounted within them.
-pub(super) fn local_roots(policy_roots: &[PathBuf]) -> Vec<FilePath> {
-    let fence = Fence::new(policy_roots);
-    let mut roots: BTreeSet<PathBuf> = fence.narrow(Path::new("/")).0.into_iter().collect();
-    for mount in fence.mounts().all() {
-        if !mount.is_view() && !mount.is_remote() && fence.holds(&mount.point) {
-            roots.insert(mount.point.clone());
-        }
-    }
-    roots.into_iter().map(FilePath).collect()
+/// The folders of a search.
+#[derive(Debug, Default)]
+pub(super) struct Roots {
+    pub paths: Vec<FilePath>,
+    /// The roots of the containers that a search of the whole host leaves out.
+    not_entered: Vec<PathBuf>,
 }
 
-/// The file systems of all running containers if they are `entered`. Otherwise the entries of `skipped` that name them.
-pub(super) fn container_roots(policy_roots: &[PathBuf], entered: bool) -> (Vec<FilePath>, Vec<FileProblem>) {
-    let fence = Fence::new(policy_roots);
-    let (mut roots, mut skipped) = (Vec::new(), Vec::new());
-    for root in fence.container_roots() {
-        if entered {
-            roots.extend(fence.volumes(&root).into_iter().map(FilePath));
-            roots.push(FilePath(root));
-        } else {
-            skipped.push(FileProblem::new(
-                root.as_os_str().as_bytes(),
-                "container_not_entered",
-            ));
+impl Roots {
+    /// The `named` folders. Without any: the policy's roots, the local file systems that are mounted within them, and
+    /// on request those of the running containers.
+    pub async fn choose(
+        context: &Context,
+        named: Option<Vec<FilePath>>,
+        with_containers: bool,
+    ) -> Result<Roots, ActionError> {
+        if let Some(paths) = named {
+            return Ok(Roots {
+                paths,
+                ..Roots::default()
+            });
+        }
+        let fence = Fence::new(&context.environment.roots);
+        blocking(move || Ok(Roots::of_host(&fence, with_containers))).await
+    }
+
+    fn of_host(fence: &Fence, with_containers: bool) -> Roots {
+        let mut paths: BTreeSet<PathBuf> = fence.narrow(Path::new("/")).0.into_iter().collect();
+        for mount in fence.mounts().all() {
+            if !mount.is_view() && !mount.is_remote() && fence.holds(&mount.point) {
+                paths.insert(mount.point.clone());
+            }
+        }
+        let mut not_entered = Vec::new();
+        for root in fence.container_roots() {
+            // The policy's roots can name a container.
+            if with_containers || paths.contains(&root) {
+                paths.extend(fence.volumes(&root));
+                paths.insert(root);
+            } else {
+                not_entered.push(root);
+            }
+        }
+        if not_entered.len() > NAMED_CONTAINERS_MAX {
+            not_entered = vec![host::containers::FOLDER.into()];
+        }
+        Roots {
+            paths: paths.into_iter().map(FilePath).collect(),
+            not_entered,
         }
     }
-    if skipped.len() > NAMED_CONTAINERS_MAX {
-        skipped = vec![FileProblem::new(
-            host::containers::FOLDER.as_bytes(),
-            "container_not_entered",
-        )];
-    }
-    (roots, skipped)
-}
 
-/// A mount that one walk passed over is not skipped if it was the root of another.
-pub(super) fn drop_searched_mounts(skipped: &mut Vec<FileProblem>, roots: &[FilePath]) {
-    skipped.retain(|problem| {
-        problem.code != "other_mount" || !roots.iter().any(|root| root.0 == Path::new(&problem.path.path))
-    });
+    /// Names the containers that were left out. A mount that one walk passed over is not skipped if it was the root of
+    /// another.
+    pub fn correct(&self, skipped: &mut Vec<FileProblem>) {
+        let is_root = |path: &str| self.paths.iter().any(|root| root.0 == Path::new(path));
+        skipped.retain(|problem| problem.code != "other_mount" || !is_root(&problem.path.path));
+        let problem = |root: &PathBuf| FileProblem::new(root.as_os_str().as_bytes(), "container_not_entered");
+        skipped.splice(..0, self.not_entered.iter().map(problem));
+    }
 }

@@ -18,6 +18,7 @@ pub const TESTS: &[Test] = tests![
     containers_are_listed_with_their_image_and_processes,
     containers_are_entered_by_path_and_no_link_leads_out,
     containers_are_hunted_in_or_named_as_a_gap,
+    containers_are_collected_on_request_or_named_as_skipped,
 ];
 
 struct Container {
@@ -212,5 +213,37 @@ fn containers_are_hunted_in_or_named_as_a_gap() {
             (&json!(0), &json!(false))
         );
         assert!(lines(items(&output, "skipped"), "path code").contains(&format!("{root} outside_policy")));
+    });
+}
+
+fn containers_are_collected_on_request_or_named_as_skipped() {
+    with_container(|container| {
+        let (shelf, root) = (Arc::default(), &container.root);
+        let (srv, volume) = (format!("{root}/srv"), format!("{root}/data"));
+        let wanted = json!({"files": ["*.elf"], "max_bytes": 100});
+        let output = act("host.collect", &[Path::new("/var/log")], &shelf, wanted.clone()).expect("answers");
+        let skipped = lines(items(&output, "skipped"), "path code");
+        assert!(
+            skipped.contains(&format!("{root} container_not_entered")),
+            "{output}"
+        );
+
+        let mut entering = wanted;
+        entering["containers"] = true.into();
+        let output =
+            act("host.collect", &[Path::new("/var/log")], &shelf, entering.clone()).expect("answers");
+        let skipped = lines(items(&output, "skipped"), "path code");
+        assert!(skipped.contains(&format!("{root} outside_policy")), "{output}");
+
+        let output = act("host.collect", &[Path::new(root)], &shelf, entering).expect("collects");
+        let expected = [
+            format!("{srv}/dropped-in-container.elf"),
+            format!("{volume}/kept.elf"),
+        ];
+        assert_eq!(lines(items(&output, "files"), "path"), expected.into());
+        assert!(
+            !lines(items(&output, "skipped"), "path").contains(&volume),
+            "{output}"
+        );
     });
 }

@@ -5,7 +5,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::{AnyMatch, Form, Results};
-use crate::actions::mount_roots::{drop_searched_mounts, local_roots};
+use crate::actions::mount_roots::Roots;
 use crate::actions::output::{self, FileProblem};
 use crate::actions::parameters::{self, FilePath};
 use crate::actions::scan_sigma::{self, Coverage, Order};
@@ -64,14 +64,13 @@ pub async fn run(mut context: Context) -> Result<Value, ActionError> {
         cpu_percent,
         reserved_bytes: sigma.as_ref().map_or(0, |_| scan_sigma::ANSWER_BYTES_MAX),
     };
-    let roots = parameters
-        .paths
-        .unwrap_or_else(|| local_roots(&context.environment.roots));
+    let mut roots = Roots::default();
     let mut results = match parameters.yara {
         None => Results::new(parameters.max_matches, false, form),
         Some(rules) => {
+            roots = Roots::choose(&context, parameters.paths, parameters.containers).await?;
             let scan = super::Parameters {
-                roots: roots.clone(),
+                roots: roots.paths.clone(),
                 max_file_bytes: parameters.max_file_bytes,
                 max_matches: parameters.max_matches,
                 cpu_seconds_max: context.timeout.as_secs(),
@@ -90,7 +89,7 @@ pub async fn run(mut context: Context) -> Result<Value, ActionError> {
         (skipped, records, coverage) = (sigma.skipped, Some(sigma.records), Some(sigma.coverage));
     }
     let mut scan = results.into_output(&context).await?;
-    drop_searched_mounts(&mut scan.skipped, &roots);
+    roots.correct(&mut scan.skipped);
     scan.skipped.splice(..0, skipped);
     scan.truncated |= coverage.as_ref().is_some_and(|sigma| sigma.whole_list.is_some());
 
