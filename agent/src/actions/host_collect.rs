@@ -72,11 +72,15 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
             max_bytes: catalogue::Size(bytes_max.saturating_sub(logs.total_bytes)),
             ..parameters::parse(json!({"max_bytes": 0}))?
         };
-        let mut roots = Roots::default();
+        let mut roots;
         if let Some(globs) = parameters.files {
             wanted.globs = globs;
             roots = Roots::choose(&context, parameters.roots, parameters.containers).await?;
             wanted.roots.clone_from(&roots.paths);
+        } else {
+            // Artifacts are the host's own files. This names the containers as left out.
+            roots = Roots::choose(&context, None, false).await?;
+            roots.paths.clear();
         }
         if let Some(found) = &artifacts {
             wanted.paths = found.files.iter().cloned().map(FilePath).collect();
