@@ -166,13 +166,15 @@ fn sockets_agree_with_ss() {
         let ((address, port), (_, remote_port)) = (end(words[4]), end(words[5]));
         format!("{} {state} {address} {port} {remote_port}", words[0])
     });
-    let (internet, others): (Vec<_>, Vec<_>) = ours.into_iter().partition(|row| row["port"] != 0);
+    let (internet, mut others): (Vec<_>, Vec<_>) = ours.into_iter().partition(|row| row["port"] != 0);
     assert_eq!(internet.len(), 6);
     assert_eq!(
         lines(&internet, "protocol state address port remote_port"),
         by_ss.collect()
     );
     assert_eq!(namespace.command("ss", "-Hanwx0").lines().count(), others.len());
+    // The namespace's runtime has a pair of Unix sockets.
+    others.retain(|row| row["state"] != "established");
     let expected = [
         "packet listen  3".to_owned(),
         "raw listen 0.0.0.0 1".to_owned(),
