@@ -148,6 +148,17 @@ fn sockets_agree_with_ss() {
         "sockets",
         json!({"pid": [std::process::id()], "net_namespace": [inode]}),
     );
+    // From inside, the kernel is asked in another way.
+    let equals = json!({"pid": [std::process::id()], "net_namespace": [inode]});
+    let (inside, columns) = (
+        namespace.run(move |_| rows("sockets", equals)),
+        "protocol state address port remote_address remote_port socket",
+    );
+    let with_port = |rows: &[Value]| Vec::from_iter(rows.iter().filter(|row| row["port"] != 0).cloned());
+    assert_eq!(
+        lines(&with_port(&inside), columns),
+        lines(&with_port(&ours), columns)
+    );
 
     let end = |text: &str| {
         let (address, port) = text.rsplit_once(':').expect("a port");

@@ -73,7 +73,8 @@ pub fn list(
         let (count, _) = recv(socket, &mut buffer[..], RecvFlags::empty())?;
         for (kind, body) in messages(&buffer[..count]) {
             match kind {
-                NLMSG_DONE => return Ok(()),
+                // It has the error of a list that failed after its start.
+                NLMSG_DONE => return error_of(body),
                 NLMSG_ERROR => return Err(error_of(body).err().unwrap_or(Errno::PROTO)),
                 _ => each(kind, body),
             }
@@ -141,7 +142,7 @@ fn error_of(body: &[u8]) -> rustix::io::Result<()> {
     let code = body
         .first_chunk::<4>()
         .map_or(0, |bytes| i32::from_ne_bytes(*bytes));
-    if code == 0 {
+    if code >= 0 {
         Ok(())
     } else {
         Err(Errno::from_raw_os_error(-code))

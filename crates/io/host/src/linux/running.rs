@@ -238,6 +238,8 @@ impl Running {
                 Ok(length) => visit(number, &target[..length]),
                 // It was closed meanwhile.
                 Err(Errno::NOENT) => {}
+                // The same right applies to all of them.
+                Err(Errno::ACCESS) => return Err(code(Errno::ACCESS)),
                 Err(error) => outcome = Err(code_of_process(error)),
             }
         }

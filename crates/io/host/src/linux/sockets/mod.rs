@@ -1,8 +1,9 @@
 //! The sockets of the host, and the processes that hold them.
 //!
-//! They are read from the tables in `/proc/PID/net`. Unlike sock_diag(7), those need no module of the kernel, and no
-//! entry into the namespace.
+//! They are read from the tables in `/proc/PID/net`, which need no module of the kernel and no entry into the
+//! namespace. In the namespace of the calling thread, [`diag`] is asked first for TCP.
 
+pub(crate) mod diag;
 mod holders;
 mod namespaces;
 mod parse;
@@ -14,8 +15,12 @@ use std::net::{IpAddr, SocketAddr};
 pub use holders::{Holder, Holders};
 pub use namespaces::Namespaces;
 
-use super::confined::code_of_io;
+use self::diag::{ALL_STATES, Diag};
+use super::confined::{code, code_of_io};
 use super::table::Gaps;
+
+/// The folder of the calling thread.
+pub const OWN_FOLDER: &str = "/proc/thread-self";
 
 /// The kernel's tables: the name of each file, and its protocol.
 const TABLES: [(&str, &str); 10] = [
@@ -59,6 +64,8 @@ pub struct Table {
     protocol: &'static str,
     namespace: Option<u64>,
     file: File,
+    /// A faster way to the same sockets, and their family.
+    diag: Option<(Diag, u8)>,
 }
 
 impl Table {
@@ -67,6 +74,24 @@ impl Table {
     /// # Errors
     /// Those of `visit`.
     pub fn read<E>(self, gaps: &mut Gaps, mut visit: impl FnMut(Socket) -> Result<(), E>) -> Result<(), E> {
+        let namespace = self.namespace;
+        let mut visit = |socket: Socket| visit(Socket { namespace, ..socket });
+        if let Some((diag, family)) = &self.diag {
+            let (mut outcome, mut has_begun) = (Ok(()), false);
+            let listed = diag.list(*family, ALL_STATES, |found| {
+                has_begun = true;
+                match found {
+                    Some((_, socket)) if outcome.is_ok() => outcome = visit(socket),
+                    Some(_) => {}
+                    None => gaps.add(&self.path, "malformed"),
+                }
+            });
+            // A kernel without the module fails at once. The file is read then.
+            if listed.is_ok() || has_begun {
+                listed.unwrap_or_else(|error| gaps.add(&self.path, code(error)));
+                return outcome;
+            }
+        }
         let (mut lines, mut line) = (BufReader::new(self.file), Vec::new());
         for is_heading in std::iter::once(true).chain(std::iter::repeat(false)) {
             line.clear();
@@ -74,10 +99,7 @@ impl Table {
                 Ok(0) => break,
                 Ok(_) if is_heading => {}
                 Ok(_) => match parse::line(self.protocol, line.strip_suffix(b"\n").unwrap_or(&line)) {
-                    Some(socket) => visit(Socket {
-                        namespace: self.namespace,
-                        ..socket
-                    })?,
+                    Some(socket) => visit(socket)?,
                     None => gaps.add(&self.path, "malformed"),
                 },
                 Err(error) => {
@@ -93,7 +115,7 @@ impl Table {
 /// The remote address of each established TCP connection of this network namespace, as far as they can be read.
 pub fn tcp_peers() -> Vec<IpAddr> {
     let (mut peers, mut gaps) = (Vec::new(), Gaps::default());
-    for table in Namespaces::new(|protocol| protocol == "tcp").of_folder("/proc/thread-self", &mut gaps) {
+    for table in Namespaces::new(|protocol| protocol == "tcp").of_folder(OWN_FOLDER, &mut gaps) {
         let Ok(()) = table.read(&mut gaps, |socket| {
             let peer = socket.remote.filter(|_| socket.state == "established");
             peers.extend(peer.map(|peer| peer.ip()));
@@ -104,7 +126,7 @@ pub fn tcp_peers() -> Vec<IpAddr> {
 }
 
 /// The name of a state of TCP (tcp_states.h).
-pub(crate) fn tcp_state(number: u8) -> &'static str {
+fn tcp_state(number: u8) -> &'static str {
     match number {
         1 => "established",
         2 => "syn_sent",

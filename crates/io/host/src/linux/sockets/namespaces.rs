@@ -10,7 +10,8 @@ use std::path::Path;
 use rustix::fs::{Mode, OFlags};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
-use super::{TABLES, Table};
+use super::diag::{Diag, IPV4, IPV6};
+use super::{OWN_FOLDER, TABLES, Table};
 use crate::Refusal;
 use crate::confined::{code, code_of_io};
 use crate::mounts::Mount;
@@ -55,7 +56,7 @@ impl Namespaces {
         let name = mount.point.to_string_lossy();
         // The thread ends at once, so nothing else runs in the namespace.
         let opened = std::thread::scope(|scope| {
-            let work = || enter(&mount.point).and_then(|()| self.open("/proc/thread-self", &name, gaps));
+            let work = || enter(&mount.point).and_then(|()| self.open(OWN_FOLDER, &name, gaps));
             let thread = std::thread::Builder::new().spawn_scoped(scope, work);
             thread.map_err(|_| "limit")?.join().unwrap_or(Err("internal"))
         });
@@ -81,12 +82,18 @@ impl Namespaces {
         let mut tables = Vec::new();
         for (file, protocol) in &self.tables {
             let path = format!("{name}/net/{file}");
+            let diag = match (folder, *file) {
+                (OWN_FOLDER, "tcp") => Diag::open().ok().zip(Some(IPV4)),
+                (OWN_FOLDER, "tcp6") => Diag::open().ok().zip(Some(IPV6)),
+                _ => None,
+            };
             match File::open(format!("{folder}/net/{file}")) {
                 Ok(file) => tables.push(Table {
                     path,
                     protocol,
                     namespace: namespace.as_ref().map(|stat| stat.st_ino),
                     file,
+                    diag,
                 }),
                 // The kernel lacks the protocol, or the process has ended.
                 Err(error) if error.kind() == ErrorKind::NotFound => {}

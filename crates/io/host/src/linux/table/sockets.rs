@@ -9,14 +9,14 @@ use catalogue::table::sockets::Socket;
 
 use super::{Gaps, Query, Rows, Stop};
 use crate::running::{self, Running};
-use crate::sockets::{Holders, Namespaces, Table};
+use crate::sockets::{Holders, Namespaces, OWN_FOLDER, Table};
 
 /// Reads the table.
 ///
 /// # Errors
 /// See [`Stop`].
 pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Socket>) -> Result<(), Stop> {
-    let (mut holders, mut folders) = (Holders::new(), vec!["/proc/thread-self".to_owned()]);
+    let (mut holders, mut folders) = (Holders::new(), vec![OWN_FOLDER.to_owned()]);
     for running in running::all()? {
         match running {
             Ok(running) if running.runs_a_program() => {
