@@ -139,6 +139,17 @@ fn signed_by_the_requester_in_a_team_of_one() {
             .ok(&format!("evidence list --run {run}"))
             .contains("tls.key")
     );
+
+    // The host looks for the process only once the task is signed.
+    let run = start(
+        &computer,
+        "process.dump",
+        &json!({"pid": 2, "start_ticks": 1_u64 << 50}),
+    );
+    until_asked(&computer, 3);
+    computer.ok("approval approve 3 --reason seen");
+    computer.run(&format!("run watch {run}"));
+    computer.refused(&format!("results {run}"), 1, "it has ended");
 }
 
 #[test]
