@@ -115,7 +115,8 @@ steps:
     with:
       paths: >-
         ${(steps.startup.here.status == "succeeded"
-        ? steps.startup.here.output.rows.filter(r, has(r.sha256)).map(r, has(r.real_path) ? r.real_path : has(r.path_base64) ? {'path': r.path, 'path_base64': r.path_base64} : r.path)
+        ? steps.startup.here.output.rows.filter(r, has(r.sha256)).map(r, has(r.path), has(r.real_path) ? r.real_path : has(r.path_base64) ? {'path': r.path, 'path_base64': r.path_base64} : r.path)
+        : steps.persistence.here.status != "succeeded" ? []
         : steps.persistence.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path)).take(1000, 250000)}
       max_bytes: 64MiB
       missing: allow
@@ -129,7 +130,7 @@ steps:
     do: file.collect
     with:
       paths: >-
-        ${steps.temp_files.here.output.rows.filter(r, has(r.secret) && !r.secret).map(r, has(r.path_base64) ? {'path': r.path, 'path_base64': r.path_base64} : r.path).take(1000, 250000)}
+        ${steps.temp_files.here.output.rows.filter(r, has(r.secret) && !r.secret).map(r, has(r.path), has(r.path_base64) ? {'path': r.path, 'path_base64': r.path_base64} : r.path).take(1000, 250000)}
       max_bytes: 64MiB
       missing: allow
     strategy: {max_parallel: 50, fail_when: failed + unknown == total}
@@ -142,7 +143,7 @@ steps:
     do: file.collect
     with:
       paths: >-
-        ${steps.package_changes.here.output.rows.map(r, has(r.path_base64) ? {'path': r.path, 'path_base64': r.path_base64} : r.path).take(1000, 250000)}
+        ${steps.package_changes.here.output.rows.map(r, has(r.path), has(r.path_base64) ? {'path': r.path, 'path_base64': r.path_base64} : r.path).take(1000, 250000)}
       max_bytes: 64MiB
       missing: allow
     strategy: {max_parallel: 50, fail_when: failed + unknown == total}
@@ -199,21 +200,21 @@ outputs:
   strange_processes_total: >-
     ${size(steps.processes.ok.map(i, i.output.processes.filter(p, p.exe.matches("^/(tmp/|var/tmp/|dev/shm/|memfd:)"))).flatten())}
   dropped: >-
-    ${(steps.temp_files.ok.map(i, i.output.rows.map(r, {'host': i.target.id, 'path': r.path}))
+    ${(steps.temp_files.ok.map(i, i.output.rows.map(r, has(r.path), {'host': i.target.id, 'path': r.path}))
     + steps.find_temp_files.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path}))).flatten().take(10000, 300000)}
   dropped_total: "${size(steps.temp_files.ok.map(i, i.output.rows).flatten()) + size(steps.find_temp_files.ok.map(i, i.output.matches).flatten())}"
   persistence: >-
-    ${(steps.startup.ok.map(i, i.output.rows.map(r, {'host': i.target.id, 'path': r.path}))
+    ${(steps.startup.ok.map(i, i.output.rows.map(r, has(r.path), {'host': i.target.id, 'path': r.path}))
     + steps.persistence.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path}))).flatten().take(10000, 300000)}
   persistence_total: "${size(steps.startup.ok.map(i, i.output.rows).flatten()) + size(steps.persistence.ok.map(i, i.output.matches).flatten())}"
   changed_programs: >-
-    ${steps.package_changes.ok.map(i, i.output.rows.map(r, {'host': i.target.id, 'path': r.path, 'package': r.package})).flatten().take(1000, 50000)}
+    ${steps.package_changes.ok.map(i, i.output.rows.map(r, has(r.path), {'host': i.target.id, 'path': r.path, 'package': has(r.package) ? r.package : ""})).flatten().take(1000, 50000)}
   changed_programs_total: "${size(steps.package_changes.ok.map(i, i.output.rows).flatten())}"
   not_kept: >-
     ${(steps.keep_programs.ok + steps.keep_persistence.ok + steps.keep_dropped.ok + steps.keep_changed.ok + steps.keep_logs.ok)
     .filter(i, i.output.truncated || size(i.output.skipped) > 0).map(i, {'host': i.target.id, 'files': i.output.skipped.map(s, s.path)})
-    + (steps.startup.ok.map(i, {'host': i.target.id, 'files': i.output.rows.filter(r, !has(r.sha256) && !has(r.target)).map(r, r.path).take(20, 500)})
-    + steps.temp_files.ok.map(i, {'host': i.target.id, 'files': i.output.rows.filter(r, !has(r.secret) || r.secret).map(r, r.path).take(20, 500)}))
+    + (steps.startup.ok.map(i, {'host': i.target.id, 'files': i.output.rows.filter(r, !has(r.sha256) && !has(r.target)).map(r, has(r.path), r.path).take(20, 500)})
+    + steps.temp_files.ok.map(i, {'host': i.target.id, 'files': i.output.rows.filter(r, !has(r.secret) || r.secret).map(r, has(r.path), r.path).take(20, 500)}))
     .filter(left, inputs.collect && size(left.files) > 0)}
   incomplete: "${steps.coverage.output.not}"
   without_tables: >-
@@ -221,8 +222,8 @@ outputs:
     .filter(i, i.status != "succeeded").map(i, i.target.id).distinct()}
   collected_in_part: >-
     ${((steps.persistence.ok.map(i, {'host': i.target.id, 'paths': i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path)})
-    + steps.startup.ok.map(i, {'host': i.target.id, 'paths': i.output.rows.filter(r, has(r.sha256)).map(r, has(r.real_path) ? r.real_path : has(r.path_base64) ? {'path': r.path, 'path_base64': r.path_base64} : r.path)})
-    + (steps.temp_files.ok + steps.package_changes.ok).map(i, {'host': i.target.id, 'paths': i.output.rows.map(r, has(r.path_base64) ? {'path': r.path, 'path_base64': r.path_base64} : r.path)}))
+    + steps.startup.ok.map(i, {'host': i.target.id, 'paths': i.output.rows.filter(r, has(r.sha256)).map(r, has(r.path), has(r.real_path) ? r.real_path : has(r.path_base64) ? {'path': r.path, 'path_base64': r.path_base64} : r.path)})
+    + (steps.temp_files.ok + steps.package_changes.ok).map(i, {'host': i.target.id, 'paths': i.output.rows.map(r, has(r.path), has(r.path_base64) ? {'path': r.path, 'path_base64': r.path_base64} : r.path)}))
     .filter(found, inputs.collect && size(found.paths.take(1000, 250000)) < size(found.paths)).map(found, found.host)
     + (steps.keep_programs.ok + steps.keep_persistence.ok + steps.keep_dropped.ok + steps.keep_changed.ok).filter(i, i.output.truncated).map(i, i.target.id)
     + steps.find_temp_files.ok.filter(i, inputs.collect && size(i.output.matches) > 0).map(i, i.target.id)).distinct()}
