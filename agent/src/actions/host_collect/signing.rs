@@ -95,6 +95,16 @@ impl EvidenceSink for HashList {
             Ok(receipt)
         })
     }
+
+    fn get(
+        &self,
+        key: AttemptKey,
+        sha256: String,
+        size_bytes_max: u64,
+        cancel: CancellationToken,
+    ) -> BoxFuture<'_, Result<Vec<u8>, ActionError>> {
+        self.sink.get(key, sha256, size_bytes_max, cancel)
+    }
 }
 
 async fn store(context: &Context, name: &str, content: &[u8]) -> Result<String, ActionError> {
