@@ -5,7 +5,7 @@
 
 use std::fs::File;
 use std::ops::Range;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 
 use tokio_util::sync::CancellationToken;
 
@@ -200,8 +200,11 @@ fn segment_header(kind: u32, flags: u32, file_at: u64, range: &Range<u64>, align
 }
 
 fn notes(memory: &Memory, process: &Process) -> Vec<u8> {
-    // `struct elf_prpsinfo` has the ids at 24, the name at 40, and the command line at 56.
+    // `struct elf_prpsinfo` has the user and group at 16, the process ids at 24, the name at 40, and the command line at 56.
     let mut about = [0; 136];
+    let owner = std::fs::metadata(format!("/proc/{}", process.pid));
+    let owner = owner.map_or([u32::MAX; 2], |owner| [owner.uid(), owner.gid()]);
+    about[16..24].copy_from_slice(owner.map(u32::to_le_bytes).as_flattened());
     about[24..32].copy_from_slice([process.pid, process.ppid].map(i32::to_le_bytes).as_flattened());
     let line = super::process::arguments(process.pid).join(" ");
     for (at, text) in [
