@@ -119,7 +119,7 @@ fn parameters(out: Output, action: &catalogue::Action) -> String {
         let required = match action.runs_on {
             _ if parameter.required => "yes",
             RunsOn::Either if action.on_hosts().required.contains(&name) => "on hosts",
-            RunsOn::Either if action.over_connection().required.contains(&name) => "without hosts",
+            RunsOn::Either if action.over_connection().required.contains(&name) => "elsewhere",
             _ => "",
         };
         [name, &parameter.kind, required, &parameter.description].map(str::to_owned)

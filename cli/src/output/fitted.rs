@@ -70,9 +70,12 @@ fn fit<'a>(shown: &mut Vec<Filled<'a>>, width: usize) -> Vec<&'a str> {
         shown.remove(at);
     }
     let mut dropped = Vec::new();
-    // The first column says which row it is, and the last one usually what happened.
+    // The first column says which row it is, and the last one usually what happened. Of the others, text goes first.
     while needed(shown, |filled| filled.width_within(TEXT_WIDTH_MIN)) > width && shown.len() > 1 {
-        dropped.insert(0, shown.remove((shown.len() - 2).max(1)).column.name);
+        let between = 1..shown.len() - 1;
+        let text = between.clone().rfind(|at| shown[*at].column.kind == Kind::Text);
+        let at = text.or(between.max()).unwrap_or(1);
+        dropped.insert(0, shown.remove(at).column.name);
     }
     // No cell needs more than the whole line, and the loop below takes one step for each character.
     for filled in shown.iter_mut() {

@@ -8,6 +8,8 @@ use super::clean;
 const GAP: u16 = 2;
 /// The indent of a row's continuation lines.
 const INDENT: u16 = 4;
+/// If the last column can have this width, it is the only one that wraps.
+const PROSE_WIDTH_MIN: u16 = 30;
 /// Words up to this length are never wrapped, so that ids and hashes can be copied.
 const WORD_MAX: usize = 64;
 
@@ -35,6 +37,23 @@ pub fn table(columns: &[&str], rows: &[Vec<String>], width: Option<u16>) -> Stri
     for (column, width) in table.column_iter_mut().zip(&widths) {
         column.set_padding((0, GAP));
         column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(*width)));
+    }
+    // The library would leave a part of the line unused.
+    let natural = table.column_max_content_widths();
+    let before: usize = natural
+        .iter()
+        .rev()
+        .skip(1)
+        .map(|own| usize::from(*own) + usize::from(GAP))
+        .sum();
+    let rest = width.and_then(|width| width.checked_sub(u16::try_from(before).ok()?));
+    if let Some(rest) = rest.filter(|rest| *rest >= PROSE_WIDTH_MIN && widths.last() <= Some(rest)) {
+        for (at, column) in table.column_iter_mut().enumerate() {
+            column.set_constraint(match at + 1 == columns.len() {
+                true => ColumnConstraint::Absolute(Width::Fixed(rest)),
+                false => ColumnConstraint::ContentWidth,
+            });
+        }
     }
     match width {
         Some(width) => table
