@@ -173,6 +173,11 @@ fn short_ids_filters_and_completion_find_their_objects() {
     for (line, words, expected) in [
         ("agent show web-1", "agent show web-1", HOSTS[0]),
         ("run list --host=web-2", "run list --host = web-2", HOSTS[1]),
+        (
+            "ps web-10,web-2",
+            "ps web-10,web-2",
+            "web-10,web-20-with-a-long-name",
+        ),
         ("run start published:k", "run start published : k", "keep"),
         (
             &format!("run show {}", &runs[1][28..33]),

@@ -84,10 +84,12 @@ fn complete(before: &[String], current: &str) -> Option<Vec<Candidate>> {
             .filter_map(|flag| Some((format!("--{}", flag.get_long()?), describe(flag.get_help()))))
             .collect()
     } else if let Some(argument) = place.flag.or_else(|| place.positional()) {
-        if let Some(delimiter) = argument.get_value_delimiter() {
+        let names = Names::of(place.noun, argument);
+        // Commands split lists of hosts themselves.
+        let between_hosts = (names == Some(Names::Hosts)).then_some(',');
+        if let Some(delimiter) = argument.get_value_delimiter().or(between_hosts) {
             typed = typed.rsplit(delimiter).next().unwrap_or(typed);
         }
-        let names = Names::of(place.noun, argument);
         takes_file = match names {
             Some(names) => names == Names::Playbooks || typed.starts_with('@'),
             // Free text often names a file too.
