@@ -38,7 +38,7 @@ cases:
               - {path: /etc/cron.d/x, sha256: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
               - {path: /etc/systemd/system/y.service, target: /opt/y, real_path: /opt/y, sha256: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
               - {path: /etc/shadow}
-      package_changes: [{host: a1, output: {rows: [{path: /usr/bin/ps, package: procps}]}}]
+      package_changes: [{host: a1, output: {rows: [{path: /usr/bin/ps, package_name: procps}]}}]
     expect:
       run: succeeded
       steps: {keep_persistence: {hosts: {a1: succeeded, b2: skipped}}}
@@ -88,7 +88,7 @@ cases:
       processes: {output: {processes: [{pid: 42, exe: /dev/shm/x}]}}
       temp_files: {output: {rows: [{path: /dev/shm/x, secret: false}]}}
       startup: {output: {rows: [{path: /etc/cron.d/x, sha256: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}]}}
-      package_changes: {output: {rows: [{path: /usr/bin/ps, package: procps}]}}
+      package_changes: {output: {rows: [{path: /usr/bin/ps, package_name: procps}]}}
       keep_programs: {error: no_space}
       keep_dropped: {error: no_space}
       keep_changed: {error: no_space}

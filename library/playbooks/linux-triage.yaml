@@ -208,7 +208,7 @@ outputs:
     + steps.persistence.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path}))).flatten().take(10000, 300000)}
   persistence_total: "${size(steps.startup.ok.map(i, i.output.rows).flatten()) + size(steps.persistence.ok.map(i, i.output.matches).flatten())}"
   changed_programs: >-
-    ${steps.package_changes.ok.map(i, i.output.rows.map(r, has(r.path), {'host': i.target.id, 'path': r.path, 'package': has(r.package) ? r.package : ""})).flatten().take(1000, 50000)}
+    ${steps.package_changes.ok.map(i, i.output.rows.map(r, has(r.path), {'host': i.target.id, 'path': r.path, 'package': has(r.package_name) ? r.package_name : ""})).flatten().take(1000, 50000)}
   changed_programs_total: "${size(steps.package_changes.ok.map(i, i.output.rows).flatten())}"
   not_kept: >-
     ${(steps.keep_programs.ok + steps.keep_persistence.ok + steps.keep_dropped.ok + steps.keep_changed.ok + steps.keep_logs.ok)

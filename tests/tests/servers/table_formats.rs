@@ -205,7 +205,7 @@ fn check_damage_is_survived(system: &System, path: &str) {
         [format!("{path} malformed")]
     );
     let mut query = system.query();
-    query.equals.insert("package".to_owned(), vec!["one".into()]);
+    query.equals.insert("package_name".to_owned(), vec!["one".into()]);
     for offset in (0..40).chain(100..112) {
         let mut damaged = whole.clone();
         damaged

@@ -55,7 +55,7 @@ fn system_tables_agree_with_getent_last_and_dpkg() {
         let changes = query(
             &host,
             "package_changes",
-            "package in ['bash', 'openssh-client']",
+            "package_name in ['bash', 'openssh-client']",
             "path",
         )?;
         assert_eq!(

@@ -6,7 +6,7 @@ super::table! {
         /// `deb` or `rpm`.
         kind: &'static str,
         /// The package that installed the file.
-        package: String = shown,
+        package_name: String = shown,
         /// The file, with the links among its folders resolved.
         path: String = shown,
         /// The bytes of `path`, if they are not UTF-8.

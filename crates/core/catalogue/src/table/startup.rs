@@ -38,6 +38,6 @@ super::table! {
         /// The later of mtime and ctime, of the file and of its link.
         changed_ms: i64,
         /// The deb or rpm package that installed the file, if the file is unchanged.
-        package: Option<String>,
+        package_name: Option<String>,
     }
 }

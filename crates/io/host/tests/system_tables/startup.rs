@@ -239,7 +239,7 @@ fn startup_names_the_package_only_of_unchanged_files() {
         "/etc/skel/.bashrc|p|",
         "/home/ann/.bashrc||",
     ];
-    assert_eq!(cells(&rows, "path package command"), expected);
+    assert_eq!(cells(&rows, "path package_name command"), expected);
     let sha256 = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
     assert_eq!(rows[1].sha256.as_deref(), Some(sha256));
 }

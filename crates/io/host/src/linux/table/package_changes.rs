@@ -75,7 +75,8 @@ impl Verifier<'_> {
         package: &Package,
         mut files: Vec<Shipped<'_>>,
     ) -> Result<(), Stop> {
-        if !self.query.wants("package", package.name.as_str()) || !self.query.wants("kind", package.kind) {
+        if !self.query.wants("package_name", package.name.as_str()) || !self.query.wants("kind", package.kind)
+        {
             return Ok(());
         }
         files.sort_by(|one, other| split(&one.path).0.cmp(split(&other.path).0));
@@ -113,10 +114,10 @@ impl Verifier<'_> {
                 if let Some(row) = row {
                     let ExactPath { path, path_base64 } =
                         ExactPath::new(real.join(name).as_os_str().as_bytes());
-                    let (kind, package, config) = (package.kind, package.name.clone(), file.is_config);
+                    let (kind, package_name, config) = (package.kind, package.name.clone(), file.is_config);
                     rows.push(PackageChange {
                         kind,
-                        package,
+                        package_name,
                         path,
                         path_base64,
                         config,

@@ -203,12 +203,13 @@ impl<'a> Reader<'a> {
                 .as_ref()
                 .map(|content| hex::encode(Sha256::digest(content))),
             changed_ms,
-            package: package.map(str::to_owned),
+            package_name: package.map(str::to_owned),
             ..self.describe(found)
         };
         let is_stock = *format == Format::Script
             && row.sha256.as_ref().is_some_and(|sha256| {
-                self.stock.extend(row.package.as_ref().map(|_| sha256.clone()));
+                self.stock
+                    .extend(row.package_name.as_ref().map(|_| sha256.clone()));
                 self.stock.contains(sha256)
             });
         let content = content.filter(|_| format.is_parsed() && !is_stock && row.kind != "systemd_link");
