@@ -31,7 +31,7 @@ pub const VERBS: &[&str] = &[
     "constant.unset", "document.publish", "document.remove",
     "evidence.custody", "evidence.handed_in", "evidence.quarantine", "evidence.read",
     "evidence.release", "hook.create", "hook.delete", "hook.rotate",
-    "incident.close", "incident.join", "incident.open", "incident.update", "node.leave",
+    "incident.attach", "incident.close", "incident.join", "incident.open", "incident.update", "node.leave",
     "node.put", "node.remove", "playbook.publish", "policy.begin", "policy.override", "policy.set", "refused", "role.grant",
     "role.revoke", "run.break_glass", "run.cancel", "run.end", "run.pause", "run.resume", "run.retry", "run.rollback",
     "run.start", "run.timeout", "run.undo", "step.end", "task.assign", "task.end", "task.gate", "task.late",
