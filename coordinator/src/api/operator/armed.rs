@@ -78,7 +78,10 @@ impl Operators {
         };
         let (calls, lacks) = permit.run(find).await?;
         let mut all = lacks.settings;
-        all.extend(calls);
+        // Several steps often lack the same connection. The first one stands for all.
+        let mut seen = BTreeSet::new();
+        let is_new = |call: &&String| seen.insert(call.split_once(": ").map(|(_, why)| why.to_owned()));
+        all.extend(calls.iter().filter(is_new).cloned());
         self.control.local(|state: &State| {
             for (step, parameters) in &lacks.parameters {
                 // A name with an expression is known only in the run.
