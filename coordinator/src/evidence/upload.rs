@@ -114,7 +114,7 @@ impl Evidence {
     /// Returns the assignment if it belongs to this agent and its action collects files or can return a long list.
     async fn assignment(&self, agent: &AgentId, attempt: &NamedAttempt) -> Result<Assignment, EvidenceError> {
         let found = self.assigned(agent, attempt).await?;
-        if found.impact != catalogue::Impact::Collect && !gives_whole_lists(&found.action) {
+        if !keeps_files(&found) && !gives_whole_lists(&found.action) {
             return Err(EvidenceError::NotCollecting(found.action));
         }
         Ok(found)
@@ -196,13 +196,18 @@ impl Upload {
     }
 }
 
+/// `file.quarantine` contains, and also keeps the file that it takes away.
+fn keeps_files(assignment: &Assignment) -> bool {
+    assignment.impact == catalogue::Impact::Collect || assignment.action == "file.quarantine"
+}
+
 fn gives_whole_lists(action: &str) -> bool {
     catalogue::find(action).is_some_and(catalogue::Action::gives_whole_lists)
 }
 
 /// The size limit of an upload: the task's `max_bytes` for a file, and a fixed limit for a list.
 fn allowed_bytes(assignment: &Assignment, path: &[u8]) -> Option<u64> {
-    if assignment.impact != catalogue::Impact::Collect || engine::lists::is_list_name(path) {
+    if !keeps_files(assignment) || engine::lists::is_list_name(path) {
         return Some(catalogue::WHOLE_LIST_BYTES_MAX);
     }
     let parameters: serde_json::Value = serde_json::from_str(&assignment.parameters).ok()?;
