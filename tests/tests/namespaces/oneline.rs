@@ -140,7 +140,7 @@ fn oneline_examples_of_the_guide_run() {
             "web-1, web-2",
             "from 1 of 1 host",
             "gw-1",
-            "2 hosts",
+            "2 of 3 hosts",
             "from 3 of 3 hosts",
             "from 3 of 3 hosts",
         ];
@@ -269,7 +269,7 @@ fn oneline_files_keep_their_bytes_and_names() {
             b"other"
         );
         desk.check(&both, 1, "FAILED to fetch");
-        desk.check(&format!("collect a:{disk}/{name} --max-size 1"), 1, "FAILED");
+        desk.check(&format!("collect a:{disk}/{name} --max-size 1"), 10, "over_limit");
 
         let hashed = fleet.json(0, &format!("do file.hash b -- paths={disk}/{name}"));
         assert_eq!(column(&hashed["rows"], "size_bytes"), json!([5]));
@@ -322,7 +322,7 @@ fn oneline_names_silent_hosts_and_asks_them_later() {
             &format!("hunt iocs.txt --all --until 7d --only files --root {disk}"),
         );
         for run in [&listed, &hunt] {
-            desk.check(&format!("run explain {}", run_id(run)), 0, "6d23h");
+            desk.check(&format!("run explain {}", run_id(run)), 0, "6 days more");
         }
         fleet.hosts[1].start().await?;
         fleet
@@ -342,6 +342,13 @@ fn oneline_kill_spares_a_process_that_changed_before_the_approval() {
         let fleet = Fleet::start(world, 1, &["a role=web", "b role=web"]).await?;
         let (desk, machine) = (&fleet.desk, &fleet.hosts[0].machine);
         let bob = desk.appoint("bob", "approver");
+        let approve = |result: &Value| {
+            let run = desk.json(&format!("run show {}", run_id(result)));
+            bob.ok(&format!(
+                "approval approve {} --reason seen",
+                run["waits"][0]["id"]
+            ));
+        };
         let script = format!(
             "until [ -e {}/go ]; do sleep 0.1; done; exec sleep 600",
             fleet.disk
@@ -362,7 +369,7 @@ fn oneline_kill_spares_a_process_that_changed_before_the_approval() {
         fleet
             .until(&format!("ps a --where pid=={pid} --columns exe"), 0, "sleep")
             .await?;
-        bob.ok("approval approve 1 --reason seen");
+        approve(&first);
         fleet.until(&results, 1, "FAILED on a").await?;
         assert!(
             machine.wait("victim", Duration::from_millis(200)).await.is_err(),
@@ -372,14 +379,14 @@ fn oneline_kill_spares_a_process_that_changed_before_the_approval() {
         let second = fleet.json(10, &format!("kill a {pid} --confirm --no-wait"));
         let results = format!("results {}", run_id(&second));
         fleet.until(&results, 10, "waits for approval").await?;
-        bob.ok("approval approve 2 --reason seen");
+        approve(&second);
         fleet.until(&results, 0, "killed:").await?;
         machine.wait("victim", RUN_MAX).await?;
 
         desk.ok("agent label a criticality=critical");
         let block = "block 203.0.113.9 a --confirm --break-glass nobody-answers";
         desk.check(block, 6, "does not allow");
-        desk.ok("policy sign cluster --break-glass true --reason nights --to glass.pem");
+        desk.ok("policy sign cluster --break-glass on --reason nights --to glass.pem");
         desk.ok("policy apply glass.pem");
         desk.check(block, 0, "you broke the glass");
         Ok(())
