@@ -77,9 +77,12 @@ async fn carry_out(
     request.break_glass.clone_from(&flags.break_glass);
     request.incident_id = super::incident::for_run(client, &flags.incident).await?;
     lists::show(&request.notes);
-    let plan = plan::fetch(client, &request)
+    let mut plan = plan::fetch(client, &request)
         .await
         .map_err(hosts::explain_targets)?;
+    // The plan itself says what cannot be undone.
+    plan.warnings
+        .retain(|warning| !warning.contains(adhoc::job::NO_UNDO_WARNING));
     if flags.dry_run {
         return out.one(&request.in_words(out, &plan), &plan).map(|()| None);
     }

@@ -114,7 +114,9 @@ fn step_text(out: Output, results: &Results, step: &StepResult) -> Vec<String> {
             (true, true) => rows_text(out, step),
         });
     }
-    for (name, rows) in step.details() {
+    // Conditions and columns do not apply to the further lists.
+    let details = (results.view == View::default()).then(|| step.details());
+    for (name, rows) in details.unwrap_or_default() {
         let columns = Columns::of_rows(&rows);
         parts.push(format!(
             "{}:\n{}",

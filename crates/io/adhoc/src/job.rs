@@ -15,6 +15,8 @@ use crate::{
 pub const WAIT_MS_DEFAULT: u64 = 60_000;
 /// The name of a job's target set.
 pub const TARGETS: &str = "all";
+/// The only warning of the compiler that a job can get. It advises the author of a playbook to add an undo.
+pub const NO_UNDO_WARNING: &str = "W0401";
 /// The input that keeps a query's [`View`], so that its result reads the same later.
 pub(crate) const VIEW_INPUT: &str = "view";
 /// The planner reads these before the run, to know where a step runs and how grave it is.
@@ -225,7 +227,8 @@ mod tests {
     fn compile(job: &Job) -> Manifest {
         let compiled =
             playbook::compile(&job.yaml()).unwrap_or_else(|problems| panic!("{problems}\n{}", job.yaml()));
-        let warnings: Vec<_> = compiled.warnings.iter().map(playbook::Problem::in_line).collect();
+        let mut warnings: Vec<_> = compiled.warnings.iter().map(playbook::Problem::in_line).collect();
+        warnings.retain(|warning| !warning.contains(NO_UNDO_WARNING));
         assert!(warnings.is_empty(), "{warnings:?}\n{}", job.yaml());
         compiled.manifest
     }
