@@ -148,6 +148,6 @@ impl Removed for Masked {
     const LEDGER: &'static str = "units";
 
     fn observe(&self, _: &Path, _: &Fence) -> Option<bool> {
-        Some(systemd::has_mask(&self.name))
+        Some(systemd::has_mask(&self.name) && !systemd::is_invoked(&self.name))
     }
 }

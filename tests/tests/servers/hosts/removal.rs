@@ -217,6 +217,7 @@ fn removal_stops_a_unit_of_a_running_systemd_and_the_undo_starts_it() {
              && ! pgrep -fx '/bin/sleep 602' && pgrep -fx '/bin/sleep 601' && test ! -e /run/wiped",
         )
         .await?;
+        host.active(&[("service", "in_force")]).await?;
         host.roll_back(&disabled).await?;
         eventually("the services", &runs).await?;
 

@@ -80,6 +80,11 @@ pub fn has_mask(name: &str) -> bool {
     std::fs::read_link(Path::new(MASKS).join(name)).is_ok_and(|target| target == Path::new(NULL))
 }
 
+/// Whether a unit runs, by the link that systemd keeps for journald. It starts no program, so it can be asked often.
+pub fn is_invoked(name: &str) -> bool {
+    Path::new(&format!("/run/systemd/units/invocation:{name}")).is_symlink()
+}
+
 /// Masks a unit and stops it. The units that require it go on.
 ///
 /// systemd forgets the unit's commands before it stops it, so an intruder's `ExecStop=` does not run.
