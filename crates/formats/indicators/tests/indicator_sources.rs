@@ -1038,6 +1038,7 @@ fn a_backslash_escapes_unless_it_separates_folders() {
             "a\\_b.example\nc\\[.\\]example\nhttp://d.example/a\\_b\n/tmp/a\\_b\nmy\\_file.exe",
             "a_b.example c.example http://d.example/a_b /tmp/a_b my_file.exe",
         ),
+        ("type,value\ntask,regsvr32.exe /i c:\\a\\b.dll", "!line 2"),
         ("/tmp/a\\x2db\na.example\\b", "!line 1 !line 2"),
         ("C:\\_a\\_b.exe\nAppData\\x.exe\n\\\\host\\x.exe\nHKCU\\Run", ""),
     ]);

@@ -222,11 +222,13 @@ fn exact_file(text: &str) -> Result<Candidate, &'static str> {
 /// In `evil\_c2.example` and `/tmp/a\x`, the backslash does not separate folders.
 fn is_windows_path(text: &str) -> bool {
     let has_folder = text.split_once('\\').is_some_and(|(first, rest)| {
+        // In a command, other words come before the path.
+        let first = first.rsplit(' ').next().unwrap_or(first);
         let is_folder = !first.contains('/') && !first.trim_start_matches('.').contains('.');
         (first.len() == 2 && first.ends_with(':'))
             || (is_folder && !rest.starts_with(['_', '-', '.', '[', '(', '*', '@', ' ', '/']))
     });
-    has_folder || text.starts_with('%') || text.get(1..3) == Some(":/")
+    (has_folder && !text.starts_with('/')) || text.starts_with('%') || text.get(1..3) == Some(":/")
 }
 
 fn network(text: &str) -> Result<Candidate, &'static str> {
