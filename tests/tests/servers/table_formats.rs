@@ -96,16 +96,11 @@ fn deb_packages_and_changes_agree_with_dpkg() {
         &system,
         "for file in usr/bin/edited usr/bin/moved.distrib etc/two.conf; do echo eve >$file; done; rm usr/bin/gone",
     );
-    // dpkg names a diverted file by the path that it would have had.
-    let found = cells(&system.rows(package_changes::read), "path changes config");
-    let found = sorted(found.iter().map(|row| row.replace(".distrib", "")).collect());
-    assert_eq!(
-        found,
-        verified(&shell(
-            &system,
-            &format!("{dpkg} --verify | sed 's/[.]distrib//'")
-        ))
-    );
+    let found = sorted(cells(&system.rows(package_changes::read), "path changes config"));
+    let mut expected = verified(&shell(&system, &format!("{dpkg} --verify")));
+    // dpkg 1.21 misses the change of a diverted file.
+    expected.insert("/usr/bin/moved.distrib|[content]|false".to_owned());
+    assert_eq!(found, expected);
     assert_eq!(found.len(), 4);
 }
 
