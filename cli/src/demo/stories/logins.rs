@@ -124,6 +124,8 @@ async fn set_up(world: &World, stage: &Stage<'_>, site: &Site<'_>) -> Result<()>
     stage.cordon(&["source", "publish", "sshd.yaml"]).await?;
     for person in approvers::NAMES {
         stage.appoint(person, "identity-admin").await?;
+        // A run changes the gateway and the server. That is this whole fleet, so the policy asks its approvers too.
+        stage.cordon(&["role", "grant", person, "approver"]).await?;
     }
     stage.cordon(&["connection", "test", "bad-addresses"]).await?;
     stage.set("intel_providers", r#"["bad-addresses"]"#).await?;

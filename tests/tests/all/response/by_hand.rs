@@ -145,7 +145,8 @@ fn incident_by_hand_reports_what_was_found_removed_and_restored() {
 #[test]
 fn incident_flag_is_on_every_command_that_starts_a_run() {
     let root = cordon::command();
-    let commands = root.get_subcommands();
+    // There, --break-glass is a setting of the policy.
+    let commands = root.get_subcommands().filter(|noun| noun.get_name() != "policy");
     let commands = commands.flat_map(|command| command.get_subcommands().chain([command]));
     let mut seen = 0;
     for command in commands {
