@@ -63,7 +63,11 @@ pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
         });
     };
     let order = match line.whole() {
-        Some(Command::OneLine(command)) => Some(Order::of(&command)?),
+        Some(Command::OneLine(command)) => match Order::of(&command) {
+            // Like any other argument, the hosts may be missing.
+            Err(error) if error.what == hosts::NO_HOST => None,
+            order => Some(order?),
+        },
         _ => None,
     };
     let mut choice = match &order {
@@ -78,26 +82,42 @@ pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
             choice.expand_names(client).await?;
             request.hosts.clone_from(&choice.selection.names);
         }
-        // A refusal by role or scope comes before any fault of the plan.
-        let reply = client.call(Api::test_policy, &request).await?;
-        if !reply.allowed {
-            return print(reply);
-        }
-        if let Some(order) = order {
-            let (yaml, inputs) = order.into_run(hosts_of(client, person, choice).await?);
-            let manifest = playbook::check(&line.name, &yaml)?.manifest;
-            request.inputs_json = inputs.to_json(&yaml)?;
-            (request.playbook_yaml, request.stores) = (yaml, inputs.into_submissions(&manifest)?);
-            let reply = client.call(Api::test_policy, &request).await;
-            return print(reply.map_err(|error| hosts::explain_targets(error.into()))?);
-        }
-        let Some(mut args) = planned(&line) else {
-            return print(reply);
+        let is_generated = order.is_some();
+        let added = Box::pin(add_run(client, &mut request, &line, order, choice)).await;
+        let reply = match client.call(Api::test_policy, &request).await {
+            Err(error) if is_generated => return Err(hosts::explain_targets(error.into())),
+            reply => reply?,
         };
-        args.chosen.host = hosts_of(client, person, choice).await?;
-        (request.playbook_yaml, request.inputs_json, request.stores) = plan::read_only(client, &args).await?;
-        print(client.call(Api::test_policy, &request).await?)
+        // A refusal by role or scope comes before any fault of the run.
+        if reply.allowed {
+            added?;
+        }
+        print(reply)
     })
+}
+
+/// Adds the run that the command would plan, if it names one.
+async fn add_run(
+    client: &mut Client,
+    request: &mut TestPolicyRequest,
+    line: &Line,
+    order: Option<Order>,
+    choice: Option<Choice>,
+) -> Result<()> {
+    let person = &request.operator_id;
+    let run = if let Some(order) = order {
+        let (yaml, inputs) = order.into_run(hosts_of(client, person, choice).await?);
+        let manifest = playbook::check(&line.name, &yaml)?.manifest;
+        let inputs_json = inputs.to_json(&yaml)?;
+        (yaml, inputs_json, inputs.into_submissions(&manifest)?)
+    } else if let Some(mut args) = planned(line) {
+        args.chosen.host = hosts_of(client, person, choice).await?;
+        plan::read_only(client, &args).await?
+    } else {
+        return Ok(());
+    };
+    (request.playbook_yaml, request.inputs_json, request.stores) = run;
+    Ok(())
 }
 
 /// The hosts that the person's own command would choose. Labels choose only within that person's scope.
