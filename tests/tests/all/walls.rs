@@ -70,7 +70,6 @@ const NEVER: &[(&str, &[&str])] = &[
         "host",
         &[
             "agent",
-            "catalogue",
             "certs",
             "cli",
             "coordinator",
