@@ -86,7 +86,7 @@ impl Shell {
             match command.stdout(Stdio::piped()).spawn() {
                 // Another test's child may still have our copy of the program open for writing.
                 Err(error) if error.kind() == std::io::ErrorKind::ExecutableFileBusy => {
-                    std::thread::yield_now()
+                    std::thread::yield_now();
                 }
                 child => break child.expect("starts"),
             }

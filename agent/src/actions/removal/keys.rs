@@ -54,7 +54,7 @@ pub(in crate::actions) async fn remove(context: Context) -> Result<Value, Action
                 Err(error) => {
                     problem = problem
                         .filter(|first: &ActionError| first.uncertain)
-                        .or(Some(error))
+                        .or(Some(error));
                 }
             }
         }

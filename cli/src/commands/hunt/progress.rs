@@ -64,7 +64,7 @@ impl Progress {
                     _ if host.found() == 0 => {}
                     Format::Table => bar.suspend(|| self.out.print(&matches::describe(&host)))?,
                     Format::Csv | Format::Json | Format::Jsonl => {
-                        print_stderr(clean(&matches::heading(&host)))
+                        print_stderr(clean(&matches::heading(&host)));
                     }
                 }
             }

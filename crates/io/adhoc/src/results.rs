@@ -294,7 +294,7 @@ impl Answer {
                 Ok(true) => {
                     lost = Some(format!(
                         "a result has at most {RESULT_ROWS_MAX} rows; add a condition"
-                    ))
+                    ));
                 }
                 Err(why) => lost = Some(format!("the condition failed for some rows: {why}")),
             }

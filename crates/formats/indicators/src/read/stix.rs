@@ -171,7 +171,7 @@ pub(super) fn read_pattern(place: &str, pattern: &str, out: &mut Collector<'_>) 
                         out.mark_unread(&place, &text, UNSUPPORTED);
                     }
                     None if is_other_hash || is_beside_hash || is_unsupported => {
-                        out.leave_out(&place, &text, UNSUPPORTED)
+                        out.leave_out(&place, &text, UNSUPPORTED);
                     }
                     None if path.starts_with("process:") => out.mark_unread(&place, &text, UNSUPPORTED),
                     None => out.skip(&place, &text, SuspicionLevel::Unmistakable, UNSUPPORTED),

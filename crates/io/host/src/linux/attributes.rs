@@ -138,7 +138,10 @@ fn flags(handle: BorrowedFd<'_>) -> IFlags {
     ioctl_getflags(handle).unwrap_or(IFlags::empty())
 }
 
-fn extended(file: &str) -> Result<Vec<(Vec<u8>, Vec<u8>)>, Errno> {
+/// An extended attribute's name and value.
+type Extended = (Vec<u8>, Vec<u8>);
+
+fn extended(file: &str) -> Result<Vec<Extended>, Errno> {
     let (mut names, mut value) = (vec![0u8; XATTR_BYTES_MAX], vec![0u8; XATTR_BYTES_MAX]);
     let length = match listxattr(file, &mut names[..]) {
         Err(Errno::NOTSUP) => 0,

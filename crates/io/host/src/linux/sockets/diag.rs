@@ -47,7 +47,7 @@ impl Diag {
     ) -> rustix::io::Result<()> {
         let request = request(family, states, &[0; ID_BYTES]);
         netlink::list(&self.0, SOCK_DIAG_BY_FAMILY, &request, |_, body| {
-            visit(parse(body))
+            visit(parse(body));
         })
     }
 

@@ -61,7 +61,7 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, File>) -> Result<(), Stop> {
                     })?;
                 }
                 Err(refusal) if !matches!(refusal, "not_a_folder" | "not_found") => {
-                    rows.missing(&start, refusal)
+                    rows.missing(&start, refusal);
                 }
                 opened => match lister.named(&start, opened.ok(), rows.gaps()) {
                     Ok(Some(row)) => rows.push(row)?,
