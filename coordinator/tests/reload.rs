@@ -77,8 +77,13 @@ impl Daemon {
     async fn problems(&self) -> String {
         let operator = self.cluster.operator(0).await;
         let request = v1::ClusterStatusRequest {};
-        let status = retry(async || operator.clone().cluster_status(request).await).await;
-        status.members[0].problems.join("; ")
+        let member = retry(async || {
+            let status = operator.clone().cluster_status(request).await?.into_inner();
+            let member = status.members.into_iter().next().map(tonic::Response::new);
+            member.ok_or_else(|| tonic::Status::unavailable("the cluster is not founded yet"))
+        })
+        .await;
+        member.problems.join("; ")
     }
 
     async fn connections(&self) -> Vec<String> {

@@ -38,7 +38,7 @@ pub async fn run(processes: usize, rounds: u32, program: Option<PathBuf>) -> any
         Some(program) => {
             agent
                 .start_with(|_own| Launch::program(program, ["run", "--config", &config]))
-                .await?
+                .await?;
         }
     }
     all_online(&deployment.operator, std::slice::from_ref(&agent)).await?;
