@@ -1,4 +1,4 @@
-//! `host.query`: reads one [table](crate::table) of a host.
+//! `host.query`: reads one [table] of a host.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
