@@ -85,7 +85,11 @@ async fn a_tested_command_names_its_objects() {
     assert_eq!(test("agent label web-1 a=b").await.hosts, ["web-1"]);
     assert_eq!(test("run cancel r1 --reason \"not ours\"").await.run_id, "r1");
     assert_eq!(test("approval approve 7").await.approval_id, 7);
-    assert_eq!(test("evidence get ab").await.evidence_sha256, "ab");
+    let sha256 = "ab".repeat(32);
+    assert_eq!(
+        test(&format!("evidence get {sha256}")).await.evidence_sha256,
+        sha256
+    );
     assert!(test("evidence list").await.hosts.is_empty());
     assert_eq!(test("stop --lift").await.rpc, "LiftStop");
     assert!(cluster.asked[0].lock().unwrap().starts.is_empty());

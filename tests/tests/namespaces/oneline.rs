@@ -151,9 +151,9 @@ fn oneline_examples_of_the_guide_run() {
                 .replace("/tmp", &format!("{disk}/tmp"))
                 .replace("/etc", &format!("{disk}/etc"));
             line = line.replace(" 4711", &format!(" {pid}"));
-            if ["kill", "isolate", "block", "rollback", "host.release"]
+            if ["kill", "isolate", "block", "run rollback", "do host.release"]
                 .iter()
-                .any(|word| line.contains(word))
+                .any(|word| line["cordon ".len()..].starts_with(word))
             {
                 fleet.desk.check(
                     &line["cordon ".len()..].replace("\"the address was a customer's\"", "x"),
