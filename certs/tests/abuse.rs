@@ -451,6 +451,15 @@ async fn a_revoked_client_is_refused_by_name_and_told_so() {
         certs::tls::explain(&error).unwrap().contains("revoked"),
         "{error}"
     );
+
+    // A client whose write fails before it has read anything learns the reason too.
+    let mut stream = dial(&server.endpoint, &tls, Role::Coordinator, &options)
+        .await
+        .unwrap();
+    while stream.write_all(b"x").await.is_ok() && stream.flush().await.is_ok() {
+        tokio::task::yield_now().await;
+    }
+    assert!(tls.refusal().unwrap().contains("revoked"));
 }
 
 #[tokio::test]
