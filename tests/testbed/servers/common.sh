@@ -2,7 +2,7 @@
 # recipe there as root, in private mount and PID namespaces. No recipe stops its servers: they end with the namespace.
 #
 # DIR is the folder. ADDRESS is the IPv4 address to listen on.
-# Debian packages: curl iproute2 nftables openssl python3 faketime fish zsh
+# Debian packages: curl iproute2 nftables openssl python3 faketime
 set -euo pipefail
 : "${DIR:?start this recipe with testbed::servers}" "${ADDRESS:?}"
 cd "$DIR"

@@ -5,8 +5,6 @@
 # A line written to the pipe DIR/rotate rotates the journal. The pipe DIR/rotated then has the exit code.
 # Settings: REPEATED=on folds repeated lines, as rsyslog does on Ubuntu.
 # Debian packages: dbus openssh-client openssh-server procps rsyslog sshpass systemd
-# The tests of a host's tables compare them with these programs.
-# Debian packages: perl rpm sqlite3
 . "$(dirname "$0")/common.sh"
 
 # The copy of /etc is in memory, so that the computer's secrets are never written to the folder.

@@ -36,7 +36,7 @@ fn shells_complete_commands_playbooks_and_files() {
         assert_eq!(offered.split(['\t', '\n']).next(), whole.rsplit(' ').next());
 
         // Presses the tab key, then goes to the start of the line and prints it instead of running it.
-        let keys = format!(r"cordon {typed}\t\C-aprintf %s+ ");
+        let keys = format!(r"cordon {typed}\t; echo\C-aprintf %s+ ");
         let script = format!(
             "zmodload zsh/zpty; zpty z zsh -fi
              zpty -w z 'bindkey -e; autoload compinit; compinit -Du; source <(cordon completions zsh); echo $((6 * 7))up'
