@@ -35,6 +35,7 @@ const PAUSE: Duration = Duration::from_millis(300);
 const ELECTION: Duration = Duration::from_secs(2);
 
 /// A connection to the cluster that moves from endpoint to endpoint.
+#[derive(Clone)]
 pub struct Client {
     context: Context,
     identity: Identity,

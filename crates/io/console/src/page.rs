@@ -1,0 +1,122 @@
+//! What a handler returns.
+
+use axum::{
+    http::StatusCode,
+    response::{IntoResponse, Response},
+};
+use maud::{Markup, html};
+
+/// A page without the document around it, which [`crate::layout`] adds.
+#[derive(Clone, Debug)]
+pub struct Page {
+    pub section: Section,
+    pub title: String,
+    /// The command that shows the same. [`crate::ui::shell`] quotes its words.
+    pub command: String,
+    pub body: Markup,
+    /// Beside the title: badges.
+    pub state: Markup,
+    /// At the end of the title's line: buttons.
+    pub actions: Markup,
+    pub is_live: bool,
+}
+
+impl Page {
+    pub fn new(section: Section, title: impl Into<String>, command: impl Into<String>, body: Markup) -> Page {
+        Page {
+            section,
+            title: title.into(),
+            command: command.into(),
+            body,
+            state: html! {},
+            actions: html! {},
+            is_live: false,
+        }
+    }
+
+    pub fn state(self, state: Markup) -> Page {
+        Page { state, ..self }
+    }
+
+    pub fn actions(self, actions: Markup) -> Page {
+        Page { actions, ..self }
+    }
+
+    /// While the page is open, its handler is called again and again, and the browser shows what has changed.
+    /// What a person has typed or unfolded stays. Give an `id` to a form or a `details` whose place may change.
+    pub fn live(self) -> Page {
+        Page {
+            is_live: true,
+            ..self
+        }
+    }
+}
+
+impl IntoResponse for Page {
+    fn into_response(self) -> Response {
+        let mut response = ().into_response();
+        response.extensions_mut().insert(self);
+        response
+    }
+}
+
+/// The answer to a form that did its work: the browser goes to this address of [`crate::link`].
+#[derive(Clone, Debug)]
+pub struct SeeOther(pub String);
+
+impl IntoResponse for SeeOther {
+    fn into_response(self) -> Response {
+        let mut response = StatusCode::SEE_OTHER.into_response();
+        response.extensions_mut().insert(self);
+        response
+    }
+}
+
+/// The entry of the navigation that a page belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Section {
+    None,
+    Home,
+    Approvals,
+    Incidents,
+    Runs,
+    InForce,
+    Alerts,
+    Hosts,
+    Ask,
+    Playbooks,
+    Evidence,
+    Audit,
+    Cluster,
+}
+
+/// The navigation: groups of entries, each with its words and its address.
+pub const NAVIGATION: [(&str, &[(Section, &str, &str)]); 3] = [
+    (
+        "Respond",
+        &[
+            (Section::Home, "Home", "./"),
+            (Section::Approvals, "Approvals", "approvals"),
+            (Section::Incidents, "Incidents", "incidents"),
+            (Section::Runs, "Runs", "runs"),
+            (Section::InForce, "In force", "active"),
+            (Section::Alerts, "Alerts", "alerts"),
+        ],
+    ),
+    (
+        "Fleet",
+        &[
+            (Section::Hosts, "Hosts", "hosts"),
+            (Section::Ask, "Ask the fleet", "ask"),
+            (Section::Playbooks, "Playbooks", "playbooks"),
+        ],
+    ),
+    (
+        "Records",
+        &[
+            (Section::Evidence, "Evidence", "evidence"),
+            (Section::Audit, "Audit", "audit"),
+            (Section::Cluster, "Cluster", "cluster"),
+        ],
+    ),
+];

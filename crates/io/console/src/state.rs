@@ -1,0 +1,61 @@
+//! What requests share.
+
+use std::{
+    ops::{Deref, DerefMut},
+    sync::Arc,
+};
+
+use client::Client;
+use parking_lot::Mutex;
+
+use crate::start::Plans;
+
+/// The state of every handler: `State(console): State<Console>`.
+#[derive(Clone)]
+pub struct Console {
+    client: Arc<Mutex<Client>>,
+    pub plans: Arc<Mutex<Plans>>,
+}
+
+impl Console {
+    pub fn new(client: Client) -> Console {
+        Console {
+            client: Arc::new(Mutex::new(client)),
+            plans: Arc::default(),
+        }
+    }
+
+    /// A client for one request. Requests share the connection, and none waits for another.
+    pub fn client(&self) -> Lease {
+        Lease {
+            client: self.client.lock().clone(),
+            home: self.client.clone(),
+        }
+    }
+}
+
+/// A [`Client`] that is handed back when it is dropped, so the next request starts at the coordinator that answered.
+pub struct Lease {
+    client: Client,
+    home: Arc<Mutex<Client>>,
+}
+
+impl Deref for Lease {
+    type Target = Client;
+
+    fn deref(&self) -> &Client {
+        &self.client
+    }
+}
+
+impl DerefMut for Lease {
+    fn deref_mut(&mut self) -> &mut Client {
+        &mut self.client
+    }
+}
+
+impl Drop for Lease {
+    fn drop(&mut self) {
+        std::mem::swap(&mut *self.home.lock(), &mut self.client);
+    }
+}

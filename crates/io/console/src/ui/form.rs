@@ -1,0 +1,77 @@
+//! Forms. Each control stands inside its label, so it needs no id.
+
+use maud::{Markup, html};
+
+/// The field with which a form that is sent twice takes effect once.
+pub const REQUEST_ID: &str = "request_id";
+
+/// A form that changes something. The script gives it its [`REQUEST_ID`], which [`request_id`] reads.
+pub fn post(address: &str, body: Markup) -> Markup {
+    html! { form.form method="post" action=(address) { (body) } }
+}
+
+/// A form that is only a button.
+pub fn button(address: &str, class: &str, words: &str, fields: &[(&str, &str)]) -> Markup {
+    html! {
+        form.inline method="post" action=(address) {
+            @for (name, value) in fields { (hidden(name, value)) }
+            button class=(class) { (words) }
+        }
+    }
+}
+
+/// A line of controls that narrows a list.
+pub fn filter(address: &str, words: &str, controls: Markup) -> Markup {
+    html! { form.filter method="get" action=(address) { (controls) button { (words) } } }
+}
+
+/// The id of the request that a form makes.
+pub fn request_id(form: &crate::params::Params) -> String {
+    match form.text(REQUEST_ID) {
+        "" => client::request_id(),
+        id => id.to_owned(),
+    }
+}
+
+/// Any control with its label, and a hint below it unless that is empty.
+pub fn field(label: &str, hint: &str, control: Markup) -> Markup {
+    html! {
+        label.field {
+            span { (label) }
+            (control)
+            @if !hint.is_empty() { small { (super::prose(hint)) } }
+        }
+    }
+}
+
+pub fn text(label: &str, name: &str, value: &str, hint: &str) -> Markup {
+    let control = html! { input type="text" name=(name) value=(value) autocomplete="off" spellcheck="false"; };
+    field(label, hint, control)
+}
+
+/// An empty field that must be filled.
+pub fn required(label: &str, name: &str, hint: &str) -> Markup {
+    field(label, hint, html! { input type="text" name=(name) required autocomplete="off"; })
+}
+
+pub fn area(label: &str, name: &str, value: &str, hint: &str) -> Markup {
+    field(label, hint, html! { textarea name=(name) rows="3" spellcheck="false" { (value) } })
+}
+
+/// `options` are values with their words.
+pub fn select(label: &str, name: &str, chosen: &str, options: &[(&str, &str)]) -> Markup {
+    let control = html! {
+        select name=(name) {
+            @for (value, words) in options { option value=(value) selected[*value == chosen] { (words) } }
+        }
+    };
+    field(label, "", control)
+}
+
+pub fn checkbox(label: &str, name: &str, is_ticked: bool) -> Markup {
+    html! { label.check { input type="checkbox" name=(name) value="true" checked[is_ticked]; span { (label) } } }
+}
+
+pub fn hidden(name: &str, value: &str) -> Markup {
+    html! { input type="hidden" name=(name) value=(value); }
+}

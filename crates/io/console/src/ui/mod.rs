@@ -1,0 +1,181 @@
+//! The parts of pages. `assets/console.css` gives them their look.
+//!
+//! Classes for layout: `stack` (a column with gaps), `columns` (side by side where there is room), `row` (a line that
+//! wraps), `actions` (buttons). For text: `muted`, `mono`, `lines` (keeps line breaks), `nowrap`, and `number` on a cell.
+//! A `button` or an `a.button` may be `primary`, `danger` or `quiet`.
+
+pub mod form;
+mod text;
+
+use maud::{Markup, Render, html};
+
+pub use self::text::*;
+use crate::link;
+
+/// The most rows of a list on one page.
+pub const ROWS: u32 = 50;
+
+/// The colour of a state. It never stands without a word.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Tone {
+    Good,
+    Busy,
+    Warn,
+    Bad,
+    Plain,
+}
+
+impl Tone {
+    /// The tone of a status, an impact or a severity, as the cluster spells it.
+    pub fn of(word: &str) -> Tone {
+        match word {
+            "succeeded" | "approved" | "answered" | "online" | "healthy" | "leader" | "complete" | "started" => Tone::Good,
+            "running" | "assigned" | "cancelling" | "rolling_back" | "open" | "collect" => Tone::Busy,
+            "gated" | "pending" | "paused" | "unknown" | "offline" | "incomplete" | "isolated" | "contain"
+            | "configure" | "medium" => Tone::Warn,
+            "failed" | "expired" | "denied" | "rejected" | "refused" | "revoked" | "unreachable" | "destroy"
+            | "high" | "critical" => Tone::Bad,
+            _ => Tone::Plain,
+        }
+    }
+
+    pub fn class(self) -> &'static str {
+        match self {
+            Tone::Good => "good",
+            Tone::Busy => "busy",
+            Tone::Warn => "warn",
+            Tone::Bad => "bad",
+            Tone::Plain => "plain",
+        }
+    }
+}
+
+pub fn badge(tone: Tone, word: &str) -> Markup {
+    html! { span class={ "badge " (tone.class()) } { (word) } }
+}
+
+/// The badge of a word that [`Tone::of`] knows.
+pub fn status(word: &str) -> Markup {
+    badge(Tone::of(word), &word.replace('_', " "))
+}
+
+/// Something that must not be missed. The body is made of paragraphs or lists.
+pub fn notice(tone: Tone, body: Markup) -> Markup {
+    html! { div class={ "notice " (tone.class()) } { (body) } }
+}
+
+/// A notice with one line for each warning, or nothing.
+pub fn warnings(warnings: &[String]) -> Markup {
+    html! {
+        @if !warnings.is_empty() {
+            (notice(Tone::Warn, html! { @for warning in warnings { p.lines { (sentence(warning)) } } }))
+        }
+    }
+}
+
+/// A section with a heading.
+pub fn card(title: &str, body: Markup) -> Markup {
+    card_with(title, html! {}, body)
+}
+
+/// A section with links or buttons beside its heading.
+pub fn card_with(title: &str, aside: Markup, body: Markup) -> Markup {
+    html! {
+        section.card {
+            header { h2 { (title) } div.actions { (aside) } }
+            (body)
+        }
+    }
+}
+
+/// A table whose `rows` are `tr` elements. Where it is too wide, it scrolls, also by keyboard.
+pub fn table(columns: &[&str], rows: Markup) -> Markup {
+    html! {
+        div.scroll tabindex="0" {
+            table {
+                thead { tr { @for column in columns { th scope="col" { (column) } } } }
+                tbody { (rows) }
+            }
+        }
+    }
+}
+
+/// Names with their values. An empty value is left out.
+pub fn facts(facts: &[(&str, Markup)]) -> Markup {
+    html! {
+        dl.facts {
+            @for (name, value) in facts {
+                @if !value.0.is_empty() { dt { (name) } dd { (value) } }
+            }
+        }
+    }
+}
+
+/// A large figure with its words, as a link. Several stand in a `div.figures`.
+pub fn figure(tone: Tone, value: impl Render, words: &str, address: &str) -> Markup {
+    html! { a class={ "figure " (tone.class()) } href=(address) { strong { (value) } span { (words) } } }
+}
+
+/// In place of an empty list: what is missing, and what to do next.
+pub fn empty(what: &str, next: Markup) -> Markup {
+    html! { div.empty { p { strong { (what) } } p { (next) } } }
+}
+
+/// Links to the first and the next page of a list, where there are any. [`crate::params::Params::link`] makes them.
+pub fn paging(first: Option<String>, next: Option<String>) -> Markup {
+    html! {
+        @if first.is_some() || next.is_some() {
+            div.paging {
+                @if let Some(first) = first { a.button href=(first) { "First page" } }
+                @if let Some(next) = next { a.button href=(next) rel="next" { "Next page" } }
+            }
+        }
+    }
+}
+
+/// Links to the views of one page: the words, the address, and whether it is the one that is shown.
+pub fn tabs(tabs: &[(&str, String, bool)]) -> Markup {
+    html! {
+        div.tabs {
+            @for (words, address, is_shown) in tabs {
+                a href=(address) aria-current=[is_shown.then_some("true")] { (words) }
+            }
+        }
+    }
+}
+
+/// A part that is folded until somebody opens it.
+pub fn folded(summary: impl Render, body: Markup) -> Markup {
+    html! { details { summary { (summary) } div.stack { (body) } } }
+}
+
+/// A command with a button that copies it.
+pub fn command(line: &str) -> Markup {
+    html! { div.command { code { (line) } button.quiet type="button" data-copy { "Copy" } } }
+}
+
+/// A link to a run, by the end of its id.
+pub fn run(id: &str) -> Markup {
+    let short = id.get(id.len().saturating_sub(8)..).unwrap_or(id);
+    html! { a.mono.nowrap href=(link::run(id)) { (short) } }
+}
+
+pub fn host(id: &str) -> Markup {
+    html! { a.host href=(link::host(id)) { (id) } }
+}
+
+/// Links to the first hosts, and the number of the others.
+pub fn hosts(ids: &[impl AsRef<str>]) -> Markup {
+    const SHOWN: usize = 12;
+    html! {
+        @for (at, id) in ids.iter().take(SHOWN).enumerate() { @if at > 0 { ", " } (host(id.as_ref())) }
+        @if ids.len() > SHOWN { " and " (ids.len() - SHOWN) " more" }
+    }
+}
+
+/// Labels as `key=value`, in the order of their keys.
+pub fn labels<'a>(labels: impl IntoIterator<Item = (&'a String, &'a String)>) -> Markup {
+    let mut labels: Vec<_> = labels.into_iter().collect();
+    labels.sort();
+    html! { @for (key, value) in labels { span.label { (key) "=" (value) } " " } }
+}

@@ -1,0 +1,131 @@
+//! Times, sentences, JSON and commands.
+
+use maud::{Markup, html};
+use serde_json::Value;
+
+/// The most characters of one block of text or JSON.
+const BLOCK_CHARS_MAX: usize = 12_000;
+
+/// A moment in UTC. 0 is nothing.
+pub fn time(at_ms: u64) -> Markup {
+    html! { @if at_ms > 0 { time.nowrap { (utc(at_ms)) } } }
+}
+
+/// "4 min ago", with the moment as its tooltip. 0 is nothing.
+pub fn ago(at_ms: u64) -> Markup {
+    let words = match program::now_ms().saturating_sub(at_ms) {
+        ..60_000 => "just now".to_owned(),
+        ms => format!("{} ago", span(ms)),
+    };
+    html! { @if at_ms > 0 { time.nowrap title=(utc(at_ms)) { (words) } } }
+}
+
+/// A length of time, as exact as people say it: "0.3 s", "12 s", "4 min", "2 h 5 min", "3 d 4 h".
+pub fn span(ms: u64) -> String {
+    let seconds = ms / 1000;
+    let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
+    match (days, hours, minutes) {
+        _ if seconds < 10 => format!("{seconds}.{} s", ms % 1000 / 100),
+        (0, 0, 0) => format!("{seconds} s"),
+        (0, 0, _) => format!("{minutes} min"),
+        (0, _, 0) => format!("{hours} h"),
+        (0, _, _) => format!("{hours} h {minutes} min"),
+        (_, 0, _) => format!("{days} d"),
+        _ => format!("{days} d {hours} h"),
+    }
+}
+
+/// A message of the cluster as a sentence: with a capital and a full stop, and what stands in backticks as code.
+pub fn sentence(message: &str) -> Markup {
+    let mut text = message.trim().to_owned();
+    // A first word with a digit or a sign in it is a name, which keeps its spelling.
+    let first = text.split(' ').next().unwrap_or_default();
+    if !first.is_empty() && first.bytes().all(|byte| byte.is_ascii_lowercase()) {
+        text[..1].make_ascii_uppercase();
+    }
+    if !text.is_empty() && !text.ends_with(['.', '?', '!', ':']) {
+        text.push('.');
+    }
+    prose(&text)
+}
+
+/// Text in which backticks mark code.
+pub fn prose(text: &str) -> Markup {
+    if text.matches('`').count() % 2 == 1 {
+        return html! { (text) };
+    }
+    html! {
+        @for (at, part) in text.split('`').enumerate() {
+            @if at % 2 == 1 { code { (part) } } @else { (part) }
+        }
+    }
+}
+
+/// Text as it is, in a box. It says so if it leaves out the end.
+pub fn block(text: &str) -> Markup {
+    let shown = values::first_chars(text, BLOCK_CHARS_MAX);
+    html! {
+        pre tabindex="0" { (shown) }
+        @if shown.len() < text.len() {
+            p.muted { (text.len() - shown.len()) " more bytes are left out. The command below shows them." }
+        }
+    }
+}
+
+/// JSON text, indented, in a box. Text that is not JSON is shown as it is.
+pub fn json(text: &str) -> Markup {
+    match serde_json::from_str::<Value>(text) {
+        Ok(value) => block(&format!("{value:#}")),
+        Err(_) => block(text),
+    }
+}
+
+/// A value in one line of at most `chars_max` characters. A string has no quotes, and null is empty.
+pub fn value(value: &Value, chars_max: usize) -> String {
+    let text = match value {
+        Value::Null => String::new(),
+        Value::String(text) => values::escape::visible(text),
+        other => other.to_string(),
+    };
+    values::shorten(&text, chars_max).into_owned()
+}
+
+/// A command line. Each word is quoted if a shell would read it as something else.
+pub fn shell<S: AsRef<str>>(words: impl IntoIterator<Item = S>) -> String {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./=:,@+%".contains(&byte);
+    let quote = |word: &str| match !word.is_empty() && word.bytes().all(is_plain) {
+        true => word.to_owned(),
+        false => format!("'{}'", word.replace('\'', r"'\''")),
+    };
+    let words: Vec<_> = words.into_iter().map(|word| quote(word.as_ref())).collect();
+    words.join(" ")
+}
+
+fn utc(at_ms: u64) -> String {
+    let moment = i64::try_from(at_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
+    moment.map_or_else(|| format!("{at_ms} ms"), |at| at.strftime("%Y-%m-%d %H:%M:%S UTC").to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn command_can_be_pasted_whatever_its_words_hold() {
+        let line = shell(["cordon", "role=web", "", "it's $(x); y"]);
+        assert_eq!(line, r"cordon role=web '' 'it'\''s $(x); y'");
+    }
+
+    #[test]
+    fn sentence_keeps_names_and_escapes_code() {
+        assert_eq!(sentence("run `<a>`").0, "Run <code>&lt;a&gt;</code>.");
+        assert_eq!(sentence("web-1 has one ` only.").0, "web-1 has one ` only.");
+        assert_eq!(sentence("").0, "");
+    }
+
+    #[test]
+    fn span_is_as_exact_as_people_say_it() {
+        let spans = [340, 12_900, 250_000, 3_600_000, 7_500_000, 273_600_000].map(span);
+        assert_eq!(spans, ["0.3 s", "12 s", "4 min", "1 h", "2 h 5 min", "3 d 4 h"]);
+    }
+}
