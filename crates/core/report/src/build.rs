@@ -13,7 +13,8 @@ use crate::changes::{self, Change, is_containment};
 use crate::record::FileRecord;
 use crate::rows::{RunRows, keep_earliest, parsed};
 use crate::section::{Section, Table};
-use crate::{Overview, RunRecord};
+use crate::story::Story;
+use crate::{Overview, RunRecord, SUMMARY_NAMES_MAX};
 
 /// The report of an incident. Call [`Report::add_run`] for each of [`Report::runs`], and then [`Report::finish`].
 #[derive(Debug)]
@@ -23,6 +24,9 @@ pub struct Report {
     attached: BTreeSet<Digest>,
     pub(crate) tables: [Table; Section::ALL.len()],
     pub(crate) totals: Totals,
+    pub(crate) story: Story,
+    /// The events that started the runs, one in each row. JSON has them with their runs.
+    pub(crate) events: Table,
 }
 
 /// What is summed up over all runs.
@@ -113,9 +117,17 @@ impl Report {
             );
         }
         tables[Section::Offered as usize].omitted += overview.offered_total - overview.offered.len();
+        let (finding, mut story, mut events) =
+            (parsed(&incident.finding), Story::default(), Table::default());
+        if !finding.is_null() {
+            story.add_event(&finding);
+            events.push(json!({"run": null, "event": finding}));
+        }
         Report {
             incident: overview,
-            finding: parsed(&incident.finding),
+            finding,
+            story,
+            events,
             attached: incident.evidence.clone(),
             tables,
             totals: Totals {
@@ -141,6 +153,10 @@ impl Report {
     /// Adds the next run.
     pub fn add_run(&mut self, run: &RunRecord) {
         self.totals.runs += 1;
+        self.story.add_run(run);
+        for event in run.events() {
+            self.events.push(json!({"run": self.totals.runs, "event": event}));
+        }
         RunRows {
             number: self.totals.runs,
             run,
@@ -185,6 +201,7 @@ impl Report {
 
     /// Writes the sections that depend on all runs.
     pub fn finish(mut self) -> Report {
+        self.story.finish();
         let totals = &mut self.totals;
         // What other runs did before the detection was a response to something else.
         let mut by_others = totals.contained_by_others_at.iter().copied();
@@ -211,6 +228,8 @@ impl Report {
     fn summary(&self) -> Value {
         let (incident, totals) = (&self.incident, &self.totals);
         let open = &self.tables[Section::OpenItems as usize];
+        let accounts = self.all_accounts();
+        let accounts = accounts.iter().take(SUMMARY_NAMES_MAX);
         json!({
             "status": incident.status, "verdict": incident.verdict, "verdict_reason": incident.verdict_reason,
             "category": incident.category, "severity": incident.severity, "priority": incident.priority,
@@ -219,6 +238,8 @@ impl Report {
             "ticket_url": incident.ticket_url, "runs": totals.runs, "hosts": totals.hosts.len(),
             "actions_done": totals.done, "undo_done": totals.undone,
             "failed_or_open": open.rows.len() + open.omitted, "finding": self.finding,
+            "host_ids": Vec::from_iter(incident.hosts.iter().take(SUMMARY_NAMES_MAX)),
+            "accounts": Vec::from_iter(accounts.map(|account| values::shorten(account, 320))),
         })
     }
 
@@ -256,5 +277,5 @@ pub(crate) fn open_item(run: Option<usize>, step: Option<&str>, target: Value, p
 }
 
 pub(crate) fn timeline_entry(at: Timestamp, run: Option<usize>, by: Option<&str>, text: &str) -> Value {
-    json!({"at_ms": at, "run": run, "by": by, "text": text})
+    json!({"at_ms": at, "run": run, "by": by, "text": text, "skipped": false})
 }

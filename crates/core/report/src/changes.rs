@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use catalogue::{Action, Impact};
+use catalogue::{Action, Impact, Reach};
 use engine::Timestamp;
 use engine::id::AgentId;
 use serde_json::{Map, Value, json};
@@ -27,10 +27,11 @@ pub(crate) struct Change {
     pub until_ms: Option<u64>,
 }
 
-/// Whether a task holds an attacker back. A release or a restore does not.
+/// Whether a task holds an attacker back. A release, a restore, or a mark on Cordon's own evidence does not.
 pub(crate) fn is_containment(action: &str, impact: Impact) -> bool {
-    let restores = action == "backup.restore" || catalogue::find(action).is_some_and(Action::undoes_another);
-    impact >= Impact::Contain && !restores
+    let is_other =
+        |known: &Action| known.undoes_another() || matches!(known.reach(), Some(Reach::Evidence(_)));
+    impact >= Impact::Contain && action != "backup.restore" && !catalogue::find(action).is_some_and(is_other)
 }
 
 /// The parameters that name what an action changes.
@@ -135,6 +136,7 @@ mod tests {
             ("process.kill", true),
             ("host.release", false),
             ("backup.restore", false),
+            ("artifact.quarantine", false),
             ("host.info", false),
         ] {
             let impact = catalogue::find(action).unwrap().impact;

@@ -1,36 +1,61 @@
-//! The report of an incident.
+//! The report of an incident, and the figures of playbooks.
 //!
 //! - [`RunRecord`] copies what a report needs of one run out of the state. Stored as evidence, it outlives the run's
 //!   tasks.
 //! - [`Report`] turns an incident and its records into one table for each [`Section`].
-//! - [`Report::render`] writes the same tables in each [`Format`].
+//! - [`Report::render`] writes those tables as JSON. For people, `page` puts the sentences of `brief` and the drawn
+//!   `timeline` before them. `story` and `deeds` collect the facts for both.
 //! - [`Overview`] is the incident alone, for `cordon incident show`.
+//! - [`figures::Figures`] sums up [`RunSummary`]s, wherever they come from.
 //!
 //! # Invariants
 //! - Every text may come from an attacker. None becomes markup, a link or a terminal command.
 //! - A report says what it leaves out.
 //! - The crate is pure. A report has no time of its own, so the same facts give the same bytes.
 
+mod brief;
 mod build;
 mod changes;
+mod deeds;
 mod escape;
+pub mod figures;
+mod markup;
 mod overview;
+mod page;
 mod record;
 mod render;
 mod rows;
+mod run_summary;
 mod section;
+mod story;
+#[cfg(test)]
+mod tests;
+mod text;
+mod time;
+mod timeline;
 
 pub use build::Report;
 pub use overview::{OfferedRun, Overview};
 pub use record::RunRecord;
 pub use render::Format;
+pub use run_summary::{RunSummary, StepSummary};
 pub use section::Section;
+pub use time::short_duration;
 
 /// The rows of one section, in each format. All sections together fit into one answer of the operators' API.
 pub(crate) const SECTION_BYTES_MAX: usize = 1 << 20;
+/// The lines of each list on the first page, and the names of a list within a sentence.
+pub(crate) const BRIEF_LINES_MAX: usize = 8;
+pub(crate) const NAMED_MAX: usize = 5;
+/// The hosts, and the accounts, in the summary in JSON.
+pub(crate) const SUMMARY_NAMES_MAX: usize = 100;
+/// The rows of the drawn timeline.
+pub(crate) const MILESTONES_MAX: usize = 100;
 /// The runs that an incident offers, and the hosts that are named for each.
 pub(crate) const OFFERED_MAX: usize = 100;
 pub(crate) const OFFERED_HOSTS_MAX: usize = 10;
+/// The slowest steps, the failing steps and the pairs of verdicts in the figures of one playbook.
+pub(crate) const LISTED_FIGURES_MAX: usize = 10;
 /// The tasks of one step, and the collected files of one run, in a record.
 pub(crate) const RECORDED_TASKS_MAX: usize = 5_000;
 /// The parameters and outputs of one step in a record.

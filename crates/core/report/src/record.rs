@@ -135,6 +135,12 @@ impl RunRecord {
         }
     }
 
+    /// The event that started it, or the events of its group.
+    pub(crate) fn events(&self) -> impl Iterator<Item = &Value> {
+        let of_group = self.group["events"].as_array().into_iter().flatten();
+        of_group.chain(Some(&*self.event).filter(|event| self.group.is_null() && !event.is_null()))
+    }
+
     /// The record of a run as the state has it now.
     fn of(state: &State, run: &Run) -> RunRecord {
         let mut recorder = Recorder {

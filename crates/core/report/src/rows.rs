@@ -14,7 +14,12 @@ use serde_json::{Value, json};
 use crate::build::{open_item, timeline_entry};
 use crate::changes::{Change, is_containment, object_of};
 use crate::record::{Role, StepRecord, TaskRecord};
+use crate::story::{Problem, reason_of};
+use crate::text::{Names, Text, list, name, quote, quote_if_any, say, words};
 use crate::{Report, RunRecord, Section};
+
+/// The code of an error whose message is an expression.
+const EXPECTATION: &str = "expectation";
 
 pub(crate) struct RunRows<'a> {
     /// The run's number within the report.
@@ -69,18 +74,36 @@ impl RunRows<'_> {
                 &with_reason(&format!("run {}", run.status.as_str()), &run.reason),
             );
         }
-        if run.status != RunStatus::Succeeded && !run.reason.is_empty() {
-            self.problem(None, None, &format!("the run did not succeed: {}", run.reason));
+        if !run.status.is_end() && !is_finishing {
+            self.tell(None, None, "active", words("has not ended"));
         }
-        run.not_undone
-            .iter()
-            .for_each(|step| self.problem(Some(step), None, "not undone by the rollback"));
-        run.left_out
-            .iter()
-            .for_each(|why| self.problem(None, None, &format!("left out of the targets: {why}")));
-        run.gaps
-            .iter()
-            .for_each(|gap| self.problem(None, None, &format!("the report is incomplete: {gap}")));
+        if run.status != RunStatus::Succeeded && !run.reason.is_empty() {
+            // The reason of a failure is that of a step, which has its own line.
+            let plain = match run.status {
+                RunStatus::Cancelled | RunStatus::Cancelling => {
+                    say("was cancelled: {}", [quote(&run.reason)])
+                }
+                _ => words("has failed"),
+            };
+            self.problem(
+                None,
+                None,
+                &format!("the run did not succeed: {}", run.reason),
+                plain,
+            );
+        }
+        for step in &run.not_undone {
+            let plain = words("was not undone by the rollback");
+            self.problem(Some(step), None, "not undone by the rollback", plain);
+        }
+        for why in &run.left_out {
+            let plain = say("left hosts out: {}", [quote(why)]);
+            self.problem(None, None, &format!("left out of the targets: {why}"), plain);
+        }
+        for gap in &run.gaps {
+            let plain = say("is not wholly in this report: {}", [quote(gap)]);
+            self.problem(None, None, &format!("the report is incomplete: {gap}"), plain);
+        }
     }
 
     fn trigger(&mut self, status: &str) {
@@ -148,6 +171,7 @@ impl RunRows<'_> {
                 Some(&step.name),
                 None,
                 &format!("approval {id} waits for {roles}"),
+                say("waits for an answer from {}", [list(&approval.roles)]),
             ),
         }
     }
@@ -161,11 +185,19 @@ impl RunRows<'_> {
             } else {
                 String::new()
             };
-            self.event(at, None, &format!("step {} {outcome}{counts}", step.name));
+            let text = format!("step {} {outcome}{counts}", step.name);
+            let mut entry = timeline_entry(at, Some(self.number), None, &text);
+            entry["skipped"] = json!(step.status == StepStatus::Skipped);
+            self.report.push(Section::Timeline, entry);
         }
         let is_fine = matches!(step.status, StepStatus::Succeeded | StepStatus::Skipped);
         if !is_fine && step.tasks.iter().all(|task| task.status == TaskStatus::Succeeded) {
-            self.problem(Some(&step.name), None, &outcome);
+            self.problem(
+                Some(&step.name),
+                None,
+                &outcome,
+                in_words(step.status.as_str(), &step.reason),
+            );
         }
         let totals = &mut self.report.totals;
         let succeeded = u64::from(step.counts.succeeded);
@@ -182,8 +214,10 @@ impl RunRows<'_> {
             _ if output.is_null() => {}
             Role::Score(rules) => self.score(step, rules, &output),
             Role::Decision(condition) => {
-                let row =
-                    json!({"run": self.number, "step": step.name, "result": output, "because": condition});
+                let row = json!({
+                    "run": self.number, "step": step.name, "reason": reason_of(&output), "result": output,
+                    "because": condition,
+                });
                 self.report.push(Section::Decision, row);
             }
             _ => self.finding(step, Value::Null, output),
@@ -224,19 +258,31 @@ impl RunRows<'_> {
                 Some(&step.name),
                 Some(task),
                 &with_reason(status, error.as_deref().unwrap_or_default()),
+                match &task.error {
+                    Some(error) if error.code == EXPECTATION => {
+                        words("did not get the result that it expects")
+                    }
+                    error => in_words(status, error.as_ref().map_or("", |error| &error.message)),
+                },
             );
         } else if step.role == Role::Action && is_containment(&step.action, step.impact) {
             keep_earliest(&mut totals.contained_at, task.ended_at);
         } else if output["complete"] == false
             || (output["truncated"] == true && output["whole_list"].is_null())
         {
-            self.problem(Some(&step.name), Some(task), "its result is partial");
+            self.problem(
+                Some(&step.name),
+                Some(task),
+                "its result is partial",
+                words("has only a partial result"),
+            );
         }
         if leaves_endless_block(&self.run.steps, step, task) {
             let address = output["address"].as_str().unwrap_or_default();
             let problem =
                 format!("the block of {address} does not end by itself, and this run has not lifted it");
-            self.problem(Some(&step.name), Some(task), &problem);
+            let plain = say("made a block of {} that does not end by itself", [name(address)]);
+            self.problem(Some(&step.name), Some(task), &problem, plain);
         }
         let section = match step.role {
             Role::Action => Section::Actions,
@@ -277,15 +323,52 @@ impl RunRows<'_> {
         self.report.push(Section::Findings, row);
     }
 
-    fn problem(&mut self, step: Option<&str>, task: Option<&TaskRecord>, problem: &str) {
+    /// Adds an open item. `plain` says it on the first page, after the name of the step or the run.
+    fn problem(&mut self, step: Option<&str>, task: Option<&TaskRecord>, problem: &str, plain: Text) {
         let row = open_item(Some(self.number), step, task.map_or(Value::Null, target), problem);
         self.report.push(Section::OpenItems, row);
+        // The messages of one error differ from host to host.
+        let code = task
+            .and_then(|task| task.error.as_ref())
+            .map(|error| error.code.as_str());
+        self.tell(step, task, code.unwrap_or(problem), plain);
+    }
+
+    /// Puts a problem on the first page. The tasks of a step that have the same `kind` share a line.
+    fn tell(&mut self, step: Option<&str>, task: Option<&TaskRecord>, kind: &str, predicate: Text) {
+        if predicate.is_empty() {
+            return;
+        }
+        let playbook = name(&self.run.playbook);
+        let key = (self.number, step.unwrap_or_default().to_owned(), kind.to_owned());
+        let problem = self.report.story.problems.entry(key).or_insert_with(|| Problem {
+            subject: match step {
+                Some(step) => say("The step {} of {}", [name(step), playbook]),
+                None => say("A run of {}", [playbook]),
+            },
+            targets: Names::new(),
+            predicate,
+        });
+        let target = task.map_or(Value::Null, target);
+        problem.targets.extend(target.as_str().map(str::to_owned));
     }
 
     fn event(&mut self, at: Timestamp, by: Option<&str>, text: &str) {
         self.report
             .push(Section::Timeline, timeline_entry(at, Some(self.number), by, text));
     }
+}
+
+/// The status of a step or a task that has not succeeded. Empty if it has not ended: its run's line says that.
+fn in_words(status: &str, reason: &str) -> Text {
+    let status = match status {
+        "failed" => "failed",
+        "unknown" => "may or may not have taken effect",
+        "expired" => "did not start in time",
+        "cancelled" => "was cancelled",
+        _ => return Text::default(),
+    };
+    words(status) + quote_if_any(": {}", reason)
 }
 
 /// The value of a JSON text. One that is nested too deeply to parse stays text.

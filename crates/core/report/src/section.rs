@@ -48,7 +48,7 @@ impl Section {
             Section::Summary => "Summary",
             Section::OpenItems => "What failed or is open",
             Section::Trigger => "Runs and their triggers",
-            Section::Score => "Score",
+            Section::Score => "What raised or lowered the score",
             Section::Decision => "Decisions",
             Section::Findings => "Findings",
             Section::Changes => "What was contained, removed and restored",
@@ -60,7 +60,7 @@ impl Section {
             Section::Observables => "Observables",
             Section::Evidence => "Evidence",
             Section::Tasks => "Tasks",
-            Section::Timeline => "Timeline",
+            Section::Timeline => "Step by step",
             Section::Metrics => "Metrics",
         }
     }
@@ -72,7 +72,7 @@ impl Section {
 
     /// Whether each row is shown as a table of its own, with a line for each field.
     pub(crate) fn is_vertical(self) -> bool {
-        self.is_single() || matches!(self, Section::Trigger | Section::Approvals)
+        self.is_single() || self == Section::Trigger
     }
 }
 
@@ -86,6 +86,10 @@ pub(crate) struct Table {
 }
 
 impl Table {
+    pub fn is_empty(&self) -> bool {
+        self.rows.is_empty() && self.omitted == 0
+    }
+
     pub fn push(&mut self, row: Value) {
         let size_bytes = self.size_bytes + row.to_string().len() + 1;
         if size_bytes > SECTION_BYTES_MAX {

@@ -1,0 +1,323 @@
+//! The first page: what happened, what was done by whom, and what is still open, in sentences.
+
+use std::collections::BTreeMap;
+
+use catalogue::measure::Kind;
+use engine::command::incidents::IncidentVerdict;
+use serde_json::Value;
+
+use crate::markup::Markup;
+use crate::story::actor;
+use crate::text::{Names, Text, count, list, list_of, name, quote, quote_if_any, say, say_if_any, words};
+use crate::{BRIEF_LINES_MAX, Report, Section, time};
+
+impl Report {
+    pub(crate) fn brief(&self, markup: Markup) -> String {
+        let mut page = markup.facts(&self.facts()) + &markup.heading("What happened");
+        for text in [
+            self.beginning(),
+            self.hosts() + words(" ") + self.accounts(),
+            self.ending(),
+        ] {
+            page += &markup.paragraph(&markup.line(&text));
+        }
+        let mut done = Vec::from_iter(self.story.deeds.iter().map(|deed| {
+            let at = self.when(deed.at.0);
+            say("At {}: {}", [at, deed.sentence()])
+        }));
+        keep_first(&mut done, "{} more are in the timeline and the table of changes.");
+        page += &markup.heading("What was done");
+        page += &markup.list(&done);
+        page += &markup.paragraph(&markup.line(&self.other_work()));
+        let (mut open, mut in_force) = (self.open_items(), self.in_force());
+        keep_first(&mut open, "The table of what failed or is open has {} more.");
+        keep_first(&mut in_force, "The table of changes has {} more.");
+        open.append(&mut in_force);
+        page += &markup.heading("What is still open");
+        match open.is_empty() {
+            true => {
+                page + &markup
+                    .paragraph("Nothing: no step failed, no task is open, and no measure is left to lift.")
+            }
+            false => page + &markup.list(&open),
+        }
+    }
+
+    /// Whether the first page has room for all that is open.
+    pub(crate) fn is_brief_complete(&self) -> bool {
+        self.open_items().len() <= BRIEF_LINES_MAX
+    }
+
+    /// The accounts that alerts or the incident name, or that were restricted.
+    pub(crate) fn all_accounts(&self) -> Names {
+        &self.named_accounts() | &self.story.changed_accounts
+    }
+
+    /// A playbook or a person, at the start of a sentence.
+    pub(crate) fn author(&self, id: &str) -> Text {
+        let mut runs = self.incident.runs.iter();
+        let run = id
+            .strip_prefix("run/")
+            .and_then(|id| runs.find(|run| run.id.to_string() == id));
+        run.map_or_else(|| actor(id), |run| say("The playbook {}", [name(&run.playbook)]))
+    }
+
+    /// A time of day. It has a date unless that is the day of the detection.
+    fn when(&self, at_ms: u64) -> Text {
+        match time::date(at_ms) {
+            date if date == time::date(self.detected_at_ms()) => words(time::clock(at_ms)),
+            date => words(format!("{} on {date}", time::clock(at_ms))),
+        }
+    }
+
+    fn detected_at_ms(&self) -> u64 {
+        self.totals
+            .detected_at
+            .map_or(self.incident.opened_at_ms, |at| at.0)
+    }
+
+    fn after_detection(&self, at_ms: u64) -> u64 {
+        at_ms.saturating_sub(self.detected_at_ms())
+    }
+
+    fn facts(&self) -> Vec<(&'static str, Text)> {
+        let incident = &self.incident;
+        let status = match incident.verdict {
+            Some(verdict) => format!("closed, {}", verdict.as_str().replace('_', " ")),
+            None => "open".to_owned(),
+        };
+        let priority = incident
+            .priority
+            .as_ref()
+            .map(|priority| say(", {}", [name(priority)]));
+        let contained = self
+            .totals
+            .contained_at
+            .map(|at| time::duration(self.after_detection(at.0)));
+        let mut facts = vec![
+            ("Status", words(status)),
+            (
+                "Severity",
+                words(incident.severity.as_str()) + priority.unwrap_or_default(),
+            ),
+            ("Category", name(&incident.category.replace('_', " "))),
+            (
+                "First containment",
+                words(contained.map_or("none".to_owned(), |after| format!("after {after}"))),
+            ),
+        ];
+        facts.extend(incident.owner.as_ref().map(|owner| ("Owner", name(owner))));
+        facts.extend(incident.ticket.as_ref().map(|ticket| ("Ticket", name(ticket))));
+        facts
+    }
+
+    fn beginning(&self) -> Text {
+        let (incident, story) = (&self.incident, &self.story);
+        let detected_ms = self.detected_at_ms();
+        let mut text = words(format!(
+            "It began on {} at {} UTC.",
+            time::date(detected_ms),
+            time::clock(detected_ms)
+        ));
+        if let Some((at, alert)) = story.alerts.first() {
+            text = match at.0 == detected_ms {
+                true => words(format!("On {} at {} UTC, ", time::date(at.0), time::clock(at.0))),
+                false => text + say(" At {}, ", [self.when(at.0)]),
+            } + alert.clone();
+        }
+        if let more @ 1.. = story.alerts.len().saturating_sub(1) {
+            text += say(" {} followed.", [count(more, "more alert", "more alerts")]);
+        }
+        if !story.conclusion.is_empty() {
+            text += words(" ") + story.conclusion.clone();
+        }
+        if let Some(opening) = incident.timeline.first() {
+            text += say(
+                " {} opened the incident at {}.",
+                [self.author(&opening.by), self.when(opening.at_ms)],
+            );
+        }
+        text + quote_if_any(" Its description: {}.", &incident.description)
+    }
+
+    fn hosts(&self) -> Text {
+        let (alerted, changed) = (&self.story.alerted_hosts, self.story.changed_hosts());
+        let listed = self.incident.hosts.iter().map(ToString::to_string);
+        let others = Vec::from_iter(listed.filter(|host| !alerted.contains(host) && !changed.contains(host)));
+        let total = others.len() + self.incident.hosts_total - self.incident.hosts.len();
+        let mut text = say_if_any("The alerts came from {}. ", alerted)
+            + say_if_any("Changes were made on {}. ", &changed);
+        let others = list_of(total, others.iter().map(|host| name(host)));
+        match (total, text.is_empty()) {
+            (0, true) => return words("No host is named."),
+            (0, false) => {}
+            (_, true) => text += say("The incident covers {}. ", [others]),
+            (_, false) => text += say("The incident also covers {}. ", [others]),
+        }
+        text.trimmed()
+    }
+
+    fn named_accounts(&self) -> Names {
+        let observed = self
+            .incident
+            .observables
+            .iter()
+            .filter(|seen| seen.kind == "user-account");
+        let observed = observed.map(|seen| seen.value.clone());
+        observed
+            .chain(self.story.alerted_accounts.iter().cloned())
+            .collect()
+    }
+
+    fn accounts(&self) -> Text {
+        let changed = &self.story.changed_accounts;
+        let others = &self.named_accounts() - changed;
+        match (changed.is_empty(), others.is_empty()) {
+            (true, true) => words("No account is named."),
+            (true, false) => say("Accounts that it names: {}.", [list(&others)]),
+            (false, _) => {
+                say("Accounts that were acted on: {}.", [list(changed)])
+                    + say_if_any(" Other accounts that it names: {}.", &others)
+            }
+        }
+    }
+
+    fn ending(&self) -> Text {
+        let incident = &self.incident;
+        let (Some(verdict), Some(at_ms), Some(by)) =
+            (incident.verdict, incident.closed_at_ms, &incident.closed_by)
+        else {
+            return words("The incident is still open, and has no verdict yet.");
+        };
+        let meaning = match verdict {
+            IncidentVerdict::TruePositive => "it was a real attack",
+            IncidentVerdict::FalsePositive => "it was a false alarm",
+            IncidentVerdict::Benign => "the activity was real, and permitted",
+            IncidentVerdict::Duplicate => "another incident covers it",
+            IncidentVerdict::Inconclusive => "nobody could tell whether it was an attack",
+        };
+        let after = words(time::duration(self.after_detection(at_ms)));
+        say(
+            "The incident was closed at {}, {} after it began. ",
+            [self.when(at_ms), after],
+        ) + say("{} gave the verdict: {}.", [self.author(by), words(meaning)])
+            + quote_if_any(
+                " Reason: {}.",
+                incident.verdict_reason.as_deref().unwrap_or_default(),
+            )
+    }
+
+    fn other_work(&self) -> Text {
+        let story = &self.story;
+        let mut text = match story.deeds.is_empty() {
+            true => words("The runs of this incident changed no host and no other system. "),
+            false => Text::default(),
+        };
+        if story.files > 0 {
+            text += say(
+                "Cordon collected {} as evidence. ",
+                [count(story.files, "file", "files")],
+            );
+        }
+        if story.messages > 0 {
+            text += say(
+                "People were sent {}. ",
+                [count(story.messages, "message", "messages")],
+            );
+        }
+        let finished = self
+            .incident
+            .tasks
+            .iter()
+            .filter_map(|task| Some((task, task.done_by.as_ref()?)));
+        for (task, by) in finished.take(BRIEF_LINES_MAX) {
+            text += say("{} finished the task {}. ", [self.author(by), quote(&task.text)]);
+        }
+        if self.incident.offered_total > 0 {
+            let runs = count(self.incident.offered_total, "other run", "other runs");
+            text += say(
+                "This leaves out {} on the same hosts, which nobody has attached to the incident. ",
+                [runs],
+            );
+        }
+        text.trimmed()
+    }
+
+    fn open_items(&self) -> Vec<Text> {
+        let incident = &self.incident;
+        let tasks = incident.tasks.iter().filter(|task| task.done_by.is_none());
+        let mut lines =
+            Vec::from_iter(tasks.map(|task| say("Somebody has to do the task {}.", [quote(&task.text)])));
+        lines.extend(
+            incident
+                .unreviewed
+                .iter()
+                .map(|line| say("A review is due: {}.", [quote(line)])),
+        );
+        lines.extend(
+            incident
+                .ticket_error
+                .iter()
+                .map(|why| say("The ticket is not up to date: {}.", [quote(why)])),
+        );
+        lines.extend(self.story.problems.values().map(|problem| {
+            let targets = say_if_any(" on {}", &problem.targets);
+            say(
+                "{}{} {}.",
+                [problem.subject.clone(), targets, problem.predicate.clone()],
+            )
+        }));
+        lines
+    }
+
+    /// The report knows only its own runs, and has no clock. So it cannot say that a measure is still in force.
+    fn in_force(&self) -> Vec<Text> {
+        let mut measures = BTreeMap::<(Kind, bool), (Names, Names, u64)>::new();
+        let changes = &self.tables[Section::Changes as usize];
+        for row in changes.rows.iter().filter(|row| row["restored_by"].is_null()) {
+            let Some((kind, true)) = row["action"].as_str().and_then(Kind::of_action) else {
+                continue;
+            };
+            let end_ms = row["ends_at_ms"].as_u64();
+            let (subjects, hosts, last_end_ms) = measures.entry((kind, end_ms.is_some())).or_default();
+            subjects.extend(
+                kind.subjects(&row["object"])
+                    .into_iter()
+                    .filter(|subject| !subject.is_empty()),
+            );
+            let places = if kind == Kind::Isolation { subjects } else { hosts };
+            places.extend(Value::as_str(&row["host"]).map(str::to_owned));
+            *last_end_ms = end_ms.unwrap_or(0).max(*last_end_ms);
+        }
+        let lines = measures
+            .into_iter()
+            .map(|((kind, ends), (subjects, hosts, end_ms))| {
+                let measure = match kind {
+                    Kind::Isolation => "the isolation of {}",
+                    Kind::Account => "the lock on the account {}",
+                    Kind::Process => "the pause of the process {}",
+                    Kind::Service => "the disabling of {}",
+                    Kind::Key => "the removal of the SSH key of {}",
+                    Kind::File => "the quarantine of {}",
+                    Kind::Block => "the block of {}",
+                };
+                let measure = say(measure, [list(&subjects)]) + say_if_any(" on {}", &hosts);
+                let end = ends.then(|| say(" It ends by itself at {}.", [self.when(end_ms)]));
+                say("No run of this incident has lifted {}.", [measure]) + end.unwrap_or_default()
+            });
+        let omitted = (changes.omitted > 0).then(|| {
+            say(
+                "The report has no room for {}, which may be in force.",
+                [count(changes.omitted, "change", "changes")],
+            )
+        });
+        omitted.into_iter().chain(lines).collect()
+    }
+}
+
+fn keep_first(lines: &mut Vec<Text>, rest: &'static str) {
+    if let more @ 1.. = lines.len().saturating_sub(BRIEF_LINES_MAX) {
+        lines.truncate(BRIEF_LINES_MAX);
+        lines.push(say(rest, [words(more.to_string())]));
+    }
+}

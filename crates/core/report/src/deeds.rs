@@ -1,0 +1,208 @@
+//! The changes that runs made, in plain words.
+
+use catalogue::{Impact, Reach};
+use engine::Timestamp;
+use serde_json::Value;
+
+use crate::record::{Role, StepRecord, TaskRecord};
+use crate::rows::parsed;
+use crate::text::{Names, Text, count, list, name, quote_if_any, say, say_if_any, words};
+
+/// What each action did. `{}` stands for its objects. An action without one is about its hosts.
+const VERBS: [(&str, &str); 21] = [
+    ("account.disable", "disabled the account {}"),
+    ("account.enable", "enabled the account {}"),
+    ("backup.restore", "restored from a backup the files of"),
+    ("file.quarantine", "quarantined {}"),
+    ("file.restore", "put back {}"),
+    ("host.isolate", "isolated"),
+    ("host.release", "ended the isolation of"),
+    ("host.run", "ran the program {}"),
+    ("http.call", "changed a setting in {}"),
+    ("identity.revoke_sessions", "ended the sessions of {}"),
+    ("mail.purge", "removed the mail from the mailboxes of {}"),
+    ("mail.restore", "put the mail back into the mailboxes of {}"),
+    ("net.block", "blocked {}"),
+    ("net.unblock", "lifted the block of {}"),
+    ("process.kill", "ended the process {}"),
+    ("process.pause", "paused the process {}"),
+    ("process.resume", "resumed the process {}"),
+    ("service.disable", "disabled {}"),
+    ("service.enable", "enabled {}"),
+    ("ssh_key.remove", "removed an SSH key of {}"),
+    ("ssh_key.restore", "put back an SSH key of {}"),
+];
+
+/// Tasks that one party did in a row, with the same action, reason and approvers.
+#[derive(Clone, Debug)]
+pub(crate) struct Deed {
+    pub at: Timestamp,
+    pub until: Timestamp,
+    /// It begins a sentence.
+    pub by: Text,
+    pub action: String,
+    pub is_undo: bool,
+    pub reason: String,
+    pub approvers: Names,
+    pub objects: Names,
+    pub hosts: Names,
+    /// What the tasks' outputs say against the verb.
+    pub caveat: Text,
+}
+
+/// Whether a step changes hosts or other systems. Cordon's own evidence is neither.
+pub(crate) fn is_change(step: &StepRecord) -> bool {
+    let is_outside = |action: &catalogue::Action| !matches!(action.reach(), Some(Reach::Evidence(_)));
+    matches!(step.role, Role::Action | Role::Undo)
+        && step.impact >= Impact::Contain
+        && catalogue::find(&step.action).is_some_and(is_outside)
+}
+
+impl Deed {
+    /// A step whose tasks are not known.
+    pub fn of_step(by: Text, step: &StepRecord) -> Deed {
+        let at = step.ended_at.or(step.started_at).unwrap_or_default();
+        Deed {
+            at,
+            until: at,
+            by,
+            action: step.action.clone(),
+            is_undo: step.role == Role::Undo,
+            reason: String::new(),
+            approvers: Names::new(),
+            objects: Names::new(),
+            hosts: Names::new(),
+            caveat: Text::default(),
+        }
+    }
+
+    /// A task that succeeded.
+    pub fn of_task(by: Text, step: &StepRecord, task: &TaskRecord) -> Deed {
+        let parameters = parsed(&task.parameters.clone().or_else(|| step.parameters.clone()));
+        let (deed, output) = (Deed::of_step(by, step), parsed(&task.output));
+        let device = catalogue::find(&step.action).and_then(catalogue::Action::device_parameter);
+        let device = device
+            .and_then(|field| parameters[field].as_str())
+            .map(str::to_owned);
+        let at = task.ended_at.unwrap_or(deed.at);
+        Deed {
+            at,
+            until: at,
+            reason: parameters["reason"].as_str().unwrap_or_default().to_owned(),
+            objects: objects(&parameters, &output),
+            hosts: Names::from_iter(task.host.as_ref().map(ToString::to_string).or(device)),
+            caveat: caveat(&output),
+            ..deed
+        }
+    }
+
+    pub fn sentence(&self) -> Text {
+        let verb = VERBS.iter().find(|(action, _)| *action == self.action);
+        let on_hosts = say_if_any(" on {}", &self.hosts);
+        let done = match verb.map(|(_, verb)| (*verb, verb.contains("{}"))) {
+            Some((verb, true)) if !self.objects.is_empty() => say(verb, [list(&self.objects)]) + on_hosts,
+            Some((verb, false)) if !self.hosts.is_empty() => say("{} {}", [words(verb), list(&self.hosts)]),
+            _ => say("carried out {}{}", [name(&self.action), on_hosts]),
+        };
+        say("{} {}.", [self.by.clone(), done])
+            + self.caveat.clone()
+            + quote_if_any(" Reason: {}.", &self.reason)
+            + say_if_any(" Approved by {}.", &self.approvers)
+    }
+
+    fn is_like(&self, other: &Deed) -> bool {
+        (&self.by, &self.action, &self.reason) == (&other.by, &other.action, &other.reason)
+            && (&self.approvers, &self.caveat) == (&other.approvers, &other.caveat)
+            && self.objects.is_empty() == other.objects.is_empty()
+    }
+}
+
+/// Adds a deed, or merges it into the last one.
+pub(crate) fn push(deeds: &mut Vec<Deed>, deed: Deed) {
+    match deeds.last_mut().filter(|last| last.is_like(&deed)) {
+        Some(last) => {
+            (last.at, last.until) = (last.at.min(deed.at), last.until.max(deed.until));
+            last.objects.extend(deed.objects);
+            last.hosts.extend(deed.hosts);
+        }
+        None => deeds.push(deed),
+    }
+}
+
+/// What a task changed. The output of `process.kill` knows which of the named processes were still there.
+fn objects(parameters: &Value, output: &Value) -> Names {
+    let process = |process: &Value| {
+        let program = process["exe"].as_str().or(process["name"].as_str());
+        program.map_or_else(
+            || process["pid"].to_string(),
+            |program| format!("{program} ({})", process["pid"]),
+        )
+    };
+    if let Some(processes) = output["killed"].as_array().or(parameters["processes"].as_array()) {
+        return processes.iter().map(process).collect();
+    }
+    if parameters["messages"].is_array() {
+        let mailboxes = catalogue::Asset::Mailbox.named_in(parameters);
+        return mailboxes.into_iter().map(str::to_owned).collect();
+    }
+    let text = |field: &str| parameters[field].as_str().or(parameters[field]["path"].as_str());
+    if let Some(path) =
+        text("path").filter(|_| parameters["text"].is_string() && parameters["method"].is_null())
+    {
+        return Names::from([format!("a line of {path}")]);
+    }
+    let fields: &[&str] = match parameters["method"].is_string() {
+        true => &[catalogue::CONNECTION],
+        false => &["user", "address", "unit", "program", "path"],
+    };
+    Names::from_iter(fields.iter().find_map(|field| text(field)).map(str::to_owned))
+}
+
+/// A task can succeed and leave something as it was.
+fn caveat(output: &Value) -> Text {
+    let number = |value: &Value| {
+        value
+            .as_u64()
+            .filter(|number| *number > 0)
+            .map(|number| number as usize)
+    };
+    let processes = |list: &str| {
+        let listed = output[list].as_array().map(Vec::len).filter(|listed| *listed > 0);
+        number(&output["counts"][list]).or(listed)
+    };
+    let mut fields = output.as_object().into_iter().flatten();
+    let is_held = fields.any(|(field, runs)| field.ends_with("ed_by") && !runs[0].is_null());
+    let mut caveat = Text::default();
+    if is_held || number(&output["purged_by_other_runs"]).is_some() {
+        caveat += words(" Another run still keeps the measure in force.");
+    }
+    if let Some(failed) = number(&output["failed_count"]) {
+        caveat += say(" {} could not be moved.", [count(failed, "message", "messages")]);
+    }
+    if let Some(refused) = processes("refused") {
+        caveat += say(
+            " {} could not be changed.",
+            [count(refused, "process", "processes")],
+        );
+    }
+    if let Some(gone) = processes("gone") {
+        caveat += say(" {} had ended before.", [count(gone, "process", "processes")]);
+    }
+    caveat
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Otherwise the first page would name a new action as programs do.
+    #[test]
+    fn deeds_have_a_verb_for_every_action_that_changes_something() {
+        let changing = catalogue::all().iter().filter(|action| {
+            action.impact >= Impact::Contain && !matches!(action.reach(), Some(Reach::Evidence(_)))
+        });
+        let mut actions = Vec::from_iter(changing.map(|action| action.name));
+        actions.sort_unstable();
+        assert_eq!(actions, VERBS.map(|(action, _)| action));
+    }
+}

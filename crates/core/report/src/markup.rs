@@ -1,0 +1,174 @@
+//! The elements of a page, in Markdown and in HTML.
+
+use serde_json::Value;
+
+use crate::text::{Part, Text};
+use crate::{escape, time};
+
+/// The path to a nested value is repeated on each of its lines.
+const PATH_BYTES_MAX: usize = 200;
+
+/// Only `text`, `line`, `list`, `facts` and `cell` escape. The other methods take their results, or fixed words.
+#[derive(Clone, Copy)]
+pub(crate) enum Markup {
+    Markdown,
+    Html,
+}
+
+impl Markup {
+    pub fn text(self, line: &str) -> String {
+        match self {
+            Markup::Markdown => escape::markdown(line),
+            Markup::Html => escape::html(line),
+        }
+    }
+
+    /// In HTML, foreign text looks different, so that it cannot pose as the report's own words.
+    pub fn line(self, text: &Text) -> String {
+        let parts = text.0.iter().map(|part| match (self, part) {
+            (_, Part::Words(words)) => words.clone(),
+            (Markup::Markdown, Part::Name(name)) => self.text(name),
+            (Markup::Markdown, Part::Quote(quote)) => format!("“{}”", self.text(quote)),
+            (Markup::Html, Part::Name(name)) => format!("<bdi>{}</bdi>", self.text(name)),
+            (Markup::Html, Part::Quote(quote)) => format!("<q>{}</q>", self.text(quote)),
+        });
+        parts.collect()
+    }
+
+    pub fn list(self, lines: &[Text]) -> String {
+        let lines = Vec::from_iter(lines.iter().map(|line| self.line(line)));
+        match self {
+            _ if lines.is_empty() => String::new(),
+            Markup::Markdown => format!("\n- {}\n", lines.join("\n- ")),
+            Markup::Html => format!("<ul>\n<li>{}</li>\n</ul>\n", lines.join("</li>\n<li>")),
+        }
+    }
+
+    pub fn facts(self, facts: &[(&'static str, Text)]) -> String {
+        let facts = Vec::from_iter(facts.iter().map(|(label, value)| match self {
+            Markup::Markdown => format!("**{label}:** {}", self.line(value)),
+            Markup::Html => format!("<div><dt>{label}</dt><dd>{}</dd></div>", self.line(value)),
+        }));
+        match self {
+            Markup::Markdown => self.paragraph(&facts.join(" · ")),
+            Markup::Html => format!("<dl>{}</dl>\n", facts.concat()),
+        }
+    }
+
+    /// JSON has the lines beyond `lines_max`.
+    pub fn cell(self, column: &str, value: &Value, lines_max: usize) -> String {
+        let mut lines = Vec::new();
+        match value.as_u64().and_then(|ms| time_in(column, ms)) {
+            Some(time) => lines.push(time),
+            None if is_blank(value) => {}
+            None => flatten("", value, &mut lines),
+        }
+        if let more @ 1.. = lines.len().saturating_sub(lines_max) {
+            lines.truncate(lines_max);
+            lines.push(format!("({more} more lines are in the JSON report)"));
+        }
+        Vec::from_iter(lines.iter().map(|line| self.text(line))).join("<br>")
+    }
+
+    pub fn heading(self, text: &str) -> String {
+        match self {
+            Markup::Markdown => format!("\n## {text}\n"),
+            Markup::Html => format!("<h2>{text}</h2>\n"),
+        }
+    }
+
+    pub fn paragraph(self, text: &str) -> String {
+        match self {
+            _ if text.is_empty() => String::new(),
+            Markup::Markdown => format!("\n{text}\n"),
+            Markup::Html => format!("<p>{text}</p>\n"),
+        }
+    }
+
+    pub fn note(self, text: &str) -> String {
+        match self {
+            Markup::Markdown => self.paragraph(text),
+            Markup::Html => format!("<p class=\"note\">{text}</p>\n"),
+        }
+    }
+
+    /// Markdown has no folds of its own, and its renderers take these.
+    pub fn fold(self, title: &str, body: &str) -> String {
+        let blank = if matches!(self, Markup::Markdown) {
+            "\n"
+        } else {
+            ""
+        };
+        format!("{blank}<details><summary>{title}</summary>\n{body}{blank}</details>\n")
+    }
+
+    pub fn row(self, cells: &[String]) -> String {
+        match self {
+            Markup::Markdown => format!("| {} |\n", cells.join(" | ")),
+            Markup::Html => format!("<tr><td>{}</td></tr>\n", cells.join("</td><td>")),
+        }
+    }
+
+    pub fn table(self, header: &[String], rows: &str) -> String {
+        match self {
+            Markup::Markdown => format!("\n{}|{}\n{rows}", self.row(header), "---|".repeat(header.len())),
+            // A wide table scrolls, also by keyboard.
+            Markup::Html => format!(
+                "<div class=\"table\" tabindex=\"0\"><table>\n<thead><tr><th>{}</th></tr></thead>\n{rows}</table></div>\n",
+                header.join("</th><th>")
+            ),
+        }
+    }
+}
+
+pub(crate) fn is_blank(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::String(text) => text.is_empty(),
+        Value::Array(items) => items.is_empty(),
+        Value::Object(fields) => fields.is_empty(),
+        Value::Bool(_) | Value::Number(_) => false,
+    }
+}
+
+/// A field that ends in `at_ms` or `until_ms` is a time, and another `_ms` a duration.
+fn time_in(field: &str, ms: u64) -> Option<String> {
+    let field = field.strip_suffix("_ms")?;
+    Some(match field.ends_with("at") || field.ends_with("until") {
+        true => time::moment(ms),
+        false => time::duration(ms),
+    })
+}
+
+/// Writes a value as lines of `path: value`. Each item of a list takes one line.
+fn flatten(path: &str, value: &Value, lines: &mut Vec<String>) {
+    let path = values::first_bytes(path, PATH_BYTES_MAX);
+    let after_path = |separator: &str, text: &str| match path {
+        "" => text.to_owned(),
+        path => format!("{path}{separator}{text}"),
+    };
+    match value {
+        Value::Object(fields) if !fields.is_empty() => {
+            for (name, field) in fields {
+                match field.as_u64().and_then(|ms| time_in(name, ms)) {
+                    Some(time) => lines.push(after_path(
+                        ".",
+                        &format!("{}: {time}", name.trim_end_matches("_ms")),
+                    )),
+                    None => flatten(&after_path(".", name), field, lines),
+                }
+            }
+        }
+        Value::Array(items) if !items.is_empty() => {
+            for item in items {
+                let mut parts = Vec::new();
+                flatten("", item, &mut parts);
+                lines.push(after_path(": ", &parts.join(", ")));
+            }
+        }
+        // A line break in a text stays within its line, so it cannot pose as another field.
+        Value::String(text) => lines.push(after_path(": ", text)),
+        Value::Bool(_) | Value::Number(_) => lines.push(after_path(": ", &value.to_string())),
+        _ => lines.push(after_path(": ", "none")),
+    }
+}

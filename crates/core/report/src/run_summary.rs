@@ -1,0 +1,115 @@
+//! What the figures of playbooks need of one run.
+
+use engine::command::incidents::IncidentVerdict;
+use engine::id::RunId;
+use engine::state::{Run, RunStatus, StepStatus, TaskStatus};
+use engine::{State, Timestamp};
+use serde::{Deserialize, Serialize};
+use values::first_chars;
+
+use crate::changes::is_containment;
+
+const VERDICT_CHARS_MAX: usize = 64;
+const REASON_CHARS_MAX: usize = 200;
+
+/// A run in a few numbers. It refers to nothing in the state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RunSummary {
+    pub id: RunId,
+    pub playbook: String,
+    pub version: u32,
+    pub status: RunStatus,
+    /// When its trigger fired, or else when it started.
+    pub started_at: Timestamp,
+    /// When its last own step ended. A later rollback does not count. None while it is active.
+    pub ended_at: Option<Timestamp>,
+    /// When it, or a run below it, first contained something.
+    pub contained_at: Option<Timestamp>,
+    /// The tasks were dropped, so `contained_at` is the end of their step.
+    pub is_containment_estimated: bool,
+    /// Its output `verdict`, or else [`RunSummary::OPENED_INCIDENT`] if its playbook opened or joined the incident.
+    pub verdict: Option<String>,
+    /// The verdict that closed its incident.
+    pub closed_as: Option<IncidentVerdict>,
+    /// The steps that ran to their end.
+    pub steps: Vec<StepSummary>,
+}
+
+/// A step of a [`RunSummary`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StepSummary {
+    pub name: String,
+    /// It includes waits for hosts and for people.
+    pub duration_ms: Option<u64>,
+    /// Why it failed, or why its outcome is unknown.
+    pub failure: Option<String>,
+}
+
+impl RunSummary {
+    /// The verdict of a playbook that has no output `verdict`, and that raised an alarm.
+    pub const OPENED_INCIDENT: &str = "opened_incident";
+
+    /// The summary of a run. Only incidents that `reader` may see count.
+    pub fn of(state: &State, run: &Run, reader: Option<&str>) -> RunSummary {
+        let manifest = run.manifest();
+        let line = std::iter::successors(Some(run), |run| state.run(&run.parent?.attempt.task.run));
+        let incident = line
+            .flat_map(|run| state.incidents().of_run(run.id))
+            .find(|incident| incident.closure.is_some() && state.incident_for(reader, incident.id).is_ok());
+        let verdict = match manifest.outputs.contains_key("verdict") {
+            true => run
+                .outputs
+                .as_ref()
+                .and_then(|outputs| outputs["verdict"].as_str()),
+            false => incident
+                .filter(|incident| incident.playbooks.contains(&manifest.playbook))
+                .map(|_| RunSummary::OPENED_INCIDENT),
+        };
+        let own_steps = || (0..manifest.step_count()).zip(&run.steps);
+        let last_step_at = own_steps().filter_map(|(_, step)| step.ended_at).max();
+        let below = state.with_descendants(&[run.id]).into_iter();
+        let contained = below
+            .filter_map(|run| Some((first_containment(run)?, run.trimmed)))
+            .min();
+        let steps = own_steps().filter_map(|(number, step)| {
+            let is_failed = matches!(step.status, StepStatus::Failed | StepStatus::Unknown);
+            let times = step.started_at.zip(step.ended_at);
+            (is_failed || step.status == StepStatus::Succeeded).then(|| StepSummary {
+                name: run.declared(number).name.clone(),
+                duration_ms: times.map(|(start, end)| end.0.saturating_sub(start.0)),
+                failure: is_failed.then(|| first_chars(&step.reason, REASON_CHARS_MAX).to_owned()),
+            })
+        });
+        RunSummary {
+            id: run.id,
+            playbook: manifest.playbook.clone(),
+            version: manifest.version,
+            status: run.status,
+            started_at: run.trigger.as_ref().map_or(run.created_at, |trigger| trigger.at),
+            ended_at: last_step_at.or(run.ended_at).filter(|_| run.status.is_end()),
+            contained_at: contained.map(|(at, _)| at),
+            is_containment_estimated: contained.is_some_and(|(_, is_trimmed)| is_trimmed),
+            verdict: verdict.map(|verdict| first_chars(verdict, VERDICT_CHARS_MAX).to_owned()),
+            closed_as: incident.and_then(|incident| Some(incident.closure.as_ref()?.verdict)),
+            steps: steps.collect(),
+        }
+    }
+}
+
+fn first_containment(run: &Run) -> Option<Timestamp> {
+    let steps = (0..run.manifest().step_count()).zip(&run.steps);
+    let times = steps.filter_map(|(number, step)| {
+        let ("do", Some(action)) = run.kind(number) else {
+            return None;
+        };
+        if step.counts.succeeded == 0 || !is_containment(action, step.shared.as_ref()?.impact) {
+            return None;
+        }
+        let done = step
+            .tasks
+            .iter()
+            .filter(|task| task.status == TaskStatus::Succeeded);
+        done.filter_map(|task| task.ended_at).min().or(step.ended_at)
+    });
+    times.min()
+}

@@ -1,0 +1,213 @@
+//! Whole reports, from records as the cluster stores them.
+
+use engine::State;
+use engine::state::TaskCounts;
+use engine::state::incidents::{Incident, TimelineEntry};
+use serde_json::{Value, json};
+
+use crate::{Format, Report, RunRecord};
+
+/// 1 March 2026, 14:30:00 UTC.
+const START_MS: u64 = 1_772_375_400_123;
+
+fn task(host: &str, status: &str, output: &Value) -> Value {
+    json!({
+        "number": 0, "host": host, "status": status, "attempts": 1, "ended_at": START_MS + 4_000,
+        "output": output.to_string(),
+    })
+}
+
+fn step(action: &str, role: &Value, parameters: &Value, tasks: &[Value]) -> Value {
+    let counts = TaskCounts {
+        succeeded: tasks.iter().filter(|task| task["status"] == "Succeeded").count() as u32,
+        failed: tasks.iter().filter(|task| task["status"] == "Failed").count() as u32,
+        ..TaskCounts::default()
+    };
+    json!({
+        "name": action.replace('.', "_"), "action": action, "role": role, "status": "succeeded", "reason": "",
+        "impact": catalogue::find(action).map_or(catalogue::Impact::Observe, |action| action.impact),
+        "started_at": START_MS + 1_000, "ended_at": START_MS + 5_000, "counts": counts,
+        "parameters": parameters.to_string(), "tasks": tasks,
+    })
+}
+
+/// A response to ten failed logins. `text` is in every field that somebody else writes.
+fn response(text: &str) -> Vec<Value> {
+    let mut verdict = step(
+        "decide",
+        &json!({"decision": "size(steps.logins) > 0"}),
+        &Value::Null,
+        &[],
+    );
+    verdict["output"] = json!({"why": text}).to_string().into();
+    let mut skipped = step("host.isolate", &json!("action"), &json!({}), &[]);
+    skipped["status"] = json!("skipped");
+    let mut failed = task("gw-2", "Failed", &Value::Null);
+    failed["error"] = json!({"code": "io", "message": text});
+    let blocked = task("gw-1", "Succeeded", &json!({"until_ms": START_MS + 86_400_000}));
+    let block = json!({"address": "192.0.2.9", "reason": text});
+    let ended = [task("web-1", "Succeeded", &json!({}))];
+    vec![
+        verdict,
+        skipped,
+        step("net.block", &json!("action"), &block, &[blocked, failed]),
+        step(
+            "identity.revoke_sessions",
+            &json!("action"),
+            &json!({"user": text}),
+            &ended,
+        ),
+    ]
+}
+
+fn report(text: &str, steps: &[Value]) -> Report {
+    let event =
+        json!({"class_uid": 3002, "raw_data": "RAW", "device": {"hostname": text}, "user": {"name": "root"}});
+    let record = json!({
+        "id": "00000000-0000-7000-8000-000000000001", "revision": 1, "playbook": "logins", "version": 1,
+        "status": "succeeded", "reason": "", "started_by": "trigger/logins/1", "started_at": START_MS,
+        "ended_at": START_MS + 5_000, "inputs": {}, "event": null,
+        "group": {"key": text, "count": 10, "events": vec![event; 10]}, "rollback": "", "not_undone": [],
+        "left_out": [], "steps": steps, "approvals": [], "interventions": [], "files": [], "gaps": [],
+    });
+    let mut incident = Incident::default();
+    (incident.title, incident.category) = (text.to_owned(), text.to_owned());
+    (incident.description, incident.owner) = (text.to_owned(), Some(text.to_owned()));
+    incident.opened_at.0 = START_MS + 2_000;
+    let entries = [
+        (2_000, format!("opened: {text}")),
+        (200_000_000, format!("note: {text}")),
+    ];
+    incident.timeline = Vec::from(entries.map(|(after_ms, text)| TimelineEntry {
+        at: engine::Timestamp(START_MS + after_ms),
+        by: "operator/alice".to_owned(),
+        text,
+    }));
+    let mut report = Report::new(&State::default(), &incident, None);
+    report.add_run(&serde_json::from_value::<RunRecord>(record).unwrap());
+    report.finish()
+}
+
+fn first_page(report: &Report) -> String {
+    let page = report.render(Format::Markdown, &[]);
+    page.split_once("## Timeline").unwrap().0.to_owned()
+}
+
+#[test]
+fn report_opens_with_sentences_about_hosts_accounts_deeds_and_open_items() {
+    let page = first_page(&report("text", &response("words")));
+    for sentence in [
+        "**First containment:** after 4 seconds",
+        "On 1 March 2026 at 14:30:00 UTC, 10 events about text started the playbook logins.",
+        "The playbook logins found: “words”. alice opened the incident at 14:30:02.",
+        "The alerts came from text. Changes were made on gw-1 and web-1.",
+        "Accounts that were acted on: words. Other accounts that it names: root.",
+        "- At 14:30:04: The playbook logins blocked 192.0.2.9 on gw-1. Reason: “words”.",
+        "ended the sessions of words on web-1.",
+        "- The step net_block of logins on gw-2 failed: “words”.",
+        "has lifted the block of 192.0.2.9 on gw-1. It ends by itself at 14:30:00 on 2 March 2026.",
+    ] {
+        assert!(page.contains(sentence), "{sentence}\n{page}");
+    }
+}
+
+#[test]
+fn report_for_people_has_no_expressions_milliseconds_or_skipped_steps_and_folds_raw_events() {
+    let report = report("text", &response("words"));
+    for format in [Format::Markdown, Format::Html] {
+        let page = report.render(format, &[]);
+        for absent in ["size(steps", ".123", "400123", "_ms", "skipped", "host_isolate"] {
+            assert!(!page.contains(absent), "{absent}\n{page}");
+        }
+        let (before, raw) = page.split_once("<details><summary>Raw events").unwrap();
+        assert_eq!(
+            (before.matches("RAW").count(), raw.matches("RAW").count()),
+            (0, 10)
+        );
+        assert!(
+            page.contains("3 March 2026") && page.contains("are drawn shorter"),
+            "{page}"
+        );
+    }
+    assert_eq!(report.render(Format::Html, &[]).matches("<svg").count(), 5);
+    let json: Value = serde_json::from_str(&report.render(Format::Json, &[])).unwrap();
+    assert_eq!(json["decision"][0]["because"], "size(steps.logins) > 0");
+    assert_eq!(json["summary"]["accounts"], json!(["root", "words"]));
+    assert_eq!(json["trigger"][0]["group"]["events"][9]["raw_data"], "RAW");
+    assert!(json["timeline"].to_string().contains("step host_isolate skipped"));
+}
+
+#[test]
+fn report_keeps_hostile_text_inert_in_every_sentence() {
+    let hostile = "<img src=x> | [evil](http://evil.example/)\n# evil \u{202e}{}";
+    let report = report(hostile, &response(hostile));
+    let html = report.render(Format::Html, &[]);
+    assert!(!html.contains("<img") && !html.contains('\u{202e}'), "{html}");
+    let markdown = report.render(Format::Markdown, &[]);
+    let outside_code: String = markdown.split('`').step_by(2).collect();
+    assert!(
+        !outside_code.contains("evil") && !outside_code.contains("<img"),
+        "{markdown}"
+    );
+}
+
+#[test]
+fn report_claims_no_more_than_the_outputs_say() {
+    let processes = json!({"processes": [{"pid": 7}]});
+    for (action, parameters, output, expected) in [
+        (
+            "process.kill",
+            &processes,
+            json!({"killed": [{"pid": 7, "name": "nc"}]}),
+            "ended the process nc (7) on a.",
+        ),
+        (
+            "process.kill",
+            &processes,
+            json!({"killed": [], "counts": {"gone": 1}}),
+            "carried out `process.kill` on a. 1 process had ended before.",
+        ),
+        (
+            "net.unblock",
+            &json!({"address": "192.0.2.9"}),
+            json!({"blocked_by": ["run"]}),
+            "Another run still keeps",
+        ),
+        (
+            "mail.purge",
+            &json!({"messages": [{"mailbox": "m"}]}),
+            json!({"failed_count": 1}),
+            "could not be moved",
+        ),
+    ] {
+        let steps = [step(
+            action,
+            &json!("action"),
+            parameters,
+            &[task("a", "Succeeded", &output)],
+        )];
+        let page = first_page(&report("text", &steps));
+        assert!(page.contains(expected), "{expected}\n{page}");
+    }
+    let mut trimmed = step("host.isolate", &json!("action"), &json!({}), &[]);
+    trimmed["counts"]["succeeded"] = json!(3);
+    assert!(first_page(&report("text", &[trimmed])).contains("The details of 3 tasks are not recorded."));
+}
+
+#[test]
+fn report_of_a_large_response_keeps_its_first_page_short() {
+    let tasks = Vec::from_iter((0..3_000).map(|host| task(&format!("h{host}"), "Succeeded", &json!({}))));
+    let mut steps = vec![step("host.isolate", &json!("action"), &json!({}), &tasks)];
+    steps.extend((0..300).map(|number| {
+        let block = json!({"address": format!("10.0.{}.{}", number / 200, number % 200), "reason": number.to_string()});
+        step("net.block", &json!("action"), &block, &tasks[..1])
+    }));
+    let report = report("text", &steps);
+    let page = first_page(&report);
+    assert!(page.len() < 3_000 && page.contains("and 2995 more"), "{page}");
+    assert!(page.contains("293 more are in the timeline"), "{page}");
+    assert_eq!(
+        report.render(Format::Html, &[]).matches("<svg").count(),
+        crate::MILESTONES_MAX
+    );
+}
