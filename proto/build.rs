@@ -9,6 +9,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         "documents",
         "enroll",
         "events",
+        "figures",
         "hooks",
         "incidents",
         "operator",

@@ -26,17 +26,17 @@ const GROUPS: [Group; 8] = [
     },
     Group {
         title: "Follow the response",
-        commands: "results run approval incident audit",
+        commands: "ui results run approval incident audit",
         examples: &["run show last", "run list --host web-2 --since 2h"],
     },
     Group {
         title: "Automate",
-        commands: "playbook trigger constant allowlist ruleset explain",
+        commands: "playbook trigger report constant allowlist ruleset explain",
         examples: &["playbook publish contain.yaml"],
     },
     Group {
         title: "Connect other systems",
-        commands: "event source hook mapping connection integration",
+        commands: "event source hook mapping connection integration mcp",
         examples: &["hook create wazuh --mapping wazuh"],
     },
     Group {

@@ -331,6 +331,10 @@ unasked! {
     publish_playbook(PublishPlaybookRequest) -> PublishedPlaybook;
     list_playbooks(ListPlaybooksRequest) -> ListPlaybooksReply;
     get_playbook(GetPlaybookRequest) -> PublishedPlaybook;
+    get_run_board(GetRunBoardRequest) -> GetRunBoardReply;
+    get_task(GetTaskRequest) -> GetTaskReply;
+    get_playbook_figures(GetPlaybookFiguresRequest) -> GetPlaybookFiguresReply;
+    backtest_playbook(BacktestPlaybookRequest) -> BacktestPlaybookReply;
     add_member(AddMemberRequest) -> AddMemberReply;
     remove_member(RemoveMemberRequest) -> RemoveMemberReply;
     transfer_leader(TransferLeaderRequest) -> TransferLeaderReply;

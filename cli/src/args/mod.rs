@@ -18,10 +18,12 @@ mod integration;
 mod oneline;
 mod playbook;
 mod policy;
+mod report;
 mod ruleset;
 mod run;
 mod source;
 mod time;
+mod ui;
 mod up;
 mod user;
 
@@ -32,7 +34,7 @@ use clap::{Args, Parser, Subcommand};
 pub(crate) use self::{
     active::*, agent::*, approval::*, audit::*, certificate::*, cluster::*, connection::*, event::*,
     evidence::*, guards::*, hook::*, hosts::*, hunt::*, incident::*, integration::*, oneline::*, playbook::*,
-    policy::*, ruleset::*, run::*, source::*, up::*, user::*,
+    policy::*, report::*, ruleset::*, run::*, source::*, ui::*, up::*, user::*,
 };
 use crate::output::Choice;
 
@@ -188,6 +190,9 @@ pub enum Command {
     /// Open, assign and close incidents, and print their reports.
     #[command(subcommand)]
     Incident(Incident),
+    /// Show how the playbooks did over time.
+    #[command(subcommand)]
+    Report(Report),
     /// Manage the values that playbooks may never block.
     #[command(subcommand)]
     Allowlist(Allowlist),
@@ -200,11 +205,27 @@ pub enum Command {
     /// Test and publish the files that describe the APIs of other systems.
     #[command(subcommand)]
     Integration(Integration),
+    /// Open the console in a browser.
+    ///
+    /// It is served on this computer only, and calls the cluster with your certificate. So it shows and does what the
+    /// command would. See docs/guides/console.md.
+    #[command(after_help = example("cordon ui --port 7410 --no-open"))]
+    Ui(Ui),
+    /// Let an AI assistant read the cluster, by the Model Context Protocol.
+    ///
+    /// The assistant starts this command, and talks to it on standard input and output. It sees what your identity
+    /// may see, and can validate and plan. It can never approve. See docs/guides/mcp.md.
+    #[command(after_help = example("cordon mcp --context assistant"))]
+    Mcp {
+        /// Also let it start runs, under the roles and the policy that hold for the identity.
+        #[arg(long)]
+        allow_start: bool,
+    },
     /// Run a demo cluster on this computer and show a ransomware response.
     ///
     /// The files are planted and harmless. Roles are on: the demo plays two approvers. The exit code is 0 only if
     /// every check held. See docs/guides/stories.md.
-    #[command(after_help = example("cordon demo --chaos\ncordon demo phishing"))]
+    #[command(after_help = example("cordon demo --ui\ncordon demo --chaos\ncordon demo phishing"))]
     #[cfg(feature = "demo")]
     Demo(crate::demo::Args),
     /// Print a completion script for a shell.

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 
-use super::{PlanArgs, example};
+use super::{PlanArgs, example, time::moment_ms};
 
 #[derive(Debug, Subcommand)]
 pub enum Playbook {
@@ -47,6 +47,19 @@ pub enum Playbook {
     /// files docs/guides/hunting.md#lists-as-inputs.
     #[command(after_help = example(r#"cordon playbook plan contain.yaml --input 'hosts=["web-1"]' --input ttl=4h"#))]
     Plan(PlanArgs),
+    /// Show what a playbook's triggers would have started over the stored events. Nothing is started.
+    ///
+    /// The published version is tested on the same events. The exit code is 10 if events, triggers or limits were
+    /// left out. See docs/guides/improving.md#try-a-change-on-past-events.
+    #[command(after_help = example("cordon playbook backtest login-response.yaml --since 7d"))]
+    Backtest {
+        /// A file, library:NAME, published:NAME or published:NAME@VERSION.
+        #[arg(value_name = "FILE|library:NAME|published:NAME")]
+        playbook: String,
+        /// Test the events from this time on: RFC 3339, a date, or how long ago.
+        #[arg(long, value_name = "TIME", value_parser = moment_ms, default_value = "7d")]
+        since: u64,
+    },
     /// Publish a playbook to the cluster, under the name and version in its file.
     ///
     /// This also arms its triggers. A published version never changes: the next one needs a greater number, also if

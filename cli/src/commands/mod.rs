@@ -7,6 +7,7 @@ mod agent_each;
 mod allowlist;
 mod approval;
 mod audit;
+mod backtest;
 mod cacao;
 mod certificate;
 mod cluster;
@@ -20,6 +21,7 @@ mod enroll_token;
 mod event;
 mod evidence;
 mod explain;
+mod figures;
 mod guards;
 mod hook;
 mod hosts;
@@ -35,6 +37,7 @@ mod lists;
 mod login;
 mod manual;
 mod mapping;
+mod mcp;
 mod offline;
 mod oneline;
 mod passphrase;
@@ -53,13 +56,13 @@ mod ruleset_files;
 mod run;
 mod run_commands;
 mod run_list;
-mod signing;
 mod source;
 mod status;
 mod stop;
 mod submission;
 mod timeline;
 mod trigger;
+pub(crate) mod ui;
 mod up;
 mod user;
 mod watch;
@@ -124,10 +127,13 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Approval(command) => online_with_ids(global, approval::run, command),
         Command::Role(command) => online(global, role::run, command),
         Command::Incident(command) => online_with_ids(global, incident::run, command),
+        Command::Report(command) => online(global, figures::run, command),
         Command::Allowlist(command) => online(global, allowlist::run, command),
         Command::Constant(command) => online(global, constant::run, command),
         Command::Connection(command) => connection::run(out, global, command),
         Command::Integration(command) => integration::run(out, global, command),
+        Command::Ui(args) => online(global, ui::run, args),
+        Command::Mcp { allow_start } => mcp::run(global, allow_start),
         #[cfg(feature = "demo")]
         Command::Demo(args) => Ok(crate::demo::run(&args)),
         Command::Completions { shell } => completion::script(out, shell),

@@ -80,6 +80,9 @@ pub fn run(out: Output, global: &Global, command: Playbook) -> Result<u8> {
             graph(out, &playbook, &yaml, format, run.as_ref())
         }),
         Plan(args) => with_client(global, async |client| plan::plan(out, client, &args).await),
+        Playbook::Backtest { playbook, since } => with_client(global, async |client| {
+            super::backtest::run(out, client, &playbook, since).await
+        }),
         Publish { playbook, note } => with_client(global, async |client| {
             published::publish(out, client, &playbook, note).await
         }),
@@ -250,7 +253,7 @@ pub fn check(name: &str, yaml: &str) -> Result<Checked> {
 ///
 /// # Errors
 /// The rules could not be checked.
-fn compile(yaml: &str) -> Result<std::result::Result<Compiled, Problems>> {
+pub(super) fn compile(yaml: &str) -> Result<std::result::Result<Compiled, Problems>> {
     let compiled = match playbook::compile(yaml) {
         Ok(compiled) => compiled,
         Err(problems) => return Ok(Err(problems)),

@@ -1,8 +1,9 @@
 //! Stored events: their way into the log, this node's store, and searches (docs/design/adr/0076-event-store.md).
 //!
 //! `raft` appends each applied block to the store. `maintenance` writes, trims and repairs the store. `search` reads it, and
-//! `remote` asks other systems instead.
+//! `remote` asks other systems instead. `history` reads it for a backtest.
 
+mod history;
 mod maintenance;
 mod remote;
 mod search;
@@ -20,6 +21,7 @@ use tokio::sync::Semaphore;
 use crate::config::LiveConfig;
 use crate::control::Control;
 
+pub(crate) use history::{HISTORY_BYTES_MAX, HISTORY_EVENTS_MAX, History};
 pub(crate) use search::Search;
 pub use search::filter_of;
 

@@ -23,7 +23,7 @@ pub(super) const FOUND_BYTES_MAX: usize = 12 << 20;
 const NAMES_AT_ONCE: usize = 256;
 const CONNECTIONS_MAX: usize = 32;
 /// How long a search waits for peers to fill a gap.
-const REPAIR_WAIT: Duration = Duration::from_secs(10);
+pub(super) const REPAIR_WAIT: Duration = Duration::from_secs(10);
 
 /// A search as it was asked for.
 pub(crate) struct Search {

@@ -7,8 +7,10 @@
 //! | `mappings` | finds, compiles and checks mappings |
 //! | `runs` | tells a sender what became of its runs |
 //! | `preview` | a dry run on a copy of the state |
+//! | `backtest` | a preview of past events, for one playbook |
 //! | `stopwatch` | bounds the time of matching |
 
+pub(crate) mod backtest;
 pub(crate) mod body;
 pub(crate) mod mappings;
 pub(crate) mod preview;

@@ -48,7 +48,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             | "ListApprovals" | "GetApproval" | "WatchApprovals" | "ListRoles" | "ListConstants"
             | "ListIncidents" | "GetIncident" | "GetIncidentReport" | "GetAccuracy" | "ListAllowed"
             | "ListDocuments" | "GetDocument" | "ListConnections" | "ListUsers" | "GetPolicy" | "TestPolicy"
-            | "CheckPlaybooks" | "ListRevocations" | "ListActive",
+            | "CheckPlaybooks" | "ListRevocations" | "ListActive" | "GetTask" | "GetRunBoard" | "GetPlaybookFigures",
         ) => "viewer responder scoped approver admin",
         (_, "AnswerApproval" | "WithdrawApproval") => "responder scoped approver admin",
         (
@@ -57,7 +57,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             | "OpenIncident" | "AttachRuns" | "PlanExport" | "ChangeIncident" | "GetEvidence"
             | "SearchEvents",
         ) => "responder scoped",
-        (_, "PublishPlaybook" | "SendEvents" | "Submit" | "SetTrigger") => "responder",
+        (_, "PublishPlaybook" | "BacktestPlaybook" | "SendEvents" | "Submit" | "SetTrigger") => "responder",
         (_, "CreateHook" | "RotateHook" | "DeleteHook") => "admin",
         (_, "ListHooks" | "FindIds") => "viewer responder scoped approver admin",
         (_, "TestEvents") => "viewer responder approver admin",

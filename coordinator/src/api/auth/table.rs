@@ -43,6 +43,8 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/ListRuns", Person(View)),
     ("/cordon.v1.OperatorService/GetRun", Person(View)),
     ("/cordon.v1.OperatorService/ListTasks", Person(View)),
+    ("/cordon.v1.OperatorService/GetTask", Person(View)),
+    ("/cordon.v1.OperatorService/GetRunBoard", Person(View)),
     ("/cordon.v1.OperatorService/WatchRun", Person(View)),
     ("/cordon.v1.OperatorService/CancelRun", Person(Respond)),
     ("/cordon.v1.OperatorService/PauseRun", Person(Respond)),
@@ -57,6 +59,9 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/ListPlaybooks", Person(View)),
     ("/cordon.v1.OperatorService/CheckPlaybooks", Person(View)),
     ("/cordon.v1.OperatorService/GetPlaybook", Person(View)),
+    ("/cordon.v1.OperatorService/GetPlaybookFigures", Person(View)),
+    // It reads the events of all hosts.
+    ("/cordon.v1.OperatorService/BacktestPlaybook", Person(Automate)),
     ("/cordon.v1.OperatorService/SendEvents", Person(Automate)),
     // Like evidence, events hold content from hosts.
     ("/cordon.v1.OperatorService/SearchEvents", Person(Respond)),

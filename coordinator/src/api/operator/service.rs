@@ -110,6 +110,8 @@ service! {
     list_runs(ListRunsRequest) -> ListRunsReply, [];
     get_run(GetRunRequest) -> Run, [Run(id)];
     list_tasks(ListTasksRequest) -> ListTasksReply, [Run(run_id)];
+    get_task(GetTaskRequest) -> GetTaskReply, [Run(run_id)];
+    get_run_board(GetRunBoardRequest) -> GetRunBoardReply, [Run(run_id)];
     cancel_run(CancelRunRequest) -> CancelRunReply, [Run(run_id)];
     pause_run(PauseRunRequest) -> ControlRunReply, [Run(run_id)];
     resume_run(ResumeRunRequest) -> ControlRunReply, [Run(run_id)];
@@ -123,6 +125,8 @@ service! {
     list_playbooks(ListPlaybooksRequest) -> ListPlaybooksReply, [];
     check_playbooks(CheckPlaybooksRequest) -> CheckPlaybooksReply, [];
     get_playbook(GetPlaybookRequest) -> PublishedPlaybook, [];
+    get_playbook_figures(GetPlaybookFiguresRequest) -> GetPlaybookFiguresReply, [];
+    backtest_playbook(BacktestPlaybookRequest) -> BacktestPlaybookReply, [];
     send_events(SendEventsRequest) -> SendEventsReply, [];
     search_events(SearchEventsRequest) -> SearchEventsReply, [];
     list_sources(ListSourcesRequest) -> ListSourcesReply, [];

@@ -7,5 +7,6 @@ mod connections;
 mod events;
 mod export;
 mod hooks;
+mod improving;
 mod incidents;
 mod integrations;

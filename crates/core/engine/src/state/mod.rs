@@ -35,6 +35,7 @@ pub(crate) mod quarantine;
 mod questions;
 mod read;
 mod reports;
+mod rewind;
 pub mod roles;
 mod rulesets;
 mod run_commands;

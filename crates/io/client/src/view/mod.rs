@@ -13,6 +13,7 @@ mod connection;
 mod document;
 mod event;
 mod evidence;
+mod figures;
 mod guards;
 mod hook;
 mod incident;
@@ -29,7 +30,8 @@ use serde_json::Value;
 
 pub use self::{
     access::*, active::*, agent::*, approval::*, audit::*, cluster::*, connection::*, document::*, event::*,
-    evidence::*, guards::*, hook::*, incident::*, plan::*, rollback::*, run::*, source::*, trigger::*,
+    evidence::*, figures::*, guards::*, hook::*, incident::*, plan::*, rollback::*, run::*, source::*,
+    trigger::*,
 };
 
 /// Declares structs that implement `Serialize`, each with a function `new` that takes the arguments after its name.

@@ -96,6 +96,11 @@ impl Access {
     pub(crate) fn policy(&self) -> Option<&Policy> {
         self.policy.as_ref()
     }
+
+    /// See [`State::rewind`].
+    pub(super) fn forget_stop(&mut self) {
+        self.stop = None;
+    }
 }
 
 impl State {

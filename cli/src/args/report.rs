@@ -1,0 +1,21 @@
+//! The arguments of `report`.
+
+use clap::Subcommand;
+
+use super::{example, time::moment_ms};
+
+#[derive(Debug, Subcommand)]
+pub enum Report {
+    /// Show each playbook's runs, times, slowest steps, failures, time to contain and accuracy.
+    ///
+    /// AGREED is how often the playbook's verdict agreed with the verdict that closed the incident. With a name, the
+    /// figures are also shown by version and by day. See docs/guides/improving.md.
+    #[command(after_help = example("cordon report playbooks --since 30d\ncordon report playbooks login-response"))]
+    Playbooks {
+        /// Only this playbook.
+        name: Option<String>,
+        /// Only runs that started from this time on: RFC 3339, a date, or how long ago.
+        #[arg(long, value_name = "TIME", value_parser = moment_ms, default_value = "30d")]
+        since: u64,
+    },
+}

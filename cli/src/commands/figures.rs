@@ -1,0 +1,134 @@
+//! `report playbooks`: how each playbook did.
+
+use std::time::Duration;
+
+use client::{Api, Client, view};
+use proto::v1;
+use report::short_duration;
+
+use crate::{
+    args::Report,
+    error::Result,
+    exit_codes,
+    output::{Format, Output, clean, column, moment},
+};
+
+/// The coordinator reads every run.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// The steps of each playbook in the tables of all playbooks.
+const STEPS_SHOWN: usize = 3;
+
+pub async fn run(out: Output, client: &mut Client, command: Report) -> Result<u8> {
+    let Report::Playbooks { name, since } = command;
+    let steps_shown = if name.is_some() || out.wide {
+        usize::MAX
+    } else {
+        STEPS_SHOWN
+    };
+    let request = v1::GetPlaybookFiguresRequest {
+        since_ms: since,
+        playbook: name.unwrap_or_default(),
+    };
+    let reply = client
+        .call_within(TIMEOUT, Api::get_playbook_figures, &request)
+        .await?;
+    let report = view::FiguresReport::new(&reply);
+    super::warn(&report.left_out);
+    let playbooks = &report.playbooks;
+    let totals = playbooks.iter().map(|one| (one.playbook.clone(), &one.total));
+    let totals = runs_table(out, "playbook", totals);
+    match out.format {
+        Format::Csv => out.print(&totals)?,
+        _ if playbooks.is_empty() => {
+            let of = match request.playbook.as_str() {
+                "" => String::new(),
+                name => format!(" of {}", clean(name)),
+            };
+            out.one(
+                &format!("No run{of} has started since {}.\n", moment(since)),
+                &report,
+            )?;
+        }
+        _ => out.one(&(totals + &details(out, playbooks, steps_shown)), &report)?,
+    }
+    Ok(exit_codes::OK)
+}
+
+fn details(out: Output, playbooks: &[view::PlaybookFigures], steps_shown: usize) -> String {
+    let (mut slowest, mut failures, mut verdicts) = (Vec::new(), Vec::new(), Vec::new());
+    for one in playbooks {
+        let row = |cells: &[String]| [std::slice::from_ref(&one.playbook), cells].concat();
+        for view::StepTimes { step, duration } in one.slowest_steps.iter().take(steps_shown) {
+            let [median, p95, max] =
+                [duration.median_ms, duration.p95_ms, duration.max_ms].map(short_duration);
+            slowest.push(row(&[step.clone(), median, p95, max]));
+        }
+        for failed in one.failures.iter().take(steps_shown) {
+            let (run, reason) = (failed.last_run_id.clone(), failed.last_reason.clone());
+            failures.push(row(&[failed.step.clone(), failed.runs.to_string(), run, reason]));
+        }
+        for count in &one.verdicts {
+            let (verdict, closed_as) = (count.verdict.clone(), count.closed_as.clone());
+            let agrees = count.agrees.map_or("-".to_owned(), super::yes);
+            verdicts.push(row(&[verdict, closed_as, count.runs.to_string(), agrees]));
+        }
+    }
+    let (playbook, step, text) = (column::name("playbook"), column::name("step"), column::text);
+    let mut tables = String::new();
+    #[rustfmt::skip]
+    let all = [
+        ("Slowest steps", slowest, [playbook, step, text("median"), text("p95"), text("longest")]),
+        ("Failures", failures, [playbook, step, text("runs"), column::id("last run"), text("last reason")]),
+        ("Verdicts", verdicts, [playbook, text("verdict"), text("closed as"), text("runs"), text("agrees")]),
+    ];
+    for (title, rows, columns) in all {
+        if !rows.is_empty() {
+            tables += &format!("\n{title}\n{}", out.table(&columns, &rows));
+        }
+    }
+    for one in playbooks.iter().filter(|one| !one.versions.is_empty()) {
+        let versions = one
+            .versions
+            .iter()
+            .map(|row| (row.version.to_string(), &row.figures));
+        let date = |day_ms| moment(day_ms).chars().take_while(|c| *c != 'T').collect();
+        let days = one.days.iter().map(|row| (date(row.day_ms), &row.figures));
+        tables += &format!("\nBy version\n{}", runs_table(out, "version", versions));
+        tables += &format!("\nBy day (UTC)\n{}", runs_table(out, "day", days));
+    }
+    tables
+}
+
+fn runs_table<'a>(
+    out: Output,
+    first: &str,
+    rows: impl Iterator<Item = (String, &'a view::RunFigures)>,
+) -> String {
+    let columns = [
+        column::name(first),
+        column::text("runs"),
+        column::text("failed"),
+        column::text("cancelled").extra(),
+        column::text("active").extra(),
+        column::text("median"),
+        column::text("p95"),
+        column::text("to contain"),
+        column::text("agreed"),
+    ];
+    out.rows(&Vec::from_iter(rows), columns, |(name, runs)| {
+        let time = |ms: Option<u64>| ms.map_or("-".to_owned(), short_duration);
+        let compared = runs.agreed + runs.disagreed;
+        [
+            name.clone(),
+            runs.runs.to_string(),
+            runs.failed.to_string(),
+            runs.cancelled.to_string(),
+            runs.active.to_string(),
+            time(runs.duration.as_ref().map(|times| times.median_ms)),
+            time(runs.duration.as_ref().map(|times| times.p95_ms)),
+            time(runs.time_to_contain.as_ref().map(|times| times.median_ms)),
+            runs.agreement
+                .map_or("-".to_owned(), |_| format!("{} of {compared}", runs.agreed)),
+        ]
+    })
+}

@@ -1,0 +1,75 @@
+//! The figures of playbooks, and backtests.
+
+use proto::v1;
+
+use super::{Json, present};
+
+crate::view! {
+    pub struct FiguresReport(reply: &v1::GetPlaybookFiguresReply) {
+        until_ms: u64, playbooks: Vec<PlaybookFigures>, left_out: Vec<String>,
+    }
+
+    pub struct PlaybookFigures(row: &v1::PlaybookFigures) {
+        playbook: String,
+        total: RunFigures = RunFigures::new(&row.total.unwrap_or_default()),
+        slowest_steps: Vec<StepTimes>, failures: Vec<StepFailures>, verdicts: Vec<VerdictCount>,
+        days: Vec<DayFigures>, versions: Vec<VersionFigures>,
+    }
+
+    pub struct DayFigures(row: &v1::DayFigures) {
+        day_ms: u64,
+        figures: RunFigures = RunFigures::new(&row.figures.unwrap_or_default()),
+    }
+
+    pub struct VersionFigures(row: &v1::VersionFigures) {
+        version: u32,
+        figures: RunFigures = RunFigures::new(&row.figures.unwrap_or_default()),
+    }
+
+    pub struct RunFigures(row: &v1::RunFigures) {
+        runs: u64, active: u64, succeeded: u64, failed: u64, cancelled: u64, duration: Option<Durations>,
+        time_to_contain: Option<Durations>, agreed: u64, disagreed: u64,
+        /// The share of `agreed` among the verdicts that could be compared.
+        agreement: Option<f64> = present(&(row.agreed + row.disagreed)).map(|all| row.agreed as f64 / all as f64),
+    }
+
+    pub struct Durations(times: &v1::Durations) { count: u64, median_ms: u64, p95_ms: u64, max_ms: u64 }
+
+    pub struct StepTimes(row: &v1::StepTimes) {
+        step: String,
+        duration: Durations = Durations::new(&row.duration.unwrap_or_default()),
+    }
+
+    pub struct StepFailures(row: &v1::StepFailures) {
+        step: String, runs: u64, last_reason: String, last_run_id: String,
+    }
+
+    pub struct VerdictCount(row: &v1::VerdictCount) {
+        verdict: String, closed_as: String, runs: u64, agrees: Option<bool>,
+    }
+
+    pub struct Backtest(reply: &v1::BacktestPlaybookReply) {
+        playbook: String, since_ms: u64, until_ms: u64, events: u64,
+        complete: bool = reply.left_out.is_empty(),
+        left_out: Vec<String>,
+        file: BacktestedVersion = BacktestedVersion::new(&reply.file.clone().unwrap_or_default()),
+        published: Option<BacktestedVersion>, runs_added: u64, runs_removed: u64, runs: Vec<BacktestedRun>,
+        runs_unlisted: u64,
+    }
+
+    pub struct BacktestedVersion(row: &v1::BacktestedVersion) {
+        version: u32, runs: u64, triggers: Vec<BacktestedTrigger>,
+    }
+
+    pub struct BacktestedTrigger(row: &v1::BacktestedTrigger) {
+        trigger: String, matched: u64, runs: u64, deduplicated: u64, refused: u64, errors: u64,
+        problem: Option<String> = present(&row.problem),
+    }
+
+    pub struct BacktestedRun(run: &v1::BacktestedRun) {
+        at_ms: u64, started_by: String, trigger: String,
+        inputs: Json = Json::new(&run.inputs_json),
+        key: Json = Json::new(&run.key_json),
+        events: u64,
+    }
+}

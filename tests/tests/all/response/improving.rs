@@ -1,0 +1,219 @@
+//! The figures of playbooks, and backtests.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use anyhow::ensure;
+use serde_json::{Value, json};
+use testbed::Receiver;
+
+use crate::harness::{Cordon, eventually, on_loopback};
+use crate::support::desk::Desk;
+
+const JUDGE: &str = r#"
+playbook: judge
+version: 1
+inputs: {verdict: {type: string}}
+steps:
+  incident: {do: incident.open, with: {title: test, category: test, dedupe_key: "${run.id}"}}
+  block: {when: inputs.verdict == "malicious", do: http.call, with: {connection: firewall, method: PUT, path: /deny}}
+  broken: {do: intel.lookup, with: {type: ip, value: 192.0.2.9, providers: [absent]}, on_failure: continue}
+outputs: {verdict: "${inputs.verdict}"}
+"#;
+
+const GUESSING: &str = r#"
+playbook: guessing
+version: 1
+triggers:
+  - threshold: {event: authentication, when: event.status_id == 2, by: event.src_endpoint.ip, at_least: 10, within: 5m}
+    dedupe: {key: "${group.key}", window: 15m}
+inputs: {ip: {type: ip, from: "${group.key}"}}
+steps: {note: {decide: [{else: {ip: "${inputs.ip}"}}]}}
+"#;
+
+/// Failed logins from 192.0.2.`address`, `gap_s` apart, of which the first was `minutes_ago`.
+fn failures(address: u8, count: u64, minutes_ago: u64, gap_s: u64) -> impl Iterator<Item = Value> {
+    let now_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64;
+    (0..count).map(move |number| {
+        let time = now_ms - minutes_ago * 60_000 + number * gap_s * 1_000;
+        json!({"class_uid": 3002, "status_id": 2, "time": time, "src_endpoint": {"ip": format!("192.0.2.{address}")}})
+    })
+}
+
+fn send(desk: &Desk, events: impl Iterator<Item = Value>) {
+    std::fs::write(
+        desk.folder().join("events.json"),
+        Value::from_iter(events).to_string(),
+    )
+    .unwrap();
+    desk.ok("event send events.json");
+}
+
+fn write(desk: &Desk, text: &str) {
+    std::fs::write(desk.folder().join("guessing.yaml"), text).unwrap();
+}
+
+#[test]
+fn figures_of_playbooks_count_runs_failures_and_verdicts_within_scopes() {
+    on_loopback(async |mut world| {
+        let firewall = Receiver::start(world.address(), 200, "{}").await?;
+        let toml = format!("[connections.firewall]\nurl = {:?}\n", firewall.url());
+        let (cluster, desk) = Desk::with_cluster(&mut world, 1, &toml).await?;
+        let operator = cluster.operator()?;
+        let cordon = Cordon { operator, cluster };
+        desk.check("report playbooks", 0, "No run has started since");
+        desk.ok("policy sign cluster --approvers 0 --reason alone");
+        desk.ok("policy apply policy-change.pem");
+        let closings = [
+            ("malicious", "true-positive"),
+            ("malicious", "benign"),
+            ("unknown", "benign"),
+        ];
+        for (number, (verdict, closed_as)) in (1..).zip(closings) {
+            cordon.playbook(JUDGE, json!({"verdict": verdict})).await?;
+            desk.ok(&format!("incident close {number} --verdict {closed_as}"));
+        }
+        let second = JUDGE.replace("version: 1", "version: 2");
+        let last = cordon.playbook(&second, json!({"verdict": "benign"})).await?;
+
+        let figures = &desk.json("report playbooks judge --since 1h")["playbooks"][0];
+        for (pointer, expected) in [
+            ("/total/runs", json!(4)),
+            ("/total/succeeded", json!(4)),
+            ("/total/duration/count", json!(4)),
+            ("/total/time_to_contain/count", json!(2)),
+            ("/total/agreed", json!(1)),
+            ("/total/agreement", json!(0.5)),
+            ("/failures/0/step", json!("broken")),
+            ("/failures/0/runs", json!(4)),
+            ("/failures/0/last_run_id", json!(last.run.id)),
+            ("/verdicts/2/agrees", Value::Null),
+            ("/versions/0/figures/runs", json!(3)),
+            ("/versions/1/version", json!(2)),
+        ] {
+            assert_eq!(
+                figures.pointer(pointer),
+                Some(&expected),
+                "{pointer} of {figures:#}"
+            );
+        }
+        assert_eq!(figures["slowest_steps"].as_array().unwrap().len(), 3);
+        desk.check("report playbooks", 0, "1 of 2");
+        desk.check("report playbooks judge", 0, "By day");
+        desk.check("report playbooks other", 0, "No run of other");
+        assert_eq!(desk.json("report playbooks --since now")["playbooks"], json!([]));
+        let scoped = desk.appoint("scoped", "responder --scope site=berlin");
+        assert_eq!(scoped.json("report playbooks")["playbooks"], json!([]));
+        scoped.check("playbook backtest library:login-response", 5, "scope");
+        Ok(())
+    });
+}
+
+#[test]
+fn backtest_follows_the_times_of_events_and_compares_with_the_published_version() {
+    on_loopback(async |mut world| {
+        let (_cluster, desk) = Desk::with_cluster(&mut world, 1, "").await?;
+        // The first address attacks twice, with a duplicate in between. The third is too slow for any window.
+        let attacks = [(1, 30, 300, 1), (1, 10, 200, 1), (2, 6, 100, 1), (3, 20, 90, 120)];
+        let events = attacks
+            .into_iter()
+            .flat_map(|(address, count, ago, gap)| failures(address, count, ago, gap));
+        send(&desk, events.chain([json!({"class_uid": 3002, "status_id": 1})]));
+        write(&desk, GUESSING);
+        desk.check(
+            "playbook backtest guessing.yaml",
+            0,
+            "started 2 runs. No version is published.",
+        );
+        desk.ok("playbook publish guessing.yaml");
+
+        write(&desk, &GUESSING.replace("at_least: 10", "at_least: 5"));
+        let test = desk.json("playbook backtest guessing.yaml");
+        let runs = test["runs"].as_array().unwrap().iter();
+        assert_eq!(
+            Value::from_iter(runs.map(|run| json!([run["started_by"], run["inputs"]["ip"]]))),
+            json!([
+                ["both", "192.0.2.1"],
+                ["both", "192.0.2.1"],
+                ["file", "192.0.2.2"]
+            ]),
+            "{test:#}"
+        );
+        assert_eq!((&test["events"], &test["complete"]), (&json!(67), &json!(true)));
+        assert_eq!(test["published"]["triggers"][0]["deduplicated"], 20);
+        desk.check(
+            "playbook backtest guessing.yaml --since 2h",
+            0,
+            "started 0: the file adds 1 and drops 0",
+        );
+        write(&desk, &GUESSING.replace("at_least: 10", "at_least: 20"));
+        desk.check(
+            "playbook backtest guessing.yaml",
+            0,
+            "the file adds 0 and drops 1",
+        );
+        write(
+            &desk,
+            &GUESSING.replace("== 2", "== 2 && event.src_endpoint.ip > 5"),
+        );
+        assert_eq!(
+            desk.json("playbook backtest guessing.yaml")["file"]["triggers"][0]["errors"],
+            66
+        );
+        write(
+            &desk,
+            &GUESSING.replace("triggers:", "triggers:\n  - webhook: other"),
+        );
+        desk.check(
+            "playbook backtest guessing.yaml",
+            10,
+            "guessing/1 of the file was not tested",
+        );
+        desk.check(
+            "playbook backtest library:isolate",
+            7,
+            "no `event` or `threshold` trigger",
+        );
+        desk.check("playbook backtest guessing.yaml --since 2999-01-01", 7, "future");
+        assert_eq!(desk.json("run list"), json!([]));
+
+        // The real trigger does what the backtest says, and an emergency stop does not change the answer.
+        send(&desk, failures(4, 25, 1, 1));
+        eventually("the run", async || {
+            ensure!(desk.json("run list")[0]["status"] == "succeeded");
+            Ok(())
+        })
+        .await?;
+        desk.ok("stop --all --reason test");
+        let test = desk.json("playbook backtest published:guessing --since 10m");
+        assert_eq!(
+            (&test["file"]["runs"], &test["runs"][0]["key"]),
+            (&json!(1), &json!("192.0.2.4"))
+        );
+        assert_eq!(desk.json("run list").as_array().unwrap().len(), 1);
+        Ok(())
+    });
+}
+
+#[test]
+fn backtest_says_which_events_did_not_fit() {
+    on_loopback(async |mut world| {
+        let (_cluster, desk) = Desk::with_cluster(&mut world, 1, "").await?;
+        // Sixteen classes share the room, so 8 MiB of logins fill theirs.
+        let classes = (1001..=1007).chain(4001..=4008);
+        let others: String = classes.map(|class| format!("  - event: '{class}'\n")).collect();
+        let playbook = GUESSING.replace("triggers:\n", &format!("triggers:\n{others}"));
+        let playbook = playbook.replace(r#"from: "${group.key}""#, "default: 192.0.2.1");
+        write(&desk, &playbook);
+        let events = failures(1, 150, 200, 60).map(|mut event| {
+            event["message"] = "x".repeat(60_000).into();
+            event
+        });
+        send(&desk, events);
+        desk.check(
+            "playbook backtest guessing.yaml",
+            10,
+            "INCOMPLETE: events before ",
+        );
+        Ok(())
+    });
+}
