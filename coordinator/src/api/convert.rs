@@ -174,11 +174,7 @@ pub fn run(state: &State, run: &Run, detail: Detail, now: Timestamp) -> v1::Run 
             })
         }),
         children: match full {
-            true => state
-                .children(run.id)
-                .take(CHILDREN_MAX)
-                .map(|it| child(run, it))
-                .collect(),
+            true => children(state, run),
             false => Vec::new(),
         },
         children_total: state.children(run.id).count() as u32,
@@ -191,6 +187,12 @@ fn text_of(value: &serde_json::Value, wanted: bool) -> String {
         true => String::new(),
         false => value.to_string(),
     }
+}
+
+/// The first runs that the steps of this one began.
+pub fn children(state: &State, run: &Run) -> Vec<v1::ChildRun> {
+    let first = state.children(run.id).take(CHILDREN_MAX);
+    first.map(|it| child(run, it)).collect()
 }
 
 /// A run that a step of this one began.

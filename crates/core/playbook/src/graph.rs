@@ -4,7 +4,7 @@
 //! here (`layout`, `svg`), for reports and browsers. All playbook text is escaped, so it cannot break out of a label or
 //! become markup.
 
-mod layout;
+pub mod layout;
 mod svg;
 mod visible_steps;
 

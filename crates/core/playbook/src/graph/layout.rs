@@ -16,7 +16,7 @@ const BENDS_MAX: usize = 20_000;
 const SWEEPS: usize = 16;
 
 /// The positions of nodes and edges, in pixels from the upper left.
-pub(super) struct Layout {
+pub struct Layout {
     pub width: f64,
     pub height: f64,
     /// The centre of each node.
@@ -37,7 +37,7 @@ struct Cell {
 }
 
 /// Lays out nodes of these sizes. An edge goes from the first of its two nodes down to the second.
-pub(super) fn layout(sizes: &[(f64, f64)], edges: &[(usize, usize)]) -> Layout {
+pub fn layout(sizes: &[(f64, f64)], edges: &[(usize, usize)]) -> Layout {
     let mut cells: Vec<Cell> = sizes
         .iter()
         .zip(layers(sizes.len(), edges))
