@@ -1,7 +1,6 @@
 //! What only older coordinators, and programs that were written for older versions, need.
 
 use catalogue::RunsOn;
-use client::view::Approval;
 use proto::v1::ListAuditReply;
 
 /// Released programs know two places, and expect each action in its released one.
@@ -16,26 +15,6 @@ pub fn released_place(action: &catalogue::Action) -> RunsOn {
 /// A coordinator that does not say where the audit begins ignores all filters but the run.
 pub fn ignores_audit_filters(reply: &ListAuditReply) -> bool {
     reply.first_sequence == 0 && !reply.records.is_empty()
-}
-
-/// An older coordinator cannot page backwards, and returns the oldest records each time.
-pub fn repeats_audit_page(page: &ListAuditReply, before_sequence: u64) -> bool {
-    page.records
-        .last()
-        .is_some_and(|last| last.sequence >= before_sequence)
-}
-
-/// An older coordinator returns the first page of an approval's tasks each time.
-pub fn repeats_tasks(page: &Approval, last_item: u32) -> bool {
-    page.tasks.first().is_some_and(|task| task.item <= last_item)
-}
-
-/// The person who may not answer. A coordinator that names nobody bars the requester.
-pub fn barred(approval: &Approval) -> &str {
-    match approval.barred.as_str() {
-        "" => &approval.requester,
-        barred => barred,
-    }
 }
 
 /// An older coordinator refuses a call that it does not know.

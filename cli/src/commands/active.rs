@@ -45,8 +45,8 @@ pub async fn run(out: Output, client: &mut Client, args: Active) -> Result<u8> {
             place(measure),
             measure.subject.clone(),
             left(measure),
-            asked(measure).to_owned(),
-            observed(measure).to_owned(),
+            measure.asked_text().to_owned(),
+            measure.observed_text().to_owned(),
             runs.next().unwrap_or_default().to_owned(),
             Vec::from_iter(runs).join(","),
         ]
@@ -76,25 +76,7 @@ fn place(measure: &view::Measure) -> String {
 fn left(measure: &view::Measure) -> String {
     match measure.left_ms {
         None => "-".to_owned(),
-        // No time counts while a host is off.
-        Some(_) if measure.host.is_some() && !measure.observed.online => "?".to_owned(),
+        Some(_) if measure.is_host_away() => "?".to_owned(),
         Some(left_ms) => super::agent::time_left(left_ms),
-    }
-}
-
-fn asked(measure: &view::Measure) -> &'static str {
-    match &measure.asked[..] {
-        [] => "-",
-        orders if orders.iter().all(|order| order.in_doubt) => "in doubt",
-        _ => "done",
-    }
-}
-
-fn observed(measure: &view::Measure) -> &'static str {
-    match (measure.observed.state.as_str(), measure.observed.online) {
-        ("in_force", true) => "in force",
-        ("in_force", false) => "last seen",
-        ("absent", _) => "ABSENT",
-        _ => "unknown",
     }
 }

@@ -1,29 +1,31 @@
 //! `approval list|show|approve|deny|withdraw|answer|watch`: shows and answers approval requests.
 
 mod form;
-mod words;
 
 use std::time::Duration;
 
-use client::{Api, Client, request_id, view};
+pub(crate) use client::approvals::words::{line, line_of_run};
+use client::{
+    Api, Client,
+    approvals::{
+        get, signing, whole,
+        words::{asks, describe_subject, in_words, left, paused},
+    },
+    request_id, view,
+};
 use proto::v1::{
-    AnswerApprovalRequest, GetApprovalRequest, ListApprovalsRequest, WatchApprovalsRequest,
+    AnswerApprovalRequest, ListApprovalsRequest, SignedApproval, WatchApprovalsRequest,
     WithdrawApprovalRequest,
 };
 use tokio::time::{Instant, sleep};
 
-pub(crate) use self::words::{line, line_of_run};
-use self::{
-    form::filled_in,
-    words::{asks, describe_subject, in_words, left, paused},
-};
-use super::signing;
+use self::form::filled_in;
+use super::confirm::{ask, can_ask};
 use crate::{
     args::{AnswerArgs, Approval},
-    compat,
     error::{CliError, Result},
     exit_codes,
-    output::{Format, Output, clean, column, plural},
+    output::{Format, Output, clean, column, plural, print_stderr},
 };
 
 /// Approvals per page.
@@ -94,33 +96,6 @@ pub(crate) fn report_waiting(out: Output, mut error: CliError) -> Result<u8> {
     Err(error)
 }
 
-/// Fetches an approval with one page of its tasks, starting at `from_item`.
-async fn get(client: &mut Client, id: u64, from_item: u32) -> Result<view::Approval> {
-    let request = GetApprovalRequest { id, from_item };
-    Ok(view::Approval::new(
-        &client.call(Api::get_approval, &request).await?,
-    ))
-}
-
-/// Fetches an approval with all of its tasks, because approvers must see everything that they approve.
-async fn whole(client: &mut Client, id: u64) -> Result<view::Approval> {
-    let mut approval = get(client, id, 0).await?;
-    while let Some(last) = approval.tasks.last().map(|task| task.item)
-        && approval.tasks.len() < approval.tasks_total as usize
-    {
-        let more = get(client, id, last.saturating_add(1)).await?;
-        if more.binding != approval.binding {
-            let message = format!("approval {id} changed while it was being read");
-            return Err(CliError::new(exit_codes::REFUSED, message).with_hint("run the command again"));
-        }
-        if more.tasks.is_empty() || compat::repeats_tasks(&more, last) {
-            break;
-        }
-        approval.tasks.extend(more.tasks);
-    }
-    Ok(approval)
-}
-
 async fn list(out: Output, client: &mut Client, all: bool, run_id: &str, limit: u32) -> Result<()> {
     let mut approvals = Vec::new();
     let mut before_id = 0;
@@ -170,7 +145,7 @@ async fn send_verdict(out: Output, client: &mut Client, say: AnswerArgs, verdict
             if asked.signatures > 0 {
                 asked = whole(client, say.id).await?;
             }
-            let signature = signing::sign(&asked, client.identity(), seen.as_deref())?;
+            let signature = sign(&asked, client, seen.as_deref())?;
             ("approve", String::new(), signature)
         }
         Verdict::Deny => ("deny", String::new(), None),
@@ -197,9 +172,28 @@ async fn send_verdict(out: Output, client: &mut Client, say: AnswerArgs, verdict
         ),
     };
     if verdict == "approve" {
-        signing::warn_if_unsigned(&approval, client.identity());
+        super::warn(&signing::shortfalls(&approval, client.identity()));
     }
     out.one(&text, &approval)
+}
+
+/// Shows what is signed. Without the digest of what the person has read before, it asks first.
+fn sign(request: &view::Approval, client: &Client, seen: Option<&str>) -> Result<Option<SignedApproval>> {
+    let Some(unsigned) = signing::prepare(request, client.identity(), seen)? else {
+        return Ok(None);
+    };
+    print_stderr(unsigned.in_words());
+    if seen.is_none()
+        && can_ask()
+        && !["y", "yes"].contains(&ask("Sign this? [y/N] ")?.to_lowercase().as_str())
+    {
+        let what = format!(
+            "nothing was signed: approval {} still waits for your answer",
+            request.id
+        );
+        return Err(CliError::new(exit_codes::REFUSED, what));
+    }
+    Ok(Some(unsigned.sign()?))
 }
 
 async fn withdraw(out: Output, client: &mut Client, id: u64, reason: String) -> Result<()> {

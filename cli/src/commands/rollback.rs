@@ -10,9 +10,6 @@ use crate::{
     output::{Format, Output, clean, plural},
 };
 
-/// A table shows no more of a task's parameters, which may hold a list of thousands.
-const PARAMETERS_SHOWN_BYTES_MAX: usize = 2_000;
-
 /// Rolls back an ended run. The cluster carries out exactly the plan that was shown, or refuses.
 pub async fn rollback(
     out: Output,
@@ -68,12 +65,11 @@ async fn plan(client: &mut Client, id: &str) -> Result<PlanRollbackReply> {
 
 /// Shows the plan and has the operator type the number of tasks. Without a terminal, `--confirm` is required.
 fn agree(out: Output, id: &str, plan: &PlanRollbackReply, confirm: bool) -> Result<()> {
-    let undone = plan.undo.iter().filter(|undo| !undo.action.is_empty());
-    let tasks: u32 = undone.map(|undo| undo.tasks_total).sum();
+    let planned = view::Rollback::new(plan, id, "");
+    let tasks = planned.tasks();
     let asks = !confirm && tasks > 0;
     // `-o json` prints one document, so the plan is printed by itself only if it will not be carried out.
     if out.format == Format::Table || (asks && !can_ask()) {
-        let planned = view::Rollback::new(plan, id, "");
         out.one(&plan_text(out, &planned), &planned)?;
     }
     if !asks {
@@ -112,7 +108,7 @@ fn plan_text(out: Output, plan: &view::Rollback) -> String {
         };
         for task in &undo.tasks {
             let step = format!("{}/{}", undo.step, task.item);
-            rows.push([step, by.to_owned(), task.agent_id.clone(), with(undo, task)]);
+            rows.push([step, by.to_owned(), task.agent_id.clone(), undo.with(task)]);
         }
         let more = undo.tasks_total as usize - undo.tasks.len().min(undo.tasks_total as usize);
         if more > 0 {
@@ -131,35 +127,4 @@ fn plan_text(out: Output, plan: &view::Rollback) -> String {
         true => "There is nothing to undo.\n".to_owned(),
         false => out.wrapped(&rows, ["undoes", "by", "agent", "with"], Clone::clone),
     }
-}
-
-/// The action that undoes a task, or the reason why none does, with any notes.
-fn with(undo: &view::Undo, task: &view::UndoTask) -> String {
-    let mut text = match (task.problem.as_str(), undo.action.as_str()) {
-        ("", _) if task.parameters.text.is_empty() && !task.goes_on => {
-            "computed later, from a long list".to_owned()
-        }
-        ("", _) if task.parameters.text.len() > PARAMETERS_SHOWN_BYTES_MAX => format!(
-            "{}... ({} bytes; `-o json` has all)",
-            values::first_bytes(&task.parameters.text, PARAMETERS_SHOWN_BYTES_MAX),
-            task.parameters.text.len()
-        ),
-        ("", _) => task.parameters.text.clone(),
-        (problem, "") => problem.to_owned(),
-        (problem, _) => format!("will fail: {problem}"),
-    };
-    if task.unknown {
-        text.push_str(" (it may not have been done)");
-    }
-    if task.goes_on {
-        text.push_str(" (still running; it will be undone if it may have taken effect)");
-    }
-    if task.waits {
-        text.push_str(&format!(" (waits for {})", undo.roles.join(" or ")));
-    }
-    if task.offline {
-        let most = catalogue::format_duration(undo.waits_ms);
-        text.push_str(&format!(" (offline; the rollback waits up to {most})"));
-    }
-    text
 }

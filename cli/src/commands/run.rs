@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 pub(super) use adhoc::results::tasks as tasks_of;
 use client::{Api, Client, request_id, view};
 use proto::v1::{GetRunRequest, ListTasksRequest, StartRunRequest};
-use serde_json::Value;
 
 use super::{
     agent,
@@ -130,8 +129,7 @@ pub(super) async fn submit(
     Ok(view::StartedRun::new(&reply))
 }
 
-/// Confirms a run that does more than observe. The operator must type the number of hosts, so that nobody approves a
-/// whole fleet by habit. Without a terminal, `--confirm` is required.
+/// Confirms a run that does more than observe. Without a terminal, `--confirm` is required.
 fn confirm(plan: &view::Plan) -> Result<()> {
     let what = plan.above_observe.join(", ");
     let refusal = |why: &str| {
@@ -146,30 +144,8 @@ fn confirm(plan: &view::Plan) -> Result<()> {
     if !can_ask() {
         return Err(refusal("there is no terminal to confirm it on"));
     }
-    let grave = plan.steps.iter().filter(|step| step.impact != "observe");
-    let begun: BTreeSet<&str> = grave
-        .filter_map(|step| Some(step.starts.as_ref()?.playbook.as_str()))
-        .collect();
-    let begun: Vec<&str> = begun.into_iter().collect();
-    let others = format!("hosts that are chosen when {} begins", begun.join(" or "));
-    let (answer, places) = match plan.touched.len() {
-        0 if begun.is_empty() => ("yes".to_owned(), "on no host.\nType yes".to_owned()),
-        0 => ("yes".to_owned(), format!("on {others}.\nType yes")),
-        touched => {
-            let more = if begun.is_empty() {
-                String::new()
-            } else {
-                format!(", and on {others}")
-            };
-            let places = format!(
-                "on {touched} of {} hosts{more}.\nType the number of hosts",
-                plan.fleet
-            );
-            (touched.to_string(), places)
-        }
-    };
-    let question = format!("This run does more than observe ({what}) {places} to go on: ");
-    match ask(&question)? == answer {
+    let (question, answer) = adhoc::plan::confirmation(plan);
+    match ask(&format!("{question}: "))? == answer {
         true => Ok(()),
         false => Err(refusal("something else was typed")),
     }
@@ -386,21 +362,12 @@ fn task_row(task: &view::Task) -> [String; 6] {
         .map(|error| format!("{}: {}", error.code, error.message));
     [
         format!("{}/{}", task.step, task.item),
-        item_value(task),
+        task.item_text(),
         task.agent_id.clone(),
         task.status.clone(),
         task.attempts.to_string(),
         error.unwrap_or_default(),
     ]
-}
-
-/// The `foreach` item of a task. Empty for other steps.
-pub fn item_value(task: &view::Task) -> String {
-    match task.item_value.value() {
-        Value::Null => String::new(),
-        Value::String(text) => text,
-        value => value.to_string(),
-    }
 }
 
 /// One task; None: the step has none with this number.

@@ -1,6 +1,6 @@
 //! The answer to a question: the fields of its form, from `--set`.
 
-use client::view;
+use client::{approvals::form, view};
 use serde_json::{Map, Value};
 
 use crate::{
@@ -28,38 +28,12 @@ pub(super) fn filled_in(asked: &view::Approval, set: &[String]) -> Result<Value>
         if ["ip", "cidr", "url", "email", "host"].contains(&item_kind) && values::refang(value) != value {
             warn(&[format!("field {name} is refanged to {}", values::refang(value))]);
         }
-        let inner = kind.strip_prefix("list<").and_then(|rest| rest.strip_suffix('>'));
-        let value = match inner {
-            // An IPv6 address in brackets is not a list.
-            Some(inner) if !value.starts_with('[') || values::parse(values::Kind::Cidr, value).is_ok() => {
-                let element = typed(name, inner, value)?;
-                match fields.remove(name) {
-                    Some(Value::Array(mut all)) => {
-                        all.push(element);
-                        Value::Array(all)
-                    }
-                    _ => Value::Array(vec![element]),
-                }
-            }
-            _ => typed(name, kind, value)?,
-        };
-        if fields.insert(name.to_owned(), value).is_some() {
+        if form::set(&mut fields, name, kind, value)?.is_some() {
             let what = format!("`--set {name}` is given twice");
             return Err(CliError::new(exit_codes::USAGE, what));
         }
     }
     Ok(Value::Object(fields))
-}
-
-fn typed(name: &str, kind: &str, text: &str) -> Result<Value> {
-    let is_json = matches!(kind, "int" | "float" | "bool" | "json")
-        || kind.starts_with("list<")
-        || kind.starts_with("map<");
-    match is_json.then(|| values::json::parse(text)) {
-        Some(Ok(value)) => Ok(value),
-        Some(Err(error)) if error.is_data() => Err(CliError::invalid(format!("field `{name}`: {error}"))),
-        _ => Ok(text.into()),
-    }
 }
 
 #[cfg(test)]

@@ -86,10 +86,7 @@ async fn carry_out(
     if flags.dry_run {
         return out.one(&request.in_words(out, &plan), &plan).map(|()| None);
     }
-    let is_change = |step: &view::PlannedStep| !["", "observe", "collect"].contains(&step.impact.as_str());
-    let changes = plan.steps.iter().any(is_change);
-    // Reading a file of one host is as routine as listing its processes.
-    let is_grave = changes || (!plan.above_observe.is_empty() && plan.hosts_total > 1);
+    let (changes, is_grave) = (adhoc::plan::changes(&plan), adhoc::plan::is_grave(&plan));
     let asks = is_grave && !flags.confirm;
     match asks || (is_grave && out.format == Format::Table) {
         true => print_stderr(request.in_words(out, &plan).trim_end()),

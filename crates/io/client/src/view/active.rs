@@ -29,6 +29,30 @@ crate::view! {
 }
 
 impl Measure {
+    /// What the runs say, in a word.
+    pub fn asked_text(&self) -> &'static str {
+        match &self.asked[..] {
+            [] => "-",
+            orders if orders.iter().all(|order| order.in_doubt) => "in doubt",
+            _ => "done",
+        }
+    }
+
+    /// What the agent says, in a word.
+    pub fn observed_text(&self) -> &'static str {
+        match (self.observed.state.as_str(), self.observed.online) {
+            ("in_force", true) => "in force",
+            ("in_force", false) => "last seen",
+            ("absent", _) => "ABSENT",
+            _ => "unknown",
+        }
+    }
+
+    /// Then its time left is not known, because no time counts while a host is off.
+    pub fn is_host_away(&self) -> bool {
+        self.host.is_some() && !self.observed.online
+    }
+
     /// The runs that hold it by either side, each once.
     pub fn run_ids(&self) -> Vec<&str> {
         let mut ids: Vec<&str> = self.asked.iter().map(|asked| asked.run_id.as_str()).collect();

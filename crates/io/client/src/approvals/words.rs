@@ -1,11 +1,8 @@
 //! An approval request in words: as a line, as cells of a list, and in full.
 
-use client::view;
+use values::escape::visible as clean;
 
-use crate::{
-    compat,
-    output::{clean, moment},
-};
+use crate::{compat, view, words::moment};
 
 /// An approval in a line. Not escaped yet.
 pub fn line(approval: &view::Approval) -> String {
@@ -30,7 +27,7 @@ pub fn line(approval: &view::Approval) -> String {
 }
 
 /// Like `line`, for a list that covers several runs.
-pub(crate) fn line_of_run(approval: &view::Approval) -> String {
+pub fn line_of_run(approval: &view::Approval) -> String {
     if is_change(approval) {
         return line(approval);
     }
@@ -44,7 +41,7 @@ pub(crate) fn line_of_run(approval: &view::Approval) -> String {
 }
 
 /// A short description of the approval's subject.
-pub(super) fn describe_subject(approval: &view::Approval) -> String {
+pub fn describe_subject(approval: &view::Approval) -> String {
     match approval.kind.as_str() {
         "change" => approval.text.clone(),
         "review" => format!("review: {} {}", approval.requester, approval.text),
@@ -66,7 +63,7 @@ fn tasks(approval: &view::Approval) -> String {
 }
 
 /// The time left to answer. Empty if the request has ended, or has no deadline.
-pub(super) fn left(approval: &view::Approval) -> String {
+pub fn left(approval: &view::Approval) -> String {
     if approval.status != "waiting" || is_review(approval) {
         return String::new();
     }
@@ -83,7 +80,7 @@ pub(super) fn left(approval: &view::Approval) -> String {
 }
 
 /// The suffix for the time left while the deadline is paused.
-pub(super) fn paused(approval: &view::Approval) -> &'static str {
+pub fn paused(approval: &view::Approval) -> &'static str {
     match approval.paused_at_ms {
         0 => "",
         _ => " (paused)",
@@ -91,7 +88,7 @@ pub(super) fn paused(approval: &view::Approval) -> &'static str {
 }
 
 /// Everything that an approver must know, in words, escaped.
-pub(super) fn in_words(approval: &view::Approval) -> String {
+pub fn in_words(approval: &view::Approval) -> String {
     let mut text = String::new();
     let mut say = |line: String| {
         text.push_str(&clean(&line));
@@ -113,12 +110,7 @@ pub(super) fn in_words(approval: &view::Approval) -> String {
         say(format!("Note: {}.", approval.note));
     }
     for answer in &approval.answers {
-        let verb = match (answer.yes, approval.kind.as_str()) {
-            (false, _) => "said no",
-            (true, "question") => "answered",
-            (true, _) if answer.signed => "approved and signed",
-            (true, _) => "approved",
-        };
+        let verb = verb(approval, answer);
         say(format!(
             "{}  {} ({}) {verb}: {}",
             moment(answer.at_ms),
@@ -138,11 +130,7 @@ pub(super) fn in_words(approval: &view::Approval) -> String {
         ));
         return text;
     }
-    let then = match approval.on_expiry.as_str() {
-        "escalate" => "others are asked as well",
-        _ if approval.kind == "question" => "the step fails",
-        _ => "it is not done",
-    };
+    let then = on_expiry(approval);
     let until = match approval.paused_at_ms {
         0 => format!("(until {})", moment(approval.expires_at_ms)),
         _ => "after the paused run resumes".to_owned(),
@@ -154,6 +142,25 @@ pub(super) fn in_words(approval: &view::Approval) -> String {
     ));
     say(format!("Bound to {}", approval.binding));
     text
+}
+
+/// What a person did by this answer.
+pub fn verb(approval: &view::Approval, answer: &view::Answer) -> &'static str {
+    match (answer.yes, approval.kind.as_str()) {
+        (false, _) => "said no",
+        (true, "question") => "answered",
+        (true, _) if answer.signed => "approved and signed",
+        (true, _) => "approved",
+    }
+}
+
+/// What happens when the time is over.
+pub fn on_expiry(approval: &view::Approval) -> &'static str {
+    match approval.on_expiry.as_str() {
+        "escalate" => "others are asked as well",
+        _ if approval.kind == "question" => "the step fails",
+        _ => "it is not done",
+    }
 }
 
 /// A change of labels, the policy or a document belongs to no step. Nor does a review.
@@ -209,7 +216,8 @@ fn step(approval: &view::Approval, say: &mut impl FnMut(String)) {
     }
 }
 
-fn who_must_answer(approval: &view::Approval, say: &mut impl FnMut(String)) {
+/// Says in sentences who must answer, and who may not.
+pub fn who_must_answer(approval: &view::Approval, say: &mut impl FnMut(String)) {
     let people = |quorum: u32, roles: &[String]| match quorum {
         1 => format!("One person with the role {}", roles.join(" or ")),
         many => format!("{many} different people with the role {}", roles.join(" or ")),
@@ -247,7 +255,7 @@ fn who_must_answer(approval: &view::Approval, say: &mut impl FnMut(String)) {
 }
 
 /// Whose answers are still needed.
-fn missing(approval: &view::Approval) -> String {
+pub fn missing(approval: &view::Approval) -> String {
     let open = approval.needs.iter().filter(|need| need.missing > 0);
     let open: Vec<String> = open
         .map(|need| {
@@ -266,7 +274,7 @@ fn missing(approval: &view::Approval) -> String {
 }
 
 /// The roles that are asked, for a table's cell.
-pub(super) fn asks(approval: &view::Approval) -> String {
+pub fn asks(approval: &view::Approval) -> String {
     let needs = approval
         .needs
         .iter()

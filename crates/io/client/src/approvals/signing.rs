@@ -5,85 +5,108 @@
 
 use approval::{PAYLOAD_TYPE, Statement, Task, Tree, VALIDITY_MS, Work};
 use certs::Identity;
-use client::view;
 use proto::v1::SignedApproval;
+use values::escape::visible as clean;
 
-use super::confirm::{ask, can_ask};
 use crate::{
-    error::{CliError, Result},
-    exit_codes,
-    output::{clean, moment, plural, print_stderr},
+    Error, ErrorKind, Result, view,
+    words::{moment, plural},
 };
 
+/// A statement that the person must be shown before it is signed.
+pub struct Unsigned<'a> {
+    request: &'a view::Approval,
+    signer: &'a Identity,
+    not_after_ms: u64,
+}
+
 /// The hash that `approve --digest` takes. None: no host waits for a signature of this request.
-pub(super) fn digest(request: &view::Approval, signer: &Identity) -> Option<String> {
+pub fn digest(request: &view::Approval, signer: &Identity) -> Option<String> {
     (request.signatures > 0 && request.status == "waiting")
         .then(|| hex::encode(Statement::digest(work(request, signer), &root(request))))
 }
 
-/// Shows the tasks of a whole request, and signs them. `seen` is the digest of the tasks that the person has read
+/// What is to be signed for a [whole](super::whole) request. `seen` is the digest of the tasks that the person has read
 /// before. None: no host waits for a signature, or this person's would not count.
-pub(super) fn sign(
-    request: &view::Approval,
-    signer: &Identity,
+///
+/// # Errors
+/// The request waits for other tasks than those that were seen.
+pub fn prepare<'a>(
+    request: &'a view::Approval,
+    signer: &'a Identity,
     seen: Option<&str>,
-) -> Result<Option<SignedApproval>> {
+) -> Result<Option<Unsigned<'a>>> {
     let (id, digest) = (request.id, digest(request, signer));
-    let refused = |why: String| CliError::new(exit_codes::REFUSED, format!("nothing was signed: {why}"));
     let is_other = |seen: &str| {
         digest
             .as_ref()
             .is_none_or(|digest| !digest.eq_ignore_ascii_case(seen.trim()))
     };
     if seen.is_some_and(is_other) {
-        return Err(refused(format!(
-            "approval {id} does not wait for the tasks with that digest"
-        ))
-        .with_hint(format!("read it again with `cordon approval show {id}`")));
+        let what = format!("nothing was signed: approval {id} does not wait for the tasks with that digest");
+        return Err(Error::new(ErrorKind::Refused, what)
+            .with_hint(format!("read it again with `cordon approval show {id}`")));
     }
     if digest.is_none() || !signer.leaf().is_approver {
         return Ok(None);
     }
     let not_after_ms = (program::now_ms() + VALIDITY_MS).min(program::unix_ms(signer.not_after()));
-    print_stderr(in_words(request, not_after_ms));
-    if seen.is_none()
-        && can_ask()
-        && !["y", "yes"].contains(&ask("Sign this? [y/N] ")?.to_lowercase().as_str())
-    {
-        return Err(refused(format!("approval {id} still waits for your answer")));
-    }
-    let certificate = signer.chain_der().next().unwrap_or_default();
-    let envelope = Statement::new(work(request, signer), &root(request), not_after_ms)
-        .seal(certificate, |bytes| certs::approver::sign(signer, bytes))
-        .map_err(|error| CliError::new(exit_codes::INTERNAL, error.to_string()))?;
-    Ok(Some(SignedApproval {
-        payload_type: PAYLOAD_TYPE.to_owned(),
-        payload: envelope.payload,
-        signature: envelope.signature.into(),
-        certificate_der: envelope.certificate.into(),
-        path: Vec::new(),
+    Ok(Some(Unsigned {
+        request,
+        signer,
+        not_after_ms,
     }))
 }
 
-/// Tells the person if the answers so far are not enough for the hosts.
-pub(super) fn warn_if_unsigned(answered: &view::Approval, signer: &Identity) {
+impl Unsigned<'_> {
+    /// Everything that the signature binds, escaped.
+    pub fn in_words(&self) -> String {
+        in_words(self.request, self.not_after_ms)
+    }
+
+    /// # Errors
+    /// The key cannot sign.
+    pub fn sign(self) -> Result<SignedApproval> {
+        let Unsigned {
+            request,
+            signer,
+            not_after_ms,
+        } = self;
+        let certificate = signer.chain_der().next().unwrap_or_default();
+        let envelope = Statement::new(work(request, signer), &root(request), not_after_ms)
+            .seal(certificate, |bytes| certs::approver::sign(signer, bytes))
+            .map_err(|error| Error::new(ErrorKind::Internal, error.to_string()))?;
+        Ok(SignedApproval {
+            payload_type: PAYLOAD_TYPE.to_owned(),
+            payload: envelope.payload,
+            signature: envelope.signature.into(),
+            certificate_der: envelope.certificate.into(),
+            path: Vec::new(),
+        })
+    }
+}
+
+/// Warnings for the person who has approved, if the answers so far are not enough for the hosts.
+pub fn shortfalls(answered: &view::Approval, signer: &Identity) -> Vec<String> {
+    let mut warnings = Vec::new();
     let signed = answered.answers.iter().filter(|answer| answer.signed).count() as u32;
     if signed >= answered.signatures {
-        return;
+        return warnings;
     }
     let demand = plural(answered.signatures, "signature");
     if !signer.leaf().is_approver {
-        super::warn(&[format!(
+        warnings.push(format!(
             "your approval counts, but hosts of this request demand {demand}, and your certificate cannot sign: ask \
              for one from `cordon operator sign --approver`"
-        )]);
+        ));
     }
     if answered.status == "approved" {
-        super::warn(&[format!(
+        warnings.push(format!(
             "hosts of this request demand {demand}, and it has {signed}: their tasks wait in a new request, which \
              `cordon approval list` shows"
-        )]);
+        ));
     }
+    warnings
 }
 
 fn work<'a>(request: &'a view::Approval, signer: &'a Identity) -> Work<'a> {
