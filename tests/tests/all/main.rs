@@ -12,6 +12,7 @@ mod bad_input;
 mod certificates;
 mod children;
 mod confined_parser;
+mod console;
 mod credentials;
 mod demo;
 mod docs;

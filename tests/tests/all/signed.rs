@@ -9,7 +9,7 @@ use crate::support::executable;
 use crate::up::{Computer, until};
 
 /// A cluster with the host web-1, whose `agent.toml` the installer has written.
-fn cluster(approvers: u32) -> Computer {
+pub fn cluster(approvers: u32) -> Computer {
     let mut computer = Computer::new();
     computer.ok(&format!(
         "up --address {}.1 --approvers {approvers}",
@@ -64,12 +64,12 @@ fn cluster(approvers: u32) -> Computer {
     computer
 }
 
-fn as_json(computer: &Computer, line: &str) -> Value {
+pub fn as_json(computer: &Computer, line: &str) -> Value {
     serde_json::from_str(&computer.ok(&format!("{line} -o json"))).unwrap()
 }
 
 /// Starts a run of one step on web-1, and returns its id.
-fn start(computer: &Computer, action: &str, with: &Value) -> String {
+pub fn start(computer: &Computer, action: &str, with: &Value) -> String {
     let playbook = json!({
         "playbook": "one", "version": 1, "targets": {"all": {"hosts": ["web-1"]}},
         "steps": {"only": {"targets": "all", "do": action, "with": with}},
@@ -83,7 +83,7 @@ fn start(computer: &Computer, action: &str, with: &Value) -> String {
 }
 
 /// Starts a process that only sleeps, and a run that kills it.
-fn start_kill(computer: &mut Computer) -> String {
+pub fn start_kill(computer: &mut Computer) -> String {
     let victim = Command::new("sleep").arg("3600").spawn().unwrap();
     let stat = std::fs::read_to_string(format!("/proc/{}/stat", victim.id())).unwrap();
     let start_ticks: u64 = stat.split(' ').nth(21).unwrap().parse().unwrap();
@@ -92,11 +92,11 @@ fn start_kill(computer: &mut Computer) -> String {
     start(computer, "process.kill", &with)
 }
 
-fn is_alive(computer: &mut Computer) -> bool {
+pub fn is_alive(computer: &mut Computer) -> bool {
     computer.daemons.last_mut().unwrap().try_wait().unwrap().is_none()
 }
 
-fn until_asked(computer: &Computer, id: u64) {
+pub fn until_asked(computer: &Computer, id: u64) {
     until("people are asked", || {
         as_json(computer, "approval list")[0]["id"] == id
     });

@@ -61,6 +61,8 @@ const NEVER: &[(&str, &[&str])] = &[
         "client",
         &["agent", "clap", "cli", "coordinator", "engine", "playbook"],
     ),
+    ("console", &["agent", "clap", "cli", "coordinator"]),
+    ("mcp", &["agent", "clap", "cli", "coordinator", "engine"]),
     ("adhoc", &["agent", "clap", "cli", "coordinator", "engine"]),
     (
         "connect",

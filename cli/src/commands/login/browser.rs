@@ -1,7 +1,9 @@
 //! A login in a browser: PKCE (RFC 7636), and a redirect to the loopback (RFC 8252).
 
 use std::{
-    env, io,
+    env,
+    ffi::OsStr,
+    io,
     net::Ipv4Addr,
     process::{Command, Stdio},
 };
@@ -57,7 +59,7 @@ pub(super) async fn authorize(login: &BrowserLogin, nonce: &str) -> Result<Autho
         )
         .append_pair("code_challenge_method", "S256");
     print_stderr(format_args!("Sign in at\n  {url}"));
-    if let Err(error) = open(&url) {
+    if let Err(error) = open(url.as_str().as_ref()) {
         print_stderr(format_args!(
             "note: no browser was started ({error}): open the address on this machine; {USE_DEVICE_CODE}"
         ));
@@ -78,7 +80,7 @@ pub(super) async fn authorize(login: &BrowserLogin, nonce: &str) -> Result<Autho
 }
 
 /// The browser may run for longer than this command, so it is not waited for.
-fn open(url: &Url) -> io::Result<()> {
+pub(in crate::commands) fn open(address: &OsStr) -> io::Result<()> {
     let usual = if cfg!(target_os = "macos") {
         "open"
     } else {
@@ -86,7 +88,7 @@ fn open(url: &Url) -> io::Result<()> {
     };
     let program = env::var_os("BROWSER").filter(|program| !program.is_empty());
     Command::new(program.unwrap_or_else(|| usual.into()))
-        .arg(url.as_str())
+        .arg(address)
         .env_remove(passphrase::VARIABLE)
         .stdin(Stdio::null())
         .stdout(Stdio::null())

@@ -16,6 +16,7 @@ use proto::v1::{
 };
 use tokio::time::{Instant, sleep};
 
+pub(super) use self::browser::open as open_in_browser;
 use super::{context, keys, passphrase, runtime};
 use crate::{
     args::{Global, Login},

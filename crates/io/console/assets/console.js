@@ -95,6 +95,13 @@ function follow(address) {
 }
 
 document.addEventListener("DOMContentLoaded", () => {
+  // A wide graph begins at the step that needs attention.
+  const step = document.querySelector(".graph :is(.warn, .busy, .bad)");
+  const frame = step?.closest(".scroll");
+  if (frame) {
+    const [inner, outer] = [step.getBoundingClientRect(), frame.getBoundingClientRect()];
+    frame.scrollBy((inner.left + inner.right - outer.left - outer.right) / 2, (inner.top + inner.bottom - outer.top - outer.bottom) / 2);
+  }
   if ("live" in document.body.dataset) follow(document.body.dataset.live);
 });
 

@@ -58,7 +58,9 @@ pub enum Refusal {
 
 impl Guard {
     pub fn new(further_hosts: &[String]) -> Guard {
-        let hosts = LOOPBACK.into_iter().chain(further_hosts.iter().map(String::as_str));
+        let hosts = LOOPBACK
+            .into_iter()
+            .chain(further_hosts.iter().map(String::as_str));
         Guard {
             hosts: hosts.map(|host| without_port(host).to_owned()).collect(),
             base: format!("/{}/", secret()),
@@ -123,10 +125,12 @@ impl Guard {
     /// Another server of this host may have set a cookie of the same name, so each is tried.
     fn has_session(&self, headers: &HeaderMap) -> bool {
         let lines = headers.get_all(header::COOKIE).iter();
-        lines.map(|line| String::from_utf8_lossy(line.as_bytes())).any(|line| {
-            let mut cookies = line.split(';').filter_map(|cookie| cookie.trim().split_once('='));
-            cookies.any(|(name, value)| name == COOKIE && is_same(value, &self.session))
-        })
+        lines
+            .map(|line| String::from_utf8_lossy(line.as_bytes()))
+            .any(|line| {
+                let mut cookies = line.split(';').filter_map(|cookie| cookie.trim().split_once('='));
+                cookies.any(|(name, value)| name == COOKIE && is_same(value, &self.session))
+            })
     }
 }
 
@@ -193,7 +197,10 @@ mod tests {
     fn token_expires() {
         let (guard, now) = (Guard::new(&[]), Instant::now());
         let token = guard.new_token(now);
-        assert_eq!(guard.sign_in(&token, now + TOKEN_LIFE), Verdict::Refused(Refusal::Token));
+        assert_eq!(
+            guard.sign_in(&token, now + TOKEN_LIFE),
+            Verdict::Refused(Refusal::Token)
+        );
     }
 
     #[test]
@@ -206,7 +213,10 @@ mod tests {
         assert_eq!(judge(&guard, "GET", &page, &[HOST, cookie]), inside);
         let refused = Verdict::Refused(Refusal::Session);
         assert_eq!(judge(&guard, "GET", &page, &[HOST]), refused);
-        assert_eq!(judge(&guard, "GET", &page, &[HOST, ("cookie", "cordon=")]), refused);
+        assert_eq!(
+            judge(&guard, "GET", &page, &[HOST, ("cookie", "cordon=")]),
+            refused
+        );
         assert_eq!(judge(&guard, "GET", "/runs", &[HOST, cookie]), refused);
     }
 
@@ -214,7 +224,13 @@ mod tests {
     fn host_must_be_on_the_list() {
         let guard = Guard::new(&["console.example".into()]);
         let asset = |host| judge(&guard, "GET", "/assets/console.css", &[("host", host)]);
-        for host in ["localhost:9", "[::1]:9", "[::1]", "127.0.0.1", "Console.example:443"] {
+        for host in [
+            "localhost:9",
+            "[::1]:9",
+            "[::1]",
+            "127.0.0.1",
+            "Console.example:443",
+        ] {
             assert_eq!(asset(host), Verdict::Asset, "{host}");
         }
         for host in ["", "other.example", "localhost.other.example:7410", "localhost:x"] {

@@ -31,7 +31,7 @@ pub fn document(frame: &Frame<'_>, page: &Page, status: Option<&StatusReply>) ->
                 link rel="stylesheet" href="/assets/console.css";
                 script src="/assets/console.js" {}
             }
-            body data-live=[page.is_live.then_some(frame.address)] {
+            body data-live=[page.is_live.then(|| page.live_address.as_deref().unwrap_or(frame.address))] {
                 a.skip href={ (frame.base) (frame.address) "#main" } { "Skip to the page" }
                 (sidebar(frame, page))
                 div.sheet {
@@ -140,7 +140,11 @@ mod tests {
         let body = html! { p { (text) } input value=(text); };
         let shown = main(&Page::new(Section::Home, text, text, body), None);
         assert!(!shown.contains("<b>"), "{shown}");
-        assert_eq!(shown.matches(r"&lt;b&gt;\u{202e}gpj.exe\u{1b}").count(), 3, "{shown}");
+        assert_eq!(
+            shown.matches(r"&lt;b&gt;\u{202e}gpj.exe\u{1b}").count(),
+            3,
+            "{shown}"
+        );
         assert!(shown.contains("value=\"&lt;b&gt;\u{202e}gpj.exe"), "{shown}");
     }
 }

@@ -12,6 +12,14 @@ pub fn run(id: &str) -> String {
     to("runs", id)
 }
 
+pub fn step(run_id: &str, step: &str) -> String {
+    to(&format!("{}/steps", run(run_id)), step)
+}
+
+pub fn task(run_id: &str, step_name: &str, item: u32) -> String {
+    format!("{}/{item}", step(run_id, step_name))
+}
+
 pub fn host(id: &str) -> String {
     to("hosts", id)
 }

@@ -13,10 +13,7 @@ use std::{convert::Infallible, sync::Arc, time::Duration};
 
 use axum::{
     extract::Request,
-    response::{
-        IntoResponse, Response, Sse,
-        sse::Event,
-    },
+    response::{IntoResponse, Response, Sse, sse::Event},
 };
 use client::ErrorKind;
 use futures::{SinkExt, StreamExt, channel::mpsc};
@@ -44,7 +41,8 @@ async fn follow(site: Arc<Site>, address: String, mut events: Events) -> Result<
     let mut shown = String::new();
     loop {
         let began = Instant::now();
-        let mut look = Box::pin(async { tokio::join!(site.handle(&address, Request::default()), site.status()) });
+        let mut look =
+            Box::pin(async { tokio::join!(site.handle(&address, Request::default()), site.status()) });
         let (mut response, status) = loop {
             match timeout(PATIENCE, &mut look).await {
                 Ok(answer) => break answer,
@@ -57,7 +55,11 @@ async fn follow(site: Arc<Site>, address: String, mut events: Events) -> Result<
             (_, Some(error)) => events.send(event("lost", &error.0.message)).await?,
             (Some(page), None) => {
                 let main = layout::main(&page, status.as_ref());
-                let news = if main == shown { event("same", "") } else { event("page", &main) };
+                let news = if main == shown {
+                    event("same", "")
+                } else {
+                    event("page", &main)
+                };
                 events.send(news).await?;
                 shown = main;
                 if !page.is_live {

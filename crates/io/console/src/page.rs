@@ -19,6 +19,8 @@ pub struct Page {
     /// At the end of the title's line: buttons.
     pub actions: Markup,
     pub is_live: bool,
+    /// The address that a live page asks for. None: its own.
+    pub live_address: Option<String>,
 }
 
 impl Page {
@@ -31,6 +33,7 @@ impl Page {
             state: html! {},
             actions: html! {},
             is_live: false,
+            live_address: None,
         }
     }
 
@@ -48,6 +51,14 @@ impl Page {
         Page {
             is_live: true,
             ..self
+        }
+    }
+
+    /// Like [`Page::live`], for a page that must remember what it first showed.
+    pub fn live_at(self, address: String) -> Page {
+        Page {
+            live_address: Some(address),
+            ..self.live()
         }
     }
 }

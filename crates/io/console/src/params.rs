@@ -58,10 +58,25 @@ impl Params {
     pub fn number<T: FromStr + Default>(&self, name: &str) -> Result<T> {
         match self.text(name) {
             "" => Ok(T::default()),
-            text => text.parse().map_err(|_| {
-                Error::invalid(format!("`{name}` is `{text}`"), "give a whole number")
-            }),
+            text => text
+                .parse()
+                .map_err(|_| Error::invalid(format!("`{name}` is `{text}`"), "give a whole number")),
         }
+    }
+
+    /// The words of a field, between commas or blanks.
+    pub fn words(&self, name: &str) -> Vec<String> {
+        let words = self
+            .text(name)
+            .split(|sign: char| sign == ',' || sign.is_whitespace());
+        words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
+    }
+
+    /// ` --NAME VALUE` for each of these fields that is filled: the end of a command.
+    pub fn flags(&self, names: &[&str]) -> String {
+        let filled = names.iter().filter(|name| self.has(name));
+        let flags = filled.map(|name| format!(" --{name} {}", crate::ui::shell([self.text(name)])));
+        Vec::from_iter(flags).concat()
     }
 
     /// `path` with these fields as its query, and `name` set to `value`. Empty fields are left out.
@@ -86,7 +101,9 @@ impl<S: Sync> FromRequest<S> for Params {
         let body = body.map_err(|error| {
             Error::invalid(
                 format!("the form cannot be read: {error}"),
-                format!("a form has at most {FORM_BYTES_MAX} bytes; the command takes larger inputs from files"),
+                format!(
+                    "a form has at most {FORM_BYTES_MAX} bytes; the command takes larger inputs from files"
+                ),
             )
         })?;
         Ok(Params::parse(&body))

@@ -65,12 +65,26 @@ impl Server {
     /// The port cannot be used.
     pub async fn bind(client: Client, port: u16, further_hosts: &[String]) -> io::Result<Server> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?;
+        Server::on(listener, client, further_hosts)
+    }
+
+    /// Like [`Server::bind`], on a listener that was bound before.
+    ///
+    /// # Errors
+    /// The listener is not on the loopback interface.
+    pub fn on(listener: TcpListener, client: Client, further_hosts: &[String]) -> io::Result<Server> {
+        let address = listener.local_addr()?;
+        if !address.ip().is_loopback() {
+            return Err(io::Error::other(
+                "the console listens only on the loopback interface",
+            ));
+        }
         let spiffe = client.identity().spiffe();
         let (operator, cluster) = (spiffe.id().to_string(), spiffe.trust_domain().to_string());
         let console = Console::new(client);
-        let pages = pages::routes().merge(start::routes()).fallback(async || {
-            Error::not_found("there is no such page", "choose one in the navigation")
-        });
+        let pages = pages::routes()
+            .merge(start::routes())
+            .fallback(async || Error::not_found("there is no such page", "choose one in the navigation"));
         let site = Arc::new(Site {
             guard: Guard::new(further_hosts),
             pages: pages.with_state(console.clone()),
@@ -78,7 +92,6 @@ impl Server {
             operator,
             cluster,
         });
-        let address = listener.local_addr()?;
         Ok(Server {
             listener,
             links: Links { address, site },
@@ -132,7 +145,7 @@ impl Site {
             Verdict::Refused(why) => return refuse(why),
             Verdict::Asset => return asset(request.uri().path()),
             Verdict::SignIn(cookie) => {
-                return ([(header::SET_COOKIE, cookie)], Redirect::to(&self.guard.base)).into_response();
+                return ([(header::SET_COOKIE, cookie)], self.enter(&request)).into_response();
             }
             Verdict::Inside(address) => address,
         };
@@ -165,6 +178,23 @@ impl Site {
         response
     }
 
+    /// Leads to the first page. After a link on another site or in a file, a redirect would not carry the strict cookie.
+    fn enter(&self, request: &Request) -> Response {
+        if request
+            .headers()
+            .get("sec-fetch-site")
+            .is_none_or(|site| site != "cross-site")
+        {
+            return Redirect::to(&self.guard.base).into_response();
+        }
+        let refresh = [(header::REFRESH, format!("0; url={}", self.guard.base))];
+        (
+            refresh,
+            Html(layout::outside("Signed in", "the console opens now")),
+        )
+            .into_response()
+    }
+
     /// The answer of the handler at `address`, below the prefix.
     pub(crate) async fn handle(&self, address: &str, mut request: Request) -> Response {
         match format!("/{address}").parse() {
@@ -184,7 +214,8 @@ impl Site {
 }
 
 fn refuse(why: Refusal) -> Response {
-    const NEW_LINK: &str = "press Enter in the terminal where `cordon ui` runs, and open the link that it prints";
+    const NEW_LINK: &str =
+        "press Enter in the terminal where `cordon ui` runs, and open the link that it prints";
     let (status, title, advice) = match why {
         Refusal::Host => (
             StatusCode::FORBIDDEN,
@@ -196,7 +227,11 @@ fn refuse(why: Refusal) -> Response {
             "This request came from another site",
             "nothing was done: the console takes only its own forms",
         ),
-        Refusal::Token => (StatusCode::UNAUTHORIZED, "This link was used, or has expired", NEW_LINK),
+        Refusal::Token => (
+            StatusCode::UNAUTHORIZED,
+            "This link was used, or has expired",
+            NEW_LINK,
+        ),
         Refusal::Session => (StatusCode::UNAUTHORIZED, "You are not signed in", NEW_LINK),
     };
     (status, Html(layout::outside(title, advice))).into_response()
@@ -205,7 +240,10 @@ fn refuse(why: Refusal) -> Response {
 fn asset(path: &str) -> Response {
     let (kind, text) = match path {
         "/assets/console.css" => ("text/css; charset=utf-8", include_str!("../assets/console.css")),
-        "/assets/console.js" => ("text/javascript; charset=utf-8", include_str!("../assets/console.js")),
+        "/assets/console.js" => (
+            "text/javascript; charset=utf-8",
+            include_str!("../assets/console.js"),
+        ),
         "/assets/icon.svg" => ("image/svg+xml", include_str!("../assets/icon.svg")),
         _ => return StatusCode::NOT_FOUND.into_response(),
     };

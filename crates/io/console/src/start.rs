@@ -1,8 +1,33 @@
 //! Shows a plan, then starts exactly that plan.
+//!
+//! The console keeps what was planned, and the browser names it only by a random id. The start carries the plan's hash,
+//! so the cluster refuses it if the plan has changed since. It also carries one request id, so it takes effect once.
 
-use axum::Router;
+use std::{collections::VecDeque, sync::Arc};
 
-use crate::{error::Result, page::SeeOther, state::Console};
+use adhoc::{inputs::Inputs, job::NO_UNDO_WARNING, plan as words};
+use axum::{
+    Router,
+    extract::{Path, State},
+    http::StatusCode,
+    response::{IntoResponse, Response},
+    routing::{get, post},
+};
+use client::{Api, ErrorKind, view};
+use maud::{Markup, html};
+use proto::v1::{IncidentSummary, ListIncidentsRequest, PlanRunRequest, StartRunRequest};
+
+use crate::{
+    error::{Error, Result},
+    guard, link,
+    page::{Page, Section, SeeOther},
+    params::Params,
+    state::Console,
+    ui::{self, Tone, form},
+};
+
+/// A further plan replaces the oldest.
+const PLANS_MAX: usize = 32;
 
 /// A run that somebody may want to start.
 #[derive(Clone, Debug, Default)]
@@ -34,8 +59,253 @@ impl Proposal {
     }
 }
 
-/// Plans the run, and leads to the page that shows the plan and starts it.
-pub async fn show(console: &Console, proposal: Proposal) -> Result<SeeOther>;
+/// The plans that were shown, the oldest first.
+#[derive(Default)]
+pub struct Plans(VecDeque<Arc<Planned>>);
 
-/// Like [`show`], but a plan that only observes starts at once, as in the command.
-pub async fn observe(console: &Console, proposal: Proposal) -> Result<SeeOther>;
+struct Planned {
+    id: String,
+    proposal: Proposal,
+    plan: view::Plan,
+    start: StartRunRequest,
+}
+
+pub fn routes() -> Router<Console> {
+    Router::new()
+        .route("/plans/{id}", get(read).post(confirm))
+        .route("/plans/{id}/again", post(again))
+}
+
+/// Plans the run, and leads to the page that shows the plan and starts it.
+pub async fn show(console: &Console, proposal: Proposal) -> Result<SeeOther> {
+    Ok(keep(console, plan(console, proposal, None).await?))
+}
+
+/// Like [`show`], but a plan that needs no confirmation in the command starts at once.
+pub async fn observe(console: &Console, proposal: Proposal) -> Result<SeeOther> {
+    let planned = plan(console, proposal, None).await?;
+    match words::is_grave(&planned.plan) {
+        true => Ok(keep(console, planned)),
+        false => start(console, &planned, &planned.proposal.incident_id).await,
+    }
+}
+
+async fn plan(console: &Console, proposal: Proposal, break_glass: Option<String>) -> Result<Planned> {
+    let request = PlanRunRequest {
+        playbook_yaml: proposal.playbook_yaml.clone(),
+        inputs_json: Inputs::from(proposal.inputs.clone()).to_json(&proposal.playbook_yaml)?,
+        break_glass,
+    };
+    let mut plan = view::Plan::new(&console.client().call(Api::plan_run, &request).await?);
+    // The plan itself says what cannot be undone.
+    plan.warnings.retain(|warning| !warning.contains(NO_UNDO_WARNING));
+    // A newer coordinator may take a playbook that does not compile here. Its loops are then shown round by round.
+    if let Ok(compiled) = playbook::compile(&proposal.playbook_yaml) {
+        plan = words::as_written(&plan, &compiled.loops);
+    }
+    let start = StartRunRequest {
+        playbook_yaml: request.playbook_yaml,
+        inputs_json: request.inputs_json,
+        break_glass: request.break_glass,
+        request_id: client::request_id(),
+        plan_sha256: plan.plan_sha256.clone(),
+        incident_id: String::new(),
+    };
+    Ok(Planned {
+        id: guard::secret(),
+        proposal,
+        plan,
+        start,
+    })
+}
+
+fn keep(console: &Console, planned: Planned) -> SeeOther {
+    let address = link::to("plans", &planned.id);
+    let plans = &mut console.plans.lock().0;
+    if plans.len() >= PLANS_MAX {
+        plans.pop_front();
+    }
+    plans.push_back(Arc::new(planned));
+    SeeOther(address)
+}
+
+fn kept(console: &Console, id: &str) -> Result<Arc<Planned>> {
+    let found = console
+        .plans
+        .lock()
+        .0
+        .iter()
+        .find(|planned| planned.id == id)
+        .cloned();
+    found.ok_or_else(|| Error::not_found("this plan is no longer kept", "go back, and ask for it again"))
+}
+
+async fn start(console: &Console, planned: &Planned, incident_id: &str) -> Result<SeeOther> {
+    let request = StartRunRequest {
+        incident_id: incident_id.to_owned(),
+        ..planned.start.clone()
+    };
+    let run_id = console.client().call(Api::start_run, &request).await?.run_id;
+    Ok(SeeOther(match planned.proposal.then.as_str() {
+        "" => link::run(&run_id),
+        then => then.replace("{run}", &run_id),
+    }))
+}
+
+async fn read(State(console): State<Console>, Path(id): Path<String>) -> Result<Page> {
+    let planned = kept(&console, &id)?;
+    Ok(page(&console, &planned, &planned.proposal.incident_id, None).await)
+}
+
+async fn confirm(State(console): State<Console>, Path(id): Path<String>, form: Params) -> Result<Response> {
+    let (planned, incident_id) = (kept(&console, &id)?, form.text("incident"));
+    let is_confirmed =
+        planned.plan.above_observe.is_empty() || form.text("confirm") == words::confirmation(&planned.plan).1;
+    let error = match is_confirmed {
+        true => match start(&console, &planned, incident_id).await {
+            Ok(next) => return Ok(next.into_response()),
+            Err(error) => error,
+        },
+        false => Error::new(
+            ErrorKind::Refused,
+            "nothing was started",
+            "something else was typed",
+        ),
+    };
+    let page = page(&console, &planned, incident_id, Some(&error)).await;
+    Ok((StatusCode::CONFLICT, page).into_response())
+}
+
+async fn again(State(console): State<Console>, Path(id): Path<String>, form: Params) -> Result<SeeOther> {
+    let proposal = kept(&console, &id)?.proposal.clone();
+    let break_glass = form
+        .has("break_glass")
+        .then(|| form.text("break_glass").to_owned());
+    Ok(keep(&console, plan(&console, proposal, break_glass).await?))
+}
+
+async fn page(console: &Console, planned: &Planned, incident_id: &str, error: Option<&Error>) -> Page {
+    let Planned { proposal, plan, .. } = planned;
+    let request = ListIncidentsRequest {
+        limit: ui::ROWS,
+        ..ListIncidentsRequest::default()
+    };
+    let incidents = console.client().call(Api::list_incidents, &request).await;
+    let incidents = incidents.map(|reply| reply.incidents).map_err(Error);
+    let address = link::to("plans", &planned.id);
+    let again = format!("{address}/again");
+    let waits = |step: &view::PlannedStep| step.gate.is_some() || step.policy_gate.is_some();
+    let body = html! {
+        @if let Some(error) = error { (error.notice()) }
+        (ui::warnings(&[&proposal.warnings[..], &plan.warnings[..]].concat()))
+        @if let Some(reason) = &planned.start.break_glass {
+            (ui::notice(Tone::Bad, html! {
+                p { strong { "This breaks the glass. " } "Another person must review it afterwards. Your reason: " (reason) }
+            }))
+        }
+        (ui::card("Where", places(plan)))
+        (ui::card("What", steps(plan)))
+        (people(plan))
+        (ui::card("Start", html! {
+            (form::post(&address, html! {
+                @match &incidents {
+                    Ok(open) => { (incident_choice(open, incident_id)) }
+                    Err(error) => { (error.notice()) (form::hidden("incident", incident_id)) }
+                }
+                @if !plan.above_observe.is_empty() {
+                    @let question = words::confirmation(plan).0;
+                    @let (what, label) = question.split_once('\n').unwrap_or(("", question.as_str()));
+                    p { (what) }
+                    (form::required(label, "confirm", ""))
+                }
+                button.primary { "Start this plan" }
+            }))
+            @if planned.start.break_glass.is_none() && plan.steps.iter().any(waits) {
+                (ui::folded("No approver can be reached", form::post(&again, html! {
+                    (form::required("Why it cannot wait", "break_glass", "The policy says whether the glass may be broken."))
+                    button { "Plan it without approval" }
+                })))
+            }
+        }))
+    };
+    Page::new(Section::Runs, &proposal.title, &proposal.command, body)
+        .state(ui::badge(Tone::Plain, "plan"))
+        .actions(form::button(&again, "", "Plan again", &[]))
+}
+
+fn places(plan: &view::Plan) -> Markup {
+    let some = |ids: &[String]| html! { @if !ids.is_empty() { (ui::hosts(ids)) } };
+    let mut facts = vec![
+        ("Playbook", html! { (plan.playbook) " v" (plan.version) }),
+        ("Hosts", html! { (plan.hosts_total) " of " (plan.fleet) }),
+    ];
+    let sets: Vec<_> = plan
+        .targets
+        .iter()
+        .map(|set| format!("Targets “{}”", set.name))
+        .collect();
+    for (name, set) in sets.iter().zip(&plan.targets) {
+        facts.push((name.as_str(), some(&set.agent_ids)));
+    }
+    facts.extend([
+        ("Offline", some(&plan.offline)),
+        ("Critical", some(&plan.critical)),
+        ("Plan", html! { span.mono { (plan.plan_sha256) } }),
+    ]);
+    ui::facts(&facts)
+}
+
+fn steps(plan: &view::Plan) -> Markup {
+    let mut parameters = Vec::new();
+    words::parameters(plan, &mut |line| parameters.push(line));
+    let rows = html! {
+        @for [name, does, place, impact, waits, undo] in plan.steps.iter().map(words::step_cells) {
+            tr {
+                td { strong { (name) } } td { (does) } td { (place) }
+                td { @if !impact.is_empty() { (ui::status(&impact)) } }
+                td { (waits) } td { (undo) }
+            }
+        }
+    };
+    html! {
+        (ui::table(&["Step", "Does", "On", "Impact", "Waits for", "Undone by"], rows))
+        @for step in &plan.steps {
+            @for left_out in &step.left_out {
+                p { (step.name) " leaves out " (left_out.hosts) ", because " (left_out.reason) ": " (ui::hosts(&left_out.agent_ids)) }
+            }
+        }
+        details open {
+            summary { "Parameters and conditions" }
+            (ui::block(parameters.join("\n").trim()))
+        }
+    }
+}
+
+fn people(plan: &view::Plan) -> Markup {
+    let mut lines = Vec::new();
+    let mut say = |line| lines.push(line);
+    words::people(plan, &mut say);
+    words::policy(plan, &mut say);
+    words::undo(plan, &mut say);
+    let body = html! {
+        @for paragraph in lines.split(String::is_empty).filter(|lines| !lines.is_empty()) {
+            p { @for line in paragraph { (line) " " } }
+        }
+    };
+    html! { @if !lines.is_empty() { (ui::card("Approvals and undo", body)) } }
+}
+
+fn incident_choice(open: &[IncidentSummary], chosen: &str) -> Markup {
+    let named = |one: &IncidentSummary| format!("{}: {}", one.id, values::shorten(&one.title, 60));
+    let names: Vec<_> = open.iter().map(named).collect();
+    let mut options = vec![("", "None")];
+    options.extend(
+        open.iter()
+            .zip(&names)
+            .map(|(one, name)| (one.id.as_str(), name.as_str())),
+    );
+    if !options.iter().any(|(id, _)| *id == chosen) {
+        options.push((chosen, chosen));
+    }
+    html! { @if options.len() > 1 { (form::select("Incident", "incident", chosen, &options)) } }
+}

@@ -45,17 +45,26 @@ pub fn field(label: &str, hint: &str, control: Markup) -> Markup {
 }
 
 pub fn text(label: &str, name: &str, value: &str, hint: &str) -> Markup {
-    let control = html! { input type="text" name=(name) value=(value) autocomplete="off" spellcheck="false"; };
+    let control =
+        html! { input type="text" name=(name) value=(value) autocomplete="off" spellcheck="false"; };
     field(label, hint, control)
 }
 
 /// An empty field that must be filled.
 pub fn required(label: &str, name: &str, hint: &str) -> Markup {
-    field(label, hint, html! { input type="text" name=(name) required autocomplete="off"; })
+    field(
+        label,
+        hint,
+        html! { input type="text" name=(name) required autocomplete="off"; },
+    )
 }
 
 pub fn area(label: &str, name: &str, value: &str, hint: &str) -> Markup {
-    field(label, hint, html! { textarea name=(name) rows="3" spellcheck="false" { (value) } })
+    field(
+        label,
+        hint,
+        html! { textarea name=(name) rows="3" spellcheck="false" { (value) } },
+    )
 }
 
 /// `options` are values with their words.

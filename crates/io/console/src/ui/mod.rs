@@ -4,12 +4,15 @@
 //! wraps), `actions` (buttons). For text: `muted`, `mono`, `lines` (keeps line breaks), `nowrap`, and `number` on a cell.
 //! A `button` or an `a.button` may be `primary`, `danger` or `quiet`.
 
+pub mod chart;
 pub mod form;
+pub mod graph;
+mod list;
 mod text;
 
 use maud::{Markup, Render, html};
 
-pub use self::text::*;
+pub use self::{list::*, text::*};
 use crate::link;
 
 /// The most rows of a list on one page.
@@ -56,7 +59,15 @@ pub fn badge(tone: Tone, word: &str) -> Markup {
 
 /// The badge of a word that [`Tone::of`] knows.
 pub fn status(word: &str) -> Markup {
-    badge(Tone::of(word), &word.replace('_', " "))
+    badge(Tone::of(word), &words(word))
+}
+
+/// A status for people.
+pub fn words(status: &str) -> String {
+    match status {
+        "gated" => "needs people".to_owned(),
+        status => status.replace('_', " "),
+    }
 }
 
 /// Something that must not be missed. The body is made of paragraphs or lists.
@@ -156,8 +167,12 @@ pub fn command(line: &str) -> Markup {
 
 /// A link to a run, by the end of its id.
 pub fn run(id: &str) -> Markup {
-    let short = id.get(id.len().saturating_sub(8)..).unwrap_or(id);
-    html! { a.mono.nowrap href=(link::run(id)) { (short) } }
+    html! { a.mono.nowrap href=(link::run(id)) { (run_name(id)) } }
+}
+
+/// The end of a run's id, which the command takes too.
+pub fn run_name(id: &str) -> &str {
+    id.get(id.len().saturating_sub(8)..).unwrap_or(id)
 }
 
 pub fn host(id: &str) -> Markup {

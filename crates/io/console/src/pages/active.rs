@@ -1,0 +1,406 @@
+//! What is in force, its release, and the emergency stop.
+
+use adhoc::{
+    job::{Job, WAIT_MS_DEFAULT},
+    parameters,
+};
+use axum::{Router, extract::State, routing::get, routing::post};
+use catalogue::measure::{Kind, SUBJECT_CHARS_MAX};
+use client::{Api, view, words::plural};
+use maud::{Markup, html};
+use proto::v1;
+use serde_json::{Map, Value, json};
+
+use crate::{
+    error::{Error, Result},
+    link,
+    page::{Page, Section, SeeOther},
+    params::Params,
+    start::{self, Proposal},
+    state::Console,
+    ui::{self, Tone, form},
+};
+
+pub fn routes() -> Router<Console> {
+    Router::new()
+        .route("/active", get(list))
+        .route("/active/release", get(ask_release).post(release))
+        .route("/stop", get(ask_stop).post(stop))
+        .route("/stop/lift", post(lift))
+}
+
+pub fn table(measures: &[view::Measure]) -> Markup {
+    let rows = html! {
+        @for measure in measures {
+            @let (host, connection) = (measure.host.as_deref().unwrap_or_default(), measure.connection.as_deref().unwrap_or_default());
+            @let key = [("kind", measure.kind.as_str()), ("host", host), ("connection", connection), ("subject", &measure.subject)];
+            tr {
+                td { strong { (words(&measure.kind)) } div.mono { (measure.subject) } }
+                td { @if host.is_empty() { "via " (connection) } @else { (ui::host(host)) } }
+                td.nowrap {
+                    @match measure.left_ms {
+                        None => { "until released" }
+                        Some(_) if measure.is_host_away() => { "not known" }
+                        Some(left_ms) => { (ui::span(left_ms)) }
+                    }
+                }
+                td { (state(measure)) }
+                td { @for id in measure.run_ids() { (ui::run(id)) " " } }
+                td { a.button href=(link::with("active/release", &key)) { "Release…" } }
+            }
+        }
+    };
+    ui::table(&["What", "Where", "Time left", "State", "Runs", "Action"], rows)
+}
+
+fn words(kind: &str) -> &str {
+    match Kind::named(kind) {
+        Some(Kind::Isolation) => "Isolated host",
+        Some(Kind::Account) => "Disabled account",
+        Some(Kind::Process) => "Paused process",
+        Some(Kind::Service) => "Disabled service",
+        Some(Kind::Key) => "Removed SSH key",
+        Some(Kind::File) => "Quarantined file",
+        Some(Kind::Block) => "Blocked address",
+        None => kind,
+    }
+}
+
+/// What the agent says. Where none does, what the runs say.
+fn state(measure: &view::Measure) -> Markup {
+    match (measure.observed_text(), measure.asked_text()) {
+        ("in force", _) => ui::badge(Tone::Good, "in force"),
+        ("last seen", _) => ui::badge(Tone::Warn, "last seen in force"),
+        ("ABSENT", _) => ui::badge(Tone::Bad, "absent on the host"),
+        (_, "in doubt") => ui::badge(Tone::Warn, "in doubt"),
+        _ => ui::badge(Tone::Plain, "done, not observed"),
+    }
+}
+
+async fn read(console: &Console, params: &Params) -> Result<view::Active> {
+    let request = v1::ListActiveRequest {
+        host: params.text("host").to_owned(),
+        run_id: String::new(),
+        kinds: params
+            .has("kind")
+            .then(|| params.text("kind").to_owned())
+            .into_iter()
+            .collect(),
+    };
+    Ok(view::Active::new(
+        &console.client().call(Api::list_active, &request).await?,
+    ))
+}
+
+async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
+    let active = read(&console, &params).await?;
+    let rest = active
+        .measures
+        .get(params.number::<usize>("skip")?..)
+        .unwrap_or_default();
+    let shown = &rest[..rest.len().min(ui::ROWS as usize)];
+    let next = active.measures.len() - rest.len() + shown.len();
+    let is_narrowed = params.has("kind") || params.has("host");
+    let mut kinds = vec![("", "Any")];
+    kinds.extend(Kind::ALL.map(|kind| (kind.as_str(), words(kind.as_str()))));
+    let mut warnings = Vec::new();
+    if active.left_out > 0 {
+        warnings.push(format!(
+            "{} more are not listed: narrow the list",
+            active.left_out
+        ));
+    }
+    if active.forgotten_runs > 0 {
+        let runs = plural(active.forgotten_runs, "run");
+        warnings.push(format!(
+            "what {runs} did over connections is missing, because old tasks were dropped: see the audit"
+        ));
+    }
+    let body = html! {
+        (ui::warnings(&warnings))
+        (form::filter("active", "Show", html! {
+            (form::select("Kind", "kind", params.text("kind"), &kinds))
+            (form::text("Host", "host", params.text("host"), ""))
+        }))
+        @if !shown.is_empty() {
+            (table(shown))
+        } @else if is_narrowed || params.has("skip") {
+            div.card { (ui::empty("Nothing fits", html! { a href="active" { "Show all that is in force" } })) }
+        } @else {
+            div.card { (ui::empty("Nothing is in force", html! { "To isolate a host, open it in " a href="hosts" { "Hosts" } "." })) }
+        }
+        (ui::paging(
+            params.has("skip").then(|| params.link("active", "skip", "")),
+            (next < active.measures.len()).then(|| params.link("active", "skip", &next.to_string())),
+        ))
+    };
+    let mut command = vec!["cordon", "active"];
+    for (flag, name) in [("--kind", "kind"), ("--host", "host")] {
+        command.extend(
+            params
+                .has(name)
+                .then(|| [flag, params.text(name)])
+                .into_iter()
+                .flatten(),
+        );
+    }
+    Ok(Page::new(Section::InForce, "In force", ui::shell(command), body)
+        .actions(html! { a.button.danger href="stop" { "Emergency stop…" } })
+        .live())
+}
+
+/// The measure that the fields name, if it is still in force.
+async fn measure(console: &Console, params: &Params) -> Result<view::Measure> {
+    params.required("kind")?;
+    let subject = params.all("subject").next().unwrap_or_default();
+    let is_it = |measure: &view::Measure| {
+        measure.subject == subject
+            && measure.host.as_deref().unwrap_or_default() == params.text("host")
+            && measure.connection.as_deref().unwrap_or_default() == params.text("connection")
+    };
+    let found = read(console, params).await?.measures.into_iter().find(is_it);
+    found.ok_or_else(|| {
+        Error::not_found(
+            "this is no longer in force",
+            "it has ended, or somebody has released it",
+        )
+    })
+}
+
+/// The run that ends one measure. None: its name does not say enough, so only a rollback can end it.
+fn releasing(measure: &view::Measure, reason: &str) -> Result<Option<Proposal>> {
+    let (host, subject) = (measure.host.as_deref(), measure.subject.as_str());
+    let place = host.or(measure.connection.as_deref()).unwrap_or_default();
+    let title = match subject {
+        "" => format!("Release {place}"),
+        subject => format!("Release {subject} on {place}"),
+    };
+    let (action, fields) = match (Kind::named(&measure.kind), host) {
+        (Some(Kind::Isolation), Some(host)) => {
+            let mut job = Job::release()?;
+            job.set_input("hosts", json!([host]));
+            job.set_input("reason", reason.into());
+            let command = ui::shell(["cordon", "agent", "release", host, "--reason", reason]);
+            return Ok(Some(Proposal::of_job(title, command, &job)));
+        }
+        // The subject may have been cut.
+        _ if subject.chars().count() >= SUBJECT_CHARS_MAX => return Ok(None),
+        (Some(Kind::Isolation), None) => ("host.release", vec![("device", subject), ("reason", reason)]),
+        (Some(Kind::Account), _) => ("account.enable", vec![("user", subject)]),
+        (Some(Kind::Block), _) => ("net.unblock", vec![("address", subject)]),
+        (Some(Kind::Service), _) if !subject.contains(": ") => ("service.enable", vec![("unit", subject)]),
+        (Some(Kind::Key), _) => {
+            let (user, fingerprint) = subject.rsplit_once(' ').unwrap_or_default();
+            (
+                "ssh_key.restore",
+                vec![("user", user), ("fingerprint", fingerprint)],
+            )
+        }
+        _ => return Ok(None),
+    };
+    let connection = measure
+        .connection
+        .as_deref()
+        .map(|name| (catalogue::CONNECTION, name));
+    let fields: Vec<_> = fields.into_iter().chain(connection).collect();
+    let given: Map<_, _> = fields
+        .iter()
+        .map(|(key, value)| ((*key).to_owned(), Value::from(*value)))
+        .collect();
+    let mut job = Job::action(&format!("do-{action}"), parameters::action(action)?, given)?;
+    job.set_input("reason", reason.into());
+    if let Some(host) = host {
+        job.set_hosts(vec![host.to_owned()]);
+        job.wait_for_hosts(WAIT_MS_DEFAULT);
+    }
+    let words = ["cordon", "do", action]
+        .into_iter()
+        .chain(host)
+        .chain(["--reason", reason, "--"]);
+    let pairs = fields.iter().filter(|(key, _)| *key != "reason");
+    let command = ui::shell(
+        words
+            .map(str::to_owned)
+            .chain(pairs.map(|(key, value)| format!("{key}={value}"))),
+    );
+    Ok(Some(Proposal::of_job(title, command, &job)))
+}
+
+async fn ask_release(State(console): State<Console>, params: Params) -> Result<Page> {
+    let measure = measure(&console, &params).await?;
+    let direct = releasing(&measure, "WHY IT IS SAFE")?;
+    let body = html! {
+        div.card {
+            (ui::facts(&[
+                ("What", html! { (words(&measure.kind)) " " span.mono { (measure.subject) } }),
+                ("Host", html! { @if let Some(host) = &measure.host { (ui::host(host)) } }),
+                ("Connection", html! { @if let Some(connection) = &measure.connection { (connection) } }),
+                ("State", state(&measure)),
+            ]))
+        }
+        @if direct.is_some() {
+            (ui::card("Release only this", form::post("active/release", html! {
+                @for name in ["kind", "host", "connection"] { (form::hidden(name, params.text(name))) }
+                (form::hidden("subject", &measure.subject))
+                (form::field("Why", "At least 8 characters. The release ends the orders of all runs.", html! {
+                    input type="text" name="reason" required minlength="8" autocomplete="off";
+                }))
+                button.primary { "Show the plan" }
+            })))
+        }
+        (ui::card("Roll back a run that holds it", html! {
+            p { "A rollback undoes all that the run did, and shows that first." }
+            div.row {
+                @for id in measure.run_ids() {
+                    a.button href={ (link::run(id)) "/rollback" } { "Roll back run " (ui::run_name(id)) "…" }
+                }
+            }
+        }))
+    };
+    let first_run = measure.run_ids().first().copied().unwrap_or("RUN");
+    let command = direct.map_or_else(
+        || ui::shell(["cordon", "run", "rollback", first_run, "--reason", "WHY"]),
+        |proposal| proposal.command,
+    );
+    Ok(Page::new(Section::InForce, "Release", command, body))
+}
+
+async fn release(State(console): State<Console>, form: Params) -> Result<SeeOther> {
+    let proposal = releasing(&measure(&console, &form).await?, form.required("reason")?)?;
+    let proposal =
+        proposal.ok_or_else(|| Error::invalid("this cannot be released by itself", "roll its run back"))?;
+    start::show(&console, proposal).await
+}
+
+async fn ask_stop(State(console): State<Console>) -> Result<Page> {
+    let status = console.client().status().await?;
+    let runs = plural(status.runs_active, "active run");
+    let (command, body) = match status.stop {
+        None => (
+            "cordon stop --all --reason WHY",
+            form::post(
+                "stop",
+                html! {
+                    p { "This halts " (runs) ", interrupts their tasks, and starts nothing more. Nothing is undone." }
+                    (form::required("Why", "reason", "Everybody sees it."))
+                    button.danger { "Stop everything" }
+                },
+            ),
+        ),
+        Some(_) => (
+            "cordon stop --lift",
+            form::post(
+                "stop/lift",
+                html! {
+                    @if status.tasks_stopping > 0 {
+                        (ui::notice(Tone::Warn, html! {
+                            p {
+                                strong { "Not stopped yet: " (plural(status.tasks_stopping, "task")) ". " }
+                                "A host may be offline, or in an action that cannot be interrupted."
+                            }
+                        }))
+                    } @else {
+                        p { "No task is left to stop. One that was changing a host may be half done: its run says so." }
+                    }
+                    p { "Lifting the stop lets " a href="runs?show=active" { (runs) } " go on." }
+                    (form::text("Why it can go on", "reason", "", ""))
+                    button { "Lift the stop" }
+                },
+            ),
+        ),
+    };
+    Ok(Page::new(
+        Section::InForce,
+        "Emergency stop",
+        command,
+        html! { div.card { (body) } },
+    )
+    .live())
+}
+
+async fn stop(State(console): State<Console>, form: Params) -> Result<SeeOther> {
+    let request = v1::StopAllRequest {
+        reason: form.required("reason")?.to_owned(),
+        request_id: form::request_id(&form),
+    };
+    console.client().call(Api::stop_all, &request).await?;
+    Ok(SeeOther("stop".to_owned()))
+}
+
+async fn lift(State(console): State<Console>, form: Params) -> Result<SeeOther> {
+    let request = v1::LiftStopRequest {
+        reason: form.text("reason").to_owned(),
+        request_id: form::request_id(&form),
+    };
+    console.client().call(Api::lift_stop, &request).await?;
+    Ok(SeeOther("active".to_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn command(kind: &str, host: &str, connection: &str, subject: &str) -> Option<String> {
+        let measure = v1::ActiveMeasure {
+            kind: kind.into(),
+            host: host.into(),
+            connection: connection.into(),
+            subject: subject.into(),
+            ..v1::ActiveMeasure::default()
+        };
+        let proposal = releasing(&view::Measure::new(&measure, 0), "cleaned-up").unwrap()?;
+        playbook::compile(&proposal.playbook_yaml).unwrap_or_else(|problems| panic!("{problems}"));
+        Some(proposal.command.replace(" --reason cleaned-up", ""))
+    }
+
+    #[test]
+    fn release_is_the_inverse_where_the_name_says_enough() {
+        let key = format!("SHA256:{}", "A".repeat(43));
+        let restore = format!("do ssh_key.restore a -- user=bo fingerprint={key}");
+        for (kind, host, connection, subject, expected) in [
+            ("isolation", "a", "", "", "agent release a"),
+            (
+                "isolation",
+                "",
+                "edr",
+                "d1",
+                "do host.release -- device=d1 connection=edr",
+            ),
+            ("account", "a", "", "bo", "do account.enable a -- user=bo"),
+            (
+                "account",
+                "",
+                "idp",
+                "bo",
+                "do account.enable -- user=bo connection=idp",
+            ),
+            (
+                "block",
+                "a",
+                "",
+                "203.0.113.9",
+                "do net.unblock a -- address=203.0.113.9",
+            ),
+            (
+                "service",
+                "a",
+                "",
+                "x.service",
+                "do service.enable a -- unit=x.service",
+            ),
+            ("key", "a", "", &format!("bo {key}"), &restore),
+        ] {
+            assert_eq!(
+                command(kind, host, connection, subject),
+                Some(format!("cordon {expected}"))
+            );
+        }
+        for (kind, subject) in [
+            ("file", "/tmp/x"),
+            ("process", "7"),
+            ("service", "/etc/crontab: x"),
+        ] {
+            assert_eq!(command(kind, "a", "", subject), None);
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! The form that answers a request. It signs with the same code as the command.
+
+use axum::extract::{Path, State};
+use certs::Identity;
+use client::{
+    Api,
+    approvals::{self, signing},
+    view,
+    words::plural,
+};
+use maud::{Markup, html};
+use proto::v1::{AnswerApprovalRequest, WithdrawApprovalRequest};
+use serde_json::{Map, Value};
+
+use crate::{
+    error::Result,
+    link,
+    page::SeeOther,
+    pages::approvals::is_for,
+    params::Params,
+    state::Console,
+    ui::{self, Tone, form},
+};
+
+/// `digest` is that of the request's tasks; empty if no host demands a signature.
+pub fn card(approval: &view::Approval, identity: &Identity, digest: &str) -> Result<Markup> {
+    let me = identity.spiffe().id();
+    let to_sign = signing::prepare(approval, identity, None)?;
+    let (is_mine, is_own) = (
+        is_for(approval, me),
+        approval.requester == me && approval.kind != "review",
+    );
+    let (verdict, yes, no) = match approval.kind.as_str() {
+        "question" => ("answer", "Answer", "Deny"),
+        "review" => ("approve", "Accept", "Object"),
+        _ if to_sign.is_some() => ("approve", "Sign and approve", "Deny"),
+        _ => ("approve", "Approve", "Deny"),
+    };
+    let fields = html! {
+        (form::hidden("binding", &approval.binding))
+        (form::hidden("digest", digest))
+        @if is_mine {
+            @for field in &approval.form { (control(field)) }
+            @if let Some(statement) = &to_sign {
+                p { "Its hosts demand " (plural(approval.signatures, "signature")) "." }
+                pre tabindex="0" { (statement.in_words()) }
+            } @else if !digest.is_empty() {
+                (ui::notice(Tone::Warn, html! { p { "Its hosts demand signatures, and your certificate cannot sign." } }))
+            }
+            @if approval.kind == "review" { p { "It is done already. Neither answer undoes it." } }
+        }
+        // A text area, because Enter in a line would send the form with its first button.
+        (form::field("Your reason", "", html! { textarea name="reason" rows="2" required {} }))
+        div.actions {
+            @if is_mine {
+                button.primary name="verdict" value=(verdict) { (yes) }
+                button name="verdict" value="deny" { (no) }
+            }
+            @if is_own { button name="verdict" value="withdraw" { "Withdraw my request" } }
+        }
+    };
+    let has_answered = approval.answers.iter().any(|answer| answer.operator_id == me);
+    let body = html! {
+        @if has_answered {
+            p { "You have answered. " (approval.missing) " more must answer." }
+        } @else if !is_mine {
+            p { "You, " (me) ", may not answer this request." }
+        }
+        @if is_mine || is_own { (form::post(&link::approval(approval.id), fields)) }
+    };
+    Ok(ui::card("Your answer", body))
+}
+
+fn control(field: &view::FormField) -> Markup {
+    let name = format!("field.{}", field.name);
+    let default = match field.default.text.as_str() {
+        "" => "must be given".to_owned(),
+        default => format!("{} if left empty", values::shorten(default, 200)),
+    };
+    match field.r#type.as_str() {
+        "bool" => form::select(
+            &field.name,
+            &name,
+            "",
+            &[("", &default), ("true", "true"), ("false", "false")],
+        ),
+        kind if kind.starts_with("list<") => {
+            form::area(&field.name, &name, "", &format!("{kind}, one a line; {default}"))
+        }
+        kind => form::text(&field.name, &name, "", &format!("{kind}; {default}")),
+    }
+}
+
+pub async fn send(State(console): State<Console>, Path(id): Path<u64>, form: Params) -> Result<SeeOther> {
+    let mut client = console.client();
+    let (verdict, reason) = (form.required("verdict")?, form.required("reason")?.to_owned());
+    let (request_id, next) = (form::request_id(&form), SeeOther(link::approval(id)));
+    if verdict == "withdraw" {
+        let request = WithdrawApprovalRequest {
+            id,
+            reason,
+            request_id,
+        };
+        client.call(Api::withdraw_approval, &request).await?;
+        return Ok(next);
+    }
+    let mut request = AnswerApprovalRequest {
+        id,
+        binding: form.required("binding")?.to_owned(),
+        verdict: verdict.to_owned(),
+        reason,
+        request_id,
+        ..AnswerApprovalRequest::default()
+    };
+    let asked = approvals::get(&mut client, id, 0).await?;
+    match verdict {
+        "answer" => request.output_json = filled_in(&asked, &form)?.to_string(),
+        // The key signs only tasks with the digest of those that the page showed. A page without one signs nothing.
+        "approve" if asked.signatures > 0 && asked.status == "waiting" => {
+            let whole = approvals::whole(&mut client, id).await?;
+            let statement = signing::prepare(&whole, client.identity(), Some(form.text("digest")))?;
+            request.signature = statement.map(signing::Unsigned::sign).transpose()?;
+        }
+        _ => {}
+    }
+    client.call(Api::answer_approval, &request).await?;
+    Ok(next)
+}
+
+fn filled_in(asked: &view::Approval, form: &Params) -> Result<Value> {
+    let mut fields = Map::new();
+    for field in &asked.form {
+        let text = form.text(&format!("field.{}", field.name));
+        let values: Vec<&str> = match field.r#type.starts_with("list<") {
+            true => text.lines().map(str::trim).collect(),
+            false => vec![text],
+        };
+        for value in values.into_iter().filter(|value| !value.is_empty()) {
+            approvals::form::set(&mut fields, &field.name, &field.r#type, value)?;
+        }
+    }
+    Ok(Value::Object(fields))
+}

@@ -1,0 +1,123 @@
+//! Why a run asks, and what it has found so far.
+
+use client::{Api, Client, ErrorKind, view, words::size};
+use maud::{Markup, html};
+use proto::v1;
+use serde_json::Value;
+
+use crate::{
+    error::{Error, Result},
+    link,
+    ui::{self, graph},
+};
+
+/// The most steps, files and fields that are listed.
+const LISTED_MAX: usize = 20;
+
+#[derive(Default)]
+pub struct Grounds {
+    pub markup: Markup,
+    /// The size of the run's target sets.
+    pub hosts: usize,
+}
+
+pub async fn read(client: &mut Client, approval: &view::Approval) -> Result<Grounds> {
+    if approval.run_id.is_empty() {
+        return Ok(Grounds::default());
+    }
+    let id = approval.run_id.clone();
+    let run = match client.call(Api::get_run, &v1::GetRunRequest { id }).await {
+        Ok(run) => run,
+        Err(error) if error.kind == ErrorKind::Unavailable => return Err(error.into()),
+        // The request can be read although its run was pruned, or reaches beyond the person's scope.
+        Err(error) => {
+            let markup = Error(error).notice();
+            return Ok(Grounds { markup, hosts: 0 });
+        }
+    };
+    let request = v1::ListEvidenceRequest {
+        run_id: run.id.clone(),
+        ..v1::ListEvidenceRequest::default()
+    };
+    let evidence = client.call(Api::list_evidence, &request).await.map_err(Error);
+    let found = html! {
+        (steps(&run))
+        @match &evidence {
+            Ok(evidence) => { (files(&run.id, evidence)) }
+            Err(error) => { (error.notice()) }
+        }
+    };
+    Ok(Grounds {
+        markup: html! { (ui::card("Why", cause(&run))) (ui::card("The evidence so far", found)) },
+        hosts: run.targets.iter().map(|set| set.agent_ids.len()).sum(),
+    })
+}
+
+fn cause(run: &v1::Run) -> Markup {
+    let inputs = view::Json::new(&run.inputs_json).value();
+    let inputs = inputs.as_object().into_iter().flatten();
+    let mut facts = vec![(
+        "Started by",
+        html! { (run.requester) ", " (ui::time(run.created_at_ms)) },
+    )];
+    let given = inputs.filter(|(_, value)| !value.as_array().is_some_and(Vec::is_empty));
+    facts.extend(
+        given
+            .take(LISTED_MAX)
+            .map(|(name, value)| (name.as_str(), html! { (ui::value(value, 300)) })),
+    );
+    html! {
+        (ui::facts(&facts))
+        @for json in [&run.event_json, &run.group_json] {
+            @if !json.is_empty() { (ui::folded("The alert that started the run", ui::json(json))) }
+        }
+    }
+}
+
+/// The last steps that have done something.
+fn steps(run: &v1::Run) -> Markup {
+    let is_done = |step: &&v1::Step| matches!(step.status.as_str(), "succeeded" | "failed" | "unknown");
+    let done: Vec<_> = run.steps.iter().filter(is_done).collect();
+    let rows = html! {
+        @for step in &done[done.len().saturating_sub(LISTED_MAX)..] {
+            tr {
+                td.nowrap { a href=(link::step(&run.id, &step.name)) { strong { (step.name) } } }
+                td { (ui::status(&step.status)) }
+                td.wide {
+                    @for (at, (status, count)) in graph::counts(&step.tasks.unwrap_or_default()).enumerate() {
+                        @if at > 0 { ", " } @else { (step.action) ": " } (count) " " (status)
+                    }
+                    @if let Value::Object(output) = view::Json::new(&step.output_json).value() {
+                        @for (name, value) in output.iter().take(6) {
+                            div { span.muted { (name) ": " } (ui::value(value, 160)) }
+                        }
+                    }
+                }
+            }
+        }
+    };
+    match done.is_empty() {
+        true => html! { p.muted { "No step has ended yet." } },
+        false => ui::table(&["Step", "Status", "Result"], rows),
+    }
+}
+
+fn files(run_id: &str, evidence: &v1::ListEvidenceReply) -> Markup {
+    let rows = html! {
+        @for record in evidence.records.iter().take(LISTED_MAX) {
+            tr {
+                td.wide { a.mono href=(link::evidence(&record.sha256)) { (values::shorten(&record.path, 160).as_ref()) } }
+                td { (ui::host(&record.agent_id)) }
+                td.nowrap { (size(record.size_bytes)) }
+            }
+        }
+    };
+    html! {
+        @if evidence.records.is_empty() { p.muted { "The run has collected no files." } } @else {
+            (ui::table(&["File", "Host", "Size"], rows))
+        }
+        @if evidence.records.len() > LISTED_MAX {
+            p { a href=(link::with("evidence", &[("run", run_id)])) { "All files of the run" } }
+        }
+    }
+}

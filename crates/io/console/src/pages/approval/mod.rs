@@ -1,0 +1,197 @@
+//! One request to people: who wants what, where and why, and the answer.
+//!
+//! An answer names the request as the person first saw it. The live page never swaps in another one: if the request
+//! changes, the form goes away until the person has opened the page again.
+
+mod answer;
+mod grounds;
+
+use axum::{
+    Router,
+    extract::{Path, State},
+    routing::get,
+};
+use client::{
+    approvals::{self, signing, words},
+    view,
+};
+use maud::{Markup, html};
+
+use crate::{
+    error::Result,
+    link,
+    page::{Page, Section},
+    params::Params,
+    state::Console,
+    ui::{self, Tone},
+};
+
+/// A request about more hosts is too costly to read again and again.
+const LIVE_HOSTS_MAX: usize = 1_000;
+
+pub fn routes() -> Router<Console> {
+    Router::new().route("/approvals/{id}", get(show).post(answer::send))
+}
+
+async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Params) -> Result<Page> {
+    let mut client = console.client();
+    let from_item = params.number("from")?;
+    let mut approval = approvals::get(&mut client, id, from_item).await?;
+    let is_waiting = approval.status == "waiting";
+    if is_waiting && approval.signatures > 0 {
+        approval = approvals::whole(&mut client, id).await?;
+    }
+    let grounds = grounds::read(&mut client, &approval).await?;
+    let identity = client.identity();
+    let me = identity.spiffe().id();
+    let digest = signing::digest(&approval, identity).unwrap_or_default();
+    let seen = format!("{}{digest}", approval.binding);
+    let has_changed = is_waiting && params.has("seen") && params.text("seen") != seen;
+    let has_approved = approval
+        .answers
+        .iter()
+        .any(|answer| answer.yes && answer.operator_id == me);
+    let body = html! {
+        @if !approval.sentence.is_empty() { p.lead { (ui::sentence(&approval.sentence)) } }
+        @if has_approved { (ui::warnings(&signing::shortfalls(&approval, identity))) }
+        div.columns {
+            (ui::card("Request", facts(&approval)))
+            @if has_changed {
+                (ui::notice(Tone::Warn, html! {
+                    p { strong { "This request has changed since you opened it." } }
+                    p { a href=(link::approval(id)) { "Read it again" } " before you answer." }
+                }))
+            } @else if is_waiting {
+                (answer::card(&approval, identity, &digest)?)
+            }
+        }
+        (subject(&approval, from_item))
+        (answers(&approval))
+        (grounds.markup)
+    };
+    let command = format!("cordon approval show {id}");
+    let page = Page::new(Section::Approvals, format!("Approval {id}"), command, body)
+        .state(super::approvals::state(&approval, me));
+    let is_live =
+        is_waiting && !has_changed && grounds.hosts.max(approval.tasks_total as usize) <= LIVE_HOSTS_MAX;
+    Ok(match is_live {
+        true => page.live_at(params.link(&link::approval(id), "seen", &seen)),
+        false => page,
+    })
+}
+
+fn facts(approval: &view::Approval) -> Markup {
+    let mut who = Vec::new();
+    if approval.status == "waiting" {
+        words::who_must_answer(approval, &mut |line| who.push(line));
+    }
+    let left = words::left(approval);
+    ui::facts(&[
+        (
+            "Asked by",
+            html! { (approval.requester) ", " (ui::ago(approval.created_at_ms)) },
+        ),
+        (
+            "Wants",
+            html! {
+                @if !approval.action.is_empty() { strong { (approval.action) } " " (ui::status(&approval.impact)) }
+            },
+        ),
+        (
+            "Run",
+            html! {
+                @if !approval.run_id.is_empty() { a href=(link::run(&approval.run_id)) { (approval.playbook) " v" (approval.version) } }
+                @if !approval.step.is_empty() { ", step " (approval.step) }
+            },
+        ),
+        (
+            "Time left",
+            html! {
+                @if !left.is_empty() { strong { (left) } (words::paused(approval)) ", then " (words::on_expiry(approval)) }
+            },
+        ),
+        ("Ended", ui::time(approval.ended_at_ms)),
+        ("Who answers", html! { (who.join(" ")) }),
+        (
+            "Who still can",
+            html! { @if approval.status == "waiting" { (client::words::named(&approval.can_answer)) } },
+        ),
+        ("Note", html! { (approval.note) }),
+    ])
+}
+
+/// What is asked: the tasks of a gate, or the text of a question or a change.
+fn subject(approval: &view::Approval, from_item: u32) -> Markup {
+    if approval.kind != "gate" {
+        let body = html! {
+            p.lines { (approval.text) }
+            // Approvers must see all of it, however long it is.
+            @if !approval.document_text.is_empty() { pre tabindex="0" { (approval.document_text) } }
+            @if !approval.output.text.is_empty() { (ui::json(&approval.output.text)) }
+        };
+        return ui::card(
+            if approval.kind == "question" {
+                "Question"
+            } else {
+                "Change"
+            },
+            body,
+        );
+    }
+    let tasks = &approval.tasks[approval.tasks.partition_point(|task| task.item < from_item)..];
+    let shown = &tasks[..tasks.len().min(ui::ROWS as usize)];
+    let rows = html! {
+        @for (at, task) in shown.iter().enumerate() {
+            tr {
+                td.nowrap {
+                    @if task.agent_id.is_empty() { "the coordinator" } @else {
+                        (ui::host(&task.agent_id)) @if !task.online { " " (ui::status("offline")) }
+                    }
+                }
+                td { (ui::labels(&task.labels)) }
+                td.wide {
+                    @if !task.item_value.text.is_empty() { div.mono { span.muted { "for " } (task.item_value.text) } }
+                    @if at > 0 && shown[at - 1].parameters == task.parameters {
+                        span.muted { "the same" }
+                    } @else {
+                        @let parameters = task.parameters.value();
+                        @for (name, value) in parameters.as_object().into_iter().flatten() {
+                            div.mono { span.muted { (name) ": " } (value.to_string()) }
+                        }
+                    }
+                }
+            }
+        }
+    };
+    // A coordinator sends fewer tasks than a page holds if their parameters are long.
+    let may_go_on =
+        tasks.len() > shown.len() || (from_item == 0 && tasks.len() < approval.tasks_total as usize);
+    let is_cut = shown.iter().map(|task| task.parameters.text.len()).sum::<usize>() > 256 << 10;
+    let next = shown
+        .last()
+        .filter(|_| may_go_on || is_cut)
+        .map(|task| task.item + 1);
+    let page = |from: u32| format!("{}?from={from}", link::approval(approval.id));
+    let body = html! {
+        (ui::table(&["On", "Labels", "With"], rows))
+        (ui::paging((from_item > 0).then(|| page(0)), next.map(page)))
+    };
+    ui::card(
+        &format!("What it covers: {}", words::describe_subject(approval)),
+        body,
+    )
+}
+
+fn answers(approval: &view::Approval) -> Markup {
+    let rows = html! {
+        @for answer in &approval.answers {
+            tr {
+                td { strong { (answer.operator_id) } " " span.muted { (answer.role) } }
+                td { (ui::badge(if answer.yes { Tone::Good } else { Tone::Bad }, words::verb(approval, answer))) }
+                td.wide.lines { (answer.reason) }
+                td { (ui::time(answer.at_ms)) }
+            }
+        }
+    };
+    html! { @if !approval.answers.is_empty() { (ui::card("Answers", ui::table(&["Who", "Answer", "Reason", "When"], rows))) } }
+}

@@ -1,0 +1,151 @@
+//! The first page: what waits for me, open incidents, active runs, what is in force, and the cluster's health.
+
+use axum::{Router, extract::State, routing::get};
+use client::{
+    Api,
+    health::{self, Health},
+    view,
+};
+use maud::{Markup, html};
+use proto::v1;
+
+use super::{active, approvals, runs};
+use crate::{
+    error::Result,
+    link,
+    page::{Page, Section},
+    state::Console,
+    ui::{self, Tone},
+};
+
+/// The most rows of each list.
+const ROWS: usize = 6;
+/// The most requests and incidents that are counted.
+const COUNTED_MAX: u32 = 200;
+
+pub fn routes() -> Router<Console> {
+    Router::new().route("/", get(show))
+}
+
+async fn show(State(console): State<Console>) -> Result<Page> {
+    let mut client = console.client();
+    let request = v1::ListApprovalsRequest {
+        limit: COUNTED_MAX,
+        ..v1::ListApprovalsRequest::default()
+    };
+    let waiting = client.call(Api::list_approvals, &request).await?;
+    let request = v1::ListIncidentsRequest {
+        limit: COUNTED_MAX,
+        ..v1::ListIncidentsRequest::default()
+    };
+    let incidents = client.call(Api::list_incidents, &request).await?;
+    let request = v1::ListRunsRequest {
+        limit: ROWS as u32,
+        active_only: true,
+        ..v1::ListRunsRequest::default()
+    };
+    let running = client.call(Api::list_runs, &request).await?.runs;
+    let in_force = view::Active::new(
+        &client
+            .call(Api::list_active, &v1::ListActiveRequest::default())
+            .await?,
+    );
+    let health = health::check(&mut client).await?;
+
+    let (status, me) = (&health.status, client.identity().spiffe().id());
+    let all = waiting.approvals.iter().map(view::Approval::new);
+    let (mine, others): (Vec<_>, Vec<_>) = all.partition(|approval| approvals::is_for(approval, me));
+    let count = |count: usize, has_more: bool| format!("{count}{}", if has_more { "+" } else { "" });
+    let tone = |tone, is_on: bool| if is_on { tone } else { Tone::Plain };
+    let measures = in_force.measures.len() + in_force.left_out as usize;
+    let online = format!("{} of {}", status.agents_online, status.agents_total);
+    let more = |address: &str, words: &str| html! { a href=(address) { (words) } };
+    let body = html! {
+        div.figures {
+            (ui::figure(tone(Tone::Warn, !mine.is_empty()), count(mine.len(), waiting.next_before_id > 0), "waiting for you", "approvals"))
+            (ui::figure(Tone::Plain, count(incidents.incidents.len(), incidents.more), "open incidents", "incidents"))
+            (ui::figure(Tone::Plain, status.runs_active, "active runs", "runs?show=active"))
+            (ui::figure(Tone::Plain, measures, "in force", "active"))
+            (ui::figure(tone(Tone::Warn, status.agents_online < status.agents_total), online, "hosts online", "hosts"))
+        }
+        @if status.agents_total == 0 {
+            div.card {
+                (ui::empty("No host has joined yet", ui::prose("`cordon enroll-token create` prints what to run on a host.")))
+            }
+        }
+        (ui::card_with("Waiting for you", more("approvals", "All approvals"), html! {
+            @if mine.is_empty() {
+                p.muted {
+                    "Nothing waits for you."
+                    @if !others.is_empty() { " Waiting for others: " (others.len()) "." }
+                }
+            } @else {
+                (approvals::table(first(&mine), me))
+            }
+        }))
+        (ui::card_with("Open incidents", more("incidents", "All incidents"), open_incidents(first(&incidents.incidents))))
+        (ui::card_with("Active runs", more("runs", "All runs"), html! {
+            @if running.is_empty() {
+                p.muted { "Nothing runs. Start a " a href="playbooks" { "playbook" } ", or " a href="ask" { "ask the fleet" } "." }
+            } @else {
+                (runs::table(&running))
+            }
+        }))
+        (ui::card_with("In force", more("active", "All that is in force"), html! {
+            @if measures == 0 {
+                p.muted { "No host is isolated, and nothing is blocked or disabled." }
+            } @else {
+                (active::table(first(&in_force.measures)))
+            }
+        }))
+        (ui::card_with("Health", more("cluster", "The cluster"), problems(&health)))
+    };
+    Ok(Page::new(Section::Home, "Home", "cordon status", body).live())
+}
+
+fn first<T>(all: &[T]) -> &[T] {
+    &all[..all.len().min(ROWS)]
+}
+
+fn open_incidents(incidents: &[v1::IncidentSummary]) -> Markup {
+    let rows = html! {
+        @for incident in incidents {
+            tr {
+                td.wide { a href=(link::incident(&incident.id)) { strong { (incident.title) } } div.muted { (incident.id) } }
+                td { (ui::status(&incident.severity)) }
+                td { (incident.owner.as_deref().unwrap_or("nobody")) }
+                td { (incident.open_tasks) }
+                td { (ui::ago(incident.opened_at_ms)) }
+            }
+        }
+    };
+    match incidents.is_empty() {
+        true => {
+            html! { p.muted { "None is open. Playbooks open them, and " a href="incidents" { "so can you" } "." } }
+        }
+        false => ui::table(&["Incident", "Severity", "Owner", "Open tasks", "Opened"], rows),
+    }
+}
+
+fn problems(Health { status, unready, .. }: &Health) -> Markup {
+    let mut problems = status.problems.clone();
+    problems.extend(
+        unready
+            .iter()
+            .map(|one| format!("the playbook {} is not ready: {}", one.name, one.lacks.join("; "))),
+    );
+    problems.extend(status.team_warnings.iter().cloned());
+    if status.roles_off {
+        problems.push(
+            "roles are off, so every operator may do everything: `cordon user grant` turns them on"
+                .to_owned(),
+        );
+    }
+    html! {
+        @if problems.is_empty() {
+            p { (ui::status("healthy")) " " (status.leader_id) " leads, and no member reports a problem." }
+        } @else {
+            (ui::warnings(&problems))
+        }
+    }
+}

@@ -1,0 +1,221 @@
+//! A playbook's steps from left to right, and the progress of a step's tasks.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+use playbook::{
+    graph::layout::layout,
+    manifest::{Kind, Manifest, NeedState, Step},
+};
+use proto::v1;
+
+use super::Tone;
+use crate::link;
+
+/// A larger graph cannot be read.
+const STEPS_MAX: u16 = 120;
+/// The size of a step, in pixels, and the characters that fit into one of its lines.
+const WIDTH: f64 = 164.0;
+const HEIGHT: f64 = 50.0;
+const CHARS_MAX: usize = 21;
+const MARGIN: f64 = 4.0;
+
+/// With a run, each step shows its state, and is a link.
+pub fn draw(manifest: &Manifest, run: Option<&v1::Run>) -> Markup {
+    if manifest.step_count() > STEPS_MAX {
+        return html! { p.muted { "A playbook of more than " (STEPS_MAX) " steps is not drawn." } };
+    }
+    let steps: Vec<&Step> = manifest.steps.iter().chain(&manifest.finally).collect();
+    let needs = needs(manifest);
+    let edges: Vec<_> = needs.iter().map(|&(from, to, _)| (from, to)).collect();
+    // The layout goes from top to bottom, so the axes change places.
+    let laid = layout(&vec![(HEIGHT - 12.0, WIDTH - 16.0); steps.len()], &edges);
+    let (width, height) = (
+        laid.height + 16.0 + 2.0 * MARGIN,
+        laid.width + 12.0 + 2.0 * MARGIN,
+    );
+    let picture = html! {
+        svg width=(width.ceil()) height=(height.ceil())
+            viewBox=(format!("{} {} {width:.0} {height:.0}", -8.0 - MARGIN, -6.0 - MARGIN)) {
+            @for (points, (_, _, state)) in laid.edges.iter().zip(&needs) {
+                path.done[*state == NeedState::Done].failed[*state == NeedState::Failed] d=(path(points)) {}
+            }
+            @for (at, (step, (y, x))) in steps.iter().zip(&laid.nodes).enumerate() {
+                g transform=(format!("translate({:.0} {:.0})", x - WIDTH / 2.0, y - HEIGHT / 2.0)) {
+                    @match run.and_then(|run| Some((run, run.steps.get(at)?))) {
+                        Some((run, state)) => {
+                            a class=(Tone::of(word(state)).class()) href=(link::step(&run.id, &step.name)) {
+                                (node(step, &progress_words(state)))
+                            }
+                        }
+                        None => { g.plain { (node(step, does(step))) } }
+                    }
+                }
+            }
+        }
+    };
+    html! {
+        div.graph {
+            div.scroll tabindex="0" { (picture) }
+            div.row.muted {
+                label.check { input type="checkbox"; span { "Fit to the page" } }
+                @if needs.iter().any(|need| need.2 != NeedState::Succeeded) {
+                    span { "Dashed: after any end of the step before. Dotted and red: after its failure." }
+                }
+            }
+        }
+    }
+}
+
+/// A step's status. One whose open tasks all wait for people is `gated`.
+pub fn word(step: &v1::Step) -> &str {
+    let counts = step.tasks.unwrap_or_default();
+    match step.status.as_str() {
+        "running" if step.kind == "ask" || counts.gated > 0 && counts.running == 0 => "gated",
+        status => status,
+    }
+}
+
+/// The statuses that these tasks have, each with its number.
+pub fn counts(counts: &v1::TaskCounts) -> impl Iterator<Item = (&'static str, u32)> + use<> {
+    let all = [
+        ("succeeded", counts.succeeded),
+        ("failed", counts.failed),
+        ("expired", counts.expired),
+        ("unknown", counts.unknown),
+        ("cancelled", counts.cancelled),
+        ("skipped", counts.skipped),
+        ("running", counts.running),
+        ("gated", counts.gated),
+        ("waiting", counts.waiting),
+    ];
+    all.into_iter().filter(|(_, count)| *count > 0)
+}
+
+/// A bar with a part for each status. The numbers must stand beside it.
+pub fn bar(tasks: &v1::TaskCounts) -> Markup {
+    // One failure among thousands must still be seen.
+    let length = |count: u32| count.max(tasks.total / 40);
+    let (mut parts, mut end) = (Vec::new(), 0);
+    for (status, count) in counts(tasks) {
+        parts.push((Tone::of(status), end, length(count)));
+        end += length(count);
+    }
+    html! {
+        svg.bar viewBox={ "0 0 " (end.max(1)) " 1" } preserveAspectRatio="none" aria-hidden="true" {
+            @for (tone, x, width) in parts { rect class=(tone.class()) x=(x) width=(width) height="1" {} }
+        }
+    }
+}
+
+fn node(step: &Step, second_line: &str) -> Markup {
+    html! {
+        title { (step.name) ": " (does(step)) }
+        rect width=(WIDTH) height=(HEIGHT) rx="8" {}
+        text.name x="12" y="21" { (values::shorten(&step.name, CHARS_MAX - 3).as_ref()) }
+        text x="12" y="38" { (values::shorten(second_line, CHARS_MAX + 3).as_ref()) }
+    }
+}
+
+fn does(step: &Step) -> &str {
+    match &step.kind {
+        Kind::Do { action, .. } => action,
+        Kind::Playbook { name, .. } => name,
+        other => other.name(),
+    }
+}
+
+fn progress_words(step: &v1::Step) -> String {
+    let tasks = step.tasks.unwrap_or_default();
+    let open = tasks.waiting + tasks.gated + tasks.running;
+    let bad = tasks.failed + tasks.expired + tasks.unknown;
+    let status = super::words(word(step));
+    match word(step) {
+        "running" if tasks.total > 1 => format!("{status}, {}/{}", tasks.total - open, tasks.total),
+        "succeeded" if bad > 0 => format!("{status}, {bad} did not"),
+        _ => status,
+    }
+}
+
+/// The edges to draw: from, to, and what is needed. A need that a longer way implies is left out.
+fn needs(manifest: &Manifest) -> Vec<(usize, usize, NeedState)> {
+    let direct = |step: usize| manifest.steps[step].needs.iter();
+    let before = |step: usize| {
+        let (mut seen, mut next) = (BTreeSet::new(), vec![step]);
+        while let Some(step) = next.pop() {
+            let needed = direct(step).map(|need| usize::from(need.step));
+            next.extend(needed.filter(|needed| seen.insert(*needed)));
+        }
+        seen
+    };
+    let count = manifest.steps.len();
+    let before: Vec<_> = (0..count).map(before).collect();
+    let mut edges = Vec::new();
+    for to in 0..count {
+        for need in direct(to) {
+            let from = usize::from(need.step);
+            let is_implied = direct(to).any(|other| before[usize::from(other.step)].contains(&from));
+            if !is_implied || need.state == NeedState::Failed {
+                edges.push((from, to, need.state));
+            }
+        }
+    }
+    // `finally` follows everything, one step after another.
+    let mut last: Vec<_> = (0..count)
+        .filter(|step| !before.iter().any(|all| all.contains(step)))
+        .collect();
+    for to in count..count + manifest.finally.len() {
+        edges.extend(last.iter().map(|from| (*from, to, NeedState::Done)));
+        last = vec![to];
+    }
+    edges
+}
+
+/// An edge bends between two layers, and goes straight through a layer.
+fn path(points: &[(f64, f64)]) -> String {
+    let part = |(at, &(y, x)): (usize, &(f64, f64))| match at {
+        0 => format!("M{x:.0} {y:.0}"),
+        _ if at % 2 == 1 => {
+            let (from_y, from_x) = points[at - 1];
+            let middle = (from_x + x) / 2.0;
+            format!("C{middle:.0} {from_y:.0} {middle:.0} {y:.0} {x:.0} {y:.0}")
+        }
+        _ => format!("L{x:.0} {y:.0}"),
+    };
+    points.iter().enumerate().map(part).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn graph_leaves_out_implied_needs_and_ends_in_finally() {
+        let text = "
+playbook: p
+version: 1
+targets: {all: {select: 'true'}}
+steps:
+  a: {do: host.info, targets: all}
+  b: {needs: [a], do: host.info, targets: all}
+  c: {needs: [a, b], do: host.info, targets: all}
+  d: {needs: [a.failed], do: host.info, targets: all}
+finally:
+  e: {do: host.info, targets: all}
+";
+        let manifest = playbook::compile(text).unwrap().manifest;
+        let edges: Vec<_> = needs(&manifest).iter().map(|edge| (edge.0, edge.1)).collect();
+        assert_eq!(edges, [(0, 1), (1, 2), (0, 3), (2, 4), (3, 4)]);
+    }
+
+    #[test]
+    fn bar_shows_one_failure_among_thousands() {
+        let tasks = v1::TaskCounts {
+            total: 10_000,
+            succeeded: 9_999,
+            failed: 1,
+            ..v1::TaskCounts::default()
+        };
+        assert!(bar(&tasks).0.contains(r#"class="bad" x="9999" width="250""#));
+    }
+}
