@@ -128,6 +128,20 @@ impl From<client::Error> for CliError {
     }
 }
 
+impl From<adhoc::export::Error> for CliError {
+    fn from(error: adhoc::export::Error) -> CliError {
+        use adhoc::export::Error;
+        match error {
+            Error::Call(error) => error.into(),
+            Error::Exists(_) => {
+                CliError::new(exit_codes::REFUSED, error.to_string()).with_hint("name another file with --to")
+            }
+            Error::File { verb, path, source } => CliError::file(verb, &path, &source),
+            Error::Failed(what) => CliError::new(exit_codes::FAILED, what),
+        }
+    }
+}
+
 impl From<ContextError> for CliError {
     fn from(error: ContextError) -> CliError {
         let invalid = CliError::invalid(error.to_string());

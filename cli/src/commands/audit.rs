@@ -1,6 +1,6 @@
 //! `audit list`.
 
-use client::{Api, Client, view};
+use client::{Client, audit, view};
 use proto::v1::{ListAuditReply, ListAuditRequest};
 
 use crate::{
@@ -11,8 +11,6 @@ use crate::{
     output::{Format, Output, column, moment, print_stderr},
 };
 
-/// Records per page.
-const PAGE: u32 = 500;
 /// Hosts that a row names; `-o json` has more.
 const HOSTS_SHOWN: usize = 3;
 
@@ -49,8 +47,8 @@ pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8>
             ..filter.clone()
         };
         let more = match newest {
-            true => newest_of(client, limit, &filter).await?,
-            false => records_after(client, after.unwrap_or(0), limit, &filter).await?,
+            true => audit::newest(client, limit, &filter).await?,
+            false => audit::records_after(client, after.unwrap_or(0), limit, &filter).await?,
         };
         found = merge(found, more, limit as usize, newest);
     }
@@ -111,62 +109,7 @@ fn merge(before: ListAuditReply, mut all: ListAuditReply, limit: usize, newest: 
     all
 }
 
-/// Fetches up to `limit` records that match the filter, oldest first, as one page.
-pub(crate) async fn records_after(
-    client: &mut Client,
-    mut after: u64,
-    limit: u32,
-    filter: &ListAuditRequest,
-) -> Result<ListAuditReply> {
-    let mut found = ListAuditReply::default();
-    while (found.records.len() as u32) < limit {
-        let request = ListAuditRequest {
-            after_sequence: after,
-            limit: PAGE.min(limit - found.records.len() as u32),
-            ..filter.clone()
-        };
-        let mut page = client.call(Api::list_audit, &request).await?;
-        found.records.append(&mut page.records);
-        found = ListAuditReply {
-            records: found.records,
-            ..page
-        };
-        // A page may be empty and yet not be the last, where records are filtered.
-        if found.next_after <= after {
-            found.next_after = 0;
-            break;
-        }
-        after = found.next_after;
-    }
-    Ok(found)
-}
-
-/// The newest records that pass the filter, in their order, as one page.
-async fn newest_of(client: &mut Client, limit: u32, filter: &ListAuditRequest) -> Result<ListAuditReply> {
-    let mut found = ListAuditReply::default();
-    while (found.records.len() as u32) < limit {
-        let before_sequence = found.records.first().map_or(u64::MAX, |oldest| oldest.sequence);
-        let request = ListAuditRequest {
-            limit: PAGE.min(limit - found.records.len() as u32),
-            before_sequence,
-            ..filter.clone()
-        };
-        let page = client.call(Api::list_audit, &request).await?;
-        (found.first_sequence, found.first_at_ms) = (page.first_sequence, page.first_at_ms);
-        if page.records.is_empty() || compat::repeats_audit_page(&page, before_sequence) {
-            break;
-        }
-        found.records.splice(0..0, page.records);
-    }
-    Ok(found)
-}
-
 fn row(record: &view::AuditRecord, wanted_hosts: &[String]) -> [String; 8] {
-    let (actor, person) = (&record.actor, record.person.as_str());
-    let who = match person.is_empty() || actor.strip_prefix("operator/") == Some(person) {
-        true => actor.clone(),
-        false => format!("{actor} for {person}"),
-    };
     let mut named: Vec<&str> = record.hosts.iter().map(String::as_str).collect();
     named.sort_by_key(|host| {
         !wanted_hosts
@@ -181,7 +124,7 @@ fn row(record: &view::AuditRecord, wanted_hosts: &[String]) -> [String; 8] {
     [
         record.sequence.to_string(),
         moment(record.at_ms),
-        who,
+        record.who(),
         record.verb.clone(),
         record.action.clone(),
         hosts,

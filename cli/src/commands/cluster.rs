@@ -1,7 +1,7 @@
 //! `cluster status|add|remove|transfer`.
 
-use client::{Api, Client, request_id, view};
-use proto::v1::{AddMemberRequest, ClusterStatusRequest, RemoveMemberRequest, TransferLeaderRequest};
+use client::{Api, Client, health, request_id, view};
+use proto::v1::{AddMemberRequest, RemoveMemberRequest, TransferLeaderRequest};
 
 use super::{
     confirm::{ask, can_ask},
@@ -85,7 +85,7 @@ async fn confirm_removal(client: &mut Client, raft_id: u64) -> Result<()> {
     if !can_ask() {
         return Err(refusal("there is no terminal to confirm it on"));
     }
-    let member = get(client)
+    let member = health::cluster(client)
         .await?
         .members
         .into_iter()
@@ -107,23 +107,8 @@ async fn confirm_removal(client: &mut Client, raft_id: u64) -> Result<()> {
     }
 }
 
-pub async fn get(client: &mut Client) -> client::Result<view::Cluster> {
-    let reply = client.call(Api::cluster_status, &ClusterStatusRequest {}).await?;
-    Ok(view::Cluster::new(&reply))
-}
-
-/// A line for each connection that failed the leader's last test.
-pub fn connection_problems(cluster: &view::Cluster) -> impl Iterator<Item = String> {
-    cluster.failing_connections.iter().map(|failing| {
-        format!(
-            "the connection {0} fails its test ({1}): run `cordon connection test {0}`",
-            failing.name, failing.error_code
-        )
-    })
-}
-
 async fn status(out: Output, client: &mut Client) -> Result<()> {
-    let cluster = get(client).await?;
+    let cluster = health::cluster(client).await?;
     let head = out.fields(&[
         ("cluster", cluster.cluster_id.clone()),
         ("committed", cluster.committed_index.to_string()),
@@ -154,21 +139,11 @@ async fn status(out: Output, client: &mut Client) -> Result<()> {
             short_version(&member.version),
         ]
     });
-    let mut notes = problems(&cluster.members);
-    notes.extend(connection_problems(&cluster));
+    let mut notes = health::member_problems(&cluster.members);
+    notes.extend(health::connection_problems(&cluster));
     notes.extend(unoptimised(&cluster.unoptimised).map(|who| format!("unoptimised (*): {who}")));
     let notes: String = notes.iter().map(|line| clean(line) + "\n").collect();
     out.list_within(&format!("{head}\n"), &table, &notes, &cluster)
-}
-
-/// What is wrong with the members, one a line.
-pub fn problems(members: &[view::Member]) -> Vec<String> {
-    let of_member = |member: &view::Member| {
-        let silent = (member.role == "unreachable").then(|| "it cannot be reached".to_owned());
-        let all: Vec<String> = silent.into_iter().chain(member.problems.clone()).collect();
-        (!all.is_empty()).then(|| format!("{}: {}", member.node_id, all.join(", ")))
-    };
-    members.iter().filter_map(of_member).collect()
 }
 
 /// Names who runs an unoptimised build, and the remedy. None: nobody does.

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use certs::{Leaf, Role};
-use client::{Client, ErrorKind, view};
+use client::{Client, ErrorKind, health, view};
 use program::{now_ms, unix_ms};
 use proto::v1::StatusReply;
 use serde::Serialize;
 
-use super::{agent, cluster, context, identity, runtime};
+use super::{agent, context, identity, runtime};
 use crate::{
     args::Global,
     error::{CliError, Result},
@@ -132,7 +132,7 @@ async fn probe(client: &Client, endpoint: &str) -> client::Result<Probe> {
 async fn examine_fleet(checks: &mut Checks, client: &mut Client) {
     let fleet = async {
         Ok::<_, CliError>((
-            cluster::get(client).await?,
+            health::cluster(client).await?,
             agent::all(client, false, false).await?,
         ))
     };
@@ -285,7 +285,7 @@ impl Checks {
     }
 
     fn members(&mut self, members: &[view::Member]) {
-        let problems = cluster::problems(members);
+        let problems = health::member_problems(members);
         if problems.is_empty() {
             let finding = format!(
                 "{}, without problems",

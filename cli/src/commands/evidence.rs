@@ -1,9 +1,6 @@
 //! `evidence list|get|verify|export`.
 
-mod archive;
 mod export;
-mod names;
-mod zip;
 
 use std::{
     fs::{self, OpenOptions},
@@ -12,11 +9,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use client::{Api, Client, view};
-use proto::v1::{EvidenceRecord, ListEvidenceRequest, VerifyEvidenceRequest};
+use adhoc::export::zip::{PASSWORD, Zip};
+use client::{Api, Client, evidence::records, view};
+use proto::v1::{ListEvidenceRequest, VerifyEvidenceRequest};
 use sha2::{Digest, Sha256};
 
-use self::zip::{PASSWORD, Zip};
 use super::{hosts, yes};
 use crate::{
     args::Evidence,
@@ -42,19 +39,6 @@ pub async fn run(out: Output, client: &mut Client, command: Evidence) -> Result<
         Evidence::Get { sha256, to, zip } => get(out, client, &sha256, &to, zip).await,
         Evidence::Export(args) => export::run(out, client, args).await,
         Evidence::Verify { sha256 } => verify(out, client, sha256).await,
-    }
-}
-
-/// The records of all pages.
-async fn records(client: &mut Client, mut request: ListEvidenceRequest) -> Result<Vec<EvidenceRecord>> {
-    let mut records = Vec::new();
-    loop {
-        let page = client.call(Api::list_evidence, &request).await?;
-        request.skip += page.records.len() as u32;
-        records.extend(page.records);
-        if !page.more {
-            return Ok(records);
-        }
     }
 }
 

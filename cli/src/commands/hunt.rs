@@ -1,13 +1,16 @@
 //! `hunt`: reads lists of indicators, runs the library's playbook `hunt` with them, and shows the matches.
 
-mod host;
 mod matches;
 mod progress;
 mod result;
 
 use std::{ops::ControlFlow, path::Path, time::Instant};
 
-use adhoc::{hosts::LabelTest, job::Job};
+use adhoc::{
+    hosts::LabelTest,
+    hunt::{self, PLAYBOOK},
+    job::Job,
+};
 use client::Client;
 use indicators::{Kind, List};
 use serde_json::Value;
@@ -22,8 +25,6 @@ use crate::{
     exit_codes,
     output::{Format, Output, clean, plural, print_stderr},
 };
-
-const PLAYBOOK: &str = "hunt";
 
 client::view! {
     struct DryRun(lists: &[lists::Summary], indicators: Value) {
@@ -62,7 +63,7 @@ pub(super) fn run(out: Output, global: &Global, args: &Hunt) -> Result<u8> {
             None => start(client, args, choice, list).await?,
         };
         let mut run = runs::get(client, id.clone()).await?;
-        host::search_step(&run)?;
+        hunt::search_step(&run)?;
         let mut progress = progress::Progress::new(out);
         if !args.no_wait && !watch::is_over(&run.status) {
             if args.run.is_some() && run.status != "cancelling" {
@@ -78,7 +79,7 @@ pub(super) fn run(out: Output, global: &Global, args: &Hunt) -> Result<u8> {
             })
             .await?;
         }
-        let hosts = host::load_all(client, &run).await?;
+        let hosts = hunt::load_all(client, &run).await?;
         progress.finish(&hosts)?;
         result::show(out, &run, hosts, &reports, args.accept_unread)
     })
@@ -134,8 +135,7 @@ async fn start(client: &mut Client, args: &Hunt, choice: Option<Choice>, list: L
         job.wait_for_hosts(ms);
     }
     let yaml = job.yaml();
-    let mut inputs = Inputs::default();
-    inputs.values = job.inputs;
+    let mut inputs = Inputs::from(job.inputs);
     inputs.set_indicators("indicators", &list)?;
     let given = [
         ("indicators_unread", Value::from(list.unread())),

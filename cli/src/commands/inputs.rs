@@ -2,18 +2,16 @@
 
 use std::path::Path;
 
-use bytes::Bytes;
-use client::{Client, request_id};
+pub(super) use adhoc::inputs::Inputs;
+use adhoc::inputs::{USE_HUNT, typed};
 use indicators::{Kind, List};
 use playbook::{
     YaraRules,
     manifest::{Manifest, Type},
 };
-use proto::{limits::REQUEST_BYTES_MAX, v1::SubmitHeader};
 use serde_json::{Map, Value};
-use sha2::{Digest, Sha256};
 
-use super::{lists, submission};
+use super::lists;
 use crate::{
     args::PlanArgs,
     error::{CliError, Result},
@@ -21,215 +19,82 @@ use crate::{
     output::plural,
 };
 
-/// Rules of this length fit the parameters of a task, beside the others.
-const RULES_JSON_BYTES_MAX: usize = 192 << 10;
-/// The room in a request for its id, the plan's hash and the framing.
-const REQUEST_OVERHEAD_BYTES: usize = 128;
-const USE_HUNT: &str = "`cordon hunt FILE` takes up to 1,000,000 indicators, and so does an input that a playbook passes to \
-     `scan.indicators`. Otherwise split the input over several runs";
-
-/// The values of inputs, and the evidence that they name.
-#[derive(Default)]
-pub(super) struct Inputs {
-    pub(super) values: Map<String, Value>,
-    /// What was read from files and what was left out, for people.
-    pub(super) notes: Vec<String>,
-    uploads: Vec<Upload>,
+/// Reads the file, then the command line over it. An input that is given several times is a list.
+pub(super) fn read(args: &PlanArgs, manifest: &Manifest) -> Result<Inputs> {
+    let mut inputs = Inputs::default();
+    if let Some(path) = &args.inputs_file {
+        inputs.values = read_file(path)?;
+    }
+    let rules = YaraRules::inputs(manifest);
+    let sets = manifest.inputs_passed_to("scan.indicators", "indicators");
+    for (name, texts) in by_name(&args.inputs)? {
+        let value = match texts.as_slice() {
+            _ if sets.contains(name) && texts.iter().any(|text| text.starts_with('@')) => {
+                let list = read_indicators(name, &texts, &mut inputs.notes)?;
+                inputs.set_indicators(name, &list)?;
+                inputs.set_unread(manifest, name, list.unread());
+                continue;
+            }
+            [text] if rules.contains(name) && text.starts_with('@') => read_rules(&text[1..])?.into(),
+            _ => {
+                let mut unread = 0;
+                let value = value(manifest, name, &texts, &mut inputs.notes, &mut unread)?;
+                inputs.set_unread(manifest, name, unread);
+                value
+            }
+        };
+        inputs.values.insert(name.to_owned(), value);
+    }
+    for name in sets {
+        let content = match inputs.values.get(name) {
+            None => continue,
+            Some(Value::String(text)) if text.is_empty() || text.starts_with("sha256:") => continue,
+            Some(Value::String(text)) => text.clone(),
+            Some(other) => other.to_string(),
+        };
+        // `iocs.txt` without its `@` would be searched for as a file name.
+        if Path::new(&content).is_file() {
+            return Err(CliError::invalid(format!("input `{name}` is the name of a file"))
+                .with_hint(format!("to read the file, write --input {name}=@{content}")));
+        }
+        let mut list = List::default();
+        lists::add(
+            &mut list,
+            &format!("input `{name}`"),
+            content.as_bytes(),
+            &[],
+            &mut inputs.notes,
+        )?;
+        inputs.set_indicators(name, &list)?;
+        inputs.set_unread(manifest, name, list.unread());
+    }
+    Ok(inputs)
 }
 
-struct Upload {
-    submission: &'static str,
-    file: String,
-    media: &'static str,
-    content: Bytes,
-}
-
-impl Inputs {
-    /// Reads the file, then the command line over it. An input that is given several times is a list.
-    pub(super) fn read(args: &PlanArgs, manifest: &Manifest) -> Result<Inputs> {
-        let mut inputs = Inputs::default();
-        if let Some(path) = &args.inputs_file {
-            inputs.values = read_file(path)?;
-        }
-        let rules = YaraRules::inputs(manifest);
-        let sets = manifest.inputs_passed_to("scan.indicators", "indicators");
-        for (name, texts) in by_name(&args.inputs)? {
-            let value = match texts.as_slice() {
-                _ if sets.contains(name) && texts.iter().any(|text| text.starts_with('@')) => {
-                    let list = read_indicators(name, &texts, &mut inputs.notes)?;
-                    inputs.set_indicators(name, &list)?;
-                    inputs.set_unread(manifest, name, list.unread());
-                    continue;
-                }
-                [text] if rules.contains(name) && text.starts_with('@') => read_rules(&text[1..])?.into(),
-                _ => {
-                    let mut unread = 0;
-                    let value = value(manifest, name, &texts, &mut inputs.notes, &mut unread)?;
-                    inputs.set_unread(manifest, name, unread);
-                    value
-                }
-            };
-            inputs.values.insert(name.to_owned(), value);
-        }
-        for name in sets {
-            let content = match inputs.values.get(name) {
-                None => continue,
-                Some(Value::String(text)) if text.is_empty() || text.starts_with("sha256:") => continue,
-                Some(Value::String(text)) => text.clone(),
-                Some(other) => other.to_string(),
-            };
-            // `iocs.txt` without its `@` would be searched for as a file name.
-            if Path::new(&content).is_file() {
-                return Err(CliError::invalid(format!("input `{name}` is the name of a file"))
-                    .with_hint(format!("to read the file, write --input {name}=@{content}")));
+/// The parameters of one action as inputs. Its rules and indicators may be `@FILE`.
+pub(super) fn of_action(action: &str, values: Map<String, Value>) -> Result<Inputs> {
+    let given = |name: &str| Some(values.get(name)?.as_str()?.to_owned());
+    let (indicators, rules) = (given("indicators"), given("rules"));
+    let mut inputs = Inputs::from(values);
+    match (action, indicators, rules) {
+        ("scan.indicators", Some(text), _) if !text.starts_with("sha256:") => {
+            let list = read_indicators("indicators", &[&text], &mut inputs.notes)?;
+            if list.unread() > 0 {
+                lists::show(&inputs.notes);
+                return Err(CliError::invalid("some values of `indicators` could not be read")
+                    .with_hint("correct the list, or use `cordon hunt --accept-unread`"));
             }
-            let mut list = List::default();
-            lists::add(
-                &mut list,
-                &format!("input `{name}`"),
-                content.as_bytes(),
-                &[],
-                &mut inputs.notes,
-            )?;
-            inputs.set_indicators(name, &list)?;
-            inputs.set_unread(manifest, name, list.unread());
+            inputs.set_indicators("indicators", &list)?;
         }
-        Ok(inputs)
-    }
-
-    /// The parameters of one action as inputs. Its rules and indicators may be `@FILE`.
-    pub(super) fn of_action(action: &str, values: Map<String, Value>) -> Result<Inputs> {
-        let given = |name: &str| Some(values.get(name)?.as_str()?.to_owned());
-        let (indicators, rules) = (given("indicators"), given("rules"));
-        let mut inputs = Inputs {
-            values,
-            ..Inputs::default()
-        };
-        match (action, indicators, rules) {
-            ("scan.indicators", Some(text), _) if !text.starts_with("sha256:") => {
-                let list = read_indicators("indicators", &[&text], &mut inputs.notes)?;
-                if list.unread() > 0 {
-                    lists::show(&inputs.notes);
-                    return Err(CliError::invalid("some values of `indicators` could not be read")
-                        .with_hint("correct the list, or use `cordon hunt --accept-unread`"));
-                }
-                inputs.set_indicators("indicators", &list)?;
-            }
-            ("scan.yara", _, Some(text)) if text.starts_with('@') => {
-                inputs
-                    .values
-                    .insert("rules".to_owned(), read_rules(&text[1..])?.into());
-                inputs.move_long_rules("rules")?;
-            }
-            _ => {}
+        ("scan.yara", _, Some(text)) if text.starts_with('@') => {
+            inputs
+                .values
+                .insert("rules".to_owned(), read_rules(&text[1..])?.into());
+            inputs.move_long_rules("rules")?;
         }
-        Ok(inputs)
+        _ => {}
     }
-
-    /// Makes an input name this list as evidence.
-    pub(super) fn set_indicators(&mut self, name: &str, list: &List) -> Result<()> {
-        let content = list
-            .encode()
-            .map_err(|error| CliError::invalid(format!("input `{name}`: {error}")))?;
-        let upload = Upload {
-            submission: "indicators",
-            file: format!("{name}.set"),
-            media: "application/octet-stream",
-            content: content.into(),
-        };
-        self.set_evidence(name, upload);
-        Ok(())
-    }
-
-    /// The inputs as they are sent beside this playbook.
-    ///
-    /// # Errors
-    /// They do not fit a request.
-    pub(super) fn to_json(&self, playbook_yaml: &str) -> Result<String> {
-        let json = Value::Object(self.values.clone()).to_string();
-        let room = REQUEST_BYTES_MAX.saturating_sub(playbook_yaml.len() + REQUEST_OVERHEAD_BYTES);
-        let sizes = self
-            .values
-            .iter()
-            .map(|(name, value)| (value.to_string().len(), name));
-        if json.len() > room
-            && let Some((bytes, name)) = sizes.max()
-        {
-            let what = format!(
-                "the inputs have {} bytes, and a run of this playbook takes at most {room}; input `{name}` has {bytes}",
-                json.len()
-            );
-            return Err(CliError::invalid(what).with_hint(USE_HUNT));
-        }
-        Ok(json)
-    }
-
-    /// The submissions under which a run with these inputs stores files.
-    pub(super) fn into_submissions(mut self, manifest: &Manifest) -> Result<Vec<String>> {
-        for name in YaraRules::inputs(manifest) {
-            self.move_long_rules(name)?;
-        }
-        Ok(self
-            .uploads
-            .iter()
-            .map(|upload| upload.submission.to_owned())
-            .collect())
-    }
-
-    /// Stores the evidence that the inputs name.
-    pub(super) async fn upload(self, client: &mut Client) -> Result<()> {
-        for upload in self.uploads {
-            let header = SubmitHeader {
-                submission: upload.submission.to_owned(),
-                file: upload.file,
-                media: upload.media.to_owned(),
-                size_bytes: upload.content.len() as u64,
-                request_id: request_id(),
-                keep_only: true,
-                ..SubmitHeader::default()
-            };
-            submission::submit(client, &header, &upload.content).await?;
-        }
-        Ok(())
-    }
-
-    /// Makes rules evidence if they are too long for the parameters of a task.
-    pub(super) fn move_long_rules(&mut self, name: &str) -> Result<()> {
-        let long = self
-            .values
-            .get(name)
-            .filter(|value| value.to_string().len() > RULES_JSON_BYTES_MAX);
-        let Some(Value::String(text)) = long else {
-            return Ok(());
-        };
-        if text.len() > yara::TEXT_BYTES_MAX {
-            let error = yara::CompileError::TooLong(text.len());
-            return Err(CliError::invalid(format!("input `{name}`: {error}")));
-        }
-        let upload = Upload {
-            submission: YaraRules::SUBMISSION,
-            file: format!("{name}.yar"),
-            media: "text/plain",
-            content: text.clone().into(),
-        };
-        self.set_evidence(name, upload);
-        Ok(())
-    }
-
-    /// Tells a playbook that asks for it how many values of a list are not searched for. A given number stays.
-    fn set_unread(&mut self, manifest: &Manifest, name: &str, count: usize) {
-        let name = format!("{name}_unread");
-        if count > 0 && manifest.inputs.contains_key(name.as_str()) {
-            self.values.entry(name).or_insert(count.into());
-        }
-    }
-
-    fn set_evidence(&mut self, name: &str, upload: Upload) {
-        let sha256 = hex::encode(Sha256::digest(&upload.content));
-        self.values
-            .insert(name.to_owned(), YaraRules::named(&sha256).into());
-        self.uploads.push(upload);
-    }
+    Ok(inputs)
 }
 
 fn read_file(path: &Path) -> Result<Map<String, Value>> {
@@ -300,8 +165,8 @@ fn value(
     }
     let Some(Type::List(item)) = kind else {
         return match texts {
-            [text] => typed(name, kind, text),
-            _ => texts.iter().map(|text| typed(name, kind, text)).collect(),
+            [text] => Ok(typed(name, kind, text)?),
+            _ => texts.iter().map(|text| Ok(typed(name, kind, text)?)).collect(),
         };
     };
     let mut items = Vec::new();
@@ -336,26 +201,6 @@ fn value(
         }
     }
     Ok(items.into())
-}
-
-/// A value whose type is a kind of text stays as it was typed, so an id of digits needs no quotes.
-fn typed(name: &str, kind: Option<&Type>, text: &str) -> Result<Value> {
-    if !matches!(
-        kind,
-        None | Some(Type::Int | Type::Float | Type::Bool | Type::Json | Type::List(_) | Type::Map(_))
-    ) {
-        return Ok(text.into());
-    }
-    // PowerShell and Python write `True`.
-    if let (Some(Type::Bool), Ok(flag)) = (kind, text.trim().to_ascii_lowercase().parse::<bool>()) {
-        return Ok(flag.into());
-    }
-    match values::json::parse(text) {
-        Ok(value) => Ok(value),
-        Err(error) if error.is_data() => Err(CliError::invalid(format!("input `{name}`: {error}"))),
-        // The check of the input's type reports this text.
-        Err(_) => Ok(text.into()),
-    }
 }
 
 /// The items of a list from a file: the indicators of the list's type, or for other types the lines.
@@ -456,7 +301,7 @@ fn read_lines(name: &str, item: &Type, file: &str, notes: &mut Vec<String>) -> R
             }
             lines
                 .map(|line| typed(name, Some(item), line))
-                .collect::<Result<_>>()?
+                .collect::<client::Result<_>>()?
         }
     };
     if items.is_empty() {
@@ -511,10 +356,5 @@ mod tests {
                 .unwrap_err()
                 .contains("trailing comma at line 2")
         );
-    }
-
-    #[test]
-    fn a_bool_may_have_capitals() {
-        assert_eq!(typed("a", Some(&Type::Bool), "True").ok(), Some(json!(true)));
     }
 }

@@ -9,7 +9,7 @@ use rulesets::Kind;
 use serde::Serialize;
 
 use super::ruleset_files::{self, RefusedRule};
-use super::{documents, submission, warn};
+use super::{documents, warn};
 use crate::{
     args::Ruleset,
     error::{CliError, Result},
@@ -57,7 +57,7 @@ async fn publish(out: Output, client: &mut Client, name: &str, paths: &[PathBuf]
         keep_only: true,
         ..SubmitHeader::default()
     };
-    let stored = submission::submit(client, &header, &set.bytes.into()).await?;
+    let stored = client::evidence::submit(client, &header, &set.bytes.into()).await?;
     let (mut text, document) = documents::send(client, KIND, name, &stored.sha256).await?;
     if let Some(loaded) = set.loaded {
         let loaded = plural(loaded as u32, set.kind.noun());

@@ -94,12 +94,10 @@ async fn settle(
         request_id: request_id(),
     };
     let status = client.call(Api::settle_task, &request).await?.status;
-    let about = task.map_or(String::new(), |task| {
-        match (run::item_value(&task), task.agent_id) {
-            (item, agent) if item.is_empty() && agent.is_empty() => String::new(),
-            (item, agent) if item.is_empty() || agent.is_empty() => format!(" ({item}{agent})"),
-            (item, agent) => format!(" ({item} on {agent})"),
-        }
+    let about = task.map_or(String::new(), |task| match (task.item_text(), task.agent_id) {
+        (item, agent) if item.is_empty() && agent.is_empty() => String::new(),
+        (item, agent) if item.is_empty() || agent.is_empty() => format!(" ({item}{agent})"),
+        (item, agent) => format!(" ({item} on {agent})"),
     });
     let next = match status.as_str() {
         "failed" => format!(" `cordon run retry {id}` goes on from there."),

@@ -1,7 +1,10 @@
 //! `status`: a summary of the cluster's health.
 
-use client::{Api, Client, view};
-use proto::v1::CheckPlaybooksRequest;
+use client::{
+    Client,
+    health::{self, Health},
+    view,
+};
 
 use super::{cluster, guards, published, stop, user::ROLES_OFF};
 use crate::{
@@ -18,37 +21,7 @@ client::view! {
 }
 
 pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
-    let status = client.status().await?;
-    let mut unready: Vec<view::UnreadyPlaybook> = Vec::new();
-    // If these calls fail, the status is still printed, with the failure as a problem.
-    let (mut problems, unoptimised) = match cluster::get(client).await {
-        Ok(cluster) => {
-            let mut problems = cluster::problems(&cluster.members);
-            problems.extend(cluster::connection_problems(&cluster));
-            match client.call(Api::check_playbooks, &CheckPlaybooksRequest {}).await {
-                Ok(reply) => unready = view::list(&reply.playbooks),
-                Err(error) => problems.push(format!("cannot check the armed playbooks: {error}")),
-            }
-            (problems, cluster.unoptimised)
-        }
-        Err(error) => (
-            vec![format!("cannot list the members: {error}")],
-            view::Unoptimised::default(),
-        ),
-    };
-    if status.stale {
-        problems.push(format!(
-            "{} is not up to date: its disk or its leader does not answer",
-            status.node_id
-        ));
-    }
-    if status.time_ahead_ms > 0 {
-        problems.push(format!(
-            "the cluster's clock is {} of real time; it is corrected once all members are up and run this version",
-            catalogue::format_clock_offset(status.time_ahead_ms as i64)
-        ));
-    }
-    let status = view::Status::new(&status, problems, unoptimised);
+    let Health { status, unready, .. } = health::check(client).await?;
     let leader = match status.leader_id.as_str() {
         "" => "none known".to_owned(),
         leader => format!("{leader} (term {})", status.term),

@@ -4,13 +4,11 @@ use std::{
     fs::File,
     io::{self, Read as _},
     path::Path,
-    time::Duration,
 };
 
-use bytes::Bytes;
-use client::{Api, Client, request_id};
-use proto::limits::{SUBMISSION_BYTES_MAX, SUBMISSION_CHUNK_BYTES_MAX};
-use proto::v1::{SubmitChunk, SubmitHeader, SubmitReply};
+use client::{Client, evidence::submit, request_id};
+use proto::limits::SUBMISSION_BYTES_MAX;
+use proto::v1::SubmitHeader;
 
 use super::event::runs::Runs;
 use crate::{
@@ -23,8 +21,6 @@ use crate::{
 /// The size limit for the event's extra fields.
 const JSON_BYTES_MAX: u64 = 64 << 10;
 const UNKNOWN_MEDIA: &str = "application/octet-stream";
-/// The timeout of one try, including replication to another node.
-const LONGEST: Duration = Duration::from_secs(300);
 
 /// The result of submitting one file.
 struct Report {
@@ -214,27 +210,6 @@ fn fields(path: &Path) -> Result<String> {
 pub(super) fn read(path: &Path, bytes_max: u64, limit: &str) -> Result<Vec<u8>> {
     let file = File::open(path).map_err(|error| CliError::file("read", path, &error))?;
     bounded(file, path, bytes_max, limit)
-}
-
-/// Uploads one file.
-pub(super) async fn submit(client: &mut Client, header: &SubmitHeader, bytes: &Bytes) -> Result<SubmitReply> {
-    let chunks = futures::stream::iter(chunks(header, bytes));
-    Ok(client.call_within(LONGEST, Api::submit, &chunks).await?)
-}
-
-/// The header, then the file piece by piece.
-fn chunks(header: &SubmitHeader, bytes: &Bytes) -> Vec<SubmitChunk> {
-    let header = SubmitChunk {
-        header: Some(header.clone()),
-        data: Bytes::new(),
-    };
-    let pieces = (0..bytes.len())
-        .step_by(SUBMISSION_CHUNK_BYTES_MAX)
-        .map(|at| SubmitChunk {
-            header: None,
-            data: bytes.slice(at..bytes.len().min(at + SUBMISSION_CHUNK_BYTES_MAX)),
-        });
-    std::iter::once(header).chain(pieces).collect()
 }
 
 /// Reads to the end, and refuses more than `bytes_max`. `limit` is that limit's name in docs/reference/limits.md.

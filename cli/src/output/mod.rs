@@ -11,6 +11,7 @@ mod wrapped;
 
 use std::io::{self, IsTerminal, Write};
 
+pub use client::words::{moment, plural, size};
 use serde::Serialize;
 pub use values::escape::visible as clean;
 
@@ -186,14 +187,6 @@ impl Output {
     }
 }
 
-/// `1 task`, `2 tasks`.
-pub fn plural(count: u32, one: &str) -> String {
-    match count {
-        1 => format!("1 {one}"),
-        many => format!("{many} {one}s"),
-    }
-}
-
 /// Prints a line on standard error. A closed pipe is ignored.
 pub(crate) fn print_stderr(text: impl std::fmt::Display) {
     let _ = writeln!(io::stderr(), "{text}");
@@ -211,36 +204,6 @@ fn json_text(value: &impl Serialize, pretty: bool) -> Result<String> {
 
 fn not_json(error: serde_json::Error) -> CliError {
     CliError::new(exit_codes::INTERNAL, format!("cannot write JSON: {error}"))
-}
-
-/// A moment as RFC 3339 in UTC; empty for 0, which means never.
-pub fn moment(at_ms: u64) -> String {
-    if at_ms == 0 {
-        return String::new();
-    }
-    match i64::try_from(at_ms)
-        .ok()
-        .and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok())
-    {
-        Some(moment) => format!("{moment:.0}"),
-        None => format!("{at_ms} ms"),
-    }
-}
-
-/// A number of bytes with a binary unit.
-pub fn size(bytes: u64) -> String {
-    let mut value = bytes as f64;
-    for unit in ["B", "KiB", "MiB", "GiB"] {
-        if value < 1024.0 {
-            return if unit == "B" {
-                format!("{bytes} B")
-            } else {
-                format!("{value:.1} {unit}")
-            };
-        }
-        value /= 1024.0;
-    }
-    format!("{value:.1} TiB")
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! `event search`: stored events, or those of other systems.
 
-use std::{mem::discriminant, time::Duration};
+use std::mem::discriminant;
 
 use client::{Api, Client, view};
 use expr::eval::{Condition, Requirement};
@@ -14,32 +14,9 @@ use crate::{
     output::{Format, Output, clean, column, moment, print_stderr},
 };
 
-/// Longer than the coordinator's own limit for a search.
-const SEARCH_TIMEOUT: Duration = Duration::from_secs(70);
 const EXAMPLE_CHARS_MAX: usize = 100;
 /// How many events are read to explain an empty result.
 const SAMPLE_EVENTS: u32 = 100;
-/// Each column shows the first of its fields that an event has.
-const COLUMNS: [(&str, &[&str]); 4] = [
-    ("device", &["/device/hostname", "/device/uid"]),
-    (
-        "user",
-        &["/user/name", "/actor/user/name", "/evidences/0/user/name"],
-    ),
-    (
-        "from",
-        &[
-            "/src_endpoint/ip",
-            "/src_endpoint/hostname",
-            "/evidences/0/src_endpoint/ip",
-        ],
-    ),
-    (
-        "what",
-        &["/finding_info/title", "/message", "/status", "/activity_name"],
-    ),
-];
-
 pub async fn run(out: Output, client: &mut Client, args: SearchEvents) -> Result<u8> {
     let request = SearchEventsRequest {
         class: args.class,
@@ -55,14 +32,14 @@ pub async fn run(out: Output, client: &mut Client, args: SearchEvents) -> Result
         )]);
     }
     let reply = client
-        .call_within(SEARCH_TIMEOUT, Api::search_events, &request)
+        .call_within(view::SEARCH_TIMEOUT, Api::search_events, &request)
         .await?;
     let found = view::EventSearch::new(&reply);
     let (events, incomplete) = (&found.events, &found.incomplete);
 
     let mut table = String::new();
     if !events.is_empty() || out.format == Format::Csv {
-        let texts = COLUMNS.map(|(name, _)| column::text(name));
+        let texts = view::EVENT_COLUMNS.map(|(name, _)| column::text(name));
         let columns: Vec<_> = [column::time("time")].into_iter().chain(texts).collect();
         let missing = if out.format == Format::Csv { "" } else { "-" };
         let rows: Vec<_> = events.iter().map(|event| row(event, missing)).collect();
@@ -130,10 +107,7 @@ fn mismatches(requirement: &Requirement<'_>, sample: &[Value]) -> Vec<String> {
 }
 
 fn row(event: &Value, missing: &str) -> Vec<String> {
-    let cells = COLUMNS.map(|(_, fields)| {
-        let text = fields.iter().find_map(|field| event.pointer(field)?.as_str());
-        text.unwrap_or(missing).to_owned()
-    });
+    let cells = view::event_cells(event).map(|cell| cell.unwrap_or(missing).to_owned());
     [engine::events::time_ms(event).map_or_else(|| missing.to_owned(), moment)]
         .into_iter()
         .chain(cells)

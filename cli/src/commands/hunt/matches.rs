@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
+use adhoc::hunt::{Host, items, location, text};
 
-use super::host::{Host, items, text};
 use crate::output::clean;
 
 const INDICATORS_SHOWN_MAX: usize = 50;
@@ -52,21 +51,4 @@ pub(super) fn describe(host: &Host) -> String {
         lines.push(format!("  {more} more were counted, but are not listed: {why}"));
     }
     lines.iter().map(|line| clean(line) + "\n").collect::<String>() + "\n"
-}
-
-fn location(found: &Value) -> String {
-    let parts = [
-        found["socket"].as_str().map(str::to_owned),
-        found["path"]
-            .as_str()
-            .filter(|path| !path.is_empty())
-            .map(str::to_owned),
-        found["pid"].as_u64().map(|pid| format!("pid {pid}")),
-        found["line"].as_u64().map(|line| format!("line {line}")),
-        found["times"]
-            .as_u64()
-            .filter(|times| *times > 1)
-            .map(|times| format!("{times} times")),
-    ];
-    parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }

@@ -3,13 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use adhoc::hunt::{self, Host};
 use client::{Client, view};
 use indicatif::ProgressBar;
 
-use super::{
-    host::{self, Host},
-    matches,
-};
+use super::matches;
 use crate::{
     commands::{plan::named, run::tasks_of},
     error::Result,
@@ -53,13 +51,13 @@ impl Progress {
             }
             return Ok(());
         }
-        let tasks = tasks_of(client, &run.id, &host::search_step(run)?.name).await?;
+        let tasks = tasks_of(client, &run.id, &hunt::search_step(run)?.name).await?;
         let mut open = Vec::new();
         for task in &tasks {
-            if host::is_open(task) {
+            if hunt::is_open(task) {
                 open.push(task.agent_id.as_str());
             } else if task.status == "succeeded" && self.shown.insert(task.agent_id.clone()) {
-                let host = host::load(client, run, &task.agent_id, Some(task)).await;
+                let host = hunt::load(client, run, &task.agent_id, Some(task)).await;
                 match self.out.format {
                     _ if host.found() == 0 => {}
                     Format::Table => bar.suspend(|| self.out.print(&matches::describe(&host)))?,

@@ -1,19 +1,15 @@
 //! The end of a hunt: what was searched, what was not, and the verdict.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use adhoc::hunt::{Conclusion, Host, Verdict, items};
 use client::view;
 use serde_json::Value;
 
-use super::host::{Host, items, number, text};
 use crate::{
-    commands::{lists::Summary, plan::named},
+    commands::lists::Summary,
     error::Result,
     exit_codes,
-    output::{Output, clean, plural},
+    output::{Output, clean},
 };
-
-const GAPS_SHOWN_MAX: usize = 50;
 
 client::view! {
     struct Answer(run: &view::Run, verdict: &'static str, lists: &[Summary], unread: u64, accepted: bool, hosts: &[Host]) {
@@ -42,88 +38,24 @@ pub(super) fn show(
     lists: &[Summary],
     accept_unread: bool,
 ) -> Result<u8> {
-    let inputs = run.inputs.value();
-    let unread = number(&inputs["indicators_unread"]);
-    let is_accepted = accept_unread || inputs["accept_unread"] == true;
-    let found = hosts.iter().filter(|host| host.found() > 0).count();
-    let incomplete = hosts.iter().filter(|host| host.coverage() != "complete").count();
-    let all = plural(hosts.len() as u32, "host");
-    let (verdict, code, sentence) = if found > 0 {
-        ("found", exit_codes::FOUND, format!("FOUND on {found} of {all}."))
-    } else if incomplete > 0 || hosts.is_empty() || !run.left_out.is_empty() || (unread > 0 && !is_accepted) {
-        (
-            "incomplete",
-            exit_codes::INCOMPLETE,
-            "INCOMPLETE: no match in what was searched.".to_owned(),
-        )
-    } else {
-        (
-            "not_found",
-            exit_codes::OK,
-            format!("Not found in these places on {all}."),
-        )
+    let Conclusion {
+        verdict,
+        sentence,
+        coverage: mut lines,
+        unread,
+        is_unread_accepted: is_accepted,
+    } = Conclusion::new(run, &hosts, accept_unread);
+    if unread > 0 && !is_accepted {
+        lines.push("  Correct the list, name its columns with --column, or give --accept-unread.".to_owned());
+    }
+    let (verdict, code) = match verdict {
+        Verdict::Found => ("found", exit_codes::FOUND),
+        Verdict::Incomplete => ("incomplete", exit_codes::INCOMPLETE),
+        Verdict::NotFound => ("not_found", exit_codes::OK),
     };
-    let mut lines = searched_lines(&hosts);
-    lines.extend(gap_lines(&hosts));
-    lines.extend(run.left_out.iter().map(|hosts| format!("Left out: {hosts}")));
-    if incomplete > 0 {
-        lines.push(format!("Not searched completely: {incomplete} of {all}."));
-    }
-    if unread > 0 {
-        lines.push(format!(
-            "Not searched for: {} of the list that could not be read.",
-            plural(unread as u32, "value")
-        ));
-        if !is_accepted {
-            lines.push(
-                "  Correct the list, name its columns with --column, or give --accept-unread.".to_owned(),
-            );
-        }
-    }
     lines.push(sentence);
     let text = lines.iter().map(|line| clean(line) + "\n").collect::<String>();
     let answer = Answer::new(run, verdict, lists, unread, is_accepted, &hosts);
     out.one(&text, &answer)?;
     Ok(code)
-}
-
-fn searched_lines(hosts: &[Host]) -> Vec<String> {
-    let counts = ["files", "processes", "sockets", "logs"].map(|place| {
-        let counts = hosts.iter().map(|host| number(&host.output["searched"][place]));
-        format!("{place} {}", counts.fold(0, u64::saturating_add))
-    });
-    let roots: BTreeSet<_> = hosts
-        .iter()
-        .flat_map(|host| items(&host.output["roots"]))
-        .map(text)
-        .collect();
-    let mut lines = vec![format!("Searched: {}", counts.join(", "))];
-    if !roots.is_empty() {
-        lines.push(format!("Folders: {}", named(&Vec::from_iter(roots))));
-    }
-    lines
-}
-
-/// One line for all hosts with the same gap. Hosts that were not searched at all come first.
-fn gap_lines(hosts: &[Host]) -> Vec<String> {
-    let mut by_gap: BTreeMap<_, Vec<&str>> = BTreeMap::new();
-    for host in hosts {
-        for gap in &host.gaps {
-            by_gap
-                .entry((!host.output.is_null(), gap))
-                .or_default()
-                .push(&host.id);
-        }
-    }
-    let shown = by_gap.iter().take(GAPS_SHOWN_MAX);
-    let mut lines: Vec<_> = shown
-        .map(|((_, gap), ids)| format!("Not searched on {}: {gap}", named(ids)))
-        .collect();
-    if by_gap.len() > GAPS_SHOWN_MAX {
-        lines.push(format!(
-            "and {} more; -o json lists them.",
-            by_gap.len() - GAPS_SHOWN_MAX
-        ));
-    }
-    lines
 }

@@ -13,7 +13,7 @@ use crate::{
     args::{CollectFlags, OneLine, RunFlags, ViewFlags},
     commands::{
         hosts::{self, Choice, usage},
-        inputs::Inputs,
+        inputs::{self, Inputs},
     },
     error::Result,
     output::moment,
@@ -109,15 +109,7 @@ impl Order {
                 ttl,
                 allow,
                 run,
-            } => {
-                // The library's playbook would find a wrong address only when the run has begun.
-                action("isolate", "host.isolate", json!({"ttl": ttl, "allow": allow}))?;
-                let mut job = Job::library("isolate")?;
-                job.set_input("reason", "no reason was given".into());
-                job.set_input("ttl", json!(ttl));
-                job.set_input("allow", json!(allow));
-                Order::new(job, hosts, run)
-            }
+            } => Order::new(Job::isolate(ttl, allow)?, hosts, run),
             OneLine::Kill(args) => kill::outline(args),
             OneLine::Block {
                 address,
@@ -257,7 +249,7 @@ fn any_action(name: &str, named: &[String], words: &[String], flags: &RunFlags) 
     if flags.reason.is_some() && pairs.iter().any(|(key, _)| *key == "reason") {
         return Err(usage("both `--reason` and `reason=` are given").with_hint("give one of them"));
     }
-    let files = Inputs::of_action(action.name, parameters::parse(action, &pairs)?)?;
+    let files = inputs::of_action(action.name, parameters::parse(action, &pairs)?)?;
     let job = Job::action(&format!("do-{name}"), action, files.values.clone())?;
     Ok(Order {
         files,

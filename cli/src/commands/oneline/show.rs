@@ -1,14 +1,13 @@
 //! Prints a result: the rows on standard output, and on standard error what is missing and the verdict.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+pub(super) use adhoc::words::cell;
 use adhoc::{
     Row,
     columns::{AGENT, Columns},
     results::{Answer, Outcome, Results, StepResult, Verdict},
     view::{Group, View, group},
+    words::{self, summary},
 };
-use serde_json::Value;
 
 use crate::{
     commands::{plan::named, run::rollback_text},
@@ -17,7 +16,7 @@ use crate::{
     output::{
         Format, Output, clean,
         column::{self, Column},
-        moment, plural, print_stderr,
+        print_stderr,
     },
 };
 
@@ -192,19 +191,6 @@ fn group_table(out: Output, groups: &[Group], by: &[String]) -> String {
     )
 }
 
-/// A value as text, not yet escaped.
-pub(super) fn cell(name: &str, value: Option<&Value>) -> String {
-    match value {
-        None | Some(Value::Null) => String::new(),
-        Some(Value::String(text)) => text.clone(),
-        Some(Value::Array(items)) => Vec::from_iter(items.iter().map(|item| cell("", Some(item)))).join(" "),
-        Some(value) => match value.as_u64() {
-            Some(at_ms) if name.ends_with("_ms") => moment(at_ms),
-            _ => value.to_string(),
-        },
-    }
-}
-
 /// Prints what is missing and the verdict, and returns the exit code.
 pub(super) fn conclude(results: &Results) -> u8 {
     print_problems(results);
@@ -249,78 +235,12 @@ fn can_be_undone(results: &Results) -> bool {
     })
 }
 
-/// A host counts only if none of its tasks is open or went wrong.
-fn summary(results: &Results) -> String {
-    let mut worst: BTreeMap<&str, Outcome> = BTreeMap::new();
-    for answer in results.answers().filter(|answer| !answer.agent_id.is_empty()) {
-        let outcome = worst.entry(&answer.agent_id).or_insert(answer.outcome);
-        *outcome = answer.outcome.min(*outcome);
-    }
-    let answered = worst
-        .values()
-        .filter(|outcome| matches!(outcome, Outcome::Done | Outcome::Partial));
-    let hosts = format!("{} of {}", answered.count(), plural(worst.len() as u32, "host"));
-    let rows = results.steps.iter().map(|step| step.rows.len()).sum::<usize>();
-    let rows = match &results.view.conditions[..] {
-        [] => plural(rows as u32, "row"),
-        conditions => format!(
-            "{} with `{}`",
-            plural(rows as u32, "row"),
-            conditions.join("` and `")
-        ),
-    };
-    let is_change = results.answers().any(|answer| answer.is_change);
-    let counts = match (is_change, worst.is_empty()) {
-        (true, false) => format!("succeeded on {hosts}"),
-        (false, false) => format!("{rows} from {hosts}"),
-        (_, true) => rows,
-    };
-    match results.verdict() {
-        Verdict::Complete if is_change => format!("Done: {counts}"),
-        Verdict::Complete => counts,
-        Verdict::Incomplete => format!("INCOMPLETE: {counts}"),
-        Verdict::Failed => format!("FAILED: {counts}"),
-    }
-}
-
 /// One line for all hosts with the same problem, the gravest first.
 pub(super) fn print_problems(results: &Results) {
-    let mut problems: BTreeMap<(Outcome, String), BTreeSet<&str>> = BTreeMap::new();
-    for answer in results.answers() {
-        let mut by_reason: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        for gap in &answer.gaps {
-            let places = by_reason.entry(&gap.why).or_default();
-            places.extend(Some(gap.place.as_str()).filter(|place| !place.is_empty()));
-        }
-        let gaps = by_reason.iter().map(|(why, places)| match places.is_empty() {
-            true => (Outcome::Partial, (*why).to_owned()),
-            false => (Outcome::Partial, format!("{}: {why}", named(places))),
-        });
-        // The gaps say better why an answer is partial.
-        let is_said =
-            answer.problem.is_empty() || (answer.outcome == Outcome::Partial && !answer.gaps.is_empty());
-        for (outcome, mut why) in gaps.chain((!is_said).then(|| (answer.outcome, answer.problem.clone()))) {
-            if results.steps.len() > 1 {
-                why = format!("step {}: {why}", answer.step);
-            }
-            let host = if answer.agent_id.is_empty() {
-                "the coordinator"
-            } else {
-                &answer.agent_id
-            };
-            problems.entry((outcome, why)).or_default().insert(host);
-        }
-    }
-    for ((outcome, why), hosts) in problems.iter().take(PROBLEMS_SHOWN_MAX) {
-        let label = match outcome {
-            Outcome::Unknown => "MAY OR MAY NOT BE DONE on",
-            Outcome::Failed => "FAILED on",
-            Outcome::Silent => "NO ANSWER from",
-            Outcome::Pending => "NO ANSWER YET from",
-            Outcome::Partial | Outcome::Done | Outcome::Skipped => "GAP on",
-        };
-        let hosts = named(&Vec::from_iter(hosts.iter().copied()));
-        print_stderr(clean(&format!("{label} {hosts}: {why}")));
+    let problems = words::problems(results);
+    for problem in problems.iter().take(PROBLEMS_SHOWN_MAX) {
+        let hosts = named(&problem.hosts);
+        print_stderr(clean(&format!("{} {hosts}: {}", problem.label(), problem.why)));
     }
     if let more @ 1.. = problems.len().saturating_sub(PROBLEMS_SHOWN_MAX) {
         print_stderr(format_args!("and {more} more; -o json lists them"));

@@ -113,6 +113,14 @@ impl Columns {
         wanted.map(|column| column.name.clone()).filter(is_used).collect()
     }
 
+    /// The default columns in which rows of different hosts can be equal: without the host, and what it counts itself.
+    pub fn comparable(&self, rows: &[Row]) -> Vec<String> {
+        let is_own = |name: &str| {
+            [AGENT, "pid", "parent", "remote_port", "time"].contains(&name) || name.ends_with("_ms")
+        };
+        Vec::from_iter(self.shown(rows, false).into_iter().filter(|name| !is_own(name)))
+    }
+
     pub(crate) fn schema(&self, name: &str) -> Option<&Value> {
         let found = self.0.iter().find(|column| column.name == name);
         found.map(|column| &column.schema)
@@ -153,6 +161,12 @@ mod tests {
                 .iter()
                 .all(|table| table.column(AGENT).is_none())
         );
+    }
+
+    #[test]
+    fn comparable_columns_leave_out_what_differs_on_equal_hosts() {
+        let processes = Columns::of_table(table("processes").unwrap(), &[]);
+        assert_eq!(processes.comparable(&[]), ["user", "exe", "cmdline"]);
     }
 
     #[test]

@@ -115,6 +115,33 @@ impl Job {
         })
     }
 
+    /// The library's playbook that isolates hosts for this long. The addresses in `allow` stay reachable.
+    ///
+    /// # Errors
+    /// The duration or an address is not valid.
+    pub fn isolate(ttl: &str, allow: &[String]) -> Result<Job> {
+        // The playbook would find a wrong address only when the run has begun.
+        let mut with = Map::from_iter([("ttl".to_owned(), json!(ttl))]);
+        with.extend((!allow.is_empty()).then(|| ("allow".to_owned(), json!(allow))));
+        Job::action("isolate", parameters::action("host.isolate")?, with)?;
+        let mut job = Job::library("isolate")?;
+        job.set_input("reason", "no reason was given".into());
+        job.set_input("ttl", json!(ttl));
+        job.set_input("allow", json!(allow));
+        Ok(job)
+    }
+
+    /// The library's playbook that ends the isolation of hosts. It needs the input `reason`.
+    ///
+    /// # Errors
+    /// The library lacks it.
+    pub fn release() -> Result<Job> {
+        let mut job = Job::library("un-isolate")?;
+        // A rollback of the isolation asks about critical hosts only, and both ways must need the same people.
+        job.set_input("approve_all", false.into());
+        Ok(job)
+    }
+
     /// Whether it needs hosts. Otherwise the coordinators carry it out.
     pub fn is_on_hosts(&self) -> bool {
         self.playbook.get("targets").is_some()

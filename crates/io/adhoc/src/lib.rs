@@ -6,10 +6,15 @@
 //! | [`host_file`] | the names in a file of hosts |
 //! | [`parameters`] | an action's parameters from `KEY=VALUE`, typed by its schema |
 //! | [`job`] | the playbook and inputs of a run |
+//! | [`plan`] | a plan in words, and how it is confirmed |
 //! | [`results`] | what the tasks of any run answered, and who did not answer |
 //! | [`output`] | the parts of one task's output: rows, long lists and gaps |
 //! | [`columns`] | the columns of an action's rows |
 //! | [`view`] | conditions on rows, and their groups |
+//! | [`words`] | a result for people: its cells, its problems and its summary |
+//! | [`inputs`], [`lists`] | the inputs of a run, and lists of indicators |
+//! | [`hunt`] | the result of a hunt |
+//! | [`export`] | evidence as a signed archive |
 //!
 //! # Invariants
 //! - The cluster sees an ordinary run. Plans, the policy, approvals and the audit need no special case.
@@ -19,13 +24,19 @@
 //! Like `client`, the crate prints nothing and knows no flags. Whoever shows a result must escape its text.
 
 pub mod columns;
+pub mod export;
 pub mod host_file;
 pub mod hosts;
+pub mod hunt;
+pub mod inputs;
 pub mod job;
+pub mod lists;
 pub mod output;
 pub mod parameters;
+pub mod plan;
 pub mod results;
 pub mod view;
+pub mod words;
 
 use client::{Error, ErrorKind};
 
@@ -34,6 +45,14 @@ pub type Row = serde_json::Map<String, serde_json::Value>;
 
 fn invalid(message: impl Into<String>, hint: impl Into<String>) -> Error {
     refusal(ErrorKind::Invalid, message, hint)
+}
+
+/// For a message that says enough.
+fn bare_invalid(message: impl Into<String>) -> Error {
+    Error {
+        hint: None,
+        ..invalid(message, "")
+    }
 }
 
 fn refusal(kind: ErrorKind, message: impl Into<String>, hint: impl Into<String>) -> Error {

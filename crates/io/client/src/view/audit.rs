@@ -11,3 +11,14 @@ crate::view! {
         hash: String, person: String, action: String, hosts: Vec<String>, hosts_total: u32,
     }
 }
+
+impl AuditRecord {
+    /// The actor, and the person on whose behalf it acted.
+    pub fn who(&self) -> String {
+        let (actor, person) = (&self.actor, self.person.as_str());
+        match person.is_empty() || actor.strip_prefix("operator/") == Some(person) {
+            true => actor.clone(),
+            false => format!("{actor} for {person}"),
+        }
+    }
+}

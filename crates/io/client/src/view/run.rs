@@ -77,3 +77,14 @@ crate::view! {
         difference: String, first_index: u64, last_index: u64, drawn: u64, decisions: u64,
     }
 }
+
+impl Task {
+    /// Its item of a `foreach`, for people. Empty if it has none.
+    pub fn item_text(&self) -> String {
+        match self.item_value.value() {
+            serde_json::Value::Null => String::new(),
+            serde_json::Value::String(text) => text,
+            value => value.to_string(),
+        }
+    }
+}

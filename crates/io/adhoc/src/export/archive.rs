@@ -9,8 +9,7 @@ use certs::Identity;
 use sha2::{Digest, Sha256};
 use tempfile::NamedTempFile;
 
-use crate::error::{CliError, Result};
-use crate::exit_codes;
+use super::{Error, Result};
 
 /// An archive in the making. Dropping it leaves no file.
 pub(super) struct Archive {
@@ -25,15 +24,14 @@ pub(super) struct Archive {
 impl Archive {
     pub fn create(to: &Path, root: String) -> Result<Archive> {
         if to.symlink_metadata().is_ok() {
-            let what = format!("{} exists; nothing is overwritten", to.display());
-            return Err(CliError::new(exit_codes::REFUSED, what).with_hint("name another file with --to"));
+            return Err(Error::Exists(to.to_owned()));
         }
         // Only the owner can read a temporary file, as evidence needs it.
         let part = tempfile::Builder::new()
             .prefix("cordon-export-")
             .suffix(".part")
             .tempfile_in(folder_of(to))
-            .map_err(|error| CliError::file("create", to, &error))?;
+            .map_err(|error| Error::file("create", to, &error))?;
         Ok(Archive {
             tar: tar::Builder::new(Hashed::new(part)),
             to: to.to_owned(),
@@ -73,12 +71,11 @@ impl Archive {
         self.add_bytes("exporter.der", signer.chain_der().next().unwrap_or_default())?;
         let sums = std::mem::take(&mut self.sums);
         // The list begins with a hash, so its signature cannot pass for that of an approval or a handshake.
-        let signature = certs::approver::sign(signer, sums.as_bytes()).map_err(|error| {
-            CliError::new(exit_codes::FAILED, format!("cannot sign the archive: {error}"))
-        })?;
+        let signature = certs::approver::sign(signer, sums.as_bytes())
+            .map_err(|error| Error::Failed(format!("cannot sign the archive: {error}")))?;
         self.add_bytes("SHA256SUMS", sums)?;
         self.add_bytes("SHA256SUMS.sig", signature)?;
-        let failed = |error: io::Error| CliError::file("write", &self.to, &error);
+        let failed = |error: io::Error| Error::file("write", &self.to, &error);
         let written = self.tar.into_inner().map_err(failed)?;
         let sha256 = written.sha256();
         written.inner.as_file().sync_all().map_err(failed)?;
@@ -89,8 +86,8 @@ impl Archive {
         Ok(sha256)
     }
 
-    pub fn failed(&self, error: &io::Error) -> CliError {
-        CliError::file("write", &self.to, error)
+    pub fn failed(&self, error: &io::Error) -> Error {
+        Error::file("write", &self.to, error)
     }
 }
 

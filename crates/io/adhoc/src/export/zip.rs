@@ -10,16 +10,16 @@ use zip::unstable::write::FileOptionsExt;
 use zip::write::{SimpleFileOptions, StreamWriter};
 use zip::{CompressionMethod, ZipWriter};
 
-use crate::error::{CliError, Result};
-use crate::exit_codes;
+use super::{Error, Result};
 
-pub(super) const PASSWORD: &str = "infected";
+/// The password of every such archive.
+pub const PASSWORD: &str = "infected";
 /// Sizes have 32 bits without ZIP64, which some archive programs do not read.
 const ZIP_BYTES_MAX: usize = 4_000_000_000;
 
 /// Returns the archive piece by piece. A `ZipWriter` completes its archive when it is dropped, so it must not hold the
 /// destination: a broken download would look whole.
-pub(super) struct Zip {
+pub struct Zip {
     writer: ZipWriter<StreamWriter<Pieces>>,
     pieces: Receiver<Vec<u8>>,
     size_bytes: usize,
@@ -47,10 +47,9 @@ impl Zip {
     pub fn add(&mut self, data: &[u8]) -> Result<Vec<u8>> {
         self.size_bytes += data.len();
         if self.size_bytes > ZIP_BYTES_MAX {
-            return Err(
-                CliError::invalid(format!("an archive holds at most {ZIP_BYTES_MAX} bytes"))
-                    .with_hint("end the quarantine with `artifact.release`, and leave out --zip"),
-            );
+            let what = format!("an archive holds at most {ZIP_BYTES_MAX} bytes");
+            let hint = "end the quarantine with `artifact.release`, and leave out --zip";
+            return Err(crate::invalid(what, hint).into());
         }
         self.writer.write_all(data).map_err(failed)?;
         Ok(Vec::from_iter(self.pieces.try_iter()).concat())
@@ -76,8 +75,8 @@ impl Write for Pieces {
     }
 }
 
-fn failed(error: impl std::fmt::Display) -> CliError {
-    CliError::new(exit_codes::FAILED, format!("cannot write the archive: {error}"))
+fn failed(error: impl std::fmt::Display) -> Error {
+    Error::Failed(format!("cannot write the archive: {error}"))
 }
 
 #[cfg(test)]

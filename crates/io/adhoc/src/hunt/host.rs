@@ -2,35 +2,36 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client::{Client, view};
+use client::{Client, Result, view, words::named};
 use serde_json::Value;
 
-use crate::{
-    commands::{plan::named, run::tasks_of},
-    error::{CliError, Result},
-};
+use crate::{invalid, output::read_list, results};
 
-pub(super) struct Host {
-    pub(super) id: String,
+/// The answer of one host.
+pub struct Host {
+    pub id: String,
     /// The output of `scan.indicators`. Null if the host was not searched.
-    pub(super) output: Value,
+    pub output: Value,
     /// The things that were not searched, in words.
-    pub(super) gaps: Vec<String>,
+    pub gaps: Vec<String>,
     /// Why the evidence with all matches could not be read.
-    pub(super) list_error: Option<String>,
+    pub list_error: Option<String>,
 }
 
 impl Host {
-    pub(super) fn found(&self) -> u64 {
+    /// The number of matches, with those that are not listed.
+    pub fn found(&self) -> u64 {
         number(&self.output["found"])
     }
 
-    pub(super) fn not_listed(&self) -> u64 {
+    /// The number of matches that were only counted.
+    pub fn not_listed(&self) -> u64 {
         self.found()
             .saturating_sub(items(&self.output["matches"]).len() as u64)
     }
 
-    pub(super) fn coverage(&self) -> &'static str {
+    /// `complete`, `partial` or `none`.
+    pub fn coverage(&self) -> &'static str {
         match self.output["complete"].as_bool() {
             Some(true) => "complete",
             Some(false) => "partial",
@@ -39,21 +40,28 @@ impl Host {
     }
 }
 
-pub(super) fn search_step(run: &view::Run) -> Result<&view::Step> {
+/// The step that searches.
+///
+/// # Errors
+/// The run is not a hunt.
+pub fn search_step(run: &view::Run) -> Result<&view::Step> {
     let mut steps = run.steps.iter().filter(|step| step.action == "scan.indicators");
     let (Some(step), None) = (steps.next(), steps.next()) else {
-        return Err(CliError::invalid(format!(
+        let what = format!(
             "run {} is not a hunt: it must have one step `scan.indicators`",
             run.id
-        ))
-        .with_hint("`cordon run show` shows any run"));
+        );
+        return Err(invalid(what, "`cordon run show` shows any run"));
     };
     Ok(step)
 }
 
 /// Every target of the run, also those without a task.
-pub(super) async fn load_all(client: &mut Client, run: &view::Run) -> Result<Vec<Host>> {
-    let tasks = tasks_of(client, &run.id, &search_step(run)?.name).await?;
+///
+/// # Errors
+/// The run is not a hunt, or a call failed.
+pub async fn load_all(client: &mut Client, run: &view::Run) -> Result<Vec<Host>> {
+    let tasks = results::tasks(client, &run.id, &search_step(run)?.name).await?;
     let tasks: BTreeMap<_, _> = tasks.iter().map(|task| (&task.agent_id, task)).collect();
     let ids: BTreeSet<_> = run.targets.iter().flat_map(|set| &set.agent_ids).collect();
     let mut hosts = Vec::new();
@@ -63,14 +71,15 @@ pub(super) async fn load_all(client: &mut Client, run: &view::Run) -> Result<Vec
     Ok(hosts)
 }
 
-pub(super) async fn load(client: &mut Client, run: &view::Run, id: &str, task: Option<&view::Task>) -> Host {
+/// One target, with all its matches.
+pub async fn load(client: &mut Client, run: &view::Run, id: &str, task: Option<&view::Task>) -> Host {
     let mut output = task.map_or(Value::Null, |task| task.output.value());
     let (mut gaps, mut list_error) = (gaps(&output), None);
     if !output["matches"].is_array() {
         output = Value::Null;
         gaps.push(format!("everything: {}", failure(run, task)));
     } else if let Some(sha256) = output["whole_list"]["sha256"].as_str() {
-        match adhoc::output::read_list(client, sha256).await {
+        match read_list(client, sha256).await {
             Ok(matches) => output["matches"] = matches.into(),
             Err(error) => list_error = Some(error.message),
         }
@@ -83,7 +92,8 @@ pub(super) async fn load(client: &mut Client, run: &view::Run, id: &str, task: O
     }
 }
 
-pub(super) fn is_open(task: &view::Task) -> bool {
+/// Whether the task may still answer.
+pub fn is_open(task: &view::Task) -> bool {
     matches!(task.status.as_str(), "waiting" | "gated" | "assigned" | "running")
 }
 
@@ -165,11 +175,13 @@ fn explain<'a>(code: &'a str, paths: &[&str]) -> &'a str {
     }
 }
 
-pub(super) fn items(value: &Value) -> &[Value] {
+/// The items of a list in an output. Anything else has none.
+pub fn items(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-pub(super) fn text(value: &Value) -> &str {
+/// A text in an output. Anything else is empty.
+pub fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 

@@ -1,0 +1,144 @@
+//! The result of a hunt: what was found, what was searched, and what was not.
+
+mod host;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use client::{
+    view,
+    words::{named, plural},
+};
+use serde_json::Value;
+
+use self::host::number;
+pub use self::host::{Host, is_open, items, load, load_all, search_step, text};
+
+/// The library's playbook that hunts.
+pub const PLAYBOOK: &str = "hunt";
+const GAPS_SHOWN_MAX: usize = 50;
+
+/// Whether the indicators are on the hosts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    Found,
+    /// Nothing was found, but not everything was searched.
+    Incomplete,
+    NotFound,
+}
+
+/// The end of a hunt.
+#[derive(Clone, Debug)]
+pub struct Conclusion {
+    pub verdict: Verdict,
+    /// The verdict for people.
+    pub sentence: String,
+    /// What was searched and what was not, a line each.
+    pub coverage: Vec<String>,
+    /// The values of the list that could not be read.
+    pub unread: u64,
+    pub is_unread_accepted: bool,
+}
+
+impl Conclusion {
+    /// With `accept_unread`, values that could not be read do not make the hunt incomplete.
+    pub fn new(run: &view::Run, hosts: &[Host], accept_unread: bool) -> Conclusion {
+        let inputs = run.inputs.value();
+        let unread = number(&inputs["indicators_unread"]);
+        let is_accepted = accept_unread || inputs["accept_unread"] == true;
+        let found = hosts.iter().filter(|host| host.found() > 0).count();
+        let incomplete = hosts.iter().filter(|host| host.coverage() != "complete").count();
+        let all = plural(hosts.len() as u32, "host");
+        let (verdict, sentence) = if found > 0 {
+            (Verdict::Found, format!("FOUND on {found} of {all}."))
+        } else if incomplete > 0
+            || hosts.is_empty()
+            || !run.left_out.is_empty()
+            || (unread > 0 && !is_accepted)
+        {
+            (
+                Verdict::Incomplete,
+                "INCOMPLETE: no match in what was searched.".to_owned(),
+            )
+        } else {
+            (Verdict::NotFound, format!("Not found in these places on {all}."))
+        };
+        let mut lines = searched_lines(hosts);
+        lines.extend(gap_lines(hosts));
+        lines.extend(run.left_out.iter().map(|hosts| format!("Left out: {hosts}")));
+        if incomplete > 0 {
+            lines.push(format!("Not searched completely: {incomplete} of {all}."));
+        }
+        if unread > 0 {
+            lines.push(format!(
+                "Not searched for: {} of the list that could not be read.",
+                plural(unread as u32, "value")
+            ));
+        }
+        Conclusion {
+            verdict,
+            sentence,
+            coverage: lines,
+            unread,
+            is_unread_accepted: is_accepted,
+        }
+    }
+}
+
+/// Where a match is on its host.
+pub fn location(found: &Value) -> String {
+    let parts = [
+        found["socket"].as_str().map(str::to_owned),
+        found["path"]
+            .as_str()
+            .filter(|path| !path.is_empty())
+            .map(str::to_owned),
+        found["pid"].as_u64().map(|pid| format!("pid {pid}")),
+        found["line"].as_u64().map(|line| format!("line {line}")),
+        found["times"]
+            .as_u64()
+            .filter(|times| *times > 1)
+            .map(|times| format!("{times} times")),
+    ];
+    parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
+}
+
+fn searched_lines(hosts: &[Host]) -> Vec<String> {
+    let counts = ["files", "processes", "sockets", "logs"].map(|place| {
+        let counts = hosts.iter().map(|host| number(&host.output["searched"][place]));
+        format!("{place} {}", counts.fold(0, u64::saturating_add))
+    });
+    let roots: BTreeSet<_> = hosts
+        .iter()
+        .flat_map(|host| items(&host.output["roots"]))
+        .map(text)
+        .collect();
+    let mut lines = vec![format!("Searched: {}", counts.join(", "))];
+    if !roots.is_empty() {
+        lines.push(format!("Folders: {}", named(&Vec::from_iter(roots))));
+    }
+    lines
+}
+
+/// One line for all hosts with the same gap. Hosts that were not searched at all come first.
+fn gap_lines(hosts: &[Host]) -> Vec<String> {
+    let mut by_gap: BTreeMap<_, Vec<&str>> = BTreeMap::new();
+    for host in hosts {
+        for gap in &host.gaps {
+            by_gap
+                .entry((!host.output.is_null(), gap))
+                .or_default()
+                .push(&host.id);
+        }
+    }
+    let shown = by_gap.iter().take(GAPS_SHOWN_MAX);
+    let mut lines: Vec<_> = shown
+        .map(|((_, gap), ids)| format!("Not searched on {}: {gap}", named(ids)))
+        .collect();
+    if by_gap.len() > GAPS_SHOWN_MAX {
+        lines.push(format!(
+            "and {} more; -o json lists them.",
+            by_gap.len() - GAPS_SHOWN_MAX
+        ));
+    }
+    lines
+}

@@ -1,0 +1,112 @@
+//! A result for people. The text is not escaped.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use client::words::{moment, named, plural};
+use serde_json::Value;
+
+use crate::results::{Outcome, Results, Verdict};
+
+/// The hosts whose answers lack the same thing.
+#[derive(Clone, Debug)]
+pub struct Problem<'a> {
+    pub outcome: Outcome,
+    pub why: String,
+    pub hosts: Vec<&'a str>,
+}
+
+impl Problem<'_> {
+    /// The words before the names of its hosts.
+    pub fn label(&self) -> &'static str {
+        match self.outcome {
+            Outcome::Unknown => "MAY OR MAY NOT BE DONE on",
+            Outcome::Failed => "FAILED on",
+            Outcome::Silent => "NO ANSWER from",
+            Outcome::Pending => "NO ANSWER YET from",
+            Outcome::Partial | Outcome::Done | Outcome::Skipped => "GAP on",
+        }
+    }
+}
+
+/// One entry for all hosts with the same problem, the gravest first.
+pub fn problems(results: &Results) -> Vec<Problem<'_>> {
+    let mut problems: BTreeMap<(Outcome, String), BTreeSet<&str>> = BTreeMap::new();
+    for answer in results.answers() {
+        let mut by_reason: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for gap in &answer.gaps {
+            let places = by_reason.entry(&gap.why).or_default();
+            places.extend(Some(gap.place.as_str()).filter(|place| !place.is_empty()));
+        }
+        let gaps = by_reason.iter().map(|(why, places)| match places.is_empty() {
+            true => (Outcome::Partial, (*why).to_owned()),
+            false => (Outcome::Partial, format!("{}: {why}", named(places))),
+        });
+        // The gaps say better why an answer is partial.
+        let is_said =
+            answer.problem.is_empty() || (answer.outcome == Outcome::Partial && !answer.gaps.is_empty());
+        for (outcome, mut why) in gaps.chain((!is_said).then(|| (answer.outcome, answer.problem.clone()))) {
+            if results.steps.len() > 1 {
+                why = format!("step {}: {why}", answer.step);
+            }
+            let host = if answer.agent_id.is_empty() {
+                "the coordinator"
+            } else {
+                &answer.agent_id
+            };
+            problems.entry((outcome, why)).or_default().insert(host);
+        }
+    }
+    let problems = problems.into_iter().map(|((outcome, why), hosts)| Problem {
+        outcome,
+        why,
+        hosts: Vec::from_iter(hosts),
+    });
+    problems.collect()
+}
+
+/// The verdict with its counts. A host counts only if none of its tasks is open or went wrong.
+pub fn summary(results: &Results) -> String {
+    let mut worst: BTreeMap<&str, Outcome> = BTreeMap::new();
+    for answer in results.answers().filter(|answer| !answer.agent_id.is_empty()) {
+        let outcome = worst.entry(&answer.agent_id).or_insert(answer.outcome);
+        *outcome = answer.outcome.min(*outcome);
+    }
+    let answered = worst
+        .values()
+        .filter(|outcome| matches!(outcome, Outcome::Done | Outcome::Partial));
+    let hosts = format!("{} of {}", answered.count(), plural(worst.len() as u32, "host"));
+    let rows = results.steps.iter().map(|step| step.rows.len()).sum::<usize>();
+    let rows = match &results.view.conditions[..] {
+        [] => plural(rows as u32, "row"),
+        conditions => format!(
+            "{} with `{}`",
+            plural(rows as u32, "row"),
+            conditions.join("` and `")
+        ),
+    };
+    let is_change = results.answers().any(|answer| answer.is_change);
+    let counts = match (is_change, worst.is_empty()) {
+        (true, false) => format!("succeeded on {hosts}"),
+        (false, false) => format!("{rows} from {hosts}"),
+        (_, true) => rows,
+    };
+    match results.verdict() {
+        Verdict::Complete if is_change => format!("Done: {counts}"),
+        Verdict::Complete => counts,
+        Verdict::Incomplete => format!("INCOMPLETE: {counts}"),
+        Verdict::Failed => format!("FAILED: {counts}"),
+    }
+}
+
+/// A value of the named column.
+pub fn cell(name: &str, value: Option<&Value>) -> String {
+    match value {
+        None | Some(Value::Null) => String::new(),
+        Some(Value::String(text)) => text.clone(),
+        Some(Value::Array(items)) => Vec::from_iter(items.iter().map(|item| cell("", Some(item)))).join(" "),
+        Some(value) => match value.as_u64() {
+            Some(at_ms) if name.ends_with("_ms") => moment(at_ms),
+            _ => value.to_string(),
+        },
+    }
+}

@@ -1,0 +1,54 @@
+//! Lists and uploads evidence. [`Client::download`] fetches it.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use proto::{
+    limits::SUBMISSION_CHUNK_BYTES_MAX,
+    v1::{EvidenceRecord, ListEvidenceRequest, SubmitChunk, SubmitHeader, SubmitReply},
+};
+
+use crate::{Api, Client, Result};
+
+/// The timeout of one try, including replication to another node.
+const LONGEST: Duration = Duration::from_secs(300);
+
+/// The records of all pages.
+///
+/// # Errors
+/// A call failed.
+pub async fn records(client: &mut Client, mut request: ListEvidenceRequest) -> Result<Vec<EvidenceRecord>> {
+    let mut records = Vec::new();
+    loop {
+        let page = client.call(Api::list_evidence, &request).await?;
+        request.skip += page.records.len() as u32;
+        records.extend(page.records);
+        if !page.more {
+            return Ok(records);
+        }
+    }
+}
+
+/// Uploads one file.
+///
+/// # Errors
+/// The cluster refuses it, or cannot be reached.
+pub async fn submit(client: &mut Client, header: &SubmitHeader, bytes: &Bytes) -> Result<SubmitReply> {
+    let chunks = futures::stream::iter(chunks(header, bytes));
+    client.call_within(LONGEST, Api::submit, &chunks).await
+}
+
+/// The header, then the file piece by piece.
+fn chunks(header: &SubmitHeader, bytes: &Bytes) -> Vec<SubmitChunk> {
+    let header = SubmitChunk {
+        header: Some(header.clone()),
+        data: Bytes::new(),
+    };
+    let pieces = (0..bytes.len())
+        .step_by(SUBMISSION_CHUNK_BYTES_MAX)
+        .map(|at| SubmitChunk {
+            header: None,
+            data: bytes.slice(at..bytes.len().min(at + SUBMISSION_CHUNK_BYTES_MAX)),
+        });
+    std::iter::once(header).chain(pieces).collect()
+}

@@ -1,0 +1,53 @@
+//! Counts, sizes, moments and lists, for people.
+
+use std::borrow::Borrow;
+
+/// The most names that [`named`] lists.
+pub const NAMED_MAX: usize = 20;
+
+/// `1 task`, `2 tasks`.
+pub fn plural(count: u32, one: &str) -> String {
+    match count {
+        1 => format!("1 {one}"),
+        many => format!("{many} {one}s"),
+    }
+}
+
+/// A number of bytes with a binary unit.
+pub fn size(bytes: u64) -> String {
+    let mut value = bytes as f64;
+    for unit in ["B", "KiB", "MiB", "GiB"] {
+        if value < 1024.0 {
+            return if unit == "B" {
+                format!("{bytes} B")
+            } else {
+                format!("{value:.1} {unit}")
+            };
+        }
+        value /= 1024.0;
+    }
+    format!("{value:.1} TiB")
+}
+
+/// The first names, and how many more there are.
+pub fn named(ids: &[impl Borrow<str>]) -> String {
+    let first = ids[..ids.len().min(NAMED_MAX)].join(", ");
+    match ids.len().saturating_sub(NAMED_MAX) {
+        0 => first,
+        more => format!("{first} and {more} more"),
+    }
+}
+
+/// A moment as RFC 3339 in UTC; empty for 0, which means never.
+pub fn moment(at_ms: u64) -> String {
+    if at_ms == 0 {
+        return String::new();
+    }
+    match i64::try_from(at_ms)
+        .ok()
+        .and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok())
+    {
+        Some(moment) => format!("{moment:.0}"),
+        None => format!("{at_ms} ms"),
+    }
+}
