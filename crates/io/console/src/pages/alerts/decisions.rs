@@ -1,0 +1,52 @@
+//! What the triggers decided, as the audit has it.
+
+use client::{Client, view::AuditRecord};
+use maud::{Markup, html};
+use proto::v1::ListAuditRequest;
+
+use crate::{
+    error::Result,
+    pages::audit,
+    params::Params,
+    ui::{self, Tone},
+};
+
+/// The records of triggers that fired.
+pub(super) fn filter() -> ListAuditRequest {
+    ListAuditRequest {
+        action: "trigger.fire".to_owned(),
+        ..ListAuditRequest::default()
+    }
+}
+
+pub(super) async fn show(client: &mut Client, query: &Params) -> Result<Markup> {
+    let filter = ListAuditRequest {
+        before_sequence: query.number("before")?,
+        ..filter()
+    };
+    let (records, next) = audit::newest(client, &filter).await?;
+    Ok(html! {
+        @if records.is_empty() {
+            (ui::empty("No trigger has fired.", html! { "See what the " a href="alerts?view=triggers" { "triggers" } " listen to." }))
+        } @else {
+            (ui::table(&["Time", "Decision"], html! {
+                @for record in &records { tr { td { (ui::time(record.at_ms)) } td.wide { (outcome(record)) } } }
+            }))
+        }
+        (ui::cursor(super::PATH, query, "before", &next))
+    })
+}
+
+/// The run that a trigger started, or why it started none.
+pub(super) fn outcome(record: &AuditRecord) -> Markup {
+    let (detail, trigger) = (record.detail.value(), super::trigger_link(&record.subject));
+    html! {
+        @if let Some(run) = detail["run"].as_str() {
+            p { (ui::status("started")) " run " (ui::run(run)) " by " (trigger) }
+        } @else if detail["dropped"].is_string() {
+            p { (ui::badge(Tone::Warn, "dropped")) " by " (trigger) ": " (ui::value(&detail["dropped"], 300)) }
+        } @else {
+            p { (ui::status("refused")) " for " (trigger) ": " (ui::value(&detail["refused"], 300)) }
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! What came in, and what it started or why not.
+
+mod decisions;
+mod events;
+
+use axum::{Router, extract::State, routing::get};
+use client::{Api, Client, view};
+use maud::{Markup, html};
+use proto::v1::{ListHooksRequest, ListSourcesRequest, ListTriggersRequest};
+
+use crate::{
+    error::Result,
+    link,
+    page::{Page, Section},
+    params::Params,
+    state::Console,
+    ui::{self, Tone},
+};
+
+const PATH: &str = "alerts";
+
+pub fn routes() -> Router<Console> {
+    Router::new().route("/alerts", get(show))
+}
+
+async fn show(State(console): State<Console>, query: Params) -> Result<Page> {
+    let client = &mut *console.client();
+    let triggers: Vec<view::Trigger> = view::list(
+        &client
+            .call(Api::list_triggers, &ListTriggersRequest::default())
+            .await?
+            .triggers,
+    );
+    let view = query.text("view");
+    let (content, command) = match view {
+        "decisions" => (
+            decisions::show(client, &query).await?,
+            "cordon audit list --action trigger.fire".to_owned(),
+        ),
+        "triggers" => (
+            trigger_table(&triggers, &query)?,
+            "cordon trigger list".to_owned(),
+        ),
+        "senders" => (
+            senders(client).await?,
+            "cordon hook list; cordon source list".to_owned(),
+        ),
+        _ => Box::pin(events::show(client, &triggers, &query)).await,
+    };
+    let tab = |words, name| (words, link::with(PATH, &[("view", name)]), view == name);
+    let body = html! {
+        (ui::tabs(&[tab("What came in", ""), tab("What was triggered", "decisions"), tab("Triggers", "triggers"), tab("Senders", "senders")]))
+        (content)
+    };
+    let mut page = Page::new(Section::Alerts, "Alerts", command, body);
+    // A search of the events is too much work to repeat.
+    page.is_live = !view.is_empty();
+    Ok(page)
+}
+
+/// A link to the playbook of the trigger `PLAYBOOK/NUMBER`.
+fn trigger_link(id: &str) -> Markup {
+    html! { a.nowrap href=(link::playbook(id.split('/').next().unwrap_or_default())) { (id) } }
+}
+
+pub(super) fn trigger_table(triggers: &[view::Trigger], query: &Params) -> Result<Markup> {
+    if triggers.is_empty() {
+        return Ok(ui::empty(
+            "No trigger is armed, so no alert starts anything.",
+            html! {
+                "Publish a " a href="playbooks" { "playbook" } " that has triggers: " code { "cordon playbook publish library:failed-logins" }
+            },
+        ));
+    }
+    let (shown, links) = ui::window(triggers, PATH, query)?;
+    let rows = html! {
+        @for trigger in shown {
+            tr {
+                td { (trigger_link(&trigger.id)) }
+                td { @if trigger.armed { (ui::badge(Tone::Good, "armed")) } @else { (ui::badge(Tone::Warn, "disabled")) } }
+                td.wide {
+                    (trigger.on) " " span.mono { (ui::short(&trigger.what, 240)) }
+                    @if let Some(by) = &trigger.disabled_by {
+                        p.muted { "Disabled by " (by) ": " (ui::short(trigger.disabled_reason.as_deref().unwrap_or_default(), 200)) }
+                    }
+                    @if let Some(problem) = &trigger.problem {
+                        p.muted { "Last problem, " (ui::ago(trigger.problem_at_ms.unwrap_or(0))) ": " (ui::short(problem, 300)) }
+                    }
+                }
+                td { (trigger.matched) }
+                td { (trigger.fired) }
+                td { (trigger.deduplicated) }
+                td { (trigger.dropped + trigger.refused + trigger.broken + trigger.missed) }
+                td { @if let Some(run) = &trigger.last_run_id { (ui::run(run)) } }
+            }
+        }
+    };
+    let columns = [
+        "Trigger",
+        "State",
+        "Listens to",
+        "Matched",
+        "Runs",
+        "Duplicates",
+        "Not started",
+        "Last run",
+    ];
+    Ok(html! { (ui::table(&columns, rows)) (links) })
+}
+
+async fn senders(client: &mut Client) -> Result<Markup> {
+    let hooks = client.call(Api::list_hooks, &ListHooksRequest {}).await?.hooks;
+    let sources = client
+        .call(Api::list_sources, &ListSourcesRequest::default())
+        .await?
+        .sources;
+    let rows = ui::ROWS as usize;
+    let more = |total: usize| html! { @if total > rows { p.muted { "The command below lists " (total - rows) " more." } } };
+    Ok(html! {
+        (ui::card("Hooks for other products", html! {
+            @if hooks.is_empty() {
+                (ui::empty("There is no hook.", html! { code { "cordon hook create" } " gives a product an address for its alerts." }))
+            } @else {
+                (ui::table(&["Hook", "Format", "Events", "Last event", "Last refusal"], html! {
+                    @for hook in hooks.iter().take(rows) {
+                        tr {
+                            td.nowrap { strong { (hook.name) } }
+                            td.nowrap { (hook.format) }
+                            td { (hook.events) }
+                            td { (ui::ago(hook.last_event_at_ms.unwrap_or(0))) }
+                            td.wide { (ui::ago(hook.last_problem_at_ms.unwrap_or(0))) " " (ui::short(&hook.last_problem, 300)) }
+                        }
+                    }
+                }))
+                (more(hooks.len()))
+            }
+        }))
+        (ui::card("Logs of hosts", html! {
+            @if sources.is_empty() {
+                (ui::empty("No log is followed.", html! { code { "cordon source publish" } " makes hosts send the lines of a log." }))
+            } @else {
+                (ui::table(&["Source", "Log", "Hosts that follow it", "Events", "Losses"], html! {
+                    @for source in sources.iter().take(rows) {
+                        tr {
+                            td.nowrap { strong { (source.name) } }
+                            td.mono.wide { (ui::short(&source.log, 200)) }
+                            td { (source.hosts_following) " of " (source.hosts_chosen) }
+                            td { (source.events) }
+                            td { (source.losses) }
+                        }
+                    }
+                }))
+                (more(sources.len()))
+            }
+        }))
+    })
+}

@@ -1,0 +1,244 @@
+//! The answer to a question: equal rows grouped, the rarest first, and who has not answered.
+
+use adhoc::{
+    Row,
+    columns::AGENT,
+    results::{Answer, Outcome, Results, StepResult, Verdict},
+    view::{Group, View, group},
+    words,
+};
+use client::{Client, view::Run};
+use maud::{Markup, html};
+
+use crate::{
+    error::{Error, Result},
+    link,
+    page::{Page, Section},
+    params::Params,
+    ui::{self, Tone, chart, form},
+};
+
+const PROBLEMS_SHOWN: usize = 8;
+const COLUMNS_SHOWN: usize = 12;
+/// The characters of one row, shared among its cells.
+const ROW_CHARS_MAX: usize = 720;
+
+pub(super) async fn show(client: &mut Client, run: Run, query: &Params) -> Result<Page> {
+    let (id, path) = (run.id.clone(), link::to("ask", &run.id));
+    let title = match run.inputs.value()["table"].as_str() {
+        Some(table) => format!("Table {}", ui::short(table, 40)),
+        None => format!("Answers to {}", run.playbook),
+    };
+    let first = run.steps.first().map(|step| step.name.clone());
+    let view = View {
+        conditions: super::conditions(query),
+        group_by: query.words("group-by"),
+        ..View::default()
+    };
+    let command = ui::shell(["cordon", "results", &id]) + &query.flags(&["where"]);
+    let filter = |by: &str| {
+        form::filter(
+            &path,
+            "Apply",
+            html! {
+                div.grow { (form::text("Only rows where", "where", query.text("where"), "")) }
+                div.grow { (form::text("Group by", "group-by", by, "")) }
+            },
+        )
+    };
+    let results = match Results::load(client, run, first.as_deref(), &view).await {
+        Err(error) if error.kind == client::ErrorKind::Invalid => {
+            let body = html! { (filter(query.text("group-by"))) (Error(error).notice()) };
+            return Ok(Page::new(Section::Ask, title, command, body));
+        }
+        results => results?,
+    };
+    let Some(step) = results.steps.first() else {
+        return Err(Error::not_found(
+            "this run has no step with answers",
+            "see the run's own page",
+        ));
+    };
+    let by = match results.view.group_by.is_empty() {
+        true => step.columns.comparable(&step.rows),
+        false => results.view.group_by.clone(),
+    };
+    let mut missing = Vec::from_iter(results.answers().filter(|answer| answer.outcome < Outcome::Done));
+    missing.sort_by_key(|answer| answer.outcome);
+    // There is nothing to compare one host with.
+    let is_compared = step.answers.len() > 1 || !results.view.group_by.is_empty();
+    let shown = match query.text("view") {
+        "" if is_compared => "groups",
+        "" => "rows",
+        view => view,
+    };
+    let address = |view: &str, group: &str| {
+        let fields = ["where", "group-by"].map(|name| (name, query.text(name)));
+        link::with(&path, &[fields[0], fields[1], ("view", view), ("group", group)])
+    };
+    let groups = group(&step.rows, &by);
+    let content = match shown {
+        "missing" => missing_table(&missing, &path, query)?,
+        _ if step.rows.is_empty() => no_rows(&results),
+        "groups" => group_table(&groups, &by, step.answers.len(), &path, query, |at| {
+            address("rows", &at.to_string())
+        })?,
+        _ => {
+            let only = groups
+                .get(query.number::<usize>("group")?)
+                .filter(|_| query.has("group"));
+            row_table(step, only, &path, query)?
+        }
+    };
+    let unanswered = format!("Not answered in full ({})", missing.len());
+    let tab = |words, view| (words, address(view, ""), shown == view);
+    let body = html! {
+        (summary(&results))
+        (filter(&by.join(", ")))
+        (ui::tabs(&[tab("Rarest first", "groups"), tab("All rows", "rows"), tab(&unanswered, "missing")]))
+        (content)
+    };
+    let command = match shown {
+        "groups" => format!("{command} --group-by {}", ui::shell([by.join(",")])),
+        _ => command,
+    };
+    let state = match results.verdict() {
+        _ if results.run.ended_at_ms == 0 => ui::status(&results.run.status),
+        Verdict::Complete => ui::status("complete"),
+        Verdict::Incomplete => ui::status("incomplete"),
+        Verdict::Failed => ui::status("failed"),
+    };
+    Ok(Page::new(Section::Ask, title, command, body).state(state))
+}
+
+fn summary(results: &Results) -> Markup {
+    let problems = words::problems(results);
+    let tone = match results.verdict() {
+        Verdict::Complete => Tone::Good,
+        Verdict::Incomplete => Tone::Warn,
+        Verdict::Failed => Tone::Bad,
+    };
+    ui::notice(
+        tone,
+        html! {
+            p { strong { (ui::sentence(&ui::short(&words::summary(results), 1000))) } }
+            @for problem in problems.iter().take(PROBLEMS_SHOWN) {
+                p {
+                    (problem.label()) " " (ui::few_hosts(problem.hosts.iter().copied(), problem.hosts.len())) ": "
+                    (ui::short(&problem.why, 300))
+                }
+            }
+            @if problems.len() > PROBLEMS_SHOWN { p { "And " (problems.len() - PROBLEMS_SHOWN) " more problems." } }
+            @for gap in results.gaps.iter().take(PROBLEMS_SHOWN) { p { "GAP: " (ui::short(gap, 300)) } }
+            @if !results.run.reason.is_empty() && problems.is_empty() { p { (ui::short(&results.run.reason, 600)) } }
+        },
+    )
+}
+
+fn no_rows(results: &Results) -> Markup {
+    match results.run.ended_at_ms {
+        0 => ui::empty("No rows yet.", html! { "They appear here as the hosts answer." }),
+        _ => ui::empty(
+            "No rows.",
+            html! { "Loosen the condition, or " a href="ask" { "ask other hosts" } "." },
+        ),
+    }
+}
+
+fn group_table(
+    groups: &[Group],
+    by: &[String],
+    hosts: usize,
+    path: &str,
+    query: &Params,
+    rows_of: impl Fn(usize) -> String,
+) -> Result<Markup> {
+    let (shown, links) = ui::window(groups, path, query)?;
+    let (skipped, by) = (
+        query.number::<usize>(ui::SKIP)?,
+        &by[..by.len().min(COLUMNS_SHOWN)],
+    );
+    let names = ["Hosts", "Rows"]
+        .into_iter()
+        .chain(by.iter().map(String::as_str))
+        .chain(["On"]);
+    let rows = html! {
+        @for (at, group) in shown.iter().enumerate() {
+            tr {
+                td.count { (group.agents.len()) (chart::bar(Tone::Busy, group.agents.len() as u64, hosts as u64)) }
+                td { a href=(rows_of(skipped + at)) { (group.rows) } }
+                (cells(&group.values, by))
+                td { (ui::few_hosts(group.agents.iter().map(String::as_str), group.agents.len())) }
+            }
+        }
+    };
+    Ok(html! { (ui::table(&Vec::from_iter(names), rows)) (links) })
+}
+
+fn row_table(step: &StepResult, only: Option<&Group>, path: &str, query: &Params) -> Result<Markup> {
+    let is_in = |row: &Row, group: &Group| {
+        group
+            .values
+            .iter()
+            .all(|(name, value)| row.get(name).unwrap_or(&serde_json::Value::Null) == value)
+    };
+    let rows = Vec::from_iter(
+        step.rows
+            .iter()
+            .filter(|row| only.is_none_or(|group| is_in(row, group))),
+    );
+    let (shown, links) = ui::window(&rows, path, query)?;
+    let mut columns = step.columns.shown(&step.rows, false);
+    columns.truncate(COLUMNS_SHOWN);
+    let names = Vec::from_iter(columns.iter().map(|name| ui::short(name, 40)));
+    Ok(html! {
+        @if only.is_some() { p.muted { "These are the rows of one group." } }
+        (ui::table(&Vec::from_iter(names.iter().map(String::as_str)), html! { @for row in shown { tr { (cells(row, &columns)) } } }))
+        (links)
+    })
+}
+
+fn cells(row: &Row, columns: &[String]) -> Markup {
+    let chars_max = (ROW_CHARS_MAX / columns.len().max(1)).max(64);
+    html! {
+        @for name in columns {
+            @let text = words::cell(name, row.get(name));
+            @if name == AGENT { td { (ui::host(&text)) } }
+            @else if text.len() > 32 { td.mono.wide { (ui::short(&text, chars_max)) } }
+            @else { td.mono.nowrap { (ui::short(&text, chars_max)) } }
+        }
+    }
+}
+
+fn missing_table(missing: &[&Answer], path: &str, query: &Params) -> Result<Markup> {
+    if missing.is_empty() {
+        return Ok(ui::empty(
+            "Every host has answered in full.",
+            html! { "The other tabs have their rows." },
+        ));
+    }
+    let (shown, links) = ui::window(missing, path, query)?;
+    let rows = html! {
+        @for answer in shown {
+            tr {
+                td { (ui::host(&answer.agent_id)) }
+                td {
+                    @match answer.outcome {
+                        Outcome::Pending => (ui::badge(Tone::Busy, "no answer yet")),
+                        Outcome::Silent => (ui::badge(Tone::Warn, "no answer")),
+                        Outcome::Failed => (ui::status("failed")),
+                        Outcome::Unknown => (ui::status("unknown")),
+                        _ => (ui::badge(Tone::Warn, "has gaps")),
+                    }
+                }
+                td.wide {
+                    @if let Some(gap) = answer.gaps.first() {
+                        (ui::short(format!("{} {}", gap.place, gap.why).trim(), 300))
+                        @if answer.gaps.len() > 1 { span.muted { " and " (answer.gaps.len() - 1) " more" } }
+                    } @else { (ui::short(&answer.problem, 300)) }
+                }
+            }
+        }
+    };
+    Ok(html! { (ui::table(&["Host", "Answer", "Why"], rows)) (links) })
+}

@@ -1,0 +1,118 @@
+//! The audit: who did what, the newest first.
+
+use axum::{Router, extract::State, routing::get};
+use client::{Client, audit, timeline, view::AuditRecord};
+use maud::{Markup, html};
+use proto::v1::ListAuditRequest;
+
+use crate::{
+    error::{Error, Result},
+    link,
+    page::{Page, Section},
+    params::Params,
+    state::Console,
+    ui::{self, form},
+};
+
+const PATH: &str = "audit";
+/// The fields of the filter. The command has a flag of the same name for each.
+const FILTERS: [&str; 5] = ["person", "host", "action", "run", "since"];
+const SPANS: [(&str, &str); 5] = [
+    ("", "Any time"),
+    ("1h", "Last hour"),
+    ("24h", "Last day"),
+    ("7d", "Last 7 days"),
+    ("30d", "Last 30 days"),
+];
+
+pub fn routes() -> Router<Console> {
+    Router::new().route("/audit", get(show))
+}
+
+async fn show(State(console): State<Console>, query: Params) -> Page {
+    let found = found(&mut console.client(), &query).await;
+    let body = html! {
+        (form::filter(PATH, "Search", html! {
+            (form::text("Person", "person", query.text("person"), ""))
+            (form::text("Host", "host", query.text("host"), ""))
+            (form::text("Action, such as host.isolate", "action", query.text("action"), ""))
+            (form::select("Time", "since", query.text("since"), &SPANS))
+            @if query.has("run") { (form::text("Run", "run", query.text("run"), "")) }
+        }))
+        (found.unwrap_or_else(|error| error.notice()))
+    };
+    let command = ui::shell(["cordon", "audit", "list"]) + &query.flags(&FILTERS);
+    Page::new(Section::Audit, "Audit", command, body)
+}
+
+async fn found(client: &mut Client, query: &Params) -> Result<Markup> {
+    let since_ms = match query.text("since") {
+        "" => 0,
+        span => {
+            let span_ms = values::parse_duration(span)
+                .map_err(|error| Error::invalid(error.to_string(), "write 24h or 7d"))?;
+            program::now_ms().saturating_sub(span_ms)
+        }
+    };
+    let filter = ListAuditRequest {
+        person: query.text("person").to_owned(),
+        host: query.text("host").to_owned(),
+        action: query.text("action").to_owned(),
+        run_id: query.text("run").to_owned(),
+        since_ms,
+        before_sequence: query.number("before")?,
+        ..ListAuditRequest::default()
+    };
+    let (records, next) = newest(client, &filter).await?;
+    Ok(html! {
+        @if records.is_empty() {
+            (ui::empty("No record fits.", html! { "Search for less, or " a href=(PATH) { "show all records" } "." }))
+        } @else {
+            (table(&records))
+        }
+        (ui::cursor(PATH, query, "before", &next))
+    })
+}
+
+/// A page of records, the newest first, and the sequence before which the next page begins.
+pub(super) async fn newest(
+    client: &mut Client,
+    filter: &ListAuditRequest,
+) -> Result<(Vec<AuditRecord>, String)> {
+    let page = audit::newest(client, ui::ROWS + 1, filter).await?.records;
+    let records = Vec::from_iter(page.iter().rev().take(ui::ROWS as usize).map(AuditRecord::new));
+    let next = records.last().filter(|_| page.len() > records.len());
+    let next = next.map(|last| last.sequence.to_string()).unwrap_or_default();
+    Ok((records, next))
+}
+
+pub(super) fn table(records: &[AuditRecord]) -> Markup {
+    let rows = html! {
+        @for record in records {
+            tr {
+                td { (ui::time(record.at_ms)) }
+                td { (ui::short(&record.who().replace("operator/", ""), 80)) }
+                td.nowrap { span.mono { (record.verb) } @if !record.action.is_empty() { br; span.muted { (record.action) } } }
+                td.nowrap { (subject(record)) }
+                td.wide { (ui::short(&timeline::in_words(record), 300)) }
+            }
+        }
+    };
+    ui::table(&["Time", "Who", "What", "About", "Detail"], rows)
+}
+
+fn subject(record: &AuditRecord) -> Markup {
+    let subject = record.subject.as_str();
+    match record.verb.split('.').next() {
+        _ if subject.len() == 36
+            && subject.matches('-').count() == 4
+            && !record.verb.starts_with("cluster") =>
+        {
+            html! { "run " (ui::run(subject)) }
+        }
+        Some("incident") => html! { a href=(link::incident(subject)) { (subject) } },
+        Some("agent") => ui::host(subject),
+        Some("evidence") if subject.len() == 64 => super::evidence::link_to(subject),
+        _ => html! { (ui::short(subject, 32)) },
+    }
+}

@@ -1,0 +1,194 @@
+//! One host: its facts, what is in force on it, its tables and its history.
+
+use axum::extract::{Path, State};
+use client::{
+    Api, Client,
+    view::{Active, Agent},
+    words::size,
+};
+use maud::{Markup, html};
+use proto::v1::{GetAgentRequest, ListActiveRequest, ListAuditRequest, ListRunsRequest};
+use serde_json::Value;
+
+use crate::{
+    error::Result,
+    link,
+    page::{Page, Section},
+    pages::{active, audit, incidents, runs},
+    params::Params,
+    state::Console,
+    ui::{self, Tone, form},
+};
+
+const FACTS_SHOWN: usize = 40;
+const ROWS_SHOWN: u32 = 10;
+
+pub(super) async fn show(
+    State(console): State<Console>,
+    Path(id): Path<String>,
+    query: Params,
+) -> Result<Page> {
+    let client = &mut *console.client();
+    let agent = Agent::new(&client.call(Api::get_agent, &GetAgentRequest { id }).await?);
+    let (id, path, view) = (agent.id.as_str(), link::host(&agent.id), query.text("view"));
+    let (content, command) = match view {
+        "tables" => (tables(id), ui::shell(["cordon", "query", "processes", id])),
+        "history" => (
+            history(client, id, &query).await?,
+            ui::shell(["cordon", "audit", "list", "--host", id]),
+        ),
+        _ => (
+            overview(client, &agent).await?,
+            ui::shell(["cordon", "agent", "show", id]),
+        ),
+    };
+    let tab = |words, name| (words, link::with(&path, &[("view", name)]), view == name);
+    let evidence = ("Evidence", link::with("evidence", &[("host", id)]), false);
+    let body = html! {
+        @if !agent.alarm.is_empty() { (ui::notice(Tone::Bad, html! { p { (ui::short(&agent.alarm, 2000)) } })) }
+        (ui::tabs(&[tab("Overview", ""), tab("Tables", "tables"), tab("History", "history"), evidence]))
+        (content)
+    };
+    let mut page = Page::new(Section::Hosts, id, command, body).state(super::badges(&agent));
+    page.is_live = view.is_empty();
+    Ok(page)
+}
+
+async fn overview(client: &mut Client, agent: &Agent) -> Result<Markup> {
+    let request = ListActiveRequest {
+        host: agent.id.clone(),
+        ..ListActiveRequest::default()
+    };
+    let active = Active::new(&client.call(Api::list_active, &request).await?);
+    let incidents = incidents::choice(client, "").await?;
+    let facts = agent.facts.value();
+    let reported = facts.as_object().into_iter().flatten().take(FACTS_SHOWN);
+    let reported = Vec::from_iter(reported.map(|(name, value)| {
+        (
+            ui::short(&name.replace("_bytes", "").replace('_', " "), 40),
+            fact(name, value),
+        )
+    }));
+    let reported = Vec::from_iter(
+        reported
+            .iter()
+            .map(|(name, value)| (name.as_str(), value.clone())),
+    );
+    Ok(html! {
+        @if !active.measures.is_empty() { (ui::card("In force", in_force(&active))) }
+        div.columns {
+            div.stack {
+                @if !agent.revoked { (ui::card("Quick actions", super::quick::forms(agent, &incidents))) }
+                (ui::card("Known to the cluster", known(agent)))
+            }
+            (ui::card("Facts that the host reports", match reported.is_empty() {
+                true => ui::empty("It has reported nothing yet.", html! { "Start its agent: " code { "systemctl start cordon-agent" } }),
+                false => ui::facts(&reported),
+            }))
+        }
+    })
+}
+
+fn known(agent: &Agent) -> Markup {
+    let allowed = agent
+        .isolation
+        .as_ref()
+        .map(|isolation| isolation.allowed.join(", "));
+    ui::facts(&[
+        ("Labels", ui::labels(&agent.labels)),
+        (
+            "Still reaches",
+            html! { (ui::short(&allowed.unwrap_or_default(), 1000)) },
+        ),
+        ("Connected to", html! { @if agent.online { (agent.node_id) } }),
+        ("Last connected", ui::ago(agent.last_attached_ms)),
+        ("Enrolled", ui::time(agent.enrolled_at_ms)),
+        ("Open tasks", html! { (agent.tasks_open) }),
+        ("Agent", html! { (ui::short(&agent.version, 80)) }),
+        (
+            "Signatures that it demands",
+            html! { @if agent.signatures > 0 { (agent.signatures) } },
+        ),
+        (
+            "Machines with this identity",
+            html! {
+                @for machine in &agent.machines { p { (ui::short(&machine.hostname, 80)) " at " (machine.address) } }
+            },
+        ),
+    ])
+}
+
+fn fact(name: &str, value: &Value) -> Markup {
+    html! {
+        @match value {
+            Value::Object(parts) => {
+                @for (name, value) in parts.iter().take(FACTS_SHOWN) {
+                    span.label { (ui::short(name, 40)) ": " (ui::value(value, 80)) } " "
+                }
+            }
+            Value::Array(items) if items.is_empty() => {}
+            Value::Array(items) => (ui::short(&Vec::from_iter(items.iter().map(|item| ui::value(item, 100))).join(", "), 600)),
+            _ => {
+                @if let Some(bytes) = value.as_u64().filter(|_| name.ends_with("_bytes")) { (size(bytes)) }
+                @else { (ui::value(value, 300)) }
+            }
+        }
+    }
+}
+
+fn in_force(active: &Active) -> Markup {
+    html! {
+        (active::table(&active.measures[..active.measures.len().min(ROWS_SHOWN as usize)]))
+        @if active.measures.len() > ROWS_SHOWN as usize { p { a href="active" { "See all that is in force" } } }
+    }
+}
+
+fn tables(id: &str) -> Markup {
+    ui::table(
+        &["Table", "A row is", "Ask"],
+        html! {
+            @for table in catalogue::table::all() {
+                tr {
+                    th.nowrap scope="row" { strong { (table.name) } }
+                    td { (ui::prose(table.summary)) }
+                    td {
+                        @if table.name == "files" {
+                            a.button href=(link::with("ask", &[("table", table.name), ("hosts", id)])) { "Choose folders" }
+                        } @else {
+                            (form::button("ask", "", "Read", &[("table", table.name), ("hosts", id)]))
+                        }
+                    }
+                }
+            }
+        },
+    )
+}
+
+async fn history(client: &mut Client, id: &str, query: &Params) -> Result<Markup> {
+    let request = ListRunsRequest {
+        hosts: vec![id.to_owned()],
+        limit: ROWS_SHOWN,
+        ..ListRunsRequest::default()
+    };
+    let runs = client.call(Api::list_runs, &request).await?.runs;
+    let filter = ListAuditRequest {
+        host: id.to_owned(),
+        before_sequence: query.number("before")?,
+        ..ListAuditRequest::default()
+    };
+    let (records, next) = audit::newest(client, &filter).await?;
+    let runs = match runs.is_empty() {
+        true => ui::empty(
+            "No run has touched this host.",
+            html! { "Read one of its tables, or start a " a href="playbooks" { "playbook" } "." },
+        ),
+        false => runs::table(&runs),
+    };
+    Ok(html! {
+        (ui::card("Newest runs", runs))
+        (ui::card("All that was recorded", html! {
+            (audit::table(&records))
+            (ui::cursor(&link::host(id), query, "before", &next))
+        }))
+    })
+}

@@ -1,0 +1,173 @@
+//! The hosts, filtered by name, labels and state.
+
+mod host;
+mod quick;
+
+use adhoc::hosts::LabelTest;
+use axum::{
+    Router,
+    extract::State,
+    routing::{get, post},
+};
+use client::{Api, Client, view::Agent};
+use maud::{Markup, html};
+use proto::v1::ListAgentsRequest;
+
+use crate::{
+    error::Result,
+    link,
+    page::{Page, Section},
+    params::Params,
+    state::Console,
+    ui::{self, Tone, form},
+};
+
+const PATH: &str = "hosts";
+/// Hosts per call while a filter looks for fitting ones.
+const SEARCHED_AT_ONCE: u32 = 500;
+const LABELS_SHOWN: usize = 6;
+const STATES: [(&str, &str); 6] = [
+    ("", "Any"),
+    ("online", "Online"),
+    ("offline", "Offline"),
+    ("isolated", "Isolated"),
+    ("problem", "With a problem"),
+    ("revoked", "Revoked"),
+];
+
+pub fn routes() -> Router<Console> {
+    Router::new()
+        .route("/hosts", get(list))
+        .route("/hosts/{id}", get(host::show))
+        .route("/hosts/{id}/{action}", post(quick::plan))
+}
+
+async fn list(State(console): State<Console>, query: Params) -> Page {
+    let found = found(&mut console.client(), &query).await;
+    let body = html! {
+        (form::filter(PATH, "Filter", html! {
+            (form::text("Name or address", "name", query.text("name"), ""))
+            (form::text("Labels, such as role=web", "select", query.text("select"), ""))
+            (form::select("State", "state", query.text("state"), &STATES))
+        }))
+        (found.unwrap_or_else(|error| error.notice()))
+    };
+    let mut command = format!("cordon agent list{}", query.flags(&["select"]));
+    if let state @ ("online" | "isolated") = query.text("state") {
+        command += &format!(" --{state}");
+    }
+    let ask = link::with("ask", &[("select", query.text("select"))]);
+    Page::new(Section::Hosts, "Hosts", command, body)
+        .actions(html! { a.button href=(ask) { "Ask the fleet" } })
+}
+
+async fn found(client: &mut Client, query: &Params) -> Result<Markup> {
+    let (agents, next) = search(client, query).await?;
+    let is_filtered = ["name", "select", "state", "after"]
+        .iter()
+        .any(|field| query.has(field));
+    Ok(html! {
+        @if !agents.is_empty() {
+            (ui::table(
+                &["Host", "State", "Labels", "System", "Address", "Last connected"],
+                html! { @for agent in &agents { (row(agent)) } },
+            ))
+        } @else if is_filtered {
+            (ui::empty("No host fits.", html! { "Change the filter, or " a href=(PATH) { "show all hosts" } "." }))
+        } @else {
+            (ui::empty("There is no host yet.", html! { code { "cordon enroll-token create" } " makes the token with which a host joins." }))
+        }
+        (ui::cursor(PATH, query, "after", &next))
+    })
+}
+
+/// A page of fitting hosts, and the id after which the next page begins.
+async fn search(client: &mut Client, query: &Params) -> Result<(Vec<Agent>, String)> {
+    let (name, state) = (query.text("name").to_lowercase(), query.text("state"));
+    let tests = match query.text("select") {
+        "" => Vec::new(),
+        text => LabelTest::parse_all(text)?,
+    };
+    let fits = |agent: &Agent| {
+        tests.iter().all(|test| test.passes(&agent.labels)) && is_in(agent, state) && is_called(agent, &name)
+    };
+    let is_searched = !name.is_empty() || !tests.is_empty() || !matches!(state, "" | "online" | "isolated");
+    let mut request = ListAgentsRequest {
+        after_id: query.text("after").to_owned(),
+        limit: if is_searched {
+            SEARCHED_AT_ONCE
+        } else {
+            ui::ROWS + 1
+        },
+        online_only: state == "online",
+        isolated_only: state == "isolated",
+    };
+    let mut agents = Vec::new();
+    loop {
+        let page = client.call(Api::list_agents, &request).await?;
+        agents.extend(page.agents.iter().map(Agent::new).filter(fits));
+        if agents.len() > ui::ROWS as usize {
+            agents.truncate(ui::ROWS as usize);
+            let next = agents.last().map(|last| last.id.clone());
+            return Ok((agents, next.unwrap_or_default()));
+        }
+        if page.next_after_id.is_empty() {
+            return Ok((agents, String::new()));
+        }
+        request.after_id = page.next_after_id;
+    }
+}
+
+fn is_in(agent: &Agent, state: &str) -> bool {
+    match state {
+        "offline" => !agent.online && !agent.revoked,
+        "problem" => !agent.alarm.is_empty(),
+        "revoked" => agent.revoked,
+        _ => true,
+    }
+}
+
+fn is_called(agent: &Agent, part: &str) -> bool {
+    agent.id.to_lowercase().contains(part) || {
+        let facts = agent.facts.value();
+        let names = facts["addresses"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .chain([&facts["hostname"]]);
+        names
+            .filter_map(|name| name.as_str())
+            .any(|name| name.to_lowercase().contains(part))
+    }
+}
+
+fn row(agent: &Agent) -> Markup {
+    let facts = agent.facts.value();
+    let system = [&facts["os_version"], &facts["os"]].map(|fact| ui::value(fact, 32));
+    html! {
+        tr {
+            td { strong { (ui::host(&agent.id)) } }
+            td { div.row { (badges(agent)) } }
+            td.wide {
+                @for (key, value) in agent.labels.iter().take(LABELS_SHOWN) {
+                    span.label { (ui::short(&format!("{key}={value}"), 48)) } " "
+                }
+                @if agent.labels.len() > LABELS_SHOWN { span.muted { "and " (agent.labels.len() - LABELS_SHOWN) " more" } }
+            }
+            td.nowrap { (system.into_iter().find(|text| !text.is_empty()).unwrap_or_default()) }
+            td.mono.nowrap { (ui::value(&facts["addresses"][0], 43)) }
+            td { (ui::ago(agent.last_attached_ms)) }
+        }
+    }
+}
+
+fn badges(agent: &Agent) -> Markup {
+    html! {
+        @if agent.revoked { (ui::status("revoked")) }
+        @else if agent.online { (ui::status("online")) }
+        @else { (ui::status("offline")) }
+        @if agent.isolation.is_some() { (ui::status("isolated")) }
+        @if !agent.alarm.is_empty() { (ui::badge(Tone::Bad, "problem")) }
+        @if agent.unconfirmed { (ui::badge(Tone::Plain, "unconfirmed")) }
+    }
+}

@@ -1,0 +1,167 @@
+//! What can be done to one host at once. Each action shows its plan first.
+
+use adhoc::{
+    job::{Job, WAIT_MS_DEFAULT},
+    parameters,
+};
+use axum::extract::{Path, State};
+use client::view::Agent;
+use maud::{Markup, html};
+
+use crate::{
+    error::{Error, Result},
+    link,
+    page::SeeOther,
+    params::Params,
+    start::{self, Proposal},
+    state::Console,
+    ui::{self, form},
+};
+
+/// `incidents` is the control that chooses the run's incident.
+pub(super) fn forms(agent: &Agent, incidents: &Markup) -> Markup {
+    let action = |name: &str, words: &str, controls: Markup| {
+        html! {
+            details.quick id=(name) {
+                summary { (words) }
+                (form::post(&format!("{}/{name}", link::host(&agent.id)), html! {
+                    (controls)
+                    (form::field("Reason", "At least 8 characters, for the record.", html! {
+                        input type="text" name="reason" required minlength="8" maxlength="900" autocomplete="off";
+                    }))
+                    (incidents)
+                    button.primary { "Show the plan" }
+                }))
+            }
+        }
+    };
+    let ttl = form::text("For how long", "ttl", "24h", "Such as `30m`, `4h` or `7d`.");
+    let triage = link::with(
+        &link::playbook("linux-triage"),
+        &[("view", "start"), ("input.hosts", &agent.id)],
+    );
+    html! {
+        div {
+            @if agent.isolation.is_some() {
+                (action("release", "Release from isolation", html! {}))
+            } @else {
+                (action("isolate", "Isolate from the network", html! {
+                    (ttl)
+                    (form::text("Still reachable", "allow", "", "Besides the coordinators, such as `10.0.9.7:22, dns`."))
+                }))
+            }
+            (action("block", "Block an address", html! { (form::required("Address or network", "address", "")) (ttl) }))
+            (action("disable", "Disable an account", form::required("Account", "user", "")))
+            (action("collect", "Keep a file as evidence", form::required("Path", "path", "")))
+        }
+        p.muted { "Nothing happens before you have seen its plan. For a first look, run " a href=(triage) { "linux-triage" } "." }
+    }
+}
+
+pub(super) async fn plan(
+    State(console): State<Console>,
+    Path((host, action)): Path<(String, String)>,
+    form: Params,
+) -> Result<SeeOther> {
+    start::show(&console, proposal(&host, &action, &form)?).await
+}
+
+fn proposal(host: &str, action: &str, form: &Params) -> Result<Proposal> {
+    let reason = form.required("reason")?;
+    let one = |name: &str, action: &str, pairs: &[(&str, &str)]| {
+        let action = parameters::action(action)?;
+        Job::action(name, action, parameters::parse(action, pairs)?)
+    };
+    let (title, mut job, command) = match action {
+        "isolate" => {
+            let (ttl, allow) = (form.required("ttl")?, form.words("allow"));
+            let flags = allow.iter().flat_map(|address| ["--allow", address]);
+            let command = ui::shell(["isolate", host, "--ttl", ttl].into_iter().chain(flags));
+            (format!("Isolate {host}"), Job::isolate(ttl, &allow)?, command)
+        }
+        "release" => (
+            format!("Release {host}"),
+            Job::release()?,
+            ui::shell(["agent", "release", host]),
+        ),
+        "block" => {
+            let (address, ttl) = (form.required("address")?, form.required("ttl")?);
+            let job = one(
+                "block",
+                "net.block",
+                &[("address", address), ("ttl", ttl), ("reason", reason)],
+            )?;
+            (
+                format!("Block {address} on {host}"),
+                job,
+                ui::shell(["block", address, host, "--ttl", ttl]),
+            )
+        }
+        "disable" => {
+            let user = form.required("user")?;
+            let job = one("do-account.disable", "account.disable", &[("user", user)])?;
+            (
+                format!("Disable {user} on {host}"),
+                job,
+                ui::shell(["do", "account.disable", host]),
+            )
+        }
+        "collect" => {
+            let path = form.required("path")?;
+            let job = one("collect", "file.collect", &[("paths", path)])?;
+            (
+                format!("Collect {path} from {host}"),
+                job,
+                ui::shell(["collect", &format!("{host}:{path}")]),
+            )
+        }
+        _ => {
+            return Err(Error::not_found(
+                format!("there is no quick action `{action}`"),
+                "choose one on the host's page",
+            ));
+        }
+    };
+    job.set_hosts(vec![host.to_owned()]);
+    job.wait_for_hosts(WAIT_MS_DEFAULT);
+    job.set_input("reason", reason.into());
+    let mut command = format!("cordon {command}{}", form.flags(&["reason", "incident"]));
+    if action == "disable" {
+        command += &format!(" -- {}", ui::shell([format!("user={}", form.text("user"))]));
+    }
+    Ok(Proposal {
+        incident_id: form.text("incident").to_owned(),
+        ..Proposal::of_job(title, command, &job)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quick_action_compiles_binds_its_inputs_and_names_its_command() {
+        let form = Params::parse(
+            b"reason=it+beacons&ttl=4h&allow=dns,10.0.0.7&address=203.0.113.9&user=deploy&path=/tmp/a+b",
+        );
+        for (action, command) in [
+            (
+                "isolate",
+                "isolate web-1 --ttl 4h --allow dns --allow 10.0.0.7 --reason 'it beacons'",
+            ),
+            ("release", "agent release web-1 --reason 'it beacons'"),
+            ("block", "block 203.0.113.9 web-1 --ttl 4h --reason 'it beacons'"),
+            (
+                "disable",
+                "do account.disable web-1 --reason 'it beacons' -- user=deploy",
+            ),
+            ("collect", "collect 'web-1:/tmp/a b' --reason 'it beacons'"),
+        ] {
+            let proposal = proposal("web-1", action, &form).unwrap();
+            assert_eq!(proposal.command, format!("cordon {command}"));
+            let manifest = playbook::compile(&proposal.playbook_yaml).unwrap().manifest;
+            let inputs = playbook::bind_inputs(&manifest, &proposal.inputs.into()).unwrap();
+            assert_eq!(inputs["hosts"], serde_json::json!(["web-1"]));
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! The forms that open and change incidents.
+
+use axum::{
+    extract::{Path, State},
+    response::{IntoResponse, Response},
+};
+use client::Api;
+use maud::html;
+use proto::v1::{AttachRunsRequest, ChangeIncidentReply, ChangeIncidentRequest, OpenIncidentRequest};
+use serde_json::{Map, json};
+
+use crate::{
+    error::{Error, Result},
+    link,
+    page::{Page, Section, SeeOther},
+    params::Params,
+    state::Console,
+    ui::{self, form},
+};
+
+pub(super) async fn open(State(console): State<Console>, form: Params) -> Result<Response> {
+    let given = |name| form.has(name).then(|| form.text(name).to_owned());
+    let request = OpenIncidentRequest {
+        title: form.required("title")?.to_owned(),
+        category: "other".to_owned(),
+        description: given("description"),
+        severity: given("severity"),
+        hosts: form.words("hosts"),
+        request_id: form::request_id(&form),
+        ..OpenIncidentRequest::default()
+    };
+    Ok(done(console.client().call(Api::open_incident, &request).await?))
+}
+
+pub(super) async fn change(
+    State(console): State<Console>,
+    Path(id): Path<String>,
+    form: Params,
+) -> Result<Response> {
+    let client = &mut *console.client();
+    let mut change = Map::new();
+    for name in ["note", "owner", "severity", "verdict"] {
+        change.extend(form.has(name).then(|| (name.to_owned(), form.text(name).into())));
+    }
+    if form.has("task") {
+        change.insert("tasks".to_owned(), json!([form.text("task")]));
+    }
+    if form.has("done") {
+        // By its text, because the cluster would take a number for the task that has this number as its text.
+        let (number, tasks) = (
+            form.number::<usize>("done")?,
+            super::incident::get(client, &id).await?.tasks,
+        );
+        let task = tasks.iter().find(|task| task.number == number);
+        let task = task
+            .ok_or_else(|| Error::not_found(format!("there is no task {number}"), "reload the incident"))?;
+        change.insert("done".to_owned(), json!([task.text]));
+    }
+    if change.is_empty() {
+        return Err(Error::invalid("the form is empty", "go back and fill it in"));
+    }
+    let request = ChangeIncidentRequest {
+        id,
+        change_json: json!(change).to_string(),
+        request_id: form::request_id(&form),
+    };
+    Ok(done(client.call(Api::change_incident, &request).await?))
+}
+
+pub(super) async fn attach(
+    State(console): State<Console>,
+    Path(id): Path<String>,
+    form: Params,
+) -> Result<Response> {
+    let request = AttachRunsRequest {
+        id,
+        run_ids: vec![form.required("run")?.to_owned()],
+        request_id: form::request_id(&form),
+    };
+    Ok(done(console.client().call(Api::attach_runs, &request).await?))
+}
+
+/// Leads to the incident, by way of the cluster's warnings if it has any.
+fn done(reply: ChangeIncidentReply) -> Response {
+    let id = reply.incident.unwrap_or_default().id;
+    if reply.warnings.is_empty() {
+        return SeeOther(link::incident(&id)).into_response();
+    }
+    let body = html! {
+        (ui::warnings(&reply.warnings))
+        p { a.button.primary href=(link::incident(&id)) { "Go to " (id) } }
+    };
+    let command = ui::shell(["cordon", "incident", "show", &id]);
+    Page::new(Section::Incidents, format!("{id} is saved"), command, body).into_response()
+}

@@ -1,0 +1,233 @@
+//! One incident: the start of each of its parts, and a view with all of each.
+
+use axum::extract::{Path, State};
+use client::{Api, Client, ErrorKind};
+use maud::{Markup, html};
+use proto::v1::GetIncidentRequest;
+use report::Overview;
+
+use super::parts::{self, Part};
+use crate::{
+    error::{Error, Result},
+    link,
+    page::{Page, Section},
+    params::Params,
+    state::Console,
+    ui::{self, form},
+};
+
+/// The rows of each part in the overview.
+const ROWS_SHOWN: usize = 8;
+const VERDICTS: [(&str, &str); 5] = [
+    ("true_positive", "True positive: it was an attack"),
+    ("false_positive", "False positive: the detection was wrong"),
+    ("benign", "Benign: the activity was permitted"),
+    ("duplicate", "Duplicate: another incident covers it"),
+    ("inconclusive", "Inconclusive: nobody could tell"),
+];
+
+pub(super) async fn get(client: &mut Client, id: &str) -> Result<Overview> {
+    let reply = client
+        .call(Api::get_incident, &GetIncidentRequest { id: id.to_owned() })
+        .await?;
+    serde_json::from_str(&reply.incident_json).map_err(|error| {
+        let what = format!("the incident cannot be read: {error}");
+        Error::new(
+            ErrorKind::Internal,
+            what,
+            "use the `cordon` of the cluster's version",
+        )
+    })
+}
+
+pub(super) async fn show(
+    State(console): State<Console>,
+    Path(id): Path<String>,
+    query: Params,
+) -> Result<Page> {
+    let client = &mut *console.client();
+    let incident = get(client, &id).await?;
+    let (path, view) = (link::incident(&incident.id), query.text("view"));
+    let whole = |part: Part| {
+        let (rows, links) = ui::window(&part.rows, &path, &query)?;
+        Ok::<_, Error>(ui::card(part.title, html! { (part.table(rows)) (links) }))
+    };
+    let content = match view {
+        "timeline" => whole(parts::timeline(client, &incident).await?)?,
+        "evidence" => whole(parts::evidence(client, &incident).await?)?,
+        "hosts" => whole(parts::hosts(&incident))?,
+        "indicators" => whole(parts::indicators(&incident))?,
+        "tasks" => whole(parts::tasks(&incident))?,
+        "notes" => whole(parts::notes(&incident))?,
+        "runs" => whole(parts::runs(&incident))?,
+        _ => overview(&incident, &parts::evidence(client, &incident).await?),
+    };
+    let mut warnings = Vec::from_iter(
+        incident
+            .unreviewed
+            .iter()
+            .map(|line| format!("not reviewed: {line}")),
+    );
+    warnings.extend(
+        incident
+            .ticket_error
+            .iter()
+            .map(|why| format!("its ticket is not up to date: {why}")),
+    );
+    let tab = |words, name| (words, link::with(&path, &[("view", name)]), view == name);
+    let body = html! {
+        (ui::warnings(&warnings))
+        (ui::tabs(&[tab("Overview", ""), tab("Timeline", "timeline"), tab("Evidence", "evidence")]))
+        (content)
+    };
+    let state = html! {
+        (ui::status(incident.verdict.map_or(incident.status.as_str(), |verdict| verdict.as_str())))
+        (ui::status(incident.severity.as_str()))
+    };
+    let actions = html! {
+        (form::button("evidence/export", "", "Export evidence", &[("incident", &incident.id)]))
+        a.button.primary href={ (path) "/report" } { "Report" }
+    };
+    let command = match view {
+        "timeline" => ui::shell([
+            "cordon",
+            "incident",
+            "report",
+            &incident.id,
+            "--sections",
+            "timeline",
+        ]),
+        _ => ui::shell(["cordon", "incident", "show", &incident.id]),
+    };
+    let title = format!("{}: {}", incident.id, ui::short(&incident.title, 200));
+    let mut page = Page::new(Section::Incidents, title, command, body)
+        .state(state)
+        .actions(actions);
+    // The timeline comes from the report, which is too much work to repeat.
+    page.is_live = view != "timeline";
+    Ok(page)
+}
+
+fn overview(incident: &Overview, evidence: &Part) -> Markup {
+    let path = link::incident(&incident.id);
+    let start = |part: &Part, below: Markup| {
+        let all = html! {
+            @if part.rows.len() > ROWS_SHOWN {
+                a href=(link::with(&path, &[("view", &part.title.to_lowercase())])) { "All " (part.rows.len()) }
+            }
+        };
+        let rows = &part.rows[..part.rows.len().min(ROWS_SHOWN)];
+        ui::card_with(part.title, all, html! { (part.table(rows)) (below) })
+    };
+    let add = |label: &str, name: &str| {
+        html! { form.filter id=(name) method="post" action=(path) { div.grow { (form::required(label, name, "")) } button { "Add " (name) } } }
+    };
+    html! {
+        div.columns {
+            div.stack {
+                (ui::card("Summary", summary(incident)))
+                (start(&parts::tasks(incident), add("New task", "task")))
+                (start(&parts::notes(incident), add("New note", "note")))
+                (ui::card("Manage", manage(incident, &path)))
+            }
+            div.stack {
+                (start(&parts::hosts(incident), html! {}))
+                (start(&parts::indicators(incident), hunt(incident)))
+                (start(&parts::runs(incident), offered(incident, &path)))
+                (start(evidence, html! {}))
+            }
+        }
+    }
+}
+
+fn summary(incident: &Overview) -> Markup {
+    let text = |text: &Option<String>| html! { (values::shorten(text.as_deref().unwrap_or_default(), 1000)) };
+    let report = |format| {
+        link::with(
+            &format!("{}/report", link::incident(&incident.id)),
+            &[("format", format)],
+        )
+    };
+    html! {
+        @if !incident.description.is_empty() { p.lines { (values::shorten(&incident.description, 4000)) } }
+        (ui::facts(&[
+            ("Owner", html! { (incident.owner.as_deref().unwrap_or("nobody")) }),
+            ("Category", html! { (incident.category.replace('_', " ")) }),
+            ("Priority", text(&incident.priority)),
+            ("Opened", ui::time(incident.opened_at_ms)),
+            ("Closed", ui::time(incident.closed_at_ms.unwrap_or(0))),
+            ("Closed by", text(&incident.closed_by)),
+            ("Reason", text(&incident.verdict_reason)),
+            // Another system wrote the address, so it is no link.
+            ("Ticket", text(&incident.ticket_url.clone().or_else(|| incident.ticket.clone()))),
+            ("Report as", html! { a href=(report("markdown")) { "Markdown" } ", " a href=(report("json")) { "JSON" } }),
+        ]))
+    }
+}
+
+fn manage(incident: &Overview, path: &str) -> Markup {
+    let close = if incident.verdict.is_some() {
+        "Change the verdict"
+    } else {
+        "Close the incident"
+    };
+    html! {
+        div {
+            details #assign .quick {
+                summary { "Change the owner or the severity" }
+                (form::post(path, html! {
+                    (form::text("Owner", "owner", incident.owner.as_deref().unwrap_or_default(), ""))
+                    (form::select("Severity", "severity", incident.severity.as_str(), &super::SEVERITIES))
+                    button.primary { "Save" }
+                }))
+            }
+            details #close .quick {
+                summary { (close) }
+                (form::post(path, html! {
+                    (form::select("Verdict", "verdict", incident.verdict.map_or("", |verdict| verdict.as_str()), &VERDICTS))
+                    (form::area("Reason", "note", "", "Closing lifts nothing that is in force."))
+                    button.primary { (close) }
+                }))
+            }
+        }
+    }
+}
+
+/// A link to a hunt for the indicators that hosts can be searched for, if they fit an address.
+fn hunt(incident: &Overview) -> Markup {
+    const LIST_BYTES_MAX: usize = 4_000;
+    let searchable = ["file", "ipv4-addr", "ipv6-addr", "domain-name", "url"];
+    let values = incident
+        .observables
+        .iter()
+        .filter(|seen| searchable.contains(&seen.kind.as_str()));
+    let list = Vec::from_iter(values.map(|seen| seen.value.as_str())).join("\n");
+    let address = link::with(
+        "ask",
+        &[
+            ("view", "hunt"),
+            ("incident", &incident.id),
+            ("indicators", &list),
+        ],
+    );
+    html! { @if (1..LIST_BYTES_MAX).contains(&list.len()) { p { a.button href=(address) { "Hunt for them" } } } }
+}
+
+fn offered(incident: &Overview, path: &str) -> Markup {
+    html! {
+        @if !incident.offered.is_empty() {
+            h3 { "Other runs on its hosts" }
+            (ui::table(&["Run", "Playbook", "By", "Belongs here"], html! {
+                @for run in incident.offered.iter().take(ROWS_SHOWN) {
+                    @let id = run.id.to_string();
+                    tr {
+                        td { (ui::run(&id)) }
+                        td { (run.playbook) }
+                        td { (run.requester) }
+                        td { (form::button(&format!("{path}/attach"), "", "Attach", &[("run", &id)])) }
+                    }
+                }
+            }))
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! The incidents, and the form that opens one.
+
+mod change;
+mod incident;
+mod parts;
+mod report;
+
+use axum::{
+    Router,
+    extract::State,
+    routing::{get, post},
+};
+use client::{Api, Client, view::Incident};
+use maud::{Markup, html};
+use proto::v1::ListIncidentsRequest;
+
+use crate::{
+    error::Result,
+    link,
+    page::{Page, Section},
+    params::Params,
+    state::Console,
+    ui::{self, form},
+};
+
+const PATH: &str = "incidents";
+/// The newest open incidents that a form offers.
+const OFFERED: u32 = 20;
+const SEVERITIES: [(&str, &str); 6] = [
+    ("informational", "Informational"),
+    ("low", "Low"),
+    ("medium", "Medium"),
+    ("high", "High"),
+    ("critical", "Critical"),
+    ("fatal", "Fatal"),
+];
+
+pub fn routes() -> Router<Console> {
+    Router::new()
+        .route("/incidents", get(list).post(change::open))
+        .route("/incidents/new", get(new))
+        .route("/incidents/{id}", get(incident::show).post(change::change))
+        .route("/incidents/{id}/attach", post(change::attach))
+        .route("/incidents/{id}/report", get(report::show))
+}
+
+/// The control that chooses the incident of a new run. It is empty while no incident is open.
+pub(super) async fn choice(client: &mut Client, chosen: &str) -> Result<Markup> {
+    let request = ListIncidentsRequest {
+        limit: OFFERED,
+        ..ListIncidentsRequest::default()
+    };
+    let open = client.call(Api::list_incidents, &request).await?.incidents;
+    let words = Vec::from_iter(
+        open.iter()
+            .map(|one| format!("{}: {}", one.id, ui::short(&one.title, 60))),
+    );
+    let mut options = vec![("", "None")];
+    options.extend(
+        open.iter()
+            .zip(&words)
+            .map(|(one, words)| (one.id.as_str(), words.as_str())),
+    );
+    if options.iter().all(|(id, _)| *id != chosen) {
+        options.push((chosen, chosen));
+    }
+    Ok(html! { @if options.len() > 1 { (form::select("In incident", "incident", chosen, &options)) } })
+}
+
+async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
+    let request = ListIncidentsRequest {
+        include_closed: query.has("all"),
+        before: query.text("before").to_owned(),
+        limit: ui::ROWS,
+        ..ListIncidentsRequest::default()
+    };
+    let page = console.client().call(Api::list_incidents, &request).await?;
+    let next = page
+        .incidents
+        .last()
+        .filter(|_| page.more)
+        .map_or("", |last| &last.id);
+    let is_all = request.include_closed;
+    let body = html! {
+        (ui::tabs(&[("Open", PATH.to_owned(), !is_all), ("All", format!("{PATH}?all=true"), is_all)]))
+        @if page.incidents.is_empty() {
+            (ui::empty(if is_all { "There is no incident yet." } else { "No incident is open." }, html! {
+                "Playbooks open them from " a href="alerts" { "alerts" } ", or you can " a href="incidents/new" { "open one" } "."
+            }))
+        } @else {
+            (ui::table(
+                &["Incident", "Title", "Severity", "Status", "Owner", "Open tasks", "Opened"],
+                html! { @for incident in &page.incidents { (row(&Incident::new(incident))) } },
+            ))
+        }
+        (ui::cursor(PATH, &query, "before", next))
+    };
+    let command = if is_all {
+        "cordon incident list --all"
+    } else {
+        "cordon incident list"
+    };
+    let open = html! { a.button.primary href="incidents/new" { "Open an incident" } };
+    Ok(Page::new(Section::Incidents, "Incidents", command, body)
+        .actions(open)
+        .live())
+}
+
+fn row(incident: &Incident) -> Markup {
+    html! {
+        tr {
+            td { strong { a.nowrap href=(link::incident(&incident.id)) { (incident.id) } } }
+            td.wide { (ui::short(&incident.title, 200)) }
+            td { (ui::status(&incident.severity)) }
+            td { (ui::status(incident.verdict.as_ref().unwrap_or(&incident.status))) }
+            td { (incident.owner.as_deref().unwrap_or_default()) }
+            td { (incident.open_tasks) }
+            td { (ui::ago(incident.opened_at_ms)) }
+        }
+    }
+}
+
+async fn new() -> Page {
+    let form = form::post(
+        PATH,
+        html! {
+            (form::required("Title", "title", "What you saw, in a few words."))
+            (form::select("Severity", "severity", "medium", &SEVERITIES))
+            (form::text("Hosts", "hosts", "", "Their names, with commas between them."))
+            (form::area("Description", "description", "", ""))
+            button.primary { "Open the incident" }
+        },
+    );
+    Page::new(
+        Section::Incidents,
+        "Open an incident",
+        "cordon incident open TITLE --host HOST",
+        ui::card("What is known", form),
+    )
+}

@@ -1,0 +1,221 @@
+//! The lists of an incident.
+
+use std::collections::BTreeSet;
+
+use client::{Client, ErrorKind, evidence::records, words::size};
+use maud::{Markup, html};
+use proto::v1::ListEvidenceRequest;
+use report::Overview;
+use serde_json::Value;
+
+use crate::{
+    error::{Error, Result},
+    link,
+    pages::evidence::link_to,
+    ui::{self, Tone, form},
+};
+
+/// The newest runs whose files are listed with their hosts and paths. Those of older runs have only their hash.
+const RUNS_READ_MAX: usize = 50;
+const NOTE: &str = "note: ";
+
+pub(super) struct Part {
+    pub title: &'static str,
+    columns: &'static [&'static str],
+    pub rows: Vec<Markup>,
+    /// What to do while there are no rows.
+    advice: &'static str,
+    /// The rows that the cluster did not name.
+    unlisted: usize,
+}
+
+impl Part {
+    fn new(
+        title: &'static str,
+        columns: &'static [&'static str],
+        advice: &'static str,
+        rows: impl Iterator<Item = Markup>,
+    ) -> Part {
+        Part {
+            title,
+            columns,
+            rows: rows.collect(),
+            advice,
+            unlisted: 0,
+        }
+    }
+
+    /// Some of its rows.
+    pub fn table(&self, rows: &[Markup]) -> Markup {
+        html! {
+            @if self.rows.is_empty() { p.muted { (ui::prose(self.advice)) } }
+            @else { (ui::table(self.columns, html! { @for row in rows { tr { (row) } } })) }
+            @if self.unlisted > 0 { p.muted { "There are " (self.unlisted) " more than the cluster lists here." } }
+        }
+    }
+}
+
+pub(super) fn hosts(incident: &Overview) -> Part {
+    let rows = incident.hosts.iter().map(|host| {
+        let ask = link::with("ask", &[("hosts", host.as_str()), ("incident", &incident.id)]);
+        html! { td { (ui::host(host.as_str())) } td { a href=(ask) { "Ask this host" } } }
+    });
+    Part {
+        unlisted: incident.hosts_total.saturating_sub(incident.hosts.len()),
+        ..Part::new(
+            "Hosts",
+            &["Host", "Look closer"],
+            "None yet. The hosts of its runs appear here.",
+            rows,
+        )
+    }
+}
+
+pub(super) fn indicators(incident: &Overview) -> Part {
+    let rows = incident.observables.iter().map(|seen| {
+        html! {
+            td.nowrap { (seen.kind) }
+            td.any { span.mono { (ui::short(&seen.value, 300)) } @if let Some(name) = &seen.name { br; span.muted { (ui::short(name, 200)) } } }
+        }
+    });
+    Part::new(
+        "Indicators",
+        &["Kind", "Value"],
+        "None yet. Playbooks add them with `incident.update`.",
+        rows,
+    )
+}
+
+/// The open ones first.
+pub(super) fn tasks(incident: &Overview) -> Part {
+    let mut tasks = Vec::from_iter(&incident.tasks);
+    tasks.sort_by_key(|task| task.done_by.is_some());
+    let path = link::incident(&incident.id);
+    let rows = tasks.into_iter().map(|task| {
+        html! {
+            td.any { (ui::short(&task.text, 600)) }
+            td {
+                @if let Some(by) = &task.done_by { (ui::badge(Tone::Good, "done")) " " span.muted { (person(by)) } }
+                @else { (form::button(&path, "", "Mark as done", &[("done", &task.number.to_string())])) }
+            }
+        }
+    });
+    Part::new(
+        "Tasks",
+        &["Task", "State"],
+        "None yet. Add what is still to be done.",
+        rows,
+    )
+}
+
+/// The newest first.
+pub(super) fn notes(incident: &Overview) -> Part {
+    let entries = incident.timeline.iter().rev();
+    let notes = entries.filter(|entry| entry.text.split("; ").any(|part| part.starts_with(NOTE)));
+    let rows = notes.map(|entry| {
+        html! {
+            td.any.lines { (values::shorten(entry.text.strip_prefix(NOTE).unwrap_or(&entry.text), 1000)) }
+            td { (person(&entry.by)) br; span.muted { (ui::ago(entry.at_ms)) } }
+        }
+    });
+    Part::new(
+        "Notes",
+        &["Note", "By"],
+        "None yet. Write down what the next person must know.",
+        rows,
+    )
+}
+
+/// The newest first.
+pub(super) fn runs(incident: &Overview) -> Part {
+    let rows = incident.runs.iter().rev().map(|run| {
+        html! { td { (ui::run(&run.id.to_string())) } td { (run.playbook) } td { (ui::status(run.status.as_str())) } }
+    });
+    Part::new(
+        "Runs",
+        &["Run", "Playbook", "Status"],
+        "None yet. Choose this incident when you start a playbook or a quick action.",
+        rows,
+    )
+}
+
+pub(super) async fn evidence(client: &mut Client, incident: &Overview) -> Result<Part> {
+    let mut files = Vec::new();
+    let runs_read = if incident.evidence_total > 0 {
+        RUNS_READ_MAX
+    } else {
+        0
+    };
+    for run in incident.runs.iter().rev().take(runs_read) {
+        let request = ListEvidenceRequest {
+            run_id: run.id.to_string(),
+            ..ListEvidenceRequest::default()
+        };
+        files.extend(records(client, request).await?);
+    }
+    let known = BTreeSet::from_iter(files.iter().map(|file| file.sha256.as_str()));
+    let others = incident
+        .evidence
+        .iter()
+        .map(ToString::to_string)
+        .filter(|sha256| !known.contains(sha256.as_str()));
+    let others = others.map(|sha256| html! { td { (link_to(&sha256)) } td {} td {} });
+    let collected = files.iter().map(|file| {
+        html! {
+            td.any { a.mono href=(link::evidence(&file.sha256)) { (ui::short(&file.path, 200)) } }
+            td { @if !file.agent_id.is_empty() { (ui::host(&file.agent_id)) } }
+            td.nowrap { (size(file.size_bytes)) }
+        }
+    });
+    let advice = "None yet. Keep a file from a host's page, or run `linux-triage`.";
+    let mut part = Part::new(
+        "Evidence",
+        &["File", "Host", "Size"],
+        advice,
+        others.chain(collected),
+    );
+    part.unlisted = incident.evidence_total.saturating_sub(part.rows.len());
+    Ok(part)
+}
+
+/// What people and runs did, in one order. It is the timeline of the report.
+pub(super) async fn timeline(client: &mut Client, incident: &Overview) -> Result<Part> {
+    let text = super::report::fetch(client, &incident.id, "json", &["timeline"]).await?;
+    let report: Value = serde_json::from_str(&text).map_err(|error| {
+        Error::new(
+            ErrorKind::Internal,
+            format!("the report cannot be read: {error}"),
+            "use the `cordon` of the cluster's version",
+        )
+    })?;
+    let rows = report["timeline"].as_array().into_iter().flatten().map(|entry| {
+        // The report counts the incident's runs from 1.
+        let run = entry["run"]
+            .as_u64()
+            .and_then(|number| incident.runs.get((number as usize).checked_sub(1)?));
+        html! {
+            td { (ui::time(entry["at_ms"].as_u64().unwrap_or(0))) }
+            td.wide { (ui::value(&entry["text"], 600)) }
+            td { (person(entry["by"].as_str().unwrap_or_default())) }
+            td.nowrap {
+                @if let Some(run) = run { a href=(link::run(&run.id.to_string())) { (run.playbook) } }
+            }
+        }
+    });
+    Ok(Part {
+        unlisted: report["omitted_rows"]["timeline"].as_u64().unwrap_or(0) as usize,
+        ..Part::new(
+            "Timeline",
+            &["Time", "What", "By", "Run"],
+            "Nothing has happened yet.",
+            rows,
+        )
+    })
+}
+
+fn person(actor: &str) -> Markup {
+    match actor.strip_prefix("run/") {
+        Some(run) => html! { "run " (ui::run(run)) },
+        None => html! { (ui::short(actor.strip_prefix("operator/").unwrap_or(actor), 80)) },
+    }
+}

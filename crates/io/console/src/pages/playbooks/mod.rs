@@ -1,0 +1,120 @@
+//! The published playbooks, and those of the library.
+
+mod figures;
+mod inputs;
+mod playbook;
+
+use std::sync::LazyLock;
+
+use axum::{
+    Router,
+    extract::State,
+    routing::{get, post},
+};
+use client::Api;
+use maud::html;
+use proto::v1::{ListPlaybooksRequest, ListTriggersRequest};
+
+use crate::{
+    error::Result,
+    link,
+    page::{Page, Section},
+    params::Params,
+    state::Console,
+    ui::{self, Tone},
+};
+
+const PATH: &str = "playbooks";
+
+/// The name and the description of each playbook of the library.
+static LIBRARY: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {
+    let describe = |text| {
+        Some(
+            expr::yaml::read(text).ok()?.to_json()["info"]["description"]
+                .as_str()?
+                .to_owned(),
+        )
+    };
+    let all = ::playbook::library::all().iter();
+    all.map(|(name, text)| (*name, describe(text).unwrap_or_default()))
+        .collect()
+});
+
+pub fn routes() -> Router<Console> {
+    Router::new()
+        .route("/playbooks", get(list))
+        .route("/playbooks/{name}", get(playbook::show))
+        .route("/playbooks/{name}/plan", post(inputs::plan))
+}
+
+async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
+    let client = &mut *console.client();
+    let published = client
+        .call(Api::list_playbooks, &ListPlaybooksRequest::default())
+        .await?
+        .playbooks;
+    let triggers = client
+        .call(Api::list_triggers, &ListTriggersRequest::default())
+        .await?
+        .triggers;
+    let report = figures::fetch(client, "", figures::DAYS_DEFAULT).await;
+    let figures_of = |name: &str| {
+        Some(
+            &report
+                .as_ref()
+                .ok()?
+                .playbooks
+                .iter()
+                .find(|one| one.playbook == name)?
+                .total,
+        )
+    };
+    let (shown, links) = ui::window(&published, PATH, &query)?;
+    let own = html! {
+        @if published.is_empty() {
+            (ui::empty("No playbook is published.", html! { "Start one of the library, or publish your own: " code { "cordon playbook publish FILE" } }))
+        } @else {
+            (ui::table(&["Playbook", "Version", "Starts", "Runs in 30 days", "Median time", "Accuracy", "Published"], html! {
+                @for one in shown {
+                    @let is_armed = triggers.iter().any(|trigger| trigger.disabled_by.is_empty() && trigger.id.split('/').next() == Some(&one.name));
+                    tr {
+                        td { strong { a.nowrap href=(link::playbook(&one.name)) { (one.name) } } }
+                        td { (one.version) }
+                        td { @if is_armed { (ui::badge(Tone::Good, "by a trigger")) } @else { (ui::badge(Tone::Plain, "by hand")) } }
+                        @if let Some(total) = figures_of(&one.name) {
+                            td { (total.runs) }
+                            td.nowrap { (figures::median(total.duration.as_ref())) }
+                            td { (figures::share(total.agreement)) }
+                        } @else { td { @if report.is_ok() { "0" } } td {} td {} }
+                        td.nowrap { (ui::ago(one.published_at_ms)) span.muted { " by " (one.published_by) } }
+                    }
+                }
+            }))
+            (links)
+        }
+    };
+    let library = ui::table(
+        &["Playbook", "What it does", "Run it"],
+        html! {
+            @for (name, description) in LIBRARY.iter() {
+                @let address = |view| link::with(&link::playbook(name), &[("version", playbook::LIBRARY), ("view", view)]);
+                tr {
+                    td { strong { a.nowrap href=(address("")) { (name) } } }
+                    td.wide { (description) }
+                    td { a.button href=(address("start")) { "Start" } }
+                }
+            }
+        },
+    );
+    let body = html! {
+        @if let Err(error) = &report { (error.notice()) }
+        (ui::card("Published", own))
+        (ui::card("Library", library))
+    };
+    Ok(Page::new(
+        Section::Playbooks,
+        "Playbooks",
+        "cordon playbook list",
+        body,
+    ))
+}
