@@ -121,7 +121,8 @@ impl Run<'_> {
             .await
     }
 
-    /// Waits for the run's end, and fetches the Markdown report that its step `report` stored as evidence.
+    /// Waits for the run's end, and fetches the Markdown report that its step `report` stored as evidence. It also
+    /// saves the newest incident's report as HTML, for whoever keeps the folder.
     pub async fn report(&self) -> Result<String> {
         #[derive(Deserialize)]
         struct Output {
@@ -141,6 +142,11 @@ impl Run<'_> {
         self.stage
             .cordon(&["evidence", "get", &report.artifact, "--to", "report.md"])
             .await?;
+        let incidents: serde_json::Value = self.stage.read_json(&["incident", "list"]).await?;
+        let id = incidents[0]["id"].as_str().context("no incident is open")?;
+        let html = ["incident", "report", id, "--format", "html"];
+        let html = self.stage.read(&html).await?;
+        std::fs::write(self.stage.folder.join("report.html"), html)?;
         Ok(std::fs::read_to_string(self.stage.folder.join("report.md"))?)
     }
 

@@ -103,7 +103,7 @@ impl Report {
             ("Category", name(&incident.category.replace('_', " "))),
             (
                 "First containment",
-                words(contained.map_or("none".to_owned(), |after| format!("after {after}"))),
+                words(contained.map_or("none recorded".to_owned(), |after| format!("after {after}"))),
             ),
         ];
         facts.extend(incident.owner.as_ref().map(|owner| ("Owner", name(owner))));
@@ -209,9 +209,13 @@ impl Report {
 
     fn other_work(&self) -> Text {
         let story = &self.story;
-        let mut text = match story.deeds.is_empty() {
-            true => words("The runs of this incident changed no host and no other system. "),
-            false => Text::default(),
+        let mut text = match (story.uncertain_changes, story.deeds.is_empty()) {
+            (0, true) => words("No change by the runs of this incident is recorded. "),
+            (0, false) => Text::default(),
+            (tasks, _) => say(
+                "It is not known whether {} took effect. ",
+                [count(tasks, "change", "changes")],
+            ),
         };
         if story.files > 0 {
             text += say(
@@ -221,7 +225,7 @@ impl Report {
         }
         if story.messages > 0 {
             text += say(
-                "People were sent {}. ",
+                "The playbooks sent {} to people. ",
                 [count(story.messages, "message", "messages")],
             );
         }
@@ -265,7 +269,10 @@ impl Report {
             say(
                 "{}{} {}.",
                 [problem.subject.clone(), targets, problem.predicate.clone()],
-            )
+            ) + match problem.runs.len() {
+                ..=1 => Text::default(),
+                runs => words(format!(" {runs} runs have this problem.")),
+            }
         }));
         lines
     }

@@ -12,7 +12,7 @@ use crate::text::{Names, Text, count, list, name, quote_if_any, say, say_if_any,
 const VERBS: [(&str, &str); 21] = [
     ("account.disable", "disabled the account {}"),
     ("account.enable", "enabled the account {}"),
-    ("backup.restore", "restored from a backup the files of"),
+    ("backup.restore", "restored a backup on"),
     ("file.quarantine", "quarantined {}"),
     ("file.restore", "put back {}"),
     ("host.isolate", "isolated"),
@@ -91,7 +91,11 @@ impl Deed {
             reason: parameters["reason"].as_str().unwrap_or_default().to_owned(),
             objects: objects(&parameters, &output),
             hosts: Names::from_iter(task.host.as_ref().map(ToString::to_string).or(device)),
-            caveat: caveat(&output),
+            caveat: match step.action.as_str() {
+                // Only the playbook knows what a request means.
+                "http.call" => say(" Its step is called {}.", [name(&step.name)]),
+                _ => caveat(&output),
+            },
             ..deed
         }
     }

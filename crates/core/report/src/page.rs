@@ -33,10 +33,7 @@ const ORDER: [Section; Section::ALL.len()] = [
 ];
 
 /// Fields that are for programs. An expression is no reason for a reader.
-const HIDDEN: [(Section, &str); 8] = [
-    (Section::Approvals, "step"),
-    (Section::Approvals, "quorum"),
-    (Section::Approvals, "escalated"),
+const HIDDEN: [(Section, &str); 5] = [
     (Section::Decision, "because"),
     (Section::Score, "fired"),
     (Section::Timeline, "skipped"),

@@ -79,11 +79,14 @@ impl RunRows<'_> {
         }
         if run.status != RunStatus::Succeeded && !run.reason.is_empty() {
             // The reason of a failure is that of a step, which has its own line.
+            let has_failed =
+                |step: &StepRecord| matches!(step.status, StepStatus::Failed | StepStatus::Unknown);
             let plain = match run.status {
                 RunStatus::Cancelled | RunStatus::Cancelling => {
                     say("was cancelled: {}", [quote(&run.reason)])
                 }
-                _ => words("has failed"),
+                _ if run.steps.iter().any(has_failed) => Text::default(),
+                _ => say("has failed: {}", [quote(&run.reason)]),
             };
             self.problem(
                 None,
@@ -334,13 +337,13 @@ impl RunRows<'_> {
         self.tell(step, task, code.unwrap_or(problem), plain);
     }
 
-    /// Puts a problem on the first page. The tasks of a step that have the same `kind` share a line.
+    /// Puts a problem on the first page. Those of one step that have the same `kind` share a line.
     fn tell(&mut self, step: Option<&str>, task: Option<&TaskRecord>, kind: &str, predicate: Text) {
         if predicate.is_empty() {
             return;
         }
         let playbook = name(&self.run.playbook);
-        let key = (self.number, step.unwrap_or_default().to_owned(), kind.to_owned());
+        let key = [&self.run.playbook, step.unwrap_or_default(), kind].map(str::to_owned);
         let problem = self.report.story.problems.entry(key).or_insert_with(|| Problem {
             subject: match step {
                 Some(step) => say("The step {} of {}", [name(step), playbook]),
@@ -348,7 +351,9 @@ impl RunRows<'_> {
             },
             targets: Names::new(),
             predicate,
+            runs: BTreeSet::new(),
         });
+        problem.runs.insert(self.number);
         let target = task.map_or(Value::Null, target);
         problem.targets.extend(target.as_str().map(str::to_owned));
     }

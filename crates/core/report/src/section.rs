@@ -72,7 +72,7 @@ impl Section {
 
     /// Whether each row is shown as a table of its own, with a line for each field.
     pub(crate) fn is_vertical(self) -> bool {
-        self.is_single() || self == Section::Trigger
+        self.is_single() || matches!(self, Section::Trigger | Section::Approvals)
     }
 }
 

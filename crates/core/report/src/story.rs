@@ -1,18 +1,18 @@
 //! Collects the facts for the first page and the drawn timeline, run by run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::Asset;
 use engine::Timestamp;
 use engine::state::{Approval, ApprovalStatus, AuditRecord, StepStatus, TaskStatus};
 use serde_json::Value;
 
-use crate::RunRecord;
 use crate::deeds::{self, Deed, is_change};
 use crate::record::{Role, StepRecord};
 use crate::rows::parsed;
-use crate::text::{Names, Text, count, list, name, quote, quote_if_any, say, words};
+use crate::text::{Names, Text, count, list, list_of, name, quote, quote_if_any, say, words};
 use crate::timeline::{Kind, Milestone};
+use crate::{NAMED_MAX, RunRecord};
 
 #[derive(Debug, Default)]
 pub(crate) struct Story {
@@ -27,10 +27,12 @@ pub(crate) struct Story {
     pub alerted_accounts: Names,
     /// The accounts and mailboxes that were restricted.
     pub changed_accounts: Names,
+    /// Tasks that may have changed something: they are under way, or their outcome is unknown.
+    pub uncertain_changes: usize,
     pub messages: usize,
     pub files: usize,
-    /// What failed or has not ended, by run, step and kind of problem.
-    pub problems: BTreeMap<(usize, String, String), Problem>,
+    /// What failed or has not ended, by playbook, step and kind of problem.
+    pub problems: BTreeMap<[String; 3], Problem>,
 }
 
 /// The same problem on some targets: `{subject} on {targets} {predicate}.`
@@ -38,7 +40,9 @@ pub(crate) struct Story {
 pub(crate) struct Problem {
     pub subject: Text,
     pub targets: Names,
+    /// That of the first one.
     pub predicate: Text,
+    pub runs: BTreeSet<usize>,
 }
 
 impl Story {
@@ -47,6 +51,8 @@ impl Story {
         for (number, step) in (0..).zip(&run.steps) {
             if is_change(step) {
                 self.add_deeds(run, number, step);
+                let counts = step.counts;
+                self.uncertain_changes += (counts.unknown + counts.assigned + counts.running) as usize;
             } else if step.action == engine::NOTIFY {
                 self.messages += step.counts.succeeded as usize;
             }
@@ -59,7 +65,8 @@ impl Story {
             }
         }
         self.files += run.files.len();
-        self.add_start(run, self.deeds.len() > deeds_before);
+        let has_deeds = self.deeds[deeds_before..].iter().any(|deed| !deed.is_undo);
+        self.add_start(run, has_deeds);
         run.approvals
             .iter()
             .for_each(|approval| self.add_approval(run, approval));
@@ -67,7 +74,10 @@ impl Story {
         self.milestones
             .extend(interventions.map(|record| intervention(run, record)));
         if self.conclusion.is_empty() {
-            self.conclusion = conclusion(run);
+            // The sentence about the first alert has just named the playbook.
+            let is_first = self.alerts.len() == 1 && run.started_by.starts_with("trigger/");
+            let playbook = say("The playbook {}", [name(&run.playbook)]);
+            self.conclusion = conclusion(run, if is_first { words("It") } else { playbook });
         }
     }
 
@@ -200,8 +210,10 @@ impl Story {
             ApprovalStatus::Expired => say("Not enough people answered in time about {}.", [request]),
             ApprovalStatus::Waiting => say("People were asked about {}.", [request]),
         };
-        let reason = approval.answers.last().map_or("", |answer| &answer.reason);
-        let text = text + quote_if_any(" Reason: {}.", reason);
+        let reasons = approval.answers.iter().take(NAMED_MAX);
+        let text = reasons.fold(text, |text, answer| {
+            text + quote_if_any(" Reason: {}.", &answer.reason)
+        });
         let milestone = Milestone::at(approval.created_at, Kind::People, text);
         self.milestones.push(milestone.until(approval.ended_at));
     }
@@ -259,7 +271,7 @@ fn cause(run: &RunRecord) -> Text {
 }
 
 /// The last verdict or reason among a run's decisions, and the notes of the rules that raised its score.
-fn conclusion(run: &RunRecord) -> Text {
+fn conclusion(run: &RunRecord, playbook: Text) -> Text {
     let decisions = run
         .steps
         .iter()
@@ -279,15 +291,14 @@ fn conclusion(run: &RunRecord) -> Text {
         );
     }
     let has_reasons = !reasons.is_empty();
-    let reasons = crate::text::list_of(reasons.len(), reasons.iter().map(|reason| quote(reason)));
-    let playbook = name(&run.playbook);
+    let reasons = list_of(reasons.len(), reasons.iter().map(|reason| quote(reason)));
     match verdict.map(|verdict| name(&verdict.replace('_', " "))) {
         Some(verdict) if has_reasons => say(
-            "The verdict of {} was {}, because of {}.",
+            "{} gave the verdict {}, and these reasons: {}.",
             [playbook, verdict, reasons],
         ),
-        Some(verdict) => say("The verdict of {} was {}.", [playbook, verdict]),
-        None if has_reasons => say("The playbook {} found: {}.", [playbook, reasons]),
+        Some(verdict) => say("{} gave the verdict {}.", [playbook, verdict]),
+        None if has_reasons => say("{} found: {}.", [playbook, reasons]),
         None => Text::default(),
     }
 }

@@ -99,7 +99,7 @@ fn report_opens_with_sentences_about_hosts_accounts_deeds_and_open_items() {
     for sentence in [
         "**First containment:** after 4 seconds",
         "On 1 March 2026 at 14:30:00 UTC, 10 events about text started the playbook logins.",
-        "The playbook logins found: “words”. alice opened the incident at 14:30:02.",
+        "It found: “words”. alice opened the incident at 14:30:02.",
         "The alerts came from text. Changes were made on gw-1 and web-1.",
         "Accounts that were acted on: words. Other accounts that it names: root.",
         "- At 14:30:04: The playbook logins blocked 192.0.2.9 on gw-1. Reason: “words”.",
@@ -189,6 +189,18 @@ fn report_claims_no_more_than_the_outputs_say() {
         let page = first_page(&report("text", &steps));
         assert!(page.contains(expected), "{expected}\n{page}");
     }
+    let mut unknown = step(
+        "host.isolate",
+        &json!("action"),
+        &json!({}),
+        &[task("a", "Unknown", &Value::Null)],
+    );
+    unknown["counts"]["unknown"] = json!(1);
+    let page = first_page(&report("text", &[unknown]));
+    assert!(
+        page.contains("not known whether 1 change took effect") && page.contains("on a may or may not"),
+        "{page}"
+    );
     let mut trimmed = step("host.isolate", &json!("action"), &json!({}), &[]);
     trimmed["counts"]["succeeded"] = json!(3);
     assert!(first_page(&report("text", &[trimmed])).contains("The details of 3 tasks are not recorded."));

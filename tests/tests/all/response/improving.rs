@@ -199,8 +199,9 @@ fn backtest_says_which_events_did_not_fit() {
     on_loopback(async |mut world| {
         let (_cluster, desk) = Desk::with_cluster(&mut world, 1, "").await?;
         // Sixteen classes share the room, so 8 MiB of logins fill theirs.
-        let classes = (1001..=1007).chain(4001..=4008);
-        let others: String = classes.map(|class| format!("  - event: '{class}'\n")).collect();
+        let classes = "file kernel_extension kernel memory module scheduled_job process network http dns dhcp rdp smb ssh ftp";
+        let trigger = |class| format!("  - event: {class}_activity\n");
+        let others: String = classes.split(' ').map(trigger).collect();
         let playbook = GUESSING.replace("triggers:\n", &format!("triggers:\n{others}"));
         let playbook = playbook.replace(r#"from: "${group.key}""#, "default: 192.0.2.1");
         write(&desk, &playbook);
