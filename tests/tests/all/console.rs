@@ -7,6 +7,7 @@ use std::net::TcpStream;
 use std::process::{Child, Stdio};
 
 use serde_json::json;
+use sha2::{Digest as _, Sha256};
 
 use crate::signed::{as_json, cluster, is_alive, start, start_kill, until_asked};
 use crate::up::{Computer, until};
@@ -194,7 +195,7 @@ fn console_starts_exactly_the_plan_that_it_showed_and_only_once() {
     let file = computer.home.path().join("note");
     std::fs::write(&file, "harmless").unwrap();
     let keep = json!({"targets": "all", "do": "file.collect", "with": {"paths": [file], "max_bytes": 99}});
-    let targets = json!({"all": {"select": "has(target.labels.role)"}});
+    let targets = json!({"all": {"select": "has(agent.labels.role)"}});
     publish(
         &computer,
         &json!({"playbook": "keep", "version": 1, "targets": targets, "steps": {"keep": keep}}),
@@ -289,19 +290,69 @@ fn console_retries_a_run_and_rolls_it_back() {
     console.post(&format!("runs/{id}/retry"), "");
     computer.ok(&format!("run watch {id}"));
 
-    let id = start(
-        &computer,
-        "host.isolate",
-        &json!({"mode": "network", "ttl": "1h"}),
-    );
-    computer.run(&format!("run watch {id}"));
+    let with = json!({"path": file, "sha256": hex::encode(Sha256::digest("harmless"))});
+    let id = start(&computer, "file.quarantine", &with);
+    computer.ok(&format!("run watch {id}"));
+    console
+        .get("active")
+        .has("Quarantined file")
+        .has("until released");
+    let release = format!("active/release?kind=file&host=web-1&subject={}", file.display());
+    console.get(&release).has(&format!("runs/{id}/rollback"));
     let rollback = format!("runs/{id}/rollback");
     let page = console.get(&rollback);
-    let fields = ["plan", "revision", "tasks"].map(|name| page.has("host.release").field(name));
+    let fields = ["plan", "revision", "tasks"].map(|name| page.has("file.restore").field(name));
     let form = format!("reason=mistake&{}", fields.join("&"));
     console.refused(&rollback, &format!("{form}&confirm=2"), "Nothing was rolled back");
     console.post(&rollback, &format!("{form}&confirm=1"));
     until("it is rolled back", || {
         console.get(&format!("runs/{id}")).text.contains(">rolled back<")
+    });
+    assert!(file.exists());
+    until("nothing is in force", || {
+        console.get("active").text.contains("Nothing is in force")
+    });
+}
+
+#[test]
+fn console_answers_a_question_and_denies_a_request() {
+    let computer = cluster(0);
+    computer.ok("role grant admin incident-commander");
+    let roles = ["incident-commander"];
+    let form = json!({"hosts": {"type": "list<host>"}, "tries": {"type": "int", "default": 3}});
+    let gate = json!({"approve": {"roles": roles, "expires": "30m"}});
+    let steps = json!({
+        "choose": {"ask": {"roles": roles, "expires": "1h", "text": "Which hosts?", "form": form}},
+        "look": {"needs": ["choose"], "targets": "all", "do": "host.info", "gate": gate},
+    });
+    let targets = json!({"all": {"hosts": ["web-1"]}});
+    publish(
+        &computer,
+        &json!({"playbook": "asks", "version": 1, "targets": targets, "steps": steps}),
+    );
+    let console = Console::start(&computer, "");
+    let run = console.post(&console.post("playbooks/asks/plan", ""), "");
+    until_asked(&computer, 1);
+    let binding = console.get("approvals/1").has("Which hosts?").field("binding");
+    let answer = format!("verdict=answer&reason=seen&{binding}&field.tries=");
+    console.refused("approvals/1", &answer, "hosts");
+    console.post("approvals/1", &format!("{answer}&field.hosts=web-1%0D%0A"));
+    let output = &as_json(&computer, "approval show 1")["output"];
+    assert_eq!(
+        (&output["hosts"], &output["tries"]),
+        (&json!(["web-1"]), &json!(3))
+    );
+
+    until_asked(&computer, 2);
+    console.refused(
+        "approvals/2",
+        &format!("verdict=approve&reason=seen&{binding}"),
+        "Refused",
+    );
+    let binding = console.get("approvals/2").field("binding");
+    console.post("approvals/2", &format!("verdict=deny&reason=no&{binding}"));
+    console.get("approvals/2").has("said no");
+    until("the run has failed", || {
+        console.get(&run).text.contains(">failed<")
     });
 }

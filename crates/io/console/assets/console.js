@@ -72,6 +72,8 @@ function follow(address) {
     source.onerror = retry;
     source.addEventListener("same", current);
     source.addEventListener("page", (event) => {
+      // The page could not be loaded at first, and now it can.
+      if (document.getElementById("failed")) return location.reload();
       const fresh = document.createElement("template");
       fresh.innerHTML = JSON.parse(event.data);
       morph(document.getElementById("main"), fresh.content);

@@ -73,11 +73,11 @@ impl IntoResponse for Error {
             ErrorKind::Internal => (StatusCode::INTERNAL_SERVER_ERROR, "Something broke"),
         };
         let body = html! {
-            (self.notice())
+            div #failed { (self.notice()) }
             p { button type="button" data-back { "Go back" } }
         };
         let command = match self.0.kind {
-            ErrorKind::Denied => "cordon whoami",
+            ErrorKind::Denied => "cordon auth whoami",
             _ => "cordon status",
         };
         let mut page = Page::new(Section::None, title, command, body);

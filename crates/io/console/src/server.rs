@@ -82,9 +82,7 @@ impl Server {
         let spiffe = client.identity().spiffe();
         let (operator, cluster) = (spiffe.id().to_string(), spiffe.trust_domain().to_string());
         let console = Console::new(client);
-        let pages = pages::routes()
-            .merge(start::routes())
-            .fallback(async || Error::not_found("there is no such page", "choose one in the navigation"));
+        let pages = pages::routes().merge(start::routes());
         let site = Arc::new(Site {
             guard: Guard::new(further_hosts),
             pages: pages.with_state(console.clone()),
@@ -202,7 +200,11 @@ impl Site {
             Err(_) => return StatusCode::BAD_REQUEST.into_response(),
         }
         let Ok(response) = self.pages.clone().oneshot(request).await;
-        response
+        // The router itself refuses a wrong method, and an id of the wrong type.
+        match response.status().is_client_error() && response.extensions().get::<Page>().is_none() {
+            true => no_such_page().into_response(),
+            false => response,
+        }
     }
 
     /// None if the cluster does not say. The page's own calls report why.
@@ -211,6 +213,10 @@ impl Site {
         let status = timeout(STATUS_TIMEOUT, client.call(Api::status, &StatusRequest {})).await;
         status.ok()?.ok()
     }
+}
+
+fn no_such_page() -> Error {
+    Error::not_found("there is no such page", "choose one in the navigation")
 }
 
 fn refuse(why: Refusal) -> Response {

@@ -28,6 +28,8 @@ use crate::{
 
 /// A further plan replaces the oldest.
 const PLANS_MAX: usize = 32;
+/// The most that is shown of one parameter.
+const LINE_CHARS_MAX: usize = 2_000;
 
 /// A run that somebody may want to start.
 #[derive(Clone, Debug, Default)]
@@ -221,7 +223,7 @@ async fn page(console: &Console, planned: &Planned, incident_id: &str, error: Op
                 button.primary { "Start this plan" }
             }))
             @if planned.start.break_glass.is_none() && plan.steps.iter().any(waits) {
-                (ui::folded("No approver can be reached", form::post(&again, html! {
+                (ui::folded("If no approver can be reached", form::post(&again, html! {
                     (form::required("Why it cannot wait", "break_glass", "The policy says whether the glass may be broken."))
                     button { "Plan it without approval" }
                 })))
@@ -257,7 +259,10 @@ fn places(plan: &view::Plan) -> Markup {
 
 fn steps(plan: &view::Plan) -> Markup {
     let mut parameters = Vec::new();
-    words::parameters(plan, &mut |line| parameters.push(line));
+    // Each line is cut by itself, so that one long list cannot hide the steps after it.
+    words::parameters(plan, &mut |line| {
+        parameters.push(ui::value(&line.into(), LINE_CHARS_MAX))
+    });
     let rows = html! {
         @for [name, does, place, impact, waits, undo] in plan.steps.iter().map(words::step_cells) {
             tr {
@@ -276,7 +281,7 @@ fn steps(plan: &view::Plan) -> Markup {
         }
         details open {
             summary { "Parameters and conditions" }
-            (ui::block(parameters.join("\n").trim()))
+            pre tabindex="0" { (parameters.join("\n").trim()) }
         }
     }
 }

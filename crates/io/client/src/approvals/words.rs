@@ -62,16 +62,21 @@ fn tasks(approval: &view::Approval) -> String {
     }
 }
 
-/// The time left to answer. Empty if the request has ended, or has no deadline.
-pub fn left(approval: &view::Approval) -> String {
-    if approval.status != "waiting" || is_review(approval) {
-        return String::new();
-    }
+/// The time left to answer. None if the request has ended, or has no deadline.
+pub fn left_ms(approval: &view::Approval) -> Option<u64> {
     let clock_ms = match approval.paused_at_ms {
         0 => approval.now_ms,
         since => since,
     };
-    let seconds = approval.expires_at_ms.saturating_sub(clock_ms) / 1_000;
+    (approval.status == "waiting" && !is_review(approval))
+        .then(|| approval.expires_at_ms.saturating_sub(clock_ms))
+}
+
+/// [`left_ms`] in words, or nothing.
+pub fn left(approval: &view::Approval) -> String {
+    let Some(seconds) = left_ms(approval).map(|ms| ms / 1_000) else {
+        return String::new();
+    };
     match (seconds / 3_600, seconds / 60 % 60, seconds % 60) {
         (0, 0, seconds) => format!("{seconds}s"),
         (0, minutes, seconds) => format!("{minutes}m {seconds}s"),

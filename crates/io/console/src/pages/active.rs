@@ -40,8 +40,8 @@ pub fn table(measures: &[view::Measure]) -> Markup {
                 td.nowrap {
                     @match measure.left_ms {
                         None => { "until released" }
-                        Some(_) if measure.is_host_away() => { "not known" }
-                        Some(left_ms) => { (ui::span(left_ms)) }
+                        Some(_) if measure.is_host_away() => { "end not known" }
+                        Some(left_ms) => { (ui::span(left_ms)) " left" }
                     }
                 }
                 td { (state(measure)) }
@@ -50,7 +50,7 @@ pub fn table(measures: &[view::Measure]) -> Markup {
             }
         }
     };
-    ui::table(&["What", "Where", "Time left", "State", "Runs", "Action"], rows)
+    html! { div.wrapping { (ui::table(&["What", "Where", "Time left", "State", "Runs", "Action"], rows)) } }
 }
 
 fn words(kind: &str) -> &str {

@@ -26,15 +26,12 @@ pub fn table(approvals: &[view::Approval], me: &str) -> Markup {
                     a href=(link::approval(approval.id)) {
                         strong { (values::shorten(&words::describe_subject(approval), 120).as_ref()) }
                     }
-                    div.muted {
-                        "Approval " (approval.id)
-                        @if !approval.playbook.is_empty() { ", " (approval.playbook) }
-                    }
+                    div.muted { (values::shorten(&approval.sentence, 160).as_ref()) }
                 }
                 td { (state(approval, me)) }
                 td { (approval.requester) }
                 td { (words::asks(approval)) }
-                td.nowrap { (words::left(approval)) (words::paused(approval)) }
+                td.nowrap { (words::left_ms(approval).map(ui::span).unwrap_or_default()) (words::paused(approval)) }
             }
         }
     };

@@ -56,6 +56,7 @@ async fn show(State(console): State<Console>) -> Result<Page> {
     let all = waiting.approvals.iter().map(view::Approval::new);
     let (mine, others): (Vec<_>, Vec<_>) = all.partition(|approval| approvals::is_for(approval, me));
     let count = |count: usize, has_more: bool| format!("{count}{}", if has_more { "+" } else { "" });
+    let one_or_more = |count: usize, one, more| if count == 1 { one } else { more };
     let tone = |tone, is_on: bool| if is_on { tone } else { Tone::Plain };
     let measures = in_force.measures.len() + in_force.left_out as usize;
     let online = format!("{} of {}", status.agents_online, status.agents_total);
@@ -63,8 +64,8 @@ async fn show(State(console): State<Console>) -> Result<Page> {
     let body = html! {
         div.figures {
             (ui::figure(tone(Tone::Warn, !mine.is_empty()), count(mine.len(), waiting.next_before_id > 0), "waiting for you", "approvals"))
-            (ui::figure(Tone::Plain, count(incidents.incidents.len(), incidents.more), "open incidents", "incidents"))
-            (ui::figure(Tone::Plain, status.runs_active, "active runs", "runs?show=active"))
+            (ui::figure(Tone::Plain, count(incidents.incidents.len(), incidents.more), one_or_more(incidents.incidents.len(), "open incident", "open incidents"), "incidents"))
+            (ui::figure(Tone::Plain, status.runs_active, one_or_more(status.runs_active as usize, "active run", "active runs"), "runs?show=active"))
             (ui::figure(Tone::Plain, measures, "in force", "active"))
             (ui::figure(tone(Tone::Warn, status.agents_online < status.agents_total), online, "hosts online", "hosts"))
         }

@@ -65,7 +65,7 @@ pub fn status(word: &str) -> Markup {
 /// A status for people.
 pub fn words(status: &str) -> String {
     match status {
-        "gated" => "needs people".to_owned(),
+        "gated" => "waiting for people".to_owned(),
         status => status.replace('_', " "),
     }
 }

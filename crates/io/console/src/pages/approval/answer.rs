@@ -16,20 +16,16 @@ use crate::{
     error::Result,
     link,
     page::SeeOther,
-    pages::approvals::is_for,
     params::Params,
     state::Console,
     ui::{self, Tone, form},
 };
 
 /// `digest` is that of the request's tasks; empty if no host demands a signature.
-pub fn card(approval: &view::Approval, identity: &Identity, digest: &str) -> Result<Markup> {
+pub fn card(approval: &view::Approval, identity: &Identity, digest: &str, is_mine: bool) -> Result<Markup> {
     let me = identity.spiffe().id();
     let to_sign = signing::prepare(approval, identity, None)?;
-    let (is_mine, is_own) = (
-        is_for(approval, me),
-        approval.requester == me && approval.kind != "review",
-    );
+    let is_own = approval.requester == me && approval.kind != "review";
     let (verdict, yes, no) = match approval.kind.as_str() {
         "question" => ("answer", "Answer", "Deny"),
         "review" => ("approve", "Accept", "Object"),
@@ -61,7 +57,7 @@ pub fn card(approval: &view::Approval, identity: &Identity, digest: &str) -> Res
     };
     let has_answered = approval.answers.iter().any(|answer| answer.operator_id == me);
     let body = html! {
-        @if has_answered {
+        @if has_answered && !is_mine {
             p { "You have answered. " (approval.missing) " more must answer." }
         } @else if !is_mine {
             p { "You, " (me) ", may not answer this request." }

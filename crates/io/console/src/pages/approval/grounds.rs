@@ -40,6 +40,7 @@ pub async fn read(client: &mut Client, approval: &view::Approval) -> Result<Grou
         ..v1::ListEvidenceRequest::default()
     };
     let evidence = client.call(Api::list_evidence, &request).await.map_err(Error);
+    let first = first_run(client, &run).await?;
     let found = html! {
         (steps(&run))
         @match &evidence {
@@ -48,18 +49,45 @@ pub async fn read(client: &mut Client, approval: &view::Approval) -> Result<Grou
         }
     };
     Ok(Grounds {
-        markup: html! { (ui::card("Why", cause(&run))) (ui::card("The evidence so far", found)) },
+        markup: html! { (ui::card("Why", cause(&run, first.as_ref()))) (ui::card("The evidence so far", found)) },
         hosts: run.targets.iter().map(|set| set.agent_ids.len()).sum(),
     })
 }
 
-fn cause(run: &v1::Run) -> Markup {
+/// The highest run above this one that the person may see. It has the alert.
+async fn first_run(client: &mut Client, run: &v1::Run) -> Result<Option<v1::Run>> {
+    let mut first: Option<v1::Run> = None;
+    for _ in 0..playbook::manifest::DEPTH_MAX {
+        let Some(parent) = &first.as_ref().unwrap_or(run).parent else {
+            break;
+        };
+        let id = parent.run_id.clone();
+        match client.call(Api::get_run, &v1::GetRunRequest { id }).await {
+            Ok(above) => first = Some(above),
+            Err(error) if matches!(error.kind, ErrorKind::Denied | ErrorKind::NotFound) => break,
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(first)
+}
+
+fn cause(run: &v1::Run, first: Option<&v1::Run>) -> Markup {
+    let root = first.unwrap_or(run);
+    let event = view::Json::new(&root.event_json).value();
+    let alert = event.pointer("/finding_info/title").or(event.get("message"));
     let inputs = view::Json::new(&run.inputs_json).value();
     let inputs = inputs.as_object().into_iter().flatten();
     let mut facts = vec![(
         "Started by",
         html! { (run.requester) ", " (ui::time(run.created_at_ms)) },
     )];
+    facts.extend(alert.map(|title| ("Alert", html! { strong { (ui::value(title, 300)) } })));
+    facts.extend(first.map(|first| {
+        (
+            "Part of",
+            html! { a href=(link::run(&first.id)) { (first.playbook) } },
+        )
+    }));
     let given = inputs.filter(|(_, value)| !value.as_array().is_some_and(Vec::is_empty));
     facts.extend(
         given
@@ -68,7 +96,7 @@ fn cause(run: &v1::Run) -> Markup {
     );
     html! {
         (ui::facts(&facts))
-        @for json in [&run.event_json, &run.group_json] {
+        @for json in [&root.event_json, &root.group_json] {
             @if !json.is_empty() { (ui::folded("The alert that started the run", ui::json(json))) }
         }
     }

@@ -42,8 +42,12 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
         approval = approvals::whole(&mut client, id).await?;
     }
     let grounds = grounds::read(&mut client, &approval).await?;
+    // While roles are off, the mark in a certificate alone says who signs, so the cluster cannot list these people.
+    let is_open_to_signers = is_waiting && approval.signatures > 0 && client.status().await?.roles_off;
     let identity = client.identity();
     let me = identity.spiffe().id();
+    let is_mine =
+        super::approvals::is_for(&approval, me) || is_open_to_signers && identity.leaf().is_approver;
     let digest = signing::digest(&approval, identity).unwrap_or_default();
     let seen = format!("{}{digest}", approval.binding);
     let has_changed = is_waiting && params.has("seen") && params.text("seen") != seen;
@@ -52,7 +56,7 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
         .iter()
         .any(|answer| answer.yes && answer.operator_id == me);
     let body = html! {
-        @if !approval.sentence.is_empty() { p.lead { (ui::sentence(&approval.sentence)) } }
+        @if !approval.sentence.is_empty() { p.lead { (ui::prose(&approval.sentence)) } }
         @if has_approved { (ui::warnings(&signing::shortfalls(&approval, identity))) }
         div.columns {
             (ui::card("Request", facts(&approval)))
@@ -62,11 +66,11 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
                     p { a href=(link::approval(id)) { "Read it again" } " before you answer." }
                 }))
             } @else if is_waiting {
-                (answer::card(&approval, identity, &digest)?)
+                (answer::card(&approval, identity, &digest, is_mine)?)
             }
         }
-        (subject(&approval, from_item))
         (answers(&approval))
+        (subject(&approval, from_item))
         (grounds.markup)
     };
     let command = format!("cordon approval show {id}");
@@ -85,7 +89,7 @@ fn facts(approval: &view::Approval) -> Markup {
     if approval.status == "waiting" {
         words::who_must_answer(approval, &mut |line| who.push(line));
     }
-    let left = words::left(approval);
+    let left = words::left_ms(approval).map(ui::span).unwrap_or_default();
     ui::facts(&[
         (
             "Asked by",

@@ -153,7 +153,7 @@ fn reason(run: &v1::Run, why: &str) -> Markup {
         Tone::Warn
     };
     let body = html! {
-        p { (ui::sentence(why)) }
+        p { (ui::sentence(&why.replacen(&format!("run {}", run.id), "the run", 1))) }
         @if !run.not_undone.is_empty() { p { strong { "Not undone: " } (run.not_undone.join(", ")) } }
         @if !run.waits.is_empty() {
             div.row {
