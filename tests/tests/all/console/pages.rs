@@ -37,6 +37,7 @@ fn console_pages_through_hosts_and_names_those_that_do_not_answer() {
     console.get("hosts?select=%3D").has("is not a test of a label");
 
     console.refused("ask", "table=accounts", "No host was chosen");
+    console.refused("ask", "table=accounts&hosts=web-9", "Not found");
     let answer = console.post("ask", "table=accounts&select=role%3Dweb&where=uid+%3D%3D+0");
     until("web-1 has answered", || {
         console.get(&answer).text.contains("from 1 of 2 hosts")
@@ -115,7 +116,10 @@ fn console_hunts_previews_and_exports_within_an_incident() {
         assert!(export.contains(part), "{part}");
     }
 
-    let hunt = console.post("ask/hunt", &format!("indicators={sha256}&all=true&root={folder}"));
+    let hunt = console.post(
+        "ask/hunt",
+        &format!("indicators={sha256}&all=true&only=files&root={folder}"),
+    );
     until("it is found", || {
         console.get(&hunt).text.contains("FOUND on 1 of 1 host")
     });

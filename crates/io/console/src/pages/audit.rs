@@ -91,10 +91,10 @@ pub(super) fn table(records: &[AuditRecord]) -> Markup {
         @for record in records {
             tr {
                 td { (ui::time(record.at_ms)) }
-                td { (ui::short(&record.who().replace("operator/", ""), 80)) }
-                td.nowrap { span.mono { (record.verb) } @if !record.action.is_empty() { br; span.muted { (record.action) } } }
+                td.nowrap { (ui::short(&record.who().replace("operator/", ""), 80)) }
+                td.nowrap { span.mono { (record.verb) } @if !record.action.is_empty() { " " span.muted { (record.action) } } }
                 td.nowrap { (subject(record)) }
-                td.wide { (ui::short(&timeline::in_words(record), 300)) }
+                td.wide.prose { (ui::short(&timeline::in_words(record), 300)) }
             }
         }
     };

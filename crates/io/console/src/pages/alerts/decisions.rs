@@ -30,7 +30,7 @@ pub(super) async fn show(client: &mut Client, query: &Params) -> Result<Markup> 
             (ui::empty("No trigger has fired.", html! { "See what the " a href="alerts?view=triggers" { "triggers" } " listen to." }))
         } @else {
             (ui::table(&["Time", "Decision"], html! {
-                @for record in &records { tr { td { (ui::time(record.at_ms)) } td.wide { (outcome(record)) } } }
+                @for record in &records { tr { td { (ui::time(record.at_ms)) } td.wide.prose { (outcome(record)) } } }
             }))
         }
         (ui::cursor(super::PATH, query, "before", &next))
@@ -44,9 +44,9 @@ pub(super) fn outcome(record: &AuditRecord) -> Markup {
         @if let Some(run) = detail["run"].as_str() {
             p { (ui::status("started")) " run " (ui::run(run)) " by " (trigger) }
         } @else if detail["dropped"].is_string() {
-            p { (ui::badge(Tone::Warn, "dropped")) " by " (trigger) ": " (ui::value(&detail["dropped"], 300)) }
+            p { (ui::badge(Tone::Warn, "dropped")) " by " (trigger) ": " (ui::prose(&ui::value(&detail["dropped"], 300))) }
         } @else {
-            p { (ui::status("refused")) " for " (trigger) ": " (ui::value(&detail["refused"], 300)) }
+            p { (ui::status("refused")) " for " (trigger) ": " (ui::prose(&ui::value(&detail["refused"], 300))) }
         }
     }
 }

@@ -249,7 +249,7 @@ fn row(event: &Event, test: Option<&TestedEvent>) -> Markup {
                     @if let Some(value) = value { p.nowrap { span.muted { (name) } " " (ui::short(value, 40)) } }
                 }
             }
-            td.wide {
+            td.wide.prose {
                 @for decision in event.decisions.iter().take(TRIGGERS_SHOWN) { (decisions::outcome(decision)) }
                 @if event.decisions.is_empty() { (why_not(test)) }
             }

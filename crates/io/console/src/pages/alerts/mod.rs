@@ -84,7 +84,7 @@ pub(super) fn trigger_table(triggers: &[view::Trigger], query: &Params) -> Resul
                         p.muted { "Disabled by " (by) ": " (ui::short(trigger.disabled_reason.as_deref().unwrap_or_default(), 200)) }
                     }
                     @if let Some(problem) = &trigger.problem {
-                        p.muted { "Last problem, " (ui::ago(trigger.problem_at_ms.unwrap_or(0))) ": " (ui::short(problem, 300)) }
+                        p.muted { "Last problem, " (ui::ago(trigger.problem_at_ms.unwrap_or(0))) ": " (ui::prose(&ui::short(problem, 300))) }
                     }
                 }
                 td { (trigger.matched) }

@@ -25,6 +25,13 @@ use crate::{
 };
 
 const COVERAGE_SHOWN: usize = 12;
+const PLACES: [(&str, &str); 5] = [
+    ("", "Files, processes, sockets and logs"),
+    ("files", "Only files"),
+    ("processes", "Only processes"),
+    ("sockets", "Only sockets"),
+    ("logs", "Only logs"),
+];
 
 /// A match, and the id of its host.
 type Match<'a> = (&'a str, &'a Value);
@@ -38,6 +45,7 @@ pub(super) fn form(query: &Params, hosts: &Markup) -> Markup {
                 textarea.mono name="indicators" rows="6" required spellcheck="false" { (query.text("indicators")) }
             }))
             (hosts)
+            (form::select("Search", "only", "", &PLACES))
             (form::text("Folders", "root", "", "Empty: the usual folders of users, services and programs."))
             button.primary { "Hunt" }
         },
@@ -65,7 +73,8 @@ pub(super) async fn start(State(console): State<Console>, form: Params) -> Resul
     let words = ["cordon", "hunt", "FILE"]
         .into_iter()
         .chain(roots.iter().flat_map(|root| ["--root", root]));
-    let command = ui::shell(words) + &flags;
+    let command = ui::shell(words) + &flags + &form.flags(&["only"]);
+    job.set_input("search", form.words("only").into());
     job.set_input("roots", roots.into());
     job.set_input("indicators_unread", list.unread().into());
     let mut inputs = Inputs::from(job.inputs);
@@ -149,9 +158,9 @@ fn indicator_table(matches: &[Match<'_>], path: &str, query: &Params) -> Result<
             tr {
                 td { (hosts.len()) }
                 td { (places.len()) }
-                td.wide { span.muted { (ui::short(kind, 16)) } " " span.mono { (ui::short(indicator, 160)) } }
-                td.mono.wide { (place(places[0])) }
-                td { (ui::few_hosts(hosts.iter().copied(), hosts.len())) }
+                td.long { span.muted { (ui::short(kind, 16)) } " " span.mono { (ui::short(indicator, 160)) } }
+                td.mono.long { (place(places[0])) }
+                td.nowrap { (ui::few_hosts(hosts.iter().copied(), hosts.len())) }
             }
         }
     };
@@ -162,7 +171,7 @@ fn match_table(matches: &[Match<'_>], path: &str, query: &Params) -> Result<Mark
     let (shown, links) = ui::window(matches, path, query)?;
     let rows = html! {
         @for (host, found) in shown {
-            tr { td { (ui::host(host)) } td.mono.wide { (ui::value(&found["indicator"], 160)) } td.mono.wide { (place(found)) } }
+            tr { td { (ui::host(host)) } td.mono.long { (ui::value(&found["indicator"], 160)) } td.mono.long { (place(found)) } }
         }
     };
     Ok(html! { (ui::table(&["Host", "Indicator", "Where"], rows)) (links) })

@@ -15,7 +15,7 @@ use axum::{
 };
 use client::{Api, Client, view::Run};
 use maud::{Markup, html};
-use proto::v1::{GetRunRequest, ListRunsRequest};
+use proto::v1::{GetAgentRequest, GetRunRequest, ListRunsRequest};
 use serde_json::Map;
 
 use super::incidents;
@@ -32,6 +32,8 @@ use crate::{
 /// The newest runs among which earlier questions are looked for, and the most that are shown.
 const RUNS_READ: u32 = 50;
 const EARLIER_SHOWN: usize = 10;
+/// The names of hosts that are looked up one by one.
+const NAMES_CHECKED: usize = 20;
 
 pub fn routes() -> Router<Console> {
     Router::new()
@@ -180,6 +182,11 @@ async fn choose(client: &mut Client, form: &Params) -> Result<(Chosen, String)> 
             ));
         }
     };
+    // The plan would refuse an unknown name too, but in the words of a playbook that nobody has written.
+    for name in selection.names.iter().take(NAMES_CHECKED) {
+        let request = GetAgentRequest { id: name.clone() };
+        client.call(Api::get_agent, &request).await?;
+    }
     Ok((selection.resolve(client).await?, flags + &form.flags(&["select"])))
 }
 

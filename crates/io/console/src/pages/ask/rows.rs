@@ -168,7 +168,7 @@ fn group_table(
                 td.count { (group.agents.len()) (chart::bar(Tone::Busy, group.agents.len() as u64, hosts as u64)) }
                 td { a href=(rows_of(skipped + at)) { (group.rows) } }
                 (cells(&group.values, by))
-                td { (ui::few_hosts(group.agents.iter().map(String::as_str), group.agents.len())) }
+                td.nowrap { (ui::few_hosts(group.agents.iter().map(String::as_str), group.agents.len())) }
             }
         }
     };
@@ -204,7 +204,7 @@ fn cells(row: &Row, columns: &[String]) -> Markup {
         @for name in columns {
             @let text = words::cell(name, row.get(name));
             @if name == AGENT { td { (ui::host(&text)) } }
-            @else if text.len() > 32 { td.mono.wide { (ui::short(&text, chars_max)) } }
+            @else if text.len() > 20 { td.mono.long { (ui::short(&text, chars_max)) } }
             @else { td.mono.nowrap { (ui::short(&text, chars_max)) } }
         }
     }

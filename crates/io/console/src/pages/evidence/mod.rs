@@ -82,7 +82,7 @@ fn table(files: &[EvidenceRecord]) -> Markup {
         html! {
             @for file in files {
                 tr {
-                    td.wide {
+                    td.long {
                         a.mono href=(link::evidence(&file.sha256)) { (ui::short(&file.path, 200)) }
                         @if file.quarantined { " " (ui::badge(Tone::Bad, "in quarantine")) }
                         @if file.changed_during_read { " " (ui::badge(Tone::Warn, "changed while read")) }

@@ -145,12 +145,12 @@ fn in_force(active: &Active) -> Markup {
 
 fn tables(id: &str) -> Markup {
     ui::table(
-        &["Table", "A row is", "Ask"],
+        &["Table", "What it has", "Ask"],
         html! {
             @for table in catalogue::table::all() {
                 tr {
                     th.nowrap scope="row" { strong { (table.name) } }
-                    td { (ui::prose(table.summary)) }
+                    td.prose { (ui::prose(table.summary)) }
                     td {
                         @if table.name == "files" {
                             a.button href=(link::with("ask", &[("table", table.name), ("hosts", id)])) { "Choose folders" }

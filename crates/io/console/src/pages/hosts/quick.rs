@@ -18,6 +18,9 @@ use crate::{
     ui::{self, form},
 };
 
+/// The largest file that is kept, as in `cordon collect`.
+const COLLECTED_MAX: &str = "1GiB";
+
 /// `incidents` is the control that chooses the run's incident.
 pub(super) fn forms(agent: &Agent, incidents: &Markup) -> Markup {
     let action = |name: &str, words: &str, controls: Markup| {
@@ -108,7 +111,11 @@ fn proposal(host: &str, action: &str, form: &Params) -> Result<Proposal> {
         }
         "collect" => {
             let path = form.required("path")?;
-            let job = one("collect", "file.collect", &[("paths", path)])?;
+            let job = one(
+                "collect",
+                "file.collect",
+                &[("paths", path), ("max_bytes", COLLECTED_MAX)],
+            )?;
             (
                 format!("Collect {path} from {host}"),
                 job,

@@ -195,7 +195,7 @@ pub(super) async fn timeline(client: &mut Client, incident: &Overview) -> Result
             .and_then(|number| incident.runs.get((number as usize).checked_sub(1)?));
         html! {
             td { (ui::time(entry["at_ms"].as_u64().unwrap_or(0))) }
-            td.wide { (ui::value(&entry["text"], 600)) }
+            td.wide.prose { (ui::value(&entry["text"], 600)) }
             td { (person(entry["by"].as_str().unwrap_or_default())) }
             td.nowrap {
                 @if let Some(run) = run { a href=(link::run(&run.id.to_string())) { (run.playbook) } }

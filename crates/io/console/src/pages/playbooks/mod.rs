@@ -100,7 +100,7 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
                 @let address = |view| link::with(&link::playbook(name), &[("version", playbook::LIBRARY), ("view", view)]);
                 tr {
                     td { strong { a.nowrap href=(address("")) { (name) } } }
-                    td.wide { (description) }
+                    td.prose { (description) }
                     td { a.button href=(address("start")) { "Start" } }
                 }
             }
