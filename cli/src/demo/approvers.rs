@@ -27,6 +27,10 @@ impl Approvers {
         Ok(Approvers(people))
     }
 
+    pub(crate) fn clients(&self) -> &[OperatorClient] {
+        &self.0
+    }
+
     /// Approves what the run waits for, until the future is dropped.
     pub(crate) async fn approve_requests(
         &self,

@@ -12,12 +12,14 @@
 //! | `document` | the JSON document |
 //! | `summary` | the final table |
 //! | `story` | what people read |
+//! | `ui`, `door` | the same attack for a person in the console, and the way there from the browser |
 //! | `stories` | the three example playbooks against real servers |
 
 mod approvers;
 mod chaos;
 mod check;
 mod document;
+mod door;
 mod elf;
 mod plant;
 mod probe;
@@ -25,10 +27,12 @@ mod scenario;
 mod stories;
 mod story;
 mod summary;
+mod ui;
 
 use std::process::ExitCode;
 
 use crate::{exit_codes, output};
+use door::Door;
 use story::Story;
 use testbed::{IsolationSupport, World, namespace};
 
@@ -60,6 +64,9 @@ pub struct Args {
     /// Run on the loopback without namespaces, as on a computer without nftables. No host is isolated.
     #[arg(long, conflicts_with = "story")]
     pub no_isolation: bool,
+    /// Open the console and let you answer the approvals. The cluster runs until Ctrl-C.
+    #[arg(long, conflicts_with_all = ["story", "chaos", "json"])]
+    pub ui: bool,
     /// Also print each step of the run and each assertion.
     #[arg(long)]
     pub verbose: bool,
@@ -83,6 +90,7 @@ pub(crate) fn hidden() -> Option<ExitCode> {
     match arguments.peek()?.to_str()? {
         "__agent" => Some(agent::cli::main(arguments)),
         "__coordinator" => Some(coordinator::cli::main(arguments)),
+        door::OPENER_ARGUMENT => Some(door::opener_main()),
         _ => None,
     }
 }
@@ -106,6 +114,13 @@ pub fn run(args: &Args) -> u8 {
         },
         false => namespace::survey(true),
     };
+    let door = match args.ui.then(Door::new).transpose() {
+        Ok(door) => door,
+        Err(error) => {
+            story.problem(&format!("cannot prepare the console: {error}"));
+            return exit_codes::FAILED;
+        }
+    };
     if reality.is_real()
         && let Err(error) = namespace::enter_network()
     {
@@ -123,11 +138,16 @@ pub fn run(args: &Args) -> u8 {
             return exit_codes::INTERNAL;
         }
     };
-    runtime.block_on(until_interrupted(args, &story, reality))
+    runtime.block_on(until_interrupted(args, &story, reality, door))
 }
 
 /// Plays the chosen story in a new world, whose folder is kept if it fails.
-async fn play(args: &Args, story: &Story, reality: IsolationSupport) -> anyhow::Result<Outcome> {
+async fn play(
+    args: &Args,
+    story: &Story,
+    reality: IsolationSupport,
+    door: Option<Door>,
+) -> anyhow::Result<Outcome> {
     if let (Some(_), IsolationSupport::Loopback { why, .. }) = (args.story, &reality) {
         anyhow::bail!(
             "this story needs Linux namespaces and nftables: {why}. Plain `cordon demo` runs without them"
@@ -137,9 +157,12 @@ async fn play(args: &Args, story: &Story, reality: IsolationSupport) -> anyhow::
     if args.keep {
         story.line(&format!("kept: {}", world.keep().display()));
     }
-    let result = match args.story {
-        Some(name) => Box::pin(stories::run(name, story, &mut world)).await,
-        None => Box::pin(scenario::run(args, story, &mut world))
+    let result = match (args.story, door) {
+        (Some(name), _) => Box::pin(stories::run(name, story, &mut world)).await,
+        (None, Some(door)) => Box::pin(ui::run(args, story, &mut world, door))
+            .await
+            .map(|never| match never {}),
+        (None, None) => Box::pin(scenario::run(args, story, &mut world))
             .await
             .map_err(Into::into),
     };
@@ -151,7 +174,7 @@ async fn play(args: &Args, story: &Story, reality: IsolationSupport) -> anyhow::
 }
 
 /// Dropping the scenario ends its machines and removes its folder, so Ctrl-C leaves nothing behind.
-async fn until_interrupted(args: &Args, story: &Story, reality: IsolationSupport) -> u8 {
+async fn until_interrupted(args: &Args, story: &Story, reality: IsolationSupport, door: Option<Door>) -> u8 {
     use tokio::signal::unix::{SignalKind, signal};
     let (mut interrupt, mut terminate) =
         match (signal(SignalKind::interrupt()), signal(SignalKind::terminate())) {
@@ -162,7 +185,7 @@ async fn until_interrupted(args: &Args, story: &Story, reality: IsolationSupport
             }
         };
     tokio::select! {
-        result = Box::pin(play(args, story, reality)) => match result {
+        result = Box::pin(play(args, story, reality, door)) => match result {
             Ok(outcome) => {
                 let json = output::Output::new(output::Choice::Json);
                 if args.json && let Err(error) = json.line(&outcome.json) {

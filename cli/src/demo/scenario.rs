@@ -23,16 +23,16 @@ use testbed::{
 /// How many coordinators.
 const COORDINATORS: usize = 3;
 /// The library's playbook.
-const PLAYBOOK: &str = "ransomware-contain";
+pub const PLAYBOOK: &str = "ransomware-contain";
 /// How long the run may take.
 const RUN_MAX: Duration = Duration::from_secs(180);
 /// The polling interval for the run.
 const LOOK: Duration = Duration::from_millis(40);
 
 /// The running deployment.
-struct Stage {
-    agents: Vec<AgentProcess>,
-    cluster: Cluster,
+pub struct Stage {
+    pub agents: Vec<AgentProcess>,
+    pub cluster: Cluster,
     other: Machine,
 }
 
@@ -69,7 +69,7 @@ pub async fn run(args: &Args, story: &Story, world: &mut World) -> Result<Outcom
     })
 }
 
-fn describe(story: &Story, reality: &IsolationSupport) {
+pub fn describe(story: &Story, reality: &IsolationSupport) {
     story.line(&match reality {
         IsolationSupport::Namespaces { .. } => {
             "Each host has its own network namespace. This computer's network is not touched.".to_owned()
@@ -78,7 +78,7 @@ fn describe(story: &Story, reality: &IsolationSupport) {
     });
 }
 
-async fn set_up(args: &Args, story: &Story, world: &mut World) -> Result<Stage, WorldError> {
+pub async fn set_up(args: &Args, story: &Story, world: &mut World) -> Result<Stage, WorldError> {
     story.step("Fresh certificates, and three coordinators that elect a leader");
     let other = world.machine("other").await?;
     other.listen(OTHER_PORT).await?;
@@ -250,7 +250,7 @@ async fn act(
 }
 
 /// The inputs of the library's playbook.
-fn inputs(hosts: &[PlantedHost], real: bool) -> serde_json::Value {
+pub fn inputs(hosts: &[PlantedHost], real: bool) -> serde_json::Value {
     let mut roots: Vec<String> = hosts
         .iter()
         .map(|host| host.disk.to_string_lossy().into_owned())
