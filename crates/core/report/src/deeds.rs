@@ -8,6 +8,9 @@ use crate::record::{Role, StepRecord, TaskRecord};
 use crate::rows::parsed;
 use crate::text::{Names, Text, count, list, name, quote_if_any, say, say_if_any, words};
 
+/// A sentence has one time. So a change after a longer pause gets a sentence of its own.
+const MERGED_GAP_MS_MAX: u64 = 300_000;
+
 /// What each action did. `{}` stands for its objects. An action without one is about its hosts.
 const VERBS: [(&str, &str); 21] = [
     ("account.disable", "disabled the account {}"),
@@ -118,6 +121,7 @@ impl Deed {
         (&self.by, &self.action, &self.reason) == (&other.by, &other.action, &other.reason)
             && (&self.approvers, &self.caveat) == (&other.approvers, &other.caveat)
             && self.objects.is_empty() == other.objects.is_empty()
+            && other.at.0.saturating_sub(self.until.0) <= MERGED_GAP_MS_MAX
     }
 }
 

@@ -223,3 +223,12 @@ fn report_of_a_large_response_keeps_its_first_page_short() {
         crate::MILESTONES_MAX
     );
 }
+
+#[test]
+fn report_gives_a_later_change_its_own_time() {
+    let mut tasks = ["a", "b", "c"].map(|host| task(host, "Succeeded", &json!({})));
+    tasks[2]["ended_at"] = json!(START_MS + 3_600_000);
+    let steps = [step("host.isolate", &json!("action"), &json!({}), &tasks)];
+    let page = first_page(&report("text", &steps));
+    assert!(page.contains("isolated a and b.\n- At 15:30:00: "), "{page}");
+}
