@@ -8,6 +8,7 @@ mod alert;
 mod attach;
 mod cluster;
 mod commit;
+mod console;
 mod deployment;
 mod disk;
 mod door;
@@ -67,6 +68,15 @@ enum Bench {
         agents: Vec<usize>,
         /// Runs over all of them.
         #[arg(long, default_value_t = 5)]
+        rounds: usize,
+    },
+    /// Bytes and time of the console's pages and live updates, during a run over a swarm.
+    Console {
+        /// Agents, one measurement each.
+        #[arg(long, value_delimiter = ',', default_values_t = [100, 1_000, 10_000])]
+        agents: Vec<usize>,
+        /// Times that each page is loaded.
+        #[arg(long, default_value_t = 9)]
         rounds: usize,
     },
     /// A query of every agent of a swarm, beside a fan-out of `host.info`.
@@ -254,6 +264,7 @@ fn main() -> anyhow::Result<ExitCode> {
             }
             Bench::Disk { seconds } => disk::run(seconds),
             Bench::Fanout { agents, rounds } => fanout::run(&agents, rounds).await,
+            Bench::Console { agents, rounds } => Box::pin(console::run(&agents, rounds)).await,
             Bench::Query { agents, rows, rounds } => Box::pin(query::run(agents, &rows, rounds)).await,
             Bench::Tables {
                 processes,
