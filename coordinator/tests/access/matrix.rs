@@ -48,7 +48,8 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             | "ListApprovals" | "GetApproval" | "WatchApprovals" | "ListRoles" | "ListConstants"
             | "ListIncidents" | "GetIncident" | "GetIncidentReport" | "GetAccuracy" | "ListAllowed"
             | "ListDocuments" | "GetDocument" | "ListConnections" | "ListUsers" | "GetPolicy" | "TestPolicy"
-            | "CheckPlaybooks" | "ListRevocations" | "ListActive" | "GetTask" | "GetRunBoard" | "GetPlaybookFigures",
+            | "CheckPlaybooks" | "ListRevocations" | "ListActive" | "GetTask" | "GetRunBoard"
+            | "GetPlaybookFigures",
         ) => "viewer responder scoped approver admin",
         (_, "AnswerApproval" | "WithdrawApproval") => "responder scoped approver admin",
         (

@@ -7,6 +7,7 @@ mod harness;
 mod support;
 
 mod alerts;
+mod console;
 mod credentials;
 mod directory;
 mod events;
@@ -17,6 +18,7 @@ mod lifetime;
 mod mail_files;
 mod mail_servers;
 mod mailboxes;
+mod mcp;
 mod shells;
 mod stories;
 mod table_formats;

@@ -32,12 +32,13 @@ impl Tone {
     /// The tone of a status, an impact or a severity, as the cluster spells it.
     pub fn of(word: &str) -> Tone {
         match word {
-            "succeeded" | "approved" | "answered" | "online" | "healthy" | "leader" | "complete" | "started" => Tone::Good,
+            "succeeded" | "approved" | "answered" | "online" | "healthy" | "leader" | "complete"
+            | "started" => Tone::Good,
             "running" | "assigned" | "cancelling" | "rolling_back" | "open" | "collect" => Tone::Busy,
-            "gated" | "pending" | "paused" | "unknown" | "offline" | "incomplete" | "isolated" | "contain"
-            | "configure" | "medium" => Tone::Warn,
-            "failed" | "expired" | "denied" | "rejected" | "refused" | "revoked" | "unreachable" | "destroy"
-            | "high" | "critical" => Tone::Bad,
+            "gated" | "pending" | "paused" | "unknown" | "offline" | "incomplete" | "isolated"
+            | "contain" | "configure" | "medium" => Tone::Warn,
+            "failed" | "expired" | "denied" | "rejected" | "refused" | "revoked" | "unreachable"
+            | "destroy" | "high" | "critical" => Tone::Bad,
             _ => Tone::Plain,
         }
     }
