@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use host::{ActionError, tool};
+use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
 use crate::context::Context;
@@ -11,7 +12,7 @@ use crate::context::Context;
 const NO_SUCH_USER: i32 = 2;
 
 /// An entry of the password database.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Entry {
     pub name: String,
     pub uid: u32,

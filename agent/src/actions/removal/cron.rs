@@ -28,7 +28,7 @@ pub(super) async fn disable(context: Context, path: FilePath, line: String) -> R
     let mut records = Records::<Lines>::open(&context).await?;
     let work = move || {
         let text = open(&context, &path.0)?;
-        let taken = records.take_out(&context, &text, &wanted(&line)?)?;
+        let taken = records.take_out(&context, &text, &wanted(&line)?, None)?;
         let taken = taken.ok_or_else(|| no_line(&path.0, "look at it again"))?;
         Ok(json!({"was_disabled": taken.is_empty(), "lines": taken}))
     };

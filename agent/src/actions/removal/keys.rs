@@ -44,7 +44,7 @@ pub(in crate::actions) async fn remove(context: Context) -> Result<Value, Action
                         .protected
                         .check_path(&text.place.path, fence.mounts())?;
                 }
-                records.take_out(&context, &text, &wanted)
+                records.take_out(&context, &text, &wanted, Some(&entry))
             });
             match taken {
                 Ok(taken) => {

@@ -7,11 +7,12 @@ use std::path::Path;
 use catalogue::measure::Kind;
 use host::confined::Fence;
 use host::place::{Found, Place, follow_trusted_links, refusal_at};
-use host::table::ssh_keys::fingerprint_of;
+use host::table::ssh_keys::{fingerprint_of, paths_of};
 use host::{ActionError, ExactPath};
 use serde::{Deserialize, Serialize};
 
 use super::{Records, Removed, bytes_of, path_of, subject};
+use crate::actions::users::Entry;
 use crate::context::Context;
 
 /// The largest file that is edited.
@@ -35,6 +36,8 @@ pub(super) struct Lines {
     /// Without links.
     path: Vec<u8>,
     wanted: Wanted,
+    /// For a key: its account, whose other files must not get the key either.
+    account: Option<Entry>,
     /// Each with its line break, and with the index that it has once all removed lines are back. So the order of the
     /// undos does not matter. Sorted.
     lines: Vec<(usize, Vec<u8>)>,
@@ -122,6 +125,7 @@ impl Records<Lines> {
         context: &Context,
         text: &Text,
         wanted: &Wanted,
+        account: Option<&Entry>,
     ) -> Result<Option<Vec<Taken>>, ActionError> {
         let (path, before) = (bytes_of(&text.place.path), self.all.clone());
         let at = match self.position(|lines| lines.path == path && lines.wanted == *wanted) {
@@ -134,6 +138,7 @@ impl Records<Lines> {
                 let lines = Lines {
                     path: path.to_vec(),
                     wanted: wanted.clone(),
+                    account: account.cloned(),
                     lines: Vec::new(),
                 };
                 self.add(kind, subject(kind, context), lines)?
@@ -242,8 +247,13 @@ impl Removed for Lines {
     const LEDGER: &'static str = "lines";
 
     fn observe(&self, _: &Path, fence: &Fence) -> Option<bool> {
+        let mut paths = BTreeSet::from([path_of(&self.path).to_owned()]);
+        if let Some(account) = &self.account {
+            paths.extend(paths_of(&account.name, account.uid, &account.home).0);
+        }
         // A file that cannot be read may have the lines.
-        let text = Text::open(fence, path_of(&self.path));
-        Some(text.is_ok_and(|text| text.is_none_or(|text| !text.has(&self.wanted))))
+        Some(paths.iter().all(|path| {
+            Text::open(fence, path).is_ok_and(|text| text.is_none_or(|text| !text.has(&self.wanted)))
+        }))
     }
 }

@@ -109,7 +109,13 @@ pub(in crate::actions) async fn restore(context: Context) -> Result<Value, Actio
     let sha256 = wanted_hash(sha256, target)?;
     let mut records = Records::<Quarantined>::open(&context).await?;
     let work = move || {
-        let place = Place::open(&Fence::new(&context.environment.roots), &path.0)?;
+        let place = match Place::open(&Fence::new(&context.environment.roots), &path.0) {
+            Err(error) if error.code == "not_found" => {
+                let message = format!("the folder of {} is gone: create it, and retry", path.0.display());
+                return Err(ActionError::new("not_found", message));
+            }
+            place => place?,
+        };
         let Some(at) = records.position(|file| file.is(&place, &sha256)) else {
             return match place.find()? {
                 Some(found) if has_hash(&found, &sha256, &context)? => Ok(restored(&BTreeSet::new())),

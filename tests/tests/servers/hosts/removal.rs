@@ -141,6 +141,25 @@ fn removals_are_listed_and_one_rollback_restores_the_host() {
 }
 
 #[test]
+fn removed_key_is_absent_once_another_file_of_the_account_has_it() {
+    in_real_world(async |mut world| {
+        let host = Host::start(&mut world, "").await?;
+        let keys = "/home/alice/.ssh/authorized_keys";
+        let fingerprint = host.word(&format!("ssh-keygen -lf {keys}"), 1).await?;
+        host.shell(&format!("cp {keys} /home/alice/copy")).await?;
+        let key = json!({"user": "alice", "fingerprint": fingerprint});
+        host.output("ssh_key.remove", key).await?;
+        host.active(&[("key", "in_force")]).await?;
+
+        host.shell(&format!("cp /home/alice/copy {keys}2")).await?;
+        // The agent looks again after each change.
+        host.output("account.disable", json!({"user": "bob"})).await?;
+        host.active(&[("account", "in_force"), ("key", "absent")]).await?;
+        Ok(())
+    });
+}
+
+#[test]
 fn removals_and_diagnostics_keep_to_the_policy_of_the_host() {
     in_real_world(async |mut world| {
         let policy = "[policy]\nprotected_users = ['alice']\nprotected_units = ['ssh*']\n\
@@ -220,6 +239,17 @@ fn removal_stops_a_unit_of_a_running_systemd_and_the_undo_starts_it() {
         host.active(&[("service", "in_force")]).await?;
         host.roll_back(&disabled).await?;
         eventually("the services", &runs).await?;
+
+        // systemd deletes the file of such a unit when it stops.
+        host.shell(
+            "nsenter -t $(pgrep -xo systemd) -p -m systemd-run -u shell -p DefaultDependencies=no /bin/sleep 603",
+        )
+        .await?;
+        host.output("service.disable", json!({"unit": "shell.service"}))
+            .await?;
+        host.shell("! /usr/local/sbin/systemctl start shell.service && ! pgrep -fx '/bin/sleep 603'")
+            .await?;
+        host.active(&[("service", "in_force")]).await?;
 
         host.shell("kill -KILL $(pgrep -xo systemd)").await?;
         machine

@@ -92,15 +92,21 @@ pub fn is_invoked(name: &str) -> bool {
 /// # Errors
 /// `io`, and those of `systemctl`.
 pub async fn mask_and_stop(name: &str, cancel: &CancellationToken) -> Result<(), ActionError> {
-    if !has_mask(name) {
-        change_masks(name, |mask| {
-            std::fs::create_dir_all(MASKS)?;
-            std::os::unix::fs::symlink(NULL, mask)
-        })?;
+    mask(name, cancel).await?;
+    if !is_running() {
+        return Ok(());
     }
-    if is_running() {
-        systemctl(&["daemon-reload"], cancel).await?;
-        systemctl(&["stop", "--job-mode=ignore-dependencies", "--", name], cancel).await?;
+    systemctl(&["stop", "--job-mode=ignore-dependencies", "--", name], cancel).await?;
+    // When systemd forgets a unit of `systemd-run`, it deletes the unit's file, which is now the mask. It does so before
+    // it answers the next call, but for a failed unit only after a reset.
+    let show = ["show", "--property=Transient,ActiveState", "--", name];
+    let shown = systemctl(&show, cancel).await?;
+    if shown.contains("Transient=yes") && shown.contains("ActiveState=failed") {
+        systemctl(&["reset-failed", "--", name], cancel).await?;
+        systemctl(&show, cancel).await?;
+    }
+    if !has_mask(name) {
+        mask(name, cancel).await?;
     }
     Ok(())
 }
@@ -144,6 +150,19 @@ pub fn service_of(pid: i32) -> Option<String> {
         .filter_map(|line| Some(line.split_once(":/system.slice/")?.1));
     let service = paths.find_map(|path| path.split('/').find(|name| name.ends_with(".service")));
     service.map(str::to_owned)
+}
+
+async fn mask(name: &str, cancel: &CancellationToken) -> Result<(), ActionError> {
+    if !has_mask(name) {
+        change_masks(name, |mask| {
+            std::fs::create_dir_all(MASKS)?;
+            std::os::unix::fs::symlink(NULL, mask)
+        })?;
+    }
+    if is_running() {
+        systemctl(&["daemon-reload"], cancel).await?;
+    }
+    Ok(())
 }
 
 /// As sd_booted(3).
