@@ -11,7 +11,11 @@ use crate::{
 };
 
 pub async fn run(out: Output, client: &mut Client, args: Active) -> Result<u8> {
-    let hosts = super::hosts::filter(client, &args.chosen).await?;
+    // A list of all hosts would hide the accounts and blocks behind connections.
+    let hosts = match args.chosen.all && args.chosen.select.is_empty() {
+        true => None,
+        false => super::hosts::filter(client, &args.chosen).await?,
+    };
     let mut all = ListActiveReply::default();
     for host in hosts.unwrap_or_else(|| vec![String::new()]) {
         let request = ListActiveRequest {

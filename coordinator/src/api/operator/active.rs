@@ -21,9 +21,9 @@ impl Operators {
         operator: String,
         asked: v1::ListActiveRequest,
     ) -> Result<v1::ListActiveReply, ApiError> {
-        let place = match asked.host.as_str() {
+        let host = match asked.host.as_str() {
             "" => None,
-            name => Some(Place::Host(self.agent_named(name, LookupPurpose::Looking).await?)),
+            name => Some(self.agent_named(name, LookupPurpose::Looking).await?),
         };
         let run: Option<RunId> = match asked.run_id.as_str() {
             "" => None,
@@ -34,8 +34,9 @@ impl Operators {
             .iter()
             .map(|name| kind(name))
             .collect::<Result<Vec<_>, _>>()?;
-        let is_wanted = |(key, measure): &(Key, Measure)| {
-            place.as_ref().is_none_or(|place| key.place == *place)
+        let is_wanted = |state: &State, (key, measure): &(Key, Measure)| {
+            host.as_ref()
+                .is_none_or(|host| state.agent(host).is_some_and(|agent| key.is_on(agent)))
                 && (kinds.is_empty() || kinds.contains(&key.kind))
                 && run.is_none_or(|run| {
                     measure.asked.contains_key(&run) || measure.observed_runs.contains(&run.to_string())
@@ -50,7 +51,7 @@ impl Operators {
                 ..Default::default()
             };
             let mut bytes = 0;
-            for (key, measure) in found.measures.into_iter().filter(is_wanted) {
+            for (key, measure) in found.measures.into_iter().filter(|one| is_wanted(state, one)) {
                 bytes += 256 + key.subject.len() + 64 * measure.asked.len().min(RUNS_MAX);
                 bytes += measure
                     .observed_runs

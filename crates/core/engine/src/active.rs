@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use crate::id::{AgentId, RunId};
 use crate::limits::{MEASURE_ABSENT_SHOWN_MS, MEASURE_REPORTED_MS};
+use crate::names::HostNames;
 use crate::sources::parsed;
 use crate::state::access::View;
 use crate::state::undo::TaskEffect;
@@ -88,6 +89,8 @@ struct Change {
     /// The order of changes: the task's end and its token.
     when: (Timestamp, u64),
     key: Key,
+    /// What the other system calls the account or the device. Tasks may spell its name differently.
+    foreign_id: Option<String>,
     run: RunId,
     effect: Effect,
 }
@@ -96,6 +99,16 @@ enum Effect {
     Begins(Order),
     EndsOwnOrder,
     EndsAllOrders,
+}
+
+impl Key {
+    /// Whether the measure is on this host. Another system's isolation is, if it names the host.
+    pub fn is_on(&self, agent: &Agent) -> bool {
+        match &self.place {
+            Place::Host(host) => *host == agent.id,
+            Place::Connection(_) => self.kind == Kind::Isolation && HostNames::of(agent).bears(&self.subject),
+        }
+    }
 }
 
 impl Observation {
@@ -157,9 +170,18 @@ fn asked(state: &State) -> BTreeMap<Key, Measure> {
     let mut changes: Vec<Change> = state.runs_newest_first().flat_map(changes_of).collect();
     changes.sort_by_key(|change| change.when);
     let mut measures = BTreeMap::<Key, Measure>::new();
-    for Change { key, run, effect, .. } in changes {
+    let mut spellings = BTreeMap::<Key, Vec<Key>>::new();
+    for change in changes {
+        let Change { key, run, effect, .. } = change;
+        let by_id = change.foreign_id.map(|subject| Key {
+            subject,
+            ..key.clone()
+        });
         match effect {
             Effect::Begins(mut order) => {
+                if let Some(by_id) = by_id {
+                    spellings.entry(by_id).or_default().push(key.clone());
+                }
                 let orders = &mut measures.entry(key).or_default().asked;
                 // A repeat never shortens a block.
                 if let Some(earlier) = orders.get(&run) {
@@ -172,6 +194,12 @@ fn asked(state: &State) -> BTreeMap<Key, Measure> {
             }
             Effect::EndsAllOrders => {
                 measures.remove(&key);
+                for same in by_id
+                    .and_then(|by_id| spellings.remove(&by_id))
+                    .unwrap_or_default()
+                {
+                    measures.remove(&same);
+                }
                 // On a host, the end of a network's block also ends those within it.
                 if let (Kind::Block, Place::Host(_), Ok(network)) =
                     (key.kind, &key.place, key.subject.parse::<IpNet>())
@@ -241,6 +269,7 @@ fn changes_of(run: &Run) -> Vec<Change> {
                         place: place.clone(),
                         subject,
                     },
+                    foreign_id: foreign_id(kind, &place, view.output()),
                     run: run.id,
                     effect,
                 });
@@ -259,6 +288,17 @@ fn end_of(place: &Place, parameters: &Value, output: Option<&str>, at: Timestamp
             .filter(|ms| *ms > 0)
             .map(Timestamp),
     }
+}
+
+fn foreign_id(kind: Kind, place: &Place, output: Option<&str>) -> Option<String> {
+    let field = match (kind, place) {
+        (Kind::Account, Place::Connection(_)) => "user_id",
+        (Kind::Isolation, Place::Connection(_)) => "device_id",
+        _ => return None,
+    };
+    let output = parsed(output?);
+    let id = output[field].as_str().filter(|id| !id.is_empty());
+    id.map(str::to_owned)
 }
 
 fn is_within(subject: &str, network: IpNet) -> bool {
