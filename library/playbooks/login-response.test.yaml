@@ -4,7 +4,7 @@ fleet:
   gw: {labels: {role: gateway}}
   bastion: {labels: {role: ssh-server}}
 inputs: {ip: 203.0.113.9, users: [ann, bob]}
-config: {intel_providers: [abuseipdb, misp], partner_addresses: [192.0.2.80]}
+config: {intel_providers: [abuseipdb, misp], partner_addresses: [198.51.100.80, "2001:db8::/32", 192.0.2.80/30]}
 fakes:
   intel: {output: {type: ip, value: 203.0.113.9, sha256: &hash "1111111111111111111111111111111111111111111111111111111111111111", verdict: unknown, score: 10, complete: true}}
   earlier_logins: {output: {events: []}}
@@ -122,7 +122,7 @@ cases:
     expect: {run: succeeded, steps: {block: succeeded, page: failed, end_sessions: succeeded}, outputs: {action: escalate}}
 
   settings choose the hosts and the pager:
-    config: {gateways: [bastion, site=nowhere], ssh_servers: role=ssh-server, pager: on-call, intel_providers: [misp]}
+    config: {gateways: [BASTION, site=nowhere], ssh_servers: Role=SSH-server, pager: on-call, intel_providers: [misp]}
     fakes: *entered
     people: *agree
     expect:

@@ -22,6 +22,7 @@ fn armed_story_names_what_it_lacks_until_settings_give_it() {
             "pagerduty",
             "identity-admin",
             "`gateways` has no host",
+            "servers has no host",
         ];
         let published = first.ok("playbook publish library:login-response");
         for said in [published, first.ok("status")] {
@@ -41,7 +42,13 @@ fn armed_story_names_what_it_lacks_until_settings_give_it() {
 
         first.ok(r#"constant set intel_providers ["bad","misspelt"]"#);
         first.check("status", 0, "misspelt");
+        first.ok("constant set intel_providers bad");
+        first.check("status", 0, "`providers`: expected a list");
         first.ok(r#"constant set intel_providers ["bad"]"#);
+        first.ok("constant set block_ttl fortnight");
+        first.check("status", 0, "step block would fail");
+        first.ok("constant unset block_ttl");
+        first.ok("constant set ssh_servers edge-1");
         first.ok("constant set pager on-call");
         first.ok("agent label edge-1 tier=edge");
         first.ok("agent confirm edge-1");
@@ -49,7 +56,7 @@ fn armed_story_names_what_it_lacks_until_settings_give_it() {
             first.appoint(person, "approver");
             first.ok(&format!("role grant {person} identity-admin"));
         }
-        for gateways in ["tier=edge", r#"["edge-1"]"#] {
+        for gateways in ["Tier=Edge", r#"["EDGE-1"]"#] {
             first.ok(&format!("constant set gateways {gateways}"));
             assert_eq!(first.json("status")["unready_playbooks"], json!([]));
         }

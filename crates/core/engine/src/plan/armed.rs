@@ -13,7 +13,7 @@ use super::gate::{Tasks, of_gate};
 use super::left_out::HostExclusions;
 use super::policy::{self, PolicyView};
 use super::untrusted_targeting::NamedHosts;
-use super::{ClusterView, PlannedStep, Sets, resolve, step};
+use super::{ClusterView, PlannedStep, Sets, bad_parameters_of, empty_sets, resolve, step};
 use crate::id::AgentId;
 use crate::state::State;
 
@@ -31,7 +31,7 @@ pub struct Armed {
 /// What is missing, each as a sentence that says how to add it.
 #[derive(Debug, Default)]
 pub struct Lacks {
-    /// Constants, people with a role, and other playbooks.
+    /// Constants that are not set or do not fit, people with a role, and other playbooks.
     pub settings: Vec<String>,
     /// Problems of target sets. They may name any host.
     pub hosts: Vec<String>,
@@ -62,6 +62,10 @@ impl Armed {
         let (manifest, view, publisher) = (&self.manifest, &self.cluster_view, &self.publisher);
         let mut lacks = Lacks::default();
         let sets = self.resolve_sets(&mut lacks.hosts);
+        lacks.hosts.extend(empty_sets(manifest, &sets));
+        // An event may set any input, so only the constants can make a parameter certainly wrong.
+        let mut only_constants = Scope::new();
+        only_constants.bind("config", &self.config);
         let mut scope = Scope::new();
         scope.bind("inputs", &self.inputs);
         scope.bind("config", &self.config);
@@ -81,6 +85,9 @@ impl Armed {
                 continue;
             }
             constants.extend(playbook::missing_constants(declared, &self.config));
+            lacks
+                .settings
+                .extend(bad_parameters_of(declared, &only_constants));
             let hosts = sets.get(&planned.set).unwrap_or(&fleet);
             lacks
                 .settings

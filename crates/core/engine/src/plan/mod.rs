@@ -245,18 +245,7 @@ fn make_plan(
     warnings.extend(touched.filter_map(copied).take(NAMED_MAX));
     warnings.extend(missing_constants(&manifest, &config, &scope));
     warnings.extend(bad_parameters(&manifest, &scope));
-    let is_used = |name: &str| {
-        manifest
-            .steps
-            .iter()
-            .chain(&manifest.finally)
-            .filter_map(set_of)
-            .any(|set| set == name)
-    };
-    let empty = targets
-        .iter()
-        .filter(|(name, hosts)| hosts.is_empty() && is_used(name));
-    warnings.extend(empty.map(|(name, _)| format!("target set {name} has no host: its steps do nothing")));
+    warnings.extend(empty_sets(&manifest, &targets));
     for value in &held {
         let run = &cluster_view.held[value];
         warnings.push(format!("{value} is left out: run {run} has locked it"));
@@ -422,26 +411,52 @@ fn missing_constants(manifest: &Manifest, config: &Value, scope: &Scope<'_>) -> 
 
 /// Steps that would fail for parameters that are known already, such as an address that was mistyped in an input.
 fn bad_parameters(manifest: &Manifest, scope: &Scope<'_>) -> Vec<String> {
-    let problem = |step: &Step| {
-        let Kind::Do { action, with } = &step.kind else {
-            return None;
-        };
-        let known = |(name, template): (&String, &Template)| {
-            let value = scope.render(template).ok()?;
-            // A preview leaves run-time expressions as written, so it equals the value only if that is fully known.
-            (scope.preview(template) == value).then(|| (name.clone(), value))
-        };
-        let with: Option<serde_json::Map<String, Value>> = with.iter().map(known).collect();
-        let (declared, mut with) = (catalogue::find(action)?, Value::Object(with?));
-        catalogue::canonical(declared.parameters_schema(), &mut with);
-        let problems = declared.check_parameters(&with);
-        let all = problems.join("; ");
-        (!problems.is_empty()).then(|| format!("step {} would fail: {action}: {all}", step.name))
-    };
+    let has_all = |step: &&Step| matches!(&step.kind, Kind::Do { with, .. } if with.values().all(|one| is_known(one, scope)));
     let steps = manifest.steps.iter().chain(&manifest.finally);
     steps
         .filter(|step| !is_skipped(step, scope))
-        .filter_map(problem)
+        .filter(has_all)
+        .filter_map(|step| bad_parameters_of(step, scope))
+        .collect()
+}
+
+/// What is wrong with those parameters of a step that are known.
+fn bad_parameters_of(step: &Step, scope: &Scope<'_>) -> Option<String> {
+    let Kind::Do { action, with } = &step.kind else {
+        return None;
+    };
+    let values = with.iter().map(|(name, one)| (name.clone(), scope.preview(one)));
+    let (declared, mut values) = (catalogue::find(action)?, Value::Object(values.collect()));
+    catalogue::canonical(declared.parameters_schema(), &mut values);
+    let mut problems = declared.check_parameters(&values);
+    if !problems.is_empty() && !with.values().all(|one| is_known(one, scope)) {
+        // A problem begins with the path of its parameter, as in "`paths[2]`: ...".
+        problems.retain(|problem| {
+            let name = problem
+                .strip_prefix('`')
+                .and_then(|path| path.split(['`', '[', '.']).next());
+            name.and_then(|name| with.get(name))
+                .is_some_and(|one| is_known(one, scope))
+        });
+    }
+    let all = problems.join("; ");
+    (!problems.is_empty()).then(|| format!("step {} would fail: {action}: {all}", step.name))
+}
+
+/// A preview leaves run-time expressions as written, so it equals the value only if that is fully known.
+fn is_known(template: &Template, scope: &Scope<'_>) -> bool {
+    scope
+        .render(template)
+        .is_ok_and(|value| value == scope.preview(template))
+}
+
+/// Warnings for target sets that steps use, and that may be empty.
+fn empty_sets(manifest: &Manifest, sets: &Sets) -> Vec<String> {
+    let steps = manifest.steps.iter().chain(&manifest.finally);
+    let used: Vec<_> = steps.filter_map(set_of).collect();
+    sets.iter()
+        .filter(|(name, hosts)| hosts.is_empty() && used.iter().any(|set| set == name))
+        .map(|(name, _)| format!("target set {name} has no host: its steps do nothing"))
         .collect()
 }
 
