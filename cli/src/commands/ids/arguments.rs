@@ -54,7 +54,7 @@ impl HasIds for Agent {
             | Agent::Release { .. }
             | Agent::Revoke { .. }
             | Agent::Confirm { .. } => Ok(()),
-            Agent::Split { id, .. } => ids::host_for_good(client, id).await,
+            Agent::Split { id, .. } => ids::host_to_change(client, id).await,
         }
     }
 }
@@ -108,7 +108,8 @@ impl HasIds for Incident {
         match self {
             Incident::List { .. } | Incident::Accuracy { .. } | Incident::Open(_) => Ok(()),
             Incident::Attach(args) => {
-                for run in args.runs.iter_mut().filter(|word| !incident::is_id(word)) {
+                let has_incident = args.runs.first().is_some_and(|word| incident::is_id(word));
+                for run in args.runs.iter_mut().skip(usize::from(has_incident)) {
                     ids::run_to_change(client, run).await?;
                 }
                 Ok(())

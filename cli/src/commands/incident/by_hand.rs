@@ -73,9 +73,11 @@ pub(super) async fn attach(out: Output, client: &mut Client, args: AttachRuns) -
     out.one(&text, &incident)
 }
 
-/// Whether a word names an incident and not a run. A bare number could be the start of a run's id.
+/// Whether a word names an incident and not a run. A short number could also begin a run's id, but other commands take
+/// it for an incident, and a run that was attached by mistake cannot be detached.
 pub(in crate::commands) fn is_id(word: &str) -> bool {
-    word.to_ascii_uppercase().starts_with("INC-")
+    let is_number = !word.starts_with('0') && matches!(word.parse::<u32>(), Ok(..100_000));
+    is_number || word.to_ascii_uppercase().starts_with("INC-")
 }
 
 /// The id of the incident that a new run starts in; empty: none. A wrong one is refused before anybody confirms a plan.

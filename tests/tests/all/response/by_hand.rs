@@ -79,7 +79,7 @@ fn incident_by_hand_takes_runs_within_scopes() {
         }
         assert_eq!(ids(&first.json("run list")), ids(&runs));
         first.check(&format!("incident attach {far}"), 2, "several incidents are open");
-        first.ok(&format!("incident attach INC-2 {far}"));
+        first.ok(&format!("incident attach 2 {far}"));
         scoped.check("evidence export --incident 2", 5, "scope");
         scoped.check(&format!("evidence export --run {far}"), 5, "scope");
         scoped.ok("evidence export --incident 1");
