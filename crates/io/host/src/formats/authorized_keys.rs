@@ -19,6 +19,8 @@ pub(crate) struct Key<'a> {
 
 /// Parses a line that has no blanks at its ends.
 pub(crate) fn parse(line: &str) -> Option<Key<'_>> {
+    // For sshd a zero byte ends the line.
+    let line = line.split_once('\0').map_or(line, |(start, _)| start);
     after_options("", line).or_else(|| {
         let (options, rest) = split_unquoted(line, &[' ', '\t']);
         after_options(options, rest.trim_ascii_start())
@@ -41,7 +43,10 @@ pub(crate) fn forced_command(mut options: &str) -> Option<&str> {
 fn after_options<'a>(options: &'a str, rest: &'a str) -> Option<Key<'a>> {
     let (algorithm, rest) = first_word(rest);
     let (encoded, comment) = first_word(rest);
-    let key = STANDARD.decode(encoded).ok()?;
+    // sshd skips all kinds of blanks in base64.
+    let key = STANDARD
+        .decode(encoded.replace(['\x0b', '\x0c', '\r'], ""))
+        .ok()?;
     // A key begins with the name of its type. sshd also takes the names of RSA's signatures for it.
     let named = key.get(4..)?.get(..be_u32(&key, 0).ok()? as usize)?;
     let fits = named == algorithm.as_bytes() || (named == b"ssh-rsa" && algorithm.starts_with("rsa-sha2-"));

@@ -23,35 +23,57 @@ pub(crate) fn plain(text: &str) -> impl Iterator<Item = Line<'_>> {
     lines.filter(|line| !line.content.is_empty() && !is_hash_comment(&line.content))
 }
 
-/// The lines of a file in which a backslash at the end continues a line. It does not continue a comment, so a comment
-/// hides nothing.
-pub(crate) fn joined(text: &str, is_comment: fn(&str) -> bool) -> impl Iterator<Item = Line<'_>> {
+/// How a program continues lines. Joining two lines that it keeps apart would hide the second.
+#[derive(Clone, Copy)]
+pub(crate) struct Joining {
+    /// Takes a line without the blanks at its ends. A comment is never continued, so it hides nothing.
+    pub is_comment: fn(&str) -> bool,
+    /// Takes a line as it is written. Gives the part before the backslash, if the next line continues it.
+    pub continued: fn(&str) -> Option<&str>,
+    /// Whether the backslash separates words.
+    pub is_blank: bool,
+    /// Whether a line goes on after comments in its middle.
+    pub skips_comments: bool,
+}
+
+/// The lines of a file in which a backslash at the end continues a line.
+pub(crate) fn joined(text: &str, joining: Joining) -> impl Iterator<Item = Line<'_>> {
     let mut lines = text.split('\n').zip(1..).scan(0, |start, (line, number)| {
         let range = *start..*start + line.len();
         *start = range.end + 1;
-        Some((line.trim_ascii(), number, range))
+        Some((line, number, range))
     });
+    let is_comment = move |line: &str| (joining.is_comment)(line.trim_ascii());
     std::iter::from_fn(move || {
-        let (first, number, mut range) = lines.find(|(line, ..)| !line.is_empty() && !is_comment(line))?;
-        let mut content = Cow::Borrowed(first);
-        while content.ends_with('\\')
-            && let Some((next, _, next_range)) = lines.next()
+        let (mut last, number, mut range) =
+            lines.find(|(line, ..)| !line.trim_ascii().is_empty() && !is_comment(line))?;
+        let mut start = String::new();
+        while let Some(part) = (joining.continued)(last)
+            && let Some((next, _, next_range)) =
+                lines.find(|(line, ..)| !(joining.skips_comments && is_comment(line)))
         {
-            range.end = next_range.end;
-            let joined = content.to_mut();
-            joined.pop();
-            if !joined.ends_with(' ') {
-                joined.push(' ');
+            start.push_str(part.trim_ascii_start());
+            if joining.is_blank && !start.ends_with(' ') {
+                start.push(' ');
             }
-            joined.push_str(next);
+            (last, range.end) = (next, next_range.end);
         }
-        let written = &text[range];
+        let content = match start.is_empty() {
+            true => last.trim_ascii().into(),
+            false => (start + last.trim_ascii()).trim_ascii().to_owned().into(),
+        };
         Some(Line {
             number,
-            written,
+            written: &text[range],
             content,
         })
     })
+}
+
+/// The line without its last backslash, unless another one escapes that.
+pub(crate) fn before_lone_backslash(line: &str) -> Option<&str> {
+    let count = line.len() - line.trim_end_matches('\\').len();
+    line.strip_suffix('\\').filter(|_| count % 2 == 1)
 }
 
 pub(crate) fn is_hash_comment(line: &str) -> bool {
@@ -82,20 +104,48 @@ pub(crate) fn split_unquoted<'a>(text: &'a str, ends: &[char]) -> (&'a str, &'a 
     text.split_at(end.unwrap_or(text.len()))
 }
 
-/// The words of a text, without the double quotes that hold a word together.
-pub(crate) fn words(mut text: &str) -> impl Iterator<Item = &str> {
-    std::iter::from_fn(move || {
-        let word;
-        (word, text) = split_unquoted(text.trim_ascii_start(), &[' ', '\t']);
-        (!word.is_empty()).then(|| word.trim_matches('"'))
-    })
+/// The words of a text, as sshd splits them: quotes hold a word together, and a backslash escapes a quote, a blank or
+/// itself.
+pub(crate) fn words(text: &str) -> Vec<String> {
+    let (mut words, mut quote) = (vec![String::new()], None);
+    let mut letters = text.chars().peekable();
+    while let Some(letter) = letters.next() {
+        let word = words.last_mut().expect("the list starts with a word");
+        match letter {
+            '\\' => {
+                let is_special = |next: &char| "\"'\\".contains(*next) || (*next == ' ' && quote.is_none());
+                word.push(letters.next_if(is_special).unwrap_or(letter));
+            }
+            _ if quote == Some(letter) => quote = None,
+            '"' | '\'' if quote.is_none() => quote = Some(letter),
+            ' ' | '\t' if quote.is_none() => words.push(String::new()),
+            _ => word.push(letter),
+        }
+    }
+    words.retain(|word| !word.is_empty());
+    words
 }
 
-/// The value of a field in a paragraph of `Name: value` lines, with its indented lines.
+/// Splits a line of OpenSSH's configuration. The keyword may follow a `=`, and may have quotes anywhere.
+pub(crate) fn ssh_setting(line: &str) -> (String, &str) {
+    let line = line.strip_prefix('=').unwrap_or(line).trim_ascii_start();
+    let (key, rest) = line.split_at(line.find([' ', '\t', '\r', '=', '"']).unwrap_or(line.len()));
+    let quoted = rest.strip_prefix('"').and_then(|rest| rest.split_once('"'));
+    let (end, rest) = quoted.unwrap_or(("", rest));
+    (
+        [key, end].concat(),
+        rest.trim_start_matches([' ', '\t', '\r', '=']),
+    )
+}
+
+/// The value of a field in a paragraph of `Name: value` lines, with its indented lines. Case does not matter in names.
 pub(crate) fn field<'a>(paragraph: &'a str, name: &str) -> Option<&'a str> {
-    let starts = paragraph.match_indices(name).map(|(at, _)| at);
-    let mut at_line_start = starts.filter(|at| *at == 0 || paragraph.as_bytes()[at - 1] == b'\n');
-    let value = at_line_start.find_map(|at| paragraph[at + name.len()..].strip_prefix(':'))?;
+    let starts = paragraph.match_indices('\n').map(|(at, _)| at + 1);
+    let value = std::iter::once(0).chain(starts).find_map(|at| {
+        let (own, rest) = paragraph[at..].split_at_checked(name.len())?;
+        let rest = own.eq_ignore_ascii_case(name).then_some(rest)?;
+        rest.trim_start_matches([' ', '\t']).strip_prefix(':')
+    })?;
     let mut ends = value.match_indices('\n').map(|(at, _)| at);
     let end = ends.find(|at| !value[at + 1..].starts_with([' ', '\t']));
     Some(value[..end.unwrap_or(value.len())].trim_ascii())
@@ -107,7 +157,13 @@ mod tests {
 
     #[test]
     fn joined_continues_lines_and_no_comments() {
-        let lines: Vec<_> = joined("# a \\\nb \\\n  c\r\n\nd\\", is_hash_comment).collect();
+        let joining = Joining {
+            is_comment: is_hash_comment,
+            continued: before_lone_backslash,
+            is_blank: true,
+            skips_comments: false,
+        };
+        let lines: Vec<_> = joined("# a \\\nb \\\n  c\r\n\nd\\", joining).collect();
         let lines: Vec<_> = lines
             .iter()
             .map(|line| (line.number, line.written, &*line.content))
@@ -117,7 +173,7 @@ mod tests {
 
     #[test]
     fn field_has_its_indented_lines() {
-        let paragraph = "Config-Version: 1\nVersion: 2\nConffiles:\n /a 1\n /b 2\nLast: x";
+        let paragraph = "Config-Version: 1\nversion : 2\nConffiles:\n /a 1\n /b 2\nLast: x";
         assert_eq!(field(paragraph, "Version"), Some("2"));
         assert_eq!(field(paragraph, "Conffiles"), Some("/a 1\n /b 2"));
         assert_eq!(

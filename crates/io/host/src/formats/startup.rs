@@ -1,7 +1,43 @@
 //! Finds the commands in files that start programs.
 
 use super::authorized_keys;
-use super::lines::{self, Line, first_word, is_hash_comment, setting, split_unquoted};
+use super::lines::{
+    self, Joining, Line, before_lone_backslash, first_word, is_hash_comment, setting, split_unquoted,
+};
+
+const SHELL: Joining = Joining {
+    is_comment: is_hash_comment,
+    continued: |line| before_lone_backslash(line).filter(|line| !line.contains(" #")),
+    is_blank: true,
+    skips_comments: false,
+};
+const SYSTEMD: Joining = Joining {
+    is_comment: |line| line.starts_with(['#', ';']) && !has_odd_break(line),
+    continued: |line| before_lone_backslash(line.strip_suffix('\r').unwrap_or(line)),
+    is_blank: true,
+    skips_comments: true,
+};
+const UDEV: Joining = Joining {
+    is_comment: |line| is_hash_comment(line) && !has_odd_break(line),
+    continued: |line| line.strip_suffix('\r').unwrap_or(line).strip_suffix('\\'),
+    is_blank: false,
+    skips_comments: true,
+};
+const MODPROBE: Joining = Joining {
+    is_comment: is_hash_comment,
+    continued: before_lone_backslash,
+    is_blank: false,
+    skips_comments: false,
+};
+const PAM: Joining = Joining {
+    is_comment: |line| line.is_empty() || is_hash_comment(line),
+    continued: |line| {
+        let part = line.trim_ascii_end().strip_suffix('\\');
+        part.filter(|part| !part.contains(['#', '\0']))
+    },
+    is_blank: true,
+    skips_comments: true,
+};
 
 /// How a file names its commands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,6 +67,8 @@ pub(crate) enum Format {
     AuthorizedKeys,
     /// The values of these keys are commands.
     Settings(&'static [&'static str]),
+    /// As `Settings`, in the syntax of OpenSSH.
+    SshSettings(&'static [&'static str]),
     /// Lines that contain this text are commands.
     Containing(&'static str),
 }
@@ -57,20 +95,24 @@ impl Format {
     }
 
     pub fn parse(self, text: &str) -> Entries<'_> {
-        let (plain, joined) = (lines::plain(text), lines::joined(text, is_hash_comment));
+        let (plain, joined) = (lines::plain(text), |joining| lines::joined(text, joining));
         match self {
             Format::Listed | Format::Passwords | Format::Program => Box::new(std::iter::empty()),
-            Format::Script => Box::new(joined.filter(|line| !is_shell_keyword(&line.content)).map(whole)),
+            Format::Script => Box::new(
+                joined(SHELL)
+                    .filter(|line| !is_shell_keyword(&line.content))
+                    .map(whole),
+            ),
             Format::Lines => Box::new(plain.map(whole)),
             Format::SystemCron => Box::new(plain.map(|line| cron(&line, true))),
             Format::UserCron => Box::new(plain.map(|line| cron(&line, false))),
-            Format::Anacron => Box::new(joined.map(|line| anacron(&line))),
+            Format::Anacron => Box::new(joined(SHELL).map(|line| anacron(&line))),
             Format::At => Box::new(plain.filter(|line| !is_preamble_of_at(&line.content)).map(whole)),
             Format::Unit => unit(text),
-            Format::Udev => Box::new(joined.flat_map(|line| udev(&line))),
-            Format::Modprobe => Box::new(joined.filter_map(|line| modprobe(&line))),
+            Format::Udev => Box::new(joined(UDEV).filter_map(|line| udev(&line))),
+            Format::Modprobe => Box::new(joined(MODPROBE).filter_map(|line| modprobe(&line))),
             Format::Apt => Box::new(apt(text)),
-            Format::Pam => Box::new(joined.map(|line| pam(&line))),
+            Format::Pam => Box::new(joined(PAM).map(|line| pam(&line))),
             Format::Logrotate => Box::new(logrotate(plain)),
             Format::AuthorizedKeys => Box::new(plain.filter_map(|line| {
                 let key = authorized_keys::parse(&line.content)?;
@@ -78,8 +120,11 @@ impl Format {
             })),
             Format::Settings(keys) => Box::new(plain.filter_map(move |line| {
                 let (key, value) = setting(line.content.trim_start_matches('-'));
-                let is_command = keys.iter().any(|known| known.eq_ignore_ascii_case(key));
-                is_command.then(|| entry(&line, Some(value)))
+                is_among(keys, key).then(|| entry(&line, Some(value)))
+            })),
+            Format::SshSettings(keys) => Box::new(plain.filter_map(move |line| {
+                let (key, value) = lines::ssh_setting(&line.content);
+                is_among(keys, &key).then(|| entry(&line, Some(value)))
             })),
             Format::Containing(mark) => {
                 Box::new(plain.filter(move |line| line.content.contains(mark)).map(whole))
@@ -104,6 +149,10 @@ fn entry(line: &Line<'_>, command: Option<&str>) -> Entry {
         command: command.filter(|command| !command.is_empty()).map(str::to_owned),
         ..Entry::default()
     }
+}
+
+fn is_among(keys: &[&str], key: &str) -> bool {
+    keys.iter().any(|known| known.eq_ignore_ascii_case(key))
 }
 
 fn whole(line: Line<'_>) -> Entry {
@@ -179,12 +228,14 @@ fn job(line: &Line<'_>, schedule_words: usize, has_user: bool) -> Entry {
     }
 }
 
-/// systemd also ends a line at a carriage return or a zero byte, where editors do not. Such a line is kept whole.
+/// systemd and udev also end a line at a carriage return or a zero byte, where editors do not. Such a line is kept
+/// whole, as a malformed entry.
+fn has_odd_break(line: &str) -> bool {
+    line.contains(['\r', '\0'])
+}
+
 fn unit_lines(text: &str) -> impl Iterator<Item = Line<'_>> {
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    lines::joined(text, |line| {
-        line.starts_with(['#', ';']) && !line.contains(['\r', '\0'])
-    })
+    lines::joined(text.strip_prefix('\u{feff}').unwrap_or(text), SYSTEMD)
 }
 
 fn unit(text: &str) -> Entries<'_> {
@@ -205,7 +256,7 @@ fn unit(text: &str) -> Entries<'_> {
     Box::new(unit_lines(text).filter_map(move |line| {
         let (key, value) = setting(&line.content);
         let mut found = entry(&line, None);
-        if line.content.contains(['\r', '\0']) {
+        if has_odd_break(&line.content) {
             found.is_malformed = true;
         } else if value.is_empty() {
             return None;
@@ -224,6 +275,12 @@ fn unit(text: &str) -> Entries<'_> {
 
 /// A rule is one entry, however many programs it runs.
 fn udev(line: &Line<'_>) -> Option<Entry> {
+    if has_odd_break(&line.content) {
+        return Some(Entry {
+            is_malformed: true,
+            ..entry(line, None)
+        });
+    }
     let mut commands = Vec::new();
     let mut rest = &*line.content;
     while let Some((key, after)) = rest.split_once('=') {
@@ -243,7 +300,9 @@ fn udev(line: &Line<'_>) -> Option<Entry> {
 
 fn modprobe(line: &Line<'_>) -> Option<Entry> {
     let (verb, rest) = first_word(&line.content);
-    matches!(verb, "install" | "remove").then(|| entry(line, Some(first_word(rest).1)))
+    // modprobe drops a backslash before any letter.
+    let is_command = matches!(&*verb.replace('\\', ""), "install" | "remove");
+    is_command.then(|| entry(line, Some(first_word(rest).1)))
 }
 
 /// The command is the module with its arguments, or the file that is included.
@@ -305,6 +364,11 @@ fn apt(text: &str) -> impl Iterator<Item = Entry> {
                 (is_comment, rest) = (end.is_none(), end.map_or("", |(_, after)| after));
             } else if let Some(after) = rest.strip_prefix("/*") {
                 (is_comment, rest) = (true, after);
+            } else if let Some(after) = rest.strip_prefix("#include") {
+                // As for PAM, the command is the file that is included.
+                (is_named_hook, rest) = (true, after);
+            } else if let Some(after) = rest.strip_prefix("#clear") {
+                rest = after.split_once(';').map_or("", |(_, after)| after);
             } else if rest.starts_with("//") || rest.starts_with('#') {
                 break;
             } else if let Some(after) = rest.strip_prefix('"') {
@@ -383,6 +447,28 @@ mod tests {
                     Environment=TOKEN=x\nEnvironment=LD_PRELOAD=/l\nOnCalendar=daily\n#\rExecStop=/hidden\n";
         let expected = ["4||ann|-/a b", "8||ann|", "9|OnCalendar=daily|ann|", "10||ann|!"];
         check(Format::Unit, text, &expected);
+    }
+
+    #[test]
+    fn lines_are_joined_only_where_their_program_joins_them() {
+        let unit = "A=x\\\\\nExecStart=/a\nB=x\\ \nExecStop=/b \\\r\n# c\r\n d\r\n";
+        check(Format::Unit, unit, &["2|||/a", "4|||/b d"]);
+        let rules = "RU\\\n# c\n N+=\"/a\"\n#\rRUN+=\"/hidden\"\n";
+        check(Format::Udev, rules, &["1|||/a", "4|||!"]);
+        let pam = "auth optional a.so # c \\\nauth optional \\ \n\n# c\n b.so";
+        check(Format::Pam, pam, &["1|||a.so # c \\", "2|||b.so"]);
+        let modprobe = "options a b\\\\\nin\\st\\\nall usb /x";
+        check(Format::Modprobe, modprobe, &["2|||/x"]);
+        check(Format::Script, "a # c \\\nb", &["1|||a # c \\", "2|||b"]);
+    }
+
+    #[test]
+    fn odd_keywords_hide_no_command() {
+        let sshd = "\"ForceCommand\" /a\n=Force\"command\"/b\nForceCommand\r/c";
+        let expected = ["1|||/a", "2|||/b", "3|||/c"];
+        check(Format::SshSettings(&["ForceCommand"]), sshd, &expected);
+        let apt = "#include \"/a\";\n#clear A; DPkg::Pre-Invoke {\"/b\";};\n# DPkg::Pre-Invoke {\"no\";};";
+        check(Format::Apt, apt, &["1|||/a", "2|||/b"]);
     }
 
     #[test]

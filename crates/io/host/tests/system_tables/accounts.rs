@@ -56,6 +56,43 @@ fn accounts_have_users_groups_and_rules_and_no_hash() {
 }
 
 #[test]
+fn accounts_have_each_sudo_rule_as_sudo_reads_it() {
+    let system = System::new();
+    let rules = r#"ann , "bob" ALL=/a # c \
+%domain\ users ALL=/b
+#-1 ALL=/c
+@include /one\ file
+@include sudoers.%h
+"#;
+    system.write("/etc/sudoers", rules);
+    system.write("/one file", "ann ALL=/d\n");
+    system.write("/etc/sudoers.web", "ann ALL=/e\n");
+    let mut rows = system.rows(accounts::read);
+    rows.retain(|row| row.kind == "sudo");
+    let expected = [
+        "ann||ALL=/a # c \\",
+        "bob||ALL=/a # c \\",
+        "|domain users|ALL=/b",
+        "||ALL=/c",
+        "ann||ALL=/d",
+        "ann||ALL=/e",
+    ];
+    assert_eq!(cells(&rows, "username groupname rule_details"), expected);
+}
+
+#[test]
+fn ssh_keys_are_found_however_they_are_written() {
+    let system = System::new();
+    system.write("/etc/ssh/sshd_config", "=Authorized\"KeysFile\" '.a b' .c\\ d\n");
+    system.write("/root/.a b", KEY.replace("C3", "C\x0b3"));
+    system.write("/root/.c d", format!("{KEY}\0x"));
+    assert_eq!(
+        cells(&system.rows(ssh_keys::read), "path"),
+        ["/root/.a b", "/root/.c d"]
+    );
+}
+
+#[test]
 fn ssh_keys_are_found_wherever_sshd_looks() {
     let system = System::new();
     system.write(

@@ -65,3 +65,42 @@ fn package_changes_never_look_clean_without_a_database() {
         .collect();
     assert_eq!(named, ["/etc/group not_packaged"]);
 }
+
+#[test]
+fn packages_that_are_linked_zipped_or_bare_are_not_missed() {
+    let system = System::new();
+    system.write("/opt/a/package.json", r#"{"name": "a", "version": "1"}"#);
+    system.link("/srv/node_modules/a", "/opt/a");
+    system.write(
+        "/srv/node_modules/.pnpm/b@2/node_modules/b/package.json",
+        r#"{"version": "2"}"#,
+    );
+    system.link("/srv/node_modules/b", ".pnpm/b@2/node_modules/b");
+    system.write("/srv/py/c-3-py3.11.egg", "PK");
+    system.write("/srv/py/d-4.dist-info/METADATA", "name:d\nversion:4\n");
+    system.write("/srv/py/e-5.dist-info/RECORD", "");
+    let (rows, gaps) = ask(packages::read, &system.query());
+    assert_eq!(cells(&rows, "name version"), ["b|2", "a|1", "c|3", "d|4"]);
+    assert_eq!(gaps, ["/srv/py/e-5.dist-info/METADATA not_found"]);
+}
+
+#[test]
+fn package_changes_name_each_damage_that_leaves_a_file_unchecked() {
+    let status = "Package: p\nVersion: 1\n";
+    for (file, content, gap) in [
+        ("status", "", "/var/lib no_package_database"),
+        ("status", status.trim_end(), "/var/lib/dpkg/status malformed"),
+        ("status", &status.repeat(2), "/var/lib/dpkg/status malformed"),
+        ("updates/0000", status, "/var/lib/dpkg/updates/0000 unfinished"),
+        ("info/p.list", "", "/var/lib/dpkg/info/p.list malformed"),
+        ("info/p.list", "/et", "/var/lib/dpkg/info/p.list malformed"),
+        ("info/p.md5sums", "", "/etc/passwd no_digest"),
+    ] {
+        let system = System::new();
+        system.write("/var/lib/dpkg/status", status);
+        system.write("/var/lib/dpkg/info/p.list", "/etc\n/etc/passwd\n");
+        system.write("/var/lib/dpkg/info/p.md5sums", "0".repeat(32) + "  etc/passwd\n");
+        system.write(&format!("/var/lib/dpkg/{file}"), content);
+        assert_eq!(ask(package_changes::read, &system.query()).1, [gap]);
+    }
+}

@@ -39,8 +39,11 @@ pub(crate) fn berkeley(file: &File, visit: Visit<'_>) -> Result<(), Refusal> {
     let read = |number: u32, bytes| read_at(file, u64::from(number) * page_bytes as u64, bytes);
     // Each overflow page is used once. This also ends the loops of a damaged file.
     let mut overflows_left = last_page;
+    let mut overflows = 0;
     for number in 1..=last_page {
-        if !HASH_PAGES.contains(&read(number, PAGE_HEADER_BYTES)?[25]) {
+        let kind = read(number, PAGE_HEADER_BYTES)?[25];
+        overflows += u32::from(kind == OVERFLOW_PAGE);
+        if !HASH_PAGES.contains(&kind) {
             continue;
         }
         let page = read(number, page_bytes)?;
@@ -76,7 +79,11 @@ pub(crate) fn berkeley(file: &File, visit: Visit<'_>) -> Result<(), Refusal> {
             }
         }
     }
-    Ok(())
+    // A damaged page of the table looks like a free one, but nothing leads to the headers of its packages.
+    match overflows == last_page - overflows_left {
+        true => Ok(()),
+        false => Err(MALFORMED),
+    }
 }
 
 /// `Packages.db`, rpm's own format, of SUSE.

@@ -9,7 +9,7 @@ use super::system::disk::{self, DATABASE_BYTES_MAX, TEXT_BYTES_MAX, present, req
 use super::system::users::{self, Group, User};
 use super::{Gaps, Query, Rows, Stop, text};
 use crate::formats::MALFORMED;
-use crate::formats::lines::{self, first_word};
+use crate::formats::lines::{self, Joining, before_lone_backslash, first_word};
 
 /// Sources of `nsswitch.conf` whose accounts are in the files, or are only services'.
 const LOCAL_SOURCES: [&str; 6] = [
@@ -23,6 +23,22 @@ const LOCAL_SOURCES: [&str; 6] = [
 
 /// The most files that `sudoers` may include.
 const INCLUDED_MAX: usize = 5_000;
+
+/// The most names of one sudo rule that get a row each.
+const NAMES_MAX: usize = 100;
+
+const SUDOERS: Joining = Joining {
+    is_comment: is_sudo_comment,
+    continued: |line| {
+        let has_comment = |part: &str| {
+            part.match_indices('#')
+                .any(|(at, _)| is_sudo_comment(&part[at..]))
+        };
+        before_lone_backslash(line.trim_ascii_end()).filter(|part| !has_comment(part))
+    },
+    is_blank: true,
+    skips_comments: false,
+};
 
 /// What `shadow` says about an account, without the hash.
 struct Password {
@@ -182,19 +198,25 @@ fn push_sudo_rules(query: &Query<'_>, rows: &mut Rows<'_, Account>) -> Result<()
             keep(disk::read_text(query, &path, TEXT_BYTES_MAX), &path, rows.gaps()).unwrap_or_default();
         let folder = path.parent().unwrap_or(&path);
         let mut included = Vec::new();
-        for line in lines::joined(&content, is_sudo_comment) {
+        for line in lines::joined(&content, SUDOERS) {
             let (header, details) = first_word(&line.content);
-            let named = folder.join(lines::words(details).next().unwrap_or_default());
+            let named = lines::words(details).into_iter().next().unwrap_or_default();
+            // `%h` is the host's name, which can change.
+            let pattern = named.replace("%h", "*");
             match header {
-                "#include" | "@include" => included.push(named),
+                "#include" | "@include" if pattern == named => included.push(folder.join(named)),
+                "#include" | "@include" => {
+                    let files = disk::find(query, folder, &pattern, rows.gaps());
+                    included.extend(files.into_iter().map(|node| node.path));
+                }
                 "#includedir" | "@includedir" => {
-                    let files = disk::find(query, &named, "*", rows.gaps()).into_iter();
+                    let files = disk::find(query, folder, &format!("{pattern}/*"), rows.gaps()).into_iter();
                     // sudo skips these names.
                     let files =
                         files.filter(|node| !node.name().contains('.') && !node.name().ends_with('~'));
                     included.extend(files.map(|node| node.path));
                 }
-                _ => rows.push(sudo_rule(header, details, &path, line.number))?,
+                _ => push_sudo_rule(rows, &line, &path)?,
             }
         }
         left.extend(included.into_iter().rev());
@@ -206,24 +228,63 @@ fn push_sudo_rules(query: &Query<'_>, rows: &mut Rows<'_, Account>) -> Result<()
 fn is_sudo_comment(line: &str) -> bool {
     line.strip_prefix('#').is_some_and(|rest| {
         let is_include = matches!(first_word(rest).0, "include" | "includedir");
-        !is_include && !rest.starts_with(|letter: char| letter.is_ascii_digit())
+        let number = rest.strip_prefix('-').unwrap_or(rest);
+        !is_include && !number.starts_with(|letter: char| letter.is_ascii_digit())
     })
 }
 
-fn sudo_rule(header: &str, details: &str, path: &Path, line: u32) -> Account {
-    let is_one_name = !header.starts_with("Defaults") && !header.ends_with("_Alias") && !header.contains(',');
-    let who = is_one_name.then_some(header);
-    Account {
+/// A rule has a row for each account or group that it is for.
+fn push_sudo_rule(rows: &mut Rows<'_, Account>, line: &lines::Line<'_>, path: &Path) -> Result<(), Stop> {
+    let (names, details) = sudo_names(&line.content);
+    let header = line.content[..line.content.len() - details.len()].trim_ascii_end();
+    let row = Account {
         kind: "sudo",
-        username: who
-            .filter(|who| !who.starts_with(['%', '#', '+']))
-            .map(str::to_owned),
-        groupname: who.and_then(|who| who.strip_prefix('%')).map(str::to_owned),
-        uid: who.and_then(|who| who.strip_prefix('#')?.parse().ok()),
         header: Some(header.to_owned()),
         rule_details: Some(details.to_owned()),
         path: shown(path),
-        line,
+        line: line.number,
         ..Account::default()
+    };
+    let is_default = header
+        .strip_prefix("Defaults")
+        .is_some_and(|rest| rest.is_empty() || rest.starts_with([':', '@', '!', '>']));
+    let is_alias = ["User", "Runas", "Host", "Cmnd", "Cmd"]
+        .iter()
+        .any(|kind| header.strip_prefix(kind) == Some("_Alias"));
+    // Each row repeats the rule, so very many names would fill the table.
+    if is_default || is_alias || names.len() > NAMES_MAX {
+        return rows.push(row);
     }
+    for name in names {
+        rows.push(Account {
+            groupname: name.strip_prefix('%').map(str::to_owned),
+            uid: name.strip_prefix('#').and_then(|uid| uid.parse().ok()),
+            username: Some(name).filter(|name| !name.starts_with(['%', '#', '+', '!'])),
+            ..row.clone()
+        })?;
+    }
+    Ok(())
+}
+
+/// The names that a rule begins with, without quotes and escapes, and the rest of the rule.
+fn sudo_names(rule: &str) -> (Vec<String>, &str) {
+    let (mut names, mut is_quoted) = (vec![String::new()], false);
+    let mut letters = rule.chars();
+    while let Some(letter) = letters.next() {
+        let name = names.last_mut().expect("the list starts with a name");
+        match letter {
+            '\\' => name.extend(letters.next()),
+            '"' => is_quoted = !is_quoted,
+            ',' if !is_quoted => names.push(String::new()),
+            ' ' | '\t' if !is_quoted => {
+                let rest = letters.as_str().trim_ascii_start();
+                if !name.is_empty() && !rest.starts_with(',') {
+                    return (names, rest);
+                }
+                letters = rest.chars();
+            }
+            _ => name.push(letter),
+        }
+    }
+    (names, "")
 }

@@ -55,11 +55,13 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, PackageChange>) -> Result<(),
         accounts: None,
         chunk: vec![0; CHUNK_BYTES],
     };
-    let has_database = installed::each(query, rows, Files::With, &mut |rows, package, files| {
+    let mut has_packages = false;
+    installed::each(query, rows, Files::With, &mut |rows, package, files| {
+        has_packages = true;
         verifier.package(rows, &package, files)
     })?;
     installed::name_others(query, rows);
-    if !has_database {
+    if !has_packages {
         rows.gap("/var/lib", "no_package_database");
     }
     for (path, _, _) in verifier.wanted.iter().filter(|(_, _, is_seen)| !is_seen) {
@@ -171,6 +173,9 @@ impl Verifier<'_> {
                 if let Some((algorithm, expected)) = file.digest {
                     let is_same = self.has_digest(folder, name, stat, algorithm, expected);
                     changes.extend((required(is_same, path, gaps) == Some(false)).then_some("content"));
+                } else if file.needs_digest && kind == FileType::RegularFile {
+                    // Its line was taken out of the database, or it stands in the place of a link.
+                    gaps.add(folder.path.join(name), "no_digest");
                 }
                 changes.extend(
                     file.mode

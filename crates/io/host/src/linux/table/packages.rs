@@ -5,6 +5,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use catalogue::table::packages::Package;
+use rustix::fs::FileType;
 use serde::Deserialize;
 
 use super::system::disk::{Folder, TEXT_BYTES_MAX, content, present, shown};
@@ -77,8 +78,25 @@ fn visit(
     let holder = folder.path.file_name().unwrap_or_default().as_bytes();
     let (path, found) = if bytes == b"package.json" && is_npm_package(&folder.path) {
         let path = folder.path.join(name);
-        let found = npm(query, &path);
+        let found = npm(query, &path, &folder.path);
         (path, found)
+    } else if let Some(real) = linked_npm_package(query, folder, name) {
+        let path = real.join("package.json");
+        let found = npm(query, &path, &folder.path.join(name));
+        (path, found)
+    } else if bytes.ends_with(b".dist-info") {
+        // The walk finds the file next. Without it the package would be missed in silence.
+        let path = folder.path.join(name).join("METADATA");
+        if let Err(refusal @ ("not_found" | "symlink")) = query.fence.open_file(&path) {
+            rows.gap(&path, refusal);
+        }
+        return Ok(true);
+    } else if bytes.ends_with(b".egg") {
+        let path = folder.path.join(name);
+        match zipped_egg(query, folder, name) {
+            Err("not_regular") => return Ok(true),
+            found => (path, found),
+        }
     } else if (bytes == b"METADATA" && holder.ends_with(b".dist-info"))
         || (bytes == b"PKG-INFO" && (holder.ends_with(b".egg-info") || holder == b"EGG-INFO"))
     {
@@ -116,6 +134,36 @@ fn is_npm_package(folder: &Path) -> bool {
     holder == Some(b"node_modules") || (holder == Some(b"nodejs") && above.next() == Some(b"share"))
 }
 
+/// Where an entry of `node_modules` leads, if it is a link as `npm link` and workspaces make them. pnpm's links lead to
+/// packages that have rows of their own.
+fn linked_npm_package(query: &Query<'_>, folder: &Folder, name: &OsStr) -> Option<PathBuf> {
+    let holder = folder.path.file_name()?.as_bytes();
+    let may_hold = holder == b"node_modules" || holder.starts_with(b"@");
+    let path = may_hold.then(|| folder.path.join(name))?;
+    let stat = is_npm_package(&path).then(|| folder.stat(query, name))?.ok()?;
+    let is_link = FileType::from_raw_mode(stat.st_mode) == FileType::Symlink;
+    let real = is_link.then(|| query.fence.resolve(&path))?.ok()?;
+    (!is_npm_package(&real)).then_some(real)
+}
+
+/// The name of such a file is `NAME-VERSION-pyX.Y.egg`. An egg that is a folder has its `PKG-INFO`.
+fn zipped_egg(query: &Query<'_>, folder: &Folder, name: &OsStr) -> Result<Package, Refusal> {
+    let stat = folder.stat(query, name)?;
+    if FileType::from_raw_mode(stat.st_mode) != FileType::RegularFile {
+        return Err("not_regular");
+    }
+    let file_name = shown(name);
+    let mut parts = file_name.trim_end_matches(".egg").split('-');
+    Ok(Package {
+        kind: "python",
+        name: parts.next().unwrap_or_default().to_owned(),
+        version: parts.next().unwrap_or_default().to_owned(),
+        installed_ms: Some(changed_ms(&stat)),
+        path: shown(folder.path.join(name)),
+        ..Package::default()
+    })
+}
+
 /// The content of a file and its time. Links are not followed: anybody may have made one.
 fn load(query: &Query<'_>, path: &Path) -> Result<(Vec<u8>, i64), Refusal> {
     let opened = query.fence.open_file(path)?;
@@ -126,11 +174,10 @@ fn load(query: &Query<'_>, path: &Path) -> Result<(Vec<u8>, i64), Refusal> {
     Ok((content(&opened, TEXT_BYTES_MAX)?, changed_ms(&opened.stat)))
 }
 
-fn npm(query: &Query<'_>, path: &Path) -> Result<Package, Refusal> {
+fn npm(query: &Query<'_>, path: &Path, folder: &Path) -> Result<Package, Refusal> {
     let (bytes, changed_ms) = load(query, path)?;
     let json = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
     let manifest: Manifest = serde_json::from_slice(json).map_err(|_| MALFORMED)?;
-    let folder = path.parent().unwrap_or(path);
     Ok(Package {
         kind: "npm",
         name: manifest.name.or(folder.file_name().map(shown)).ok_or(MALFORMED)?,

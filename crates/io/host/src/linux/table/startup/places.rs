@@ -12,13 +12,13 @@ pub(super) const SYSTEM_UNITS: &str = "systemd";
 /// The kind of the units of users' sessions.
 pub(super) const USER_UNITS: &str = "systemd_user";
 
-pub(super) const SSHD: Format = Settings(&[
+pub(super) const SSHD: Format = SshSettings(&[
     "ForceCommand",
     "AuthorizedKeysCommand",
     "AuthorizedPrincipalsCommand",
     "Subsystem",
 ]);
-const SSH: Format = Settings(&[
+const SSH: Format = SshSettings(&[
     "ProxyCommand",
     "LocalCommand",
     "KnownHostsCommand",

@@ -19,18 +19,20 @@ const DIVERSIONS: &str = "/var/lib/dpkg/diversions";
 const INFO: &str = "/var/lib/dpkg/info";
 /// Images without dpkg have a file for each package here.
 const STATUS_PARTS: &str = "var/lib/dpkg/status.d/*";
+/// dpkg's journal. Its records replace those of `status` until a run of dpkg ends well.
+const UPDATES: &str = "var/lib/dpkg/updates/0*";
 const MD5_LETTERS: usize = 32;
 
 /// For each diverted path: where it is now, and the package that is exempt.
 type Diversions<'a> = HashMap<&'a [u8], (&'a [u8], &'a [u8])>;
 
-/// Visits each package that has files on the system. Returns whether the database exists.
+/// Visits each package that has files on the system.
 pub fn each<R: Row>(
     query: &Query<'_>,
     rows: &mut Rows<'_, R>,
     files: Files,
     visit: Visit<'_, R>,
-) -> Result<bool, Stop> {
+) -> Result<(), Stop> {
     let read = |path: &Path| disk::read(query, path, DATABASE_BYTES_MAX);
     let diversions = present(read(DIVERSIONS.as_ref()), DIVERSIONS.as_ref(), rows.gaps()).unwrap_or_default();
     let diversions: Vec<&[u8]> = diversions.split(|byte| *byte == b'\n').collect();
@@ -42,15 +44,20 @@ pub fn each<R: Row>(
     let diversions: Diversions<'_> = diversions.collect();
     let info = Folder::open(query, INFO.as_ref()).ok();
 
+    if let Some(update) = disk::find(query, Path::new("/"), UPDATES, rows.gaps()).first() {
+        rows.gap(&update.path, "unfinished");
+    }
     let parts = disk::find(query, Path::new("/"), STATUS_PARTS, rows.gaps());
     let parts = parts.iter().map(|node| node.path.as_path());
     let parts = parts.filter(|path| path.extension() != Some(OsStr::new("md5sums")));
-    let mut exists = false;
     for path in std::iter::once(Path::new(STATUS)).chain(parts) {
         let is_part = path != Path::new(STATUS);
         let status = disk::read_text(query, path, DATABASE_BYTES_MAX);
-        exists |= !matches!(status, Err("not_found" | "not_a_folder"));
         let status = present(status, path, rows.gaps()).unwrap_or_default();
+        // dpkg refuses such a file too: it was cut short.
+        if !is_part && !status.is_empty() && !status.ends_with('\n') {
+            rows.gap(path, MALFORMED);
+        }
         for paragraph in status
             .split("\n\n")
             .filter(|paragraph| !paragraph.trim_ascii().is_empty())
@@ -67,6 +74,10 @@ pub fn each<R: Row>(
                 rows.gap(path, MALFORMED);
                 continue;
             };
+            // A lost empty line would hide the next package.
+            if paragraph.matches("\nVersion:").count() > 1 {
+                rows.gap(path, MALFORMED);
+            }
             let arch = cell("Architecture");
             let stem = match (&arch, field(paragraph, "Multi-Arch")) {
                 _ if is_part => shown(path),
@@ -96,17 +107,28 @@ pub fn each<R: Row>(
             }
             let mut load = |path: &str, is_required: bool| {
                 let keep = if is_required { required } else { present };
-                keep(read(path.as_ref()), path.as_ref(), rows.gaps()).unwrap_or_default()
+                keep(read(path.as_ref()), path.as_ref(), rows.gaps())
             };
             let list = load(&list_path, !is_removed && !is_part);
             let sums_path = format!("{stem}.md5sums");
             let sums = load(&sums_path, !is_removed);
+            // A list that was cut short would leave files unchecked.
+            let is_cut = list.as_ref().is_some_and(|list| match list.last() {
+                Some(last) => *last != b'\n',
+                None => sums.as_ref().is_some_and(|sums| !sums.is_empty()),
+            });
+            if is_cut {
+                rows.gap(&list_path, MALFORMED);
+            }
+            let needs_digest = sums.is_some();
+            let (list, sums) = (list.unwrap_or_default(), sums.unwrap_or_default());
             let configs = field(paragraph, "Conffiles").unwrap_or_default();
             let (mut shipped, is_whole) = shipped((!is_part).then_some(&list), &sums, configs);
             if !is_whole {
                 rows.gap(&sums_path, MALFORMED);
             }
             for file in &mut shipped {
+                file.needs_digest = needs_digest && !file.is_config;
                 if let Some((to, by)) = diversions.get(&*file.path)
                     && *by != package.name.as_bytes()
                 {
@@ -116,7 +138,7 @@ pub fn each<R: Row>(
             visit(rows, package, shipped)?;
         }
     }
-    Ok(exists)
+    Ok(())
 }
 
 /// The files of a package, and whether every line of `sums` was understood. The list decides which files there are,

@@ -15,6 +15,8 @@ pub struct Shipped<'a> {
     pub path: Cow<'a, [u8]>,
     pub is_config: bool,
     pub may_be_missing: bool,
+    /// Whether the database is meant to have a digest, if this is a regular file.
+    pub needs_digest: bool,
     /// The digest is in hex.
     pub digest: Option<(Algorithm, &'a [u8])>,
     pub link: Option<&'a [u8]>,
@@ -49,15 +51,15 @@ pub enum Files {
     Without,
 }
 
-/// Visits each package. Returns whether the system has a database that this module knows.
+/// Visits each package.
 pub fn each<R: Row>(
     query: &Query<'_>,
     rows: &mut Rows<'_, R>,
     files: Files,
     visit: Visit<'_, R>,
-) -> Result<bool, Stop> {
-    let has_dpkg = dpkg::each(query, rows, files, visit)?;
-    Ok(rpm::each(query, rows, files, visit)? || has_dpkg)
+) -> Result<(), Stop> {
+    dpkg::each(query, rows, files, visit)?;
+    rpm::each(query, rows, files, visit)
 }
 
 /// Names the databases of other package managers as gaps.

@@ -24,24 +24,24 @@ const DATABASES: [&str; 7] = [
     "/usr/share/rpm/rpmdb.sqlite",
 ];
 
-/// Visits each package. Returns whether a database exists.
+/// Visits each package.
 pub fn each<R: Row>(
     query: &Query<'_>,
     rows: &mut Rows<'_, R>,
     files: Files,
     visit: Visit<'_, R>,
-) -> Result<bool, Stop> {
+) -> Result<(), Stop> {
     let mut opened = DATABASES
         .into_iter()
         .map(|name| (name, query.open(name.as_ref())));
     let Some((name, opened)) =
         opened.find(|(_, opened)| !matches!(opened, Err("not_found" | "not_a_folder")))
     else {
-        return Ok(false);
+        return Ok(());
     };
     let path = Path::new(name);
     let Some(opened) = required(opened, path, rows.gaps()) else {
-        return Ok(true);
+        return Ok(());
     };
     let log_path = format!("{name}-wal");
     let log = present(query.open(log_path.as_ref()), log_path.as_ref(), rows.gaps());
@@ -62,7 +62,7 @@ pub fn each<R: Row>(
         None => stores::berkeley(&opened.file, take),
     };
     required(read, path, rows.gaps());
-    visited.map(|()| true)
+    visited
 }
 
 fn parse<'a>(bytes: &'a [u8], path: &Path, files: Files) -> Result<(Package, Vec<Shipped<'a>>), Refusal> {
@@ -98,6 +98,7 @@ fn parse<'a>(bytes: &'a [u8], path: &Path, files: Files) -> Result<(Package, Vec
         path: file.path.into(),
         is_config: file.is_config,
         may_be_missing: file.may_be_missing,
+        needs_digest: false,
         digest: file.digest.map(|digest| (algorithm, digest)),
         link: file.link,
         mode: file.mode,

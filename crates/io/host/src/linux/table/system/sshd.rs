@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::disk::{self, Node, TEXT_BYTES_MAX, present};
 use super::users::Home;
-use crate::formats::lines::{self, setting};
+use crate::formats::lines;
 use crate::table::{Gaps, Query};
 
 const USUAL_KEY_FILES: [&str; 2] = [".ssh/authorized_keys", ".ssh/authorized_keys2"];
@@ -48,12 +48,15 @@ impl Settings {
                 gaps,
             );
             for line in lines::plain(&content.unwrap_or_default()) {
-                let (key, values) = setting(&line.content);
-                let key = key.trim_matches('"').to_ascii_lowercase();
-                let values = lines::words(values).take_while(|value| !value.starts_with('#'));
+                let (key, values) = lines::ssh_setting(&line.content);
+                let (key, values) = (key.to_ascii_lowercase(), lines::words(values));
+                let values = values.iter().map(String::as_str);
+                let values = values.take_while(|value| !value.starts_with('#'));
                 for value in values.filter(|value| *value != "none") {
                     match key.as_str() {
-                        "include" if value.contains(['?', '[']) => gaps.add(&node.path, "unsupported"),
+                        "include" | "authorizedkeysfile" if value.contains(['?', '[']) => {
+                            gaps.add(&node.path, "unsupported");
+                        }
                         "include" => left.extend(find(value, gaps)),
                         "authorizedkeysfile" | "authorizedkeysfile2" => {
                             settings.key_files.insert(value.to_owned());
