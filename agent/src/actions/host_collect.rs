@@ -78,9 +78,9 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
             roots = Roots::choose(&context, parameters.roots, parameters.containers).await?;
             wanted.roots.clone_from(&roots.paths);
         } else {
-            // Artifacts are the host's own files. This names the containers as left out.
-            roots = Roots::choose(&context, None, false).await?;
-            roots.paths.clear();
+            // Artifacts are the host's own files.
+            roots = Roots::default();
+            roots.leave_containers_out(&context).await?;
         }
         if let Some(found) = &artifacts {
             wanted.paths = found.files.iter().cloned().map(FilePath).collect();

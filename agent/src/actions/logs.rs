@@ -5,6 +5,7 @@ use std::path::Path;
 
 use flate2::bufread::MultiGzDecoder;
 use host::confined::{Fence, RegularFile, code_of_io};
+use host::walk::Walked;
 use host::{Refusal, tool};
 use tokio::process::Command;
 
@@ -45,6 +46,15 @@ pub(super) fn content(opened: RegularFile) -> Result<Box<dyn BufRead>, Refusal> 
 /// The next bytes, which stay unread.
 pub(super) fn start_of(reader: &mut dyn BufRead) -> Result<&[u8], Refusal> {
     reader.fill_buf().map_err(|error| code_of_io(&error))
+}
+
+/// The logs of a walk that are links to files elsewhere, and so were not read. systemd's `README` is no log.
+pub(super) fn linked(walked: &Walked) -> impl Iterator<Item = &[u8]> {
+    let logs = walked
+        .linked_files
+        .iter()
+        .filter(|link| !link.ends_with("README"));
+    logs.map(|link| link.as_os_str().as_encoded_bytes())
 }
 
 /// Whether the policy's roots include the journal.

@@ -1,6 +1,7 @@
 //! The starting points of a search of the whole host. A walk stays on one mount, so each mount is a root.
 
 use std::collections::BTreeSet;
+use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
@@ -21,6 +22,8 @@ pub(super) struct Roots {
     pub paths: Vec<FilePath>,
     /// The roots of the containers that a search of the whole host leaves out.
     not_entered: Vec<PathBuf>,
+    /// Mounts such as `/proc`. They hold no files of the host, so a search of the whole host lacks nothing without them.
+    of_kernel: BTreeSet<PathBuf>,
 }
 
 impl Roots {
@@ -44,16 +47,19 @@ impl Roots {
     fn of_host(fence: &Fence, with_containers: bool) -> Roots {
         let mut paths: BTreeSet<PathBuf> = fence.narrow(Path::new("/")).0.into_iter().collect();
         for mount in fence.mounts().all() {
-            if !mount.is_view() && !mount.is_remote() && fence.holds(&mount.point) {
+            // Root can hide ordinary files in `/dev`.
+            let has_files = !mount.is_view() || mount.kind == "devtmpfs";
+            if has_files && !mount.is_remote() && fence.holds(&mount.point) {
                 paths.insert(mount.point.clone());
             }
         }
-        let mut not_entered = Vec::new();
+        let (mut not_entered, mut tops) = (Vec::new(), vec![PathBuf::from("/")]);
         for root in fence.container_roots() {
             // The policy's roots can name a container.
             if with_containers || paths.contains(&root) {
                 paths.extend(fence.volumes(&root));
-                paths.insert(root);
+                paths.insert(root.clone());
+                tops.push(root);
             } else {
                 not_entered.push(root);
             }
@@ -61,17 +67,35 @@ impl Roots {
         if not_entered.len() > NAMED_CONTAINERS_MAX {
             not_entered = vec![host::containers::FOLDER.into()];
         }
+        let mut of_kernel = BTreeSet::new();
+        for top in tops {
+            let local = fence
+                .mounts_beneath(&top)
+                .into_iter()
+                .filter(|(_, is_remote)| !is_remote);
+            let points = local.map(|(point, _)| top.join(OsStr::from_bytes(&point)));
+            of_kernel
+                .extend(points.filter(|point| matches!(fence.open_folder(point), Err("pseudo_filesystem"))));
+        }
         Roots {
             paths: paths.into_iter().map(FilePath).collect(),
             not_entered,
+            of_kernel,
         }
+    }
+
+    /// Notes that a part of the task enters no container.
+    pub async fn leave_containers_out(&mut self, context: &Context) -> Result<(), ActionError> {
+        self.not_entered = Roots::choose(context, None, false).await?.not_entered;
+        Ok(())
     }
 
     /// Names the containers that were left out. A mount that one walk passed over is not skipped if it was the root of
     /// another.
     pub fn correct(&self, skipped: &mut Vec<FileProblem>) {
         let is_root = |path: &str| self.paths.iter().any(|root| root.0 == Path::new(path));
-        skipped.retain(|problem| problem.code != "other_mount" || !is_root(&problem.path.path));
+        let is_covered = |path: &str| is_root(path) || self.of_kernel.contains(Path::new(path));
+        skipped.retain(|problem| problem.code != "other_mount" || !is_covered(&problem.path.path));
         let problem = |root: &PathBuf| FileProblem::new(root.as_os_str().as_bytes(), "container_not_entered");
         skipped.splice(..0, self.not_entered.iter().map(problem));
     }

@@ -37,6 +37,8 @@ const DEFAULT_LOGS: &str = "/var/log";
 pub(super) struct Order {
     /// None: `/var/log` and the journal.
     pub logs: Option<Vec<PathBuf>>,
+    /// Without `logs`: also `/var/log` of each container.
+    pub containers: bool,
     pub within: Duration,
     pub cpu_percent: u32,
     pub matches_max: usize,
@@ -104,7 +106,9 @@ pub(super) async fn search(context: &Context, set: Set, order: Order) -> Result<
             processes::search(&mut search)?;
         }
         let secrets = Secrets::find(environment.secret_paths.as_deref(), &fence);
-        let roots = order.logs.unwrap_or_else(|| vec![DEFAULT_LOGS.into()]);
+        let roots = order
+            .logs
+            .unwrap_or_else(|| default_logs(&fence, order.containers));
         logs::search_files(&mut search, &fence, &secrets, &roots)?;
         Ok(search)
     })
@@ -122,6 +126,14 @@ pub(super) async fn search(context: &Context, set: Set, order: Order) -> Result<
         return Err(ActionError::cancelled());
     }
     search.finish(context, problem).await
+}
+
+fn default_logs(fence: &Fence, with_containers: bool) -> Vec<PathBuf> {
+    let containers = with_containers.then(|| fence.container_roots());
+    let folders = containers.into_iter().flatten().map(|root| root.join("var/log"));
+    // Many images have no such folder.
+    let folders = folders.filter(|folder| !matches!(fence.open_folder(folder), Err("not_found")));
+    std::iter::once(DEFAULT_LOGS.into()).chain(folders).collect()
 }
 
 /// Returns why records are missing, if they are.

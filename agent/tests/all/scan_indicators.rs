@@ -79,6 +79,27 @@ async fn files_match_by_every_hash_by_name_and_by_path() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
+async fn logs_that_are_links_to_elsewhere_are_gaps() -> anyhow::Result<()> {
+    let folder = tempfile::tempdir()?;
+    let root = folder.path();
+    std::fs::write(root.join("log"), "a line")?;
+    for (link, target) in [
+        ("moved", "/etc/passwd"),
+        ("README", "/etc/passwd"),
+        ("latest", "log"),
+    ] {
+        std::os::unix::fs::symlink(target, root.join(link))?;
+    }
+    let parameters = json!({"search": ["logs"], "logs": [root], "missing": "allow"});
+    let output = scan("192.0.2.1", root, parameters).await?;
+    assert_eq!(
+        output["skipped"],
+        json!([{"path": root.join("moved"), "code": "link_outside"}])
+    );
+    Ok(())
+}
+
+#[tokio::test]
 async fn logs_are_read_with_long_lines_and_gzip() -> anyhow::Result<()> {
     let folder = tempfile::tempdir()?;
     let root = folder.path();

@@ -55,6 +55,7 @@ async fn sigma_searches_logs_and_names_what_it_could_not_test() {
     gzip.write_all(recent.as_bytes()).unwrap();
     write("auth.log.2.gz", &gzip.finish().unwrap());
     write("auth.log.3.xz", b"\xfd7zXZ\0");
+    std::os::unix::fs::symlink("/etc/passwd", folder.join("moved.log")).unwrap();
     write("vault", recent.as_bytes());
     let stamp = format!("msg=audit({}.000:1):", now.as_second());
     let audit = format!(
@@ -88,6 +89,7 @@ async fn sigma_searches_logs_and_names_what_it_could_not_test() {
         pairs(&output["skipped"], ["path", "code"], folder),
         [
             "auth.log.3.xz compressed",
+            "moved.log link_outside",
             "sigma:auditd no_such_records",
             "sigma:rules refused",
             "sigma:vsftpd no_log",

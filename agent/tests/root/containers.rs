@@ -19,6 +19,7 @@ pub const TESTS: &[Test] = tests![
     containers_are_entered_by_path_and_no_link_leads_out,
     containers_are_hunted_in_or_named_as_a_gap,
     containers_are_collected_on_request_or_named_as_skipped,
+    containers_have_their_logs_scanned_or_named_as_skipped,
 ];
 
 struct Container {
@@ -167,6 +168,15 @@ fn containers_are_entered_by_path_and_no_link_leads_out() {
             "{found}"
         );
 
+        let listed = ask(
+            |_| {},
+            json!({"table": "files", "paths": ["/proc/containers/*/srv"], "missing": "allow"}),
+        );
+        assert!(
+            lines(items(&listed, "rows"), "path").contains(&dropped),
+            "{listed}"
+        );
+
         let others = ["srv/out/only-on-host", "var/lib/only-on-host", "etc/shadow"];
         let mut paths = others.map(|path| format!("/proc/containers/web/{path}")).to_vec();
         paths.push(dropped.clone());
@@ -245,5 +255,25 @@ fn containers_are_collected_on_request_or_named_as_skipped() {
             !lines(items(&output, "skipped"), "path").contains(&volume),
             "{output}"
         );
+    });
+}
+
+fn containers_have_their_logs_scanned_or_named_as_skipped() {
+    with_container(|container| {
+        let (shelf, root) = (Arc::<Shelf>::default(), &container.root);
+        let rule = "title: A\nlogsource: {product: linux}\ndetection: {a: [203.0.113.9], condition: a}\n";
+        std::fs::write("/var/log/own.log", "a line\n").expect("written");
+        let mut wanted = json!({"sigma": shelf.publish(rule), "max_cpu": "100%", "within": "1m"});
+        let output = act("host.scan", &[], &shelf, wanted.clone()).expect("scans");
+        let skipped = lines(items(&output, "skipped"), "path code");
+        assert!(
+            skipped.contains(&format!("{root} container_not_entered")),
+            "{output}"
+        );
+
+        wanted["containers"] = true.into();
+        let output = act("host.scan", &[], &shelf, wanted).expect("scans");
+        let found = lines(items(&output, "matches"), "path");
+        assert!(found.contains(&format!("{root}/var/log/app.log")), "{output}");
     });
 }

@@ -217,3 +217,24 @@ fn rotations(
     }
     Ok(found)
 }
+
+#[cfg(test)]
+mod tests {
+    use std::time::UNIX_EPOCH;
+
+    use super::*;
+
+    #[test]
+    fn rotations_go_by_the_later_of_mtime_and_ctime() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let log = folder.path().join("auth.log");
+        std::fs::write(&log, "a line").expect("written");
+        let file = std::fs::File::open(&log).expect("opens");
+        file.set_modified(UNIX_EPOCH).expect("backdated");
+        let changed_s = rustix::fs::fstat(&file).expect("known").st_ctime.unsigned_abs();
+        let fence = Fence::new(&[]);
+        let (secrets, name) = (Secrets::find(None, &fence), log.to_str().expect("text"));
+        let count = |since_s| rotations(&fence, &secrets, &[name], since_s).map(|found| found.len());
+        assert_eq!((count(changed_s), count(changed_s + 1)), (Ok(1), Ok(0)));
+    }
+}

@@ -28,7 +28,7 @@ pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> R
     if !has_hashes && !search.set.has(Kind::Filename) {
         return Ok(true);
     }
-    results.searched.files = visit_files(search, roots, results, |path, open, results| {
+    results.searched.files = visit_files(search, roots, Files::Any, results, |path, open, results| {
         if let Some(indicator) = search.set.find(Kind::Filename, file_name(path)) {
             results.add(Match::new(indicator, "file", path, None));
         }
@@ -42,10 +42,19 @@ pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> R
     Ok(results.searched.files > 0)
 }
 
+/// What a walk is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Files {
+    Any,
+    /// A log that is a link to a file elsewhere is a gap.
+    Logs,
+}
+
 /// Visits the files beneath the roots and records the gaps. Returns the number of successful visits.
 pub(super) fn visit_files(
     search: &Search,
     roots: &Roots,
+    files: Files,
     results: &mut Results,
     mut visit: impl FnMut(&[u8], Open<'_>, &mut Results) -> Result<(), Refusal>,
 ) -> Result<u64, ActionError> {
@@ -98,6 +107,11 @@ pub(super) fn visit_files(
         },
     )?;
     results.is_stopped |= walked.stopped;
+    if files == Files::Logs {
+        for link in crate::actions::logs::linked(&walked) {
+            results.skip(link, "link_outside");
+        }
+    }
     for root in roots.paths.iter().filter(|root| !failed_roots.contains(root)) {
         for start in search.fence.narrow(root).0 {
             results

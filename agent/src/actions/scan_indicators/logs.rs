@@ -7,7 +7,7 @@ use host::confined::{RegularFile, code_of_io};
 use host::{ActionError, Refusal};
 use indicators::Indicator;
 
-use super::files::visit_files;
+use super::files::{Files, visit_files};
 use super::results::{Match, Results};
 use super::{MATCHES_MAX, Roots, Search, journald};
 use crate::actions::logs;
@@ -28,7 +28,7 @@ struct Found {
 
 /// Returns whether any log was read.
 pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> Result<bool, ActionError> {
-    results.searched.logs = visit_files(search, roots, results, |path, open, results| {
+    results.searched.logs = visit_files(search, roots, Files::Logs, results, |path, open, results| {
         let mut found = Found::default();
         // Matches before an error count too.
         let outcome = read_log(search, search.secrets.check(path, open()?)?, &mut found);

@@ -55,7 +55,7 @@ pub(super) fn search_files(
     folders.dedup();
     let is_root = |path: &[u8]| folders.iter().any(|root| root.as_os_str().as_bytes() == path);
     let exclude = Patterns::new("logs", &BINARY_LOGS.map(str::to_owned))?;
-    walk(fence, &folders, &exclude, &search.cancel.clone(), |step| {
+    let walked = walk(fence, &folders, &exclude, &search.cancel.clone(), |step| {
         match step {
             Step::File(entry) if is_journal(entry.absolute) => search.has_journal = true,
             Step::File(entry) => search_file(search, secrets, entry.absolute, entry.open()),
@@ -64,6 +64,9 @@ pub(super) fn search_files(
         }
         ControlFlow::Continue(())
     })?;
+    for link in logs::linked(&walked) {
+        search.skip(link, "link_outside");
+    }
     Ok(())
 }
 

@@ -34,6 +34,8 @@ pub async fn run(mut context: Context) -> Result<Value, ActionError> {
         .parse()
         .map_err(|error| ActionError::new("invalid_parameters", format!("`max_cpu`: {error}")))?;
     let has_yara = parameters.yara.is_some();
+    let omits_container_logs =
+        parameters.sigma.is_some() && parameters.logs.is_none() && !parameters.containers;
 
     // Processes end and logs rotate, so they come before the files.
     let (mut sigma, mut skipped) = (None, Vec::new());
@@ -44,6 +46,7 @@ pub async fn run(mut context: Context) -> Result<Value, ActionError> {
                     logs: parameters
                         .logs
                         .map(|logs| logs.into_iter().map(|log| log.0).collect()),
+                    containers: parameters.containers,
                     within: parameters.within.0,
                     cpu_percent,
                     matches_max: parameters.max_matches,
@@ -89,6 +92,9 @@ pub async fn run(mut context: Context) -> Result<Value, ActionError> {
         (skipped, records, coverage) = (sigma.skipped, Some(sigma.records), Some(sigma.coverage));
     }
     let mut scan = results.into_output(&context).await?;
+    if omits_container_logs {
+        roots.leave_containers_out(&context).await?;
+    }
     roots.correct(&mut scan.skipped);
     scan.skipped.splice(..0, skipped);
     scan.truncated |= coverage.as_ref().is_some_and(|sigma| sigma.whole_list.is_some());

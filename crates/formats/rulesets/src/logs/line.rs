@@ -1,4 +1,4 @@
-//! The start of a line as syslog daemons write it: `TIME HOST PROGRAM[PID]: MESSAGE`.
+//! The start of a line as syslog daemons write it: `TIME HOST PROGRAM[PID]: MESSAGE`, or as in RFC 5424.
 
 use jiff::civil::DateTime;
 use jiff::{SignedDuration, Timestamp, ZonedDateTime};
@@ -19,10 +19,16 @@ pub(super) struct Line<'a> {
 
 impl<'a> Line<'a> {
     pub fn parse(text: &'a str, written: &ZonedDateTime) -> Line<'a> {
+        if let Some(line) = rfc5424(text) {
+            return line;
+        }
         let time = rfc3339_time(text).or_else(|| rfc3164_time(text, written));
         let tagged = time.and_then(|(_, rest)| {
             let (_host, rest) = rest.trim_start().split_once(' ')?;
             let (tag, message) = rest.split_once(": ")?;
+            // BusyBox writes `auth.info` before the tag.
+            let after_level = tag.split_once(' ').filter(|(level, _)| is_level(level));
+            let tag = after_level.map_or(tag, |(_, tag)| tag);
             // A tag may be a path: `/usr/sbin/cron[42]`.
             let program = tag.split('[').next()?.rsplit('/').next()?;
             (!tag.contains(' ')).then_some((program, message))
@@ -33,6 +39,25 @@ impl<'a> Line<'a> {
             message: tagged.map_or(text, |(_, message)| message),
         }
     }
+}
+
+fn is_level(word: &str) -> bool {
+    let levels = ["debug", "info", "notice", "warn", "err", "crit", "alert", "emerg"];
+    word.split_once('.')
+        .is_some_and(|(_, level)| levels.contains(&level))
+}
+
+/// `<PRIORITY>1 TIME HOST PROGRAM PID ID DATA MESSAGE`. Structured data stays in the message.
+fn rfc5424(text: &str) -> Option<Line<'_>> {
+    let (_priority, rest) = text.strip_prefix('<')?.split_once(">1 ")?;
+    let (at, rest) = rfc3339_time(rest)?;
+    let mut parts = rest.splitn(5, ' ');
+    let (program, message) = (parts.nth(1)?, parts.nth(2)?);
+    Some(Line {
+        at_ms: u64::try_from(at.as_millisecond()).ok(),
+        program: Some(program),
+        message: message.strip_prefix("- ").unwrap_or(message).trim_start(),
+    })
 }
 
 fn rfc3339_time(text: &str) -> Option<(Timestamp, &str)> {

@@ -69,6 +69,17 @@ fn lines_belong_to_their_program_and_their_file() {
 }
 
 #[test]
+fn lines_of_rfc_5424_and_of_busybox_have_their_program() {
+    let events = read(
+        "/var/log/messages",
+        "<85>1 2026-01-01T10:00:00Z web sudo 7 - - ann : USER=root ; COMMAND=/bin/sh
+        Jan  1 01:00:00 web authpriv.notice sudo: ann : USER=root ; COMMAND=/bin/sh",
+    );
+    let users = of(&events, "sudo").into_iter().map(|event| event.get("USER"));
+    assert_eq!(Vec::from_iter(users), [Some("root"); 2]);
+}
+
+#[test]
 fn audit_records_are_decoded_and_joined() {
     let events = read(
         "/var/log/audit/audit.log",

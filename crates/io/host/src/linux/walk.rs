@@ -59,6 +59,8 @@ pub struct Walked {
     pub stopped: bool,
     /// Roots that could not be read at all.
     pub unseen: MissingTargets,
+    /// The first links to regular files outside the roots. They were not followed.
+    pub linked_files: Vec<PathBuf>,
     /// Links to folders elsewhere that were listed.
     links: usize,
 }
@@ -130,15 +132,32 @@ pub fn walk(
     Ok(walked)
 }
 
-/// Whether a symlink points to a folder outside `roots`. Links to an ancestor of a root are ignored, because they do
-/// not indicate where data is. A remote target is assumed to be a folder.
-fn leads_outside(link: &Path, roots: &[PathBuf], fence: &Fence) -> bool {
-    fence.target_of(link).is_some_and(|(target, is_remote)| {
-        !roots
-            .iter()
-            .any(|root| target.starts_with(root) || root.starts_with(&target))
-            && (is_remote || fence.on_host(&target).is_dir())
-    })
+impl Walked {
+    /// Notes a symlink that points outside `roots`, and returns whether to report it as one to a folder. Links to an
+    /// ancestor of a root are ignored, because they do not indicate where data is. A remote target is assumed to be a
+    /// folder.
+    fn note_link(&mut self, link: &Path, roots: &[PathBuf], fence: &Fence) -> bool {
+        if self.links == LINKS_MAX {
+            return false;
+        }
+        let is_outside = |(target, _): &(PathBuf, bool)| {
+            !roots
+                .iter()
+                .any(|root| target.starts_with(root) || root.starts_with(target))
+        };
+        let Some((target, is_remote)) = fence.target_of(link).filter(is_outside) else {
+            return false;
+        };
+        let target = fence.on_host(&target);
+        if is_remote || target.is_dir() {
+            self.links += 1;
+            return true;
+        }
+        if self.linked_files.len() < LINKS_MAX && target.is_file() {
+            self.linked_files.push(link.to_owned());
+        }
+        false
+    }
 }
 
 /// Walks one tree. The inner error means that the root was unreadable; it has already been passed to `visit`.
@@ -264,10 +283,8 @@ fn walk_one(
                             stat: &stat,
                         })),
                         FileType::Symlink
-                            if walked.links < LINKS_MAX
-                                && leads_outside(Path::new(OsStr::from_bytes(&path)), roots, fence) =>
+                            if walked.note_link(Path::new(OsStr::from_bytes(&path)), roots, fence) =>
                         {
-                            walked.links += 1;
                             visit(Step::Problem(&path, "link_outside"))
                         }
                         // The entry became a folder after it was listed.

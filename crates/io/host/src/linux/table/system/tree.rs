@@ -28,6 +28,8 @@ pub fn starts<R: Row>(query: &Query<'_>, rows: &mut Rows<'_, R>, wanted: &Path) 
             rows.gap(wanted, refusal);
             roots
         }
+        // `*` stands for all containers.
+        (roots, None) if !roots.is_empty() => roots,
         _ => vec![wanted.to_owned()],
     }
 }
