@@ -1,7 +1,11 @@
 //! The text of the rules: in the task's parameters, or evidence that they name.
 
+use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 
+use flate2::Compression;
+use flate2::read::GzDecoder;
+use flate2::write::GzEncoder;
 use host::ActionError;
 use sha2::{Digest, Sha256};
 
@@ -58,19 +62,25 @@ fn evidence(rules: &str) -> Result<Option<&str>, ActionError> {
 /// The cached rules, if they still have their hash.
 async fn read(path: PathBuf, sha256: String) -> Option<Vec<u8>> {
     let read = tokio::task::spawn_blocking(move || {
-        let content = std::fs::read(path).ok()?;
+        let (file, mut content) = (std::fs::File::open(path).ok()?, Vec::new());
+        let mut unpacked = GzDecoder::new(file).take(BYTES_MAX);
+        unpacked.read_to_end(&mut content).ok()?;
         (hex::encode(Sha256::digest(&content)) == sha256).then_some(content)
     });
     read.await.ok().flatten()
 }
 
-/// Caches the rules. A failure, such as a full disk, does not stop the scan.
+/// Caches the rules. They are compressed, or a scan of the whole host would find their own strings there.
+///
+/// A failure, such as a full disk, does not stop the scan.
 async fn cache(folder: PathBuf, path: PathBuf, content: Vec<u8>) {
     let kept = tokio::task::spawn_blocking(move || {
         std::fs::create_dir_all(&folder)?;
         make_room(&folder)?;
         // The hash reveals a partial write.
-        std::fs::write(path, content)
+        let mut file = GzEncoder::new(std::fs::File::create(path)?, Compression::default());
+        file.write_all(&content)?;
+        file.try_finish()
     });
     if let Ok(Err(error)) = kept.await {
         tracing::info!(%error, "cannot cache a set of rules");
@@ -89,4 +99,20 @@ fn make_room(folder: &Path) -> std::io::Result<()> {
     kept.iter()
         .take(too_many)
         .try_for_each(|(_, path)| std::fs::remove_file(path))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn cached_rules_do_not_match_themselves() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let (path, rules) = (folder.path().join("kept"), "$a = \"implant\"\n".repeat(9));
+        cache(folder.path().to_owned(), path.clone(), rules.clone().into()).await;
+        let stored = std::fs::read(&path).expect("cached");
+        assert!(!String::from_utf8_lossy(&stored).contains("implant"));
+        let sha256 = hex::encode(Sha256::digest(&rules));
+        assert_eq!(read(path, sha256).await, Some(rules.into_bytes()));
+    }
 }
