@@ -44,14 +44,13 @@ impl Memory {
     /// # Errors
     /// `gone`, `denied`, or another code as for files.
     pub fn open(pid: i32) -> Result<Memory, Refusal> {
-        // Another thread has the memory if the main thread has exited.
-        let link = super::process::executable_link(pid);
+        let folder = super::running::Running::open(pid)?.path();
         let code = |error: std::io::Error| match error.raw_os_error() {
             Some(libc::ENOENT | libc::ESRCH) => "gone",
             _ => code_of_io(&error),
         };
-        let open = |name| File::open(link.with_file_name(name)).map_err(code);
-        let read = |name| std::fs::read(link.with_file_name(name)).map_err(code);
+        let open = |name: &str| File::open(format!("{folder}/{name}")).map_err(code);
+        let read = |name: &str| std::fs::read(format!("{folder}/{name}")).map_err(code);
         let memory = Memory {
             content: open("mem")?,
             pagemap: open("pagemap")?,

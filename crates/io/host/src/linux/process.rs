@@ -1,10 +1,9 @@
-//! Reads process information from procfs.
+//! What procfs says about a process, by its id. [`Running`] does the reading.
 
 use std::collections::HashMap;
 use std::ffi::OsStr;
 use std::fs::File;
-use std::io::Read;
-use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -13,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::confined::{RegularFile, code, code_of_io};
 use super::hashing::{Hashed, hash};
+use super::running::{GONE, Running};
 use crate::error::{ActionError, Refusal};
 use crate::exact_path::ExactPath;
 use crate::patterns::Patterns;
@@ -193,21 +193,13 @@ pub fn is_stopped(pid: i32) -> bool {
 
 /// The user that a process acts as (its effective id).
 pub fn uid(pid: i32) -> Option<u32> {
-    let status = std::fs::read(format!("/proc/{pid}/status")).ok()?;
-    let status = String::from_utf8_lossy(&status);
-    let ids = status.lines().find_map(|line| line.strip_prefix("Uid:"))?;
-    ids.split_whitespace().nth(1)?.parse().ok()
+    Some(Running::open(pid).ok()?.status().ok()?.euid)
 }
 
 /// The arguments of a process, cut at the limits. Empty for a zombie or a kernel thread.
 pub fn arguments(pid: i32) -> Vec<String> {
-    let mut bytes = Vec::new();
-    let read = File::open(format!("/proc/{pid}/cmdline"))
-        .and_then(|file| file.take(CMDLINE_BYTES_MAX as u64).read_to_end(&mut bytes));
-    if read.is_err() {
-        return Vec::new();
-    }
-    split_arguments(&bytes)
+    let command = Running::open(pid).and_then(|running| running.read("cmdline", CMDLINE_BYTES_MAX));
+    split_arguments(&command.unwrap_or_default())
 }
 
 /// The arguments in a command line, cut at the limit.
@@ -223,29 +215,9 @@ pub fn split_arguments(command: &[u8]) -> Vec<String> {
         .collect()
 }
 
-/// The procfs link to the executable. Uses another thread's link if the main thread has exited.
-pub(super) fn executable_link(pid: i32) -> PathBuf {
-    let own = PathBuf::from(format!("/proc/{pid}/exe"));
-    let is_gone = |link: &PathBuf| {
-        std::fs::read_link(link).is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound)
-    };
-    if !is_gone(&own) {
-        return own;
-    }
-    let threads = std::fs::read_dir(format!("/proc/{pid}/task"));
-    let links = threads
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|thread| thread.path().join("exe"));
-    links.into_iter().find(|link| !is_gone(link)).unwrap_or(own)
-}
-
 /// Returns the executable of a process, or `None` for a kernel thread, a zombie, or denied access.
 pub fn executable(pid: i32) -> Option<Executable> {
-    let link = executable_link(pid);
-    let target = std::fs::read_link(&link).ok()?;
-    Some(Executable::new(target.into_os_string().into_vec(), || link))
+    Running::open(pid).ok()?.executable().ok()
 }
 
 /// The program of a process whose memory may be read.
@@ -273,16 +245,12 @@ pub fn readable_program(process: &Process) -> Result<Vec<u8>, Refusal> {
 /// # Errors
 /// A code, as for files; `not_responding` when they lie on a share that does not answer.
 pub fn command_line(pid: i32) -> Result<Vec<u8>, Refusal> {
-    let read = FILES.run_within(ANSWER_WITHIN, move || {
-        std::fs::read(format!("/proc/{pid}/cmdline"))
-    });
-    read.ok_or("not_responding")?.map_err(|error| code_of_io(&error))
+    Running::open(pid)?.read_from_memory("cmdline", usize::MAX)
 }
 
 /// Whether the agent is denied access to the process's executable link.
 pub fn is_hidden(pid: i32) -> bool {
-    std::fs::read_link(executable_link(pid))
-        .is_err_and(|error| error.kind() == std::io::ErrorKind::PermissionDenied)
+    Running::open(pid).and_then(|running| running.link("exe")) == Err("denied")
 }
 
 /// Hashes the file that a process was started from, even if it has since been deleted or replaced.
@@ -313,7 +281,13 @@ pub fn hash_opened(opened: &RegularFile, cancel: &CancellationToken) -> Result<H
 /// A code, as for files.
 pub fn open_executable(pid: i32) -> Result<RegularFile, Refusal> {
     let flags = rustix::fs::OFlags::RDONLY | rustix::fs::OFlags::NONBLOCK | rustix::fs::OFlags::CLOEXEC;
-    let opened = rustix::fs::open(executable_link(pid), flags, rustix::fs::Mode::empty()).map_err(code)?;
+    let running = Running::open(pid).map_err(|code| if code == GONE { "not_found" } else { code })?;
+    let opened = rustix::fs::open(
+        format!("{}/exe", running.path()),
+        flags,
+        rustix::fs::Mode::empty(),
+    )
+    .map_err(code)?;
     let stat = fstat(&opened).map_err(code)?;
     if FileType::from_raw_mode(stat.st_mode) != FileType::RegularFile {
         return Err("not_regular");

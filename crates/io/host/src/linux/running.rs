@@ -246,7 +246,7 @@ impl Running {
         outcome
     }
 
-    fn read(&self, name: &str, bytes_max: usize) -> Result<Vec<u8>, Refusal> {
+    pub(super) fn read(&self, name: &str, bytes_max: usize) -> Result<Vec<u8>, Refusal> {
         read(&self.folder, name, bytes_max)
     }
 }
@@ -260,11 +260,11 @@ fn read(folder: &OwnedFd, name: &str, bytes_max: usize) -> Result<Vec<u8>, Refus
     // A mount over the folder can have a FIFO of this name.
     let flags = READ | OFlags::NONBLOCK | OFlags::NOFOLLOW;
     let file = openat(folder, name, flags, Mode::empty()).map_err(code_of_process)?;
-    let (mut bytes, mut page) = (Vec::new(), [0; PAGE_BYTES]);
+    let (mut bytes, mut page) = (Vec::new(), [MaybeUninit::<u8>::uninit(); PAGE_BYTES]);
     loop {
-        let count = rustix::io::read(&file, &mut page[..]).map_err(code_of_process)?;
-        bytes.extend_from_slice(&page[..count]);
-        if count < PAGE_BYTES || bytes.len() >= bytes_max {
+        let (filled, _) = rustix::io::read(&file, &mut page[..]).map_err(code_of_process)?;
+        bytes.extend_from_slice(filled);
+        if filled.len() < PAGE_BYTES || bytes.len() >= bytes_max {
             bytes.truncate(bytes_max);
             return Ok(bytes);
         }
