@@ -122,7 +122,7 @@ cases:
     expect: {run: succeeded, steps: {block: succeeded, page: failed, end_sessions: succeeded}, outputs: {action: escalate}}
 
   settings choose the hosts and the pager:
-    config: {gateways: [BASTION, site=nowhere], ssh_servers: Role=SSH-server, pager: on-call, intel_providers: [misp]}
+    config: {gateways: [BASTION, site=nowhere], ssh_servers: role=SSH-server, pager: on-call, intel_providers: [misp]}
     fakes: *entered
     people: *agree
     expect:

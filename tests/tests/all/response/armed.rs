@@ -56,7 +56,7 @@ fn armed_story_names_what_it_lacks_until_settings_give_it() {
             first.appoint(person, "approver");
             first.ok(&format!("role grant {person} identity-admin"));
         }
-        for gateways in ["Tier=Edge", r#"["EDGE-1"]"#] {
+        for gateways in ["tier=Edge", r#"["EDGE-1"]"#] {
             first.ok(&format!("constant set gateways {gateways}"));
             assert_eq!(first.json("status")["unready_playbooks"], json!([]));
         }
