@@ -46,7 +46,14 @@ async fn short_ids_find_only_what_is_within_the_scope() {
             "{kind} {text}"
         );
     }
-    assert_eq!(find(&mut admin, "token", "t-").await.unwrap().len(), 2);
+    // A host outside the scope does not change what its name is short for.
+    let before = find(&mut scoped, "host", "berl").await.unwrap();
+    cluster.enroll(0, "berl").await;
+    assert_eq!(find(&mut scoped, "host", "berl").await.unwrap(), before);
+    assert_eq!(before, ["berlin"]);
+    assert!(find(&mut admin, "host", "berl").await.unwrap().is_empty());
+
+    assert_eq!(find(&mut admin, "token", "t-").await.unwrap().len(), 3);
     let refusal = find(&mut scoped, "token", "t-").await.unwrap_err();
     assert_eq!(refusal.code(), tonic::Code::PermissionDenied);
 

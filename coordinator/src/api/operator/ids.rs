@@ -27,11 +27,21 @@ impl Operators {
         asked: v1::FindIdsRequest,
     ) -> Result<v1::FindIdsReply, ApiError> {
         if asked.kind == "host" && !asked.to_complete {
-            // A name keeps its meaning, also outside the scope. Otherwise `db` could come to mean `db-2`.
-            match self.agent_named(&asked.text, LookupPurpose::Looking).await {
-                Ok(_) | Err(ApiError::Host(NoHost::Several { .. })) => return Ok(v1::FindIdsReply::default()),
-                Err(ApiError::Host(_)) => {}
+            // A name keeps its meaning. Hosts outside the scope must not change the answer, or it would reveal them.
+            let named = match self.agent_named(&asked.text, LookupPurpose::Looking).await {
+                Ok(id) => vec![id],
+                Err(ApiError::Host(NoHost::Several { hosts, .. })) => {
+                    hosts.iter().filter_map(|id| id.parse().ok()).collect()
+                }
+                Err(ApiError::Host(_)) => Vec::new(),
                 Err(error) => return Err(error),
+            };
+            let is_seen = |state: &State| {
+                let view = state.view_of(&operator);
+                named.iter().any(|id| view.has_host(id))
+            };
+            if self.control.query(is_seen).await? {
+                return Ok(v1::FindIdsReply::default());
             }
         }
         let text = asked.text.to_ascii_lowercase();
