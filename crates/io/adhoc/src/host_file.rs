@@ -26,13 +26,25 @@ const HEADERS: &[&str] = &[
 /// The hosts that a text names, each once. `column` chooses the column of a table.
 ///
 /// # Errors
-/// The text names no host, is JSON of another form, or is a table without such a column.
+/// The text names no host, has another format, or is a table without such a column.
 pub fn names(text: &str, column: Option<&str>) -> Result<Vec<String>> {
+    if text.contains('\0') {
+        return Err(invalid("it is not text", "save it as CSV"));
+    }
+    // Chat programs and web pages leave these in copied text.
+    let text = text.replace(['\u{200b}', '\u{200e}', '\u{200f}', '\u{2060}', '\u{feff}'], "");
     let lines: Vec<&str> = text
         .split(['\n', '\r'])
         .filter(|line| !is_comment(line))
         .collect();
     let mut names = match lines.first().map(|first| first.trim_start()) {
+        Some(first) if first.starts_with('[') && first[1..].starts_with(char::is_alphabetic) => {
+            let hint = "for an inventory of Ansible, give the output of `ansible GROUP --list-hosts`";
+            return Err(invalid(
+                format!("it begins with the section `{}`", values::shorten(first, 60)),
+                hint,
+            ));
+        }
         Some(first) if first.starts_with(['[', '{']) => from_json(&lines.join("\n"), column)?,
         _ => from_lines(&lines, column)?,
     };
@@ -59,9 +71,20 @@ fn from_json(text: &str, column: Option<&str>) -> Result<Vec<String>> {
     for value in serde_json::Deserializer::from_str(text).into_iter::<Value>() {
         let items = match value.map_err(|error| invalid(format!("its JSON is not valid: {error}"), hint))? {
             Value::Array(items) => items,
+            // The result of a command such as `ps`. Each group lists its hosts.
+            Value::Object(result) if result.contains_key("run_id") && result.contains_key("rows") => {
+                let lists = ["rows", "groups"]
+                    .iter()
+                    .filter_map(|key| result.get(*key)?.as_array());
+                lists.flatten().cloned().collect()
+            }
             item => vec![item],
         };
-        for item in items {
+        let hosts_of = |item: Value| match item["agents"].as_array() {
+            Some(agents) if column.is_none() => agents.clone(),
+            _ => vec![item],
+        };
+        for item in items.into_iter().flat_map(hosts_of) {
             let name = match &item {
                 Value::Object(fields) => find_column(&Vec::from_iter(fields.keys().cloned()), column)
                     .and_then(|at| fields.values().nth(at)?.as_str()),
@@ -89,7 +112,9 @@ fn from_lines(lines: &[&str], column: Option<&str>) -> Result<Vec<String>> {
                     invalid(what, "fill in the cell, or remove the row")
                 })
             };
-            rows.iter().map(name).collect()
+            let cells = rows.iter().map(name).collect::<Result<Vec<String>>>()?;
+            let names = cells.iter().flat_map(|cell| cell.split(',')).map(str::trim);
+            Ok(names.filter(|name| !name.is_empty()).map(str::to_owned).collect())
         }
         (None, Some(column)) => Err(invalid(
             format!("it has no column `{column}`"),
@@ -110,6 +135,8 @@ fn find_column(header: &[String], wanted: Option<&str>) -> Option<usize> {
     let find = |wanted: &str| header.iter().position(|name| plain(name) == plain(wanted));
     match wanted {
         Some(wanted) => find(wanted),
+        // In a table of `--group-by`, `hosts` is a count.
+        None if find("hosts") == Some(0) && find("rows") == Some(1) => find("on"),
         None => HEADERS.iter().find_map(|known| find(known)),
     }
 }
@@ -146,6 +173,11 @@ mod tests {
             "id,owner,hostname\n1,\"Ops, night\",web-1\n2,,web-2\n",
             "ID     STATE   LABELS\nweb-1  online  a=b,c=d\nweb-2  offline\n",
             "| host | why |\n|---|---|\n| web-1 | beacon |\n| web-2 | |\n",
+            "web-1\u{a0}\n\u{200b}web-2\n",
+            "  hosts (2):\n    web-1\n    web-2\n",
+            "hosts,rows,exe,on\n1,1,/a,web-1\n2,5,/b,\"web-1, web-2\"\n",
+            r#"{"run_id": "1", "rows": [{"agent": "web-1"}, {"agent": "web-2"}], "groups": []}"#,
+            r#"{"run_id": "1", "rows": [], "groups": [{"rows": 5, "agents": ["web-1", "web-2"]}]}"#,
         ] {
             assert_eq!(names(text, None).expect(text), ["web-1", "web-2"], "{text}");
         }
@@ -158,6 +190,8 @@ mod tests {
             ("# nothing\n", None),
             ("host\n", None),
             ("[]", None),
+            ("[web]\nweb-1\n", None),
+            ("PK\u{3}\u{4}\u{14}\0", None),
             ("[\"web-1\",", None),
             ("[\"web-1\", 7]", None),
             ("owner,host\nann,web-1\nbob,\n", None),
