@@ -4,12 +4,25 @@ use catalogue::RunsOn;
 use client::view::Approval;
 use proto::v1::ListAuditReply;
 
+use crate::{error::CliError, exit_codes};
+
 /// Released programs know two places, and expect each action in its released one.
 pub fn released_place(action: &catalogue::Action) -> RunsOn {
     match (action.runs_on, action.name) {
         (RunsOn::Either, "backup.restore" | "identity.revoke_sessions") => RunsOn::Coordinator,
         (RunsOn::Either, _) => RunsOn::Agent,
         (place, _) => place,
+    }
+}
+
+/// Released programs expect "not found" from `hunt` for a host outside the scope.
+pub fn hunt_refusal(error: CliError) -> CliError {
+    match error.server_code.as_deref() {
+        Some("out_of_scope") => {
+            CliError::new(exit_codes::NOT_FOUND, format!("cannot search: {}", error.what))
+                .with_hint("`cordon agent list` shows the hosts in your scope and their labels")
+        }
+        _ => error,
     }
 }
 

@@ -66,6 +66,11 @@ impl CliError {
 
     /// The text of a local file, in UTF-8 or UTF-16.
     pub fn read(verb: &str, path: &Path) -> Result<String> {
+        CliError::decode(verb, path, &CliError::read_bytes(verb, path)?)
+    }
+
+    /// The bytes of a local text file.
+    pub fn read_bytes(verb: &str, path: &Path) -> Result<Vec<u8>> {
         let mut bytes = Vec::new();
         fs::File::open(path)
             .and_then(|file| file.take(TEXT_BYTES_MAX + 1).read_to_end(&mut bytes))
@@ -77,7 +82,7 @@ impl CliError {
             );
             return Err(CliError::invalid(what).with_hint("check that this is the right file"));
         }
-        CliError::decode(verb, path, &bytes)
+        Ok(bytes)
     }
 
     /// The text of a file's bytes, without a byte-order mark.
@@ -133,16 +138,19 @@ impl From<ContextError> for CliError {
         let invalid = CliError::invalid(error.to_string());
         match error {
             ContextError::NoHome | ContextError::Read { .. } => invalid.with_hint(
-                "name one with --config or $CORDON_CONFIG; `cordon init` makes one in operators/NAME/config.toml, \
-                 and other people begin with `cordon auth request`",
+                "name one with --config or $CORDON_CONFIG; `cordon up` makes one, `cordon init` makes one in \
+                 operators/NAME/config.toml, and other people begin with `cordon auth request`",
             ),
             ContextError::Invalid { .. } => invalid.with_hint("docs/reference/cli.md lists the keys"),
             ContextError::NoCurrent { known, .. } => {
                 invalid.with_hint(format!("choose one with --context: {}", known.join(", ")))
             }
-            ContextError::Unknown { known, .. } => invalid.with_hint(format!("available contexts: {}", known.join(", "))),
-            ContextError::Identity(_) => invalid
-                .with_hint("`cordon auth request` begins a new identity, and `cordon auth install` completes it"),
+            ContextError::Unknown { known, .. } => {
+                invalid.with_hint(format!("available contexts: {}", known.join(", ")))
+            }
+            ContextError::Identity(_) => invalid.with_hint(
+                "`cordon auth request` begins a new identity, and `cordon auth install` completes it",
+            ),
             ContextError::Expired(_) => CliError::new(exit_codes::DENIED, invalid.what)
                 .with_hint("get a new one with `cordon auth request`, `cordon auth login` or `cordon up`"),
             ContextError::Tls(_) => CliError::new(exit_codes::INTERNAL, invalid.what),

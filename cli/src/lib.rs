@@ -25,7 +25,7 @@ mod flags;
 mod help;
 mod output;
 
-use std::process::ExitCode;
+use std::{ffi::OsString, process::ExitCode};
 
 use clap::{CommandFactory, FromArgMatches};
 
@@ -33,30 +33,33 @@ use crate::args::Cli;
 
 /// Runs the command line of this process and returns the exit code.
 pub fn main() -> ExitCode {
-    if let Some(code) = hidden().or_else(commands::complete_if_asked) {
-        return code;
-    }
-    let given = help::grouped(command()).try_get_matches();
+    hidden()
+        .or_else(commands::complete_if_asked)
+        .unwrap_or_else(|| run(&Vec::from_iter(std::env::args_os())).into())
+}
+
+/// Runs a command line, whose first word is the program's name, and returns the exit code.
+pub fn run(words: &[OsString]) -> u8 {
+    let given = help::grouped(command()).try_get_matches_from(words);
     let cli = match given.and_then(|given| Cli::from_arg_matches(&given)) {
         Ok(cli) => cli,
         Err(problem) => {
             // clap prints help to standard output and errors to standard error. If that fails, the exit code remains.
             let _ = problem.print();
-            return ExitCode::from(if problem.use_stderr() {
-                exit_codes::USAGE
-            } else {
-                exit_codes::OK
-            });
+            return match problem.use_stderr() {
+                true => exit_codes::USAGE,
+                false => exit_codes::OK,
+            };
         }
     };
     match commands::run(cli) {
-        Ok(code) => ExitCode::from(code),
+        Ok(code) => code,
         Err(mut error) => {
-            if let Ok(given) = command().try_get_matches() {
+            if let Ok(given) = command().try_get_matches_from(words) {
                 flags::name_in(&mut error, &command(), &given);
             }
             output::print_stderr(&error);
-            ExitCode::from(error.exit_code)
+            error.exit_code
         }
     }
 }

@@ -23,9 +23,9 @@ pub enum Agent {
     /// Show an agent with its isolation, labels and facts.
     #[command(after_help = example("cordon agent show web-1"))]
     Show {
-        /// The agent's id, host name or address.
+        /// The agents' ids, host names or addresses.
         #[arg(required_unless_present_any = HOST_FLAGS, value_name = "HOST")]
-        id: Option<String>,
+        hosts: Vec<String>,
         #[command(flatten)]
         chosen: HostFlags,
     },
@@ -39,7 +39,7 @@ pub enum Agent {
     /// Removing `criticality=critical` waits for the approvers, with exit code 6.
     #[command(after_help = example("cordon agent label web-1 criticality=critical role-"))]
     Label {
-        /// The agent's id or host name.
+        /// The agent's id or host name, or several with commas between them.
         #[arg(required_unless_present_any = HOST_FLAGS, value_name = "HOST")]
         id: Option<String>,
         #[arg(required_unless_present_any = HOST_FLAGS, value_name = "KEY=VALUE|KEY-")]
@@ -115,9 +115,9 @@ pub enum Agent {
     /// Revoke an agent's identity permanently and disconnect the agent.
     #[command(after_help = example(r#"cordon agent revoke web-1 --reason "disk was sold""#))]
     Revoke {
-        /// The agent's id or host name.
+        /// The agents' ids or host names.
         #[arg(required_unless_present_any = HOST_FLAGS, value_name = "HOST")]
-        id: Option<String>,
+        hosts: Vec<String>,
         #[command(flatten)]
         chosen: HostFlags,
         /// Why, for the audit.

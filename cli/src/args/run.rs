@@ -180,6 +180,9 @@ pub enum RunCommand {
         /// Do not ask for confirmation.
         #[arg(long)]
         confirm: bool,
+        /// Follow the rollback until it ends. The exit code is 1 unless everything was undone.
+        #[arg(long)]
+        watch: bool,
     },
     /// Pause a run. No new tasks start; tasks that are running on hosts continue.
     ///

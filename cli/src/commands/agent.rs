@@ -26,7 +26,7 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
             isolated,
             chosen,
         } => list(out, client, online, isolated, &chosen).await?,
-        Agent::Show { id, chosen } => agent_each::show(out, client, &chosen.with(id)).await?,
+        Agent::Show { hosts, chosen } => agent_each::show(out, client, &chosen.with(hosts)).await?,
         Agent::Label { id, labels, chosen } => agent_each::label(out, client, id, labels, &chosen).await?,
         Agent::Isolate {
             hosts,
@@ -62,16 +62,16 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
             let chosen = chosen.with(ids);
             let ids = match chosen.host.is_empty() {
                 true => unconfirmed(client, &chosen, confirm).await?,
-                false => hosts::choose_for_good(client, &chosen).await?,
+                false => hosts::choose_to_change(client, &chosen).await?,
             };
             confirm_all(out, client, ids).await?;
         }
         Agent::Revoke {
-            id,
+            hosts,
             chosen,
             reason,
             confirm,
-        } => agent_each::revoke(out, client, &chosen.with(id), &reason, confirm).await?,
+        } => agent_each::revoke(out, client, &chosen.with(hosts), &reason, confirm).await?,
         Agent::Split { id, machine, new_id } => {
             let request = SplitAgentRequest {
                 id,

@@ -45,7 +45,7 @@ pub(super) async fn label(
     if changes.is_empty() {
         return Err(hosts::usage("no label was given").with_hint("write KEY=VALUE or KEY-"));
     }
-    let names = hosts::choose(client, &chosen).await?;
+    let names = hosts::choose_to_change(client, &chosen).await?;
     each(out, client, &chosen, &names, async |client, name| {
         let reply = agent::label(client, name.to_owned(), &changes).await?;
         warn(&reply.warnings);
@@ -62,7 +62,7 @@ pub(super) async fn revoke(
     reason: &str,
     is_confirmed: bool,
 ) -> Result<()> {
-    let names = hosts::choose_for_good(client, chosen).await?;
+    let names = hosts::choose_to_change(client, chosen).await?;
     if !is_confirmed && !hosts::is_one_name(chosen) {
         let what = format!("This revokes for good: {}", named(&names));
         let question = format!("{what}\nType the number of hosts ({}) to go on: ", names.len());

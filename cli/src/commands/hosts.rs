@@ -7,7 +7,7 @@ use client::{Client, view};
 use playbook::manifest::{Manifest, Type};
 use serde_json::{Map, Value};
 
-use super::{ids, lists, warn};
+use super::{confirm::can_ask, ids, lists, warn};
 use crate::{
     args::HostFlags,
     error::{CliError, Result},
@@ -24,8 +24,8 @@ const EMPTY_TARGET_SET: &str = "E0512";
 #[derive(Clone, Debug, Default)]
 pub(super) struct Choice {
     pub(super) selection: Selection,
-    /// The command cannot be taken back, so a short name must be confirmed.
-    pub(super) is_for_good: bool,
+    /// A person must confirm what a short name means.
+    pub(super) confirms_short_names: bool,
     /// The names that may be short. An old name in a file must not come to mean another host.
     typed: BTreeSet<String>,
 }
@@ -66,8 +66,8 @@ impl Choice {
         let typed = std::mem::take(&mut self.typed);
         let names = &mut self.selection.names;
         for name in names.iter_mut().filter(|name| typed.contains(*name)) {
-            match self.is_for_good {
-                true => ids::host_for_good(client, name).await?,
+            match self.confirms_short_names {
+                true => ids::host_to_change(client, name).await?,
                 false => ids::host(client, name).await?,
             }
         }
@@ -85,15 +85,10 @@ impl Choice {
     }
 }
 
-/// The chosen hosts, of which there is at least one.
-pub(super) async fn choose(client: &mut Client, flags: &HostFlags) -> Result<Vec<String>> {
-    require(flags)?.resolve(client).await
-}
-
-/// As [`choose`], for a change that cannot be taken back.
-pub(super) async fn choose_for_good(client: &mut Client, flags: &HostFlags) -> Result<Vec<String>> {
+/// The hosts that a command changes, of which there is at least one.
+pub(super) async fn choose_to_change(client: &mut Client, flags: &HostFlags) -> Result<Vec<String>> {
     let mut choice = require(flags)?;
-    choice.is_for_good = true;
+    choice.confirms_short_names = true;
     choice.resolve(client).await
 }
 
@@ -144,10 +139,11 @@ pub(super) fn is_one_name(flags: &HostFlags) -> bool {
     matches!(&flags.host[..], [name] if !name.contains([',', '@'])) && flags.select.is_empty()
 }
 
-/// Gives the chosen hosts to a playbook's input of hosts.
+/// Gives the chosen hosts to a playbook's input of hosts. `is_confirmed`: nobody will be asked about the plan.
 pub(super) async fn set_input(
     client: &mut Client,
     flags: &HostFlags,
+    is_confirmed: bool,
     manifest: &Manifest,
     inputs: &mut Map<String, Value>,
 ) -> Result<()> {
@@ -175,7 +171,13 @@ pub(super) async fn set_input(
             "input `{name}` is given, and flags choose hosts too"
         )));
     }
-    let value = match (&input.kind, choose(client, flags).await?) {
+    let mut choice = Choice::read(flags)?;
+    choice.confirms_short_names = is_confirmed;
+    if is_confirmed && !can_ask() {
+        // The plan refuses a short name like any unknown one.
+        choice.typed.clear();
+    }
+    let value = match (&input.kind, choice.resolve(client).await?) {
         (Type::Host, hosts) => only(hosts, &format!("input `{name}`"))?.into(),
         (_, hosts) => hosts.into(),
     };
@@ -210,14 +212,12 @@ pub(super) fn explain_targets(error: CliError) -> CliError {
 /// Reads `FILE` or `FILE#COLUMN`. `-` is standard input.
 fn read(file: &str) -> Result<Vec<String>> {
     let (path, columns) = super::inputs::file_and_column(file);
-    let text = match path {
-        "-" => CliError::decode(
-            "read the hosts in",
-            Path::new(path),
-            &lists::content(Path::new(path))?,
-        )?,
-        _ => CliError::read("read the hosts in", Path::new(path))?,
+    let bytes = match path {
+        "-" => lists::content(Path::new(path))?,
+        _ => CliError::read_bytes("read the hosts in", Path::new(path))?,
     };
+    // Excel saves CSV in a code page. That can garble other columns, but a garbled name fits no host.
+    let text = values::text::decode_lossy(&bytes);
     let names =
         adhoc::host_file::names(&text, columns.first().map(String::as_str)).map_err(|error| CliError {
             what: format!("cannot use {path}: {error}"),

@@ -18,6 +18,7 @@ use super::{
 };
 use crate::{
     args::{Global, Hunt},
+    compat,
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, plural, print_stderr},
@@ -128,7 +129,7 @@ fn content(path: &Path) -> Result<Vec<u8>> {
 async fn start(client: &mut Client, args: &Hunt, choice: Option<Choice>, list: List) -> Result<String> {
     let mut job = Job::library(PLAYBOOK)?;
     if let Some(choice) = choice {
-        job.set_hosts(choice.resolve(client).await?);
+        job.set_hosts(choice.resolve(client).await.map_err(compat::hunt_refusal)?);
     }
     if let Some(ms) = args.until {
         job.wait_for_hosts(ms);
@@ -154,7 +155,8 @@ async fn start(client: &mut Client, args: &Hunt, choice: Option<Choice>, list: L
     request.incident_id = super::incident::for_run(client, &args.incident).await?;
     let plan = plan::fetch(client, &request)
         .await
-        .map_err(hosts::explain_targets)?;
+        .map_err(hosts::explain_targets)
+        .map_err(compat::hunt_refusal)?;
     warn(&plan.warnings);
     let id = runs::submit(client, request, plan.plan_sha256).await?.run_id;
     print_stderr(clean(&format!(

@@ -47,7 +47,7 @@ client::view! {
 }
 
 pub async fn plan(out: Output, client: &mut Client, args: &PlanArgs) -> Result<u8> {
-    let request = prepare(client, args).await?;
+    let request = prepare(client, args, false).await?;
     let plan = fetch(client, &request).await?;
     if out.format == Format::Table {
         super::lists::show(&request.notes);
@@ -57,15 +57,23 @@ pub async fn plan(out: Output, client: &mut Client, args: &PlanArgs) -> Result<u
     Ok(exit_codes::OK)
 }
 
-/// Reads the playbook and its inputs, and stores the evidence that the inputs name.
+/// Reads the playbook and its inputs, and stores the evidence that the inputs name. `is_confirmed`: the run will start
+/// without a question.
 ///
 /// # Errors
 /// All problems of the playbook; invalid inputs.
-pub async fn prepare(client: &mut Client, args: &PlanArgs) -> Result<Request> {
+pub async fn prepare(client: &mut Client, args: &PlanArgs, is_confirmed: bool) -> Result<Request> {
     let yaml = super::published::text(client, &args.playbook).await?;
     let checked = check(&args.playbook, &yaml)?;
     let mut inputs = Inputs::read(args, &checked.manifest)?;
-    super::hosts::set_input(client, &args.chosen, &checked.manifest, &mut inputs.values).await?;
+    super::hosts::set_input(
+        client,
+        &args.chosen,
+        is_confirmed,
+        &checked.manifest,
+        &mut inputs.values,
+    )
+    .await?;
     Request::new(client, yaml, checked, inputs).await
 }
 
@@ -78,7 +86,7 @@ pub async fn read_only(client: &mut Client, args: &PlanArgs) -> Result<(String, 
     let yaml = super::published::text(client, &args.playbook).await?;
     let manifest = check(&args.playbook, &yaml)?.manifest;
     let mut inputs = Inputs::read(args, &manifest)?;
-    super::hosts::set_input(client, &args.chosen, &manifest, &mut inputs.values).await?;
+    super::hosts::set_input(client, &args.chosen, false, &manifest, &mut inputs.values).await?;
     let inputs_json = inputs.to_json(&yaml)?;
     Ok((yaml, inputs_json, inputs.into_submissions(&manifest)?))
 }

@@ -3,11 +3,14 @@
 use client::{Api, Client, request_id, view};
 use proto::v1::{CancelRunRequest, PlanRollbackReply, PlanRollbackRequest, RollbackRunRequest};
 
-use super::confirm::{ask, can_ask};
+use super::{
+    confirm::{ask, can_ask},
+    run_commands::status_text,
+};
 use crate::{
     error::{CliError, Result},
     exit_codes,
-    output::{Format, Output, clean, plural},
+    output::{Format, Output, plural},
 };
 
 /// A table shows no more of a task's parameters, which may hold a list of thousands.
@@ -20,6 +23,7 @@ pub async fn rollback(
     id: String,
     reason: String,
     confirm: bool,
+    watch: bool,
 ) -> Result<u8> {
     let plan = plan(client, &id).await?;
     // An empty plan needs no confirmation: the cluster refuses it with the reason.
@@ -34,7 +38,10 @@ pub async fn rollback(
         request_id: request_id(),
     };
     let status = client.call(Api::rollback_run, &request).await?.status;
-    done(out, &id, &status, &plan)
+    match watch {
+        true => super::watch::watch(out, client, &id).await,
+        false => done(out, &id, &status, &plan),
+    }
 }
 
 /// Cancels a run and undoes its work up to the moment it stops. The cluster refuses if that involves steps that were
@@ -97,8 +104,7 @@ fn agree(out: Output, id: &str, plan: &PlanRollbackReply, confirm: bool) -> Resu
 }
 
 fn done(out: Output, id: &str, status: &str, plan: &PlanRollbackReply) -> Result<u8> {
-    let text = format!("Run {} is {}.\n", clean(id), clean(status));
-    out.one(&text, &view::Rollback::new(plan, id, status))?;
+    out.one(&status_text(id, status), &view::Rollback::new(plan, id, status))?;
     Ok(exit_codes::OK)
 }
 

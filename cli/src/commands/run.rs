@@ -50,7 +50,7 @@ pub async fn run(out: Output, client: &mut Client, command: Run) -> Result<u8> {
 /// # Errors
 /// Why it cannot run, or was not confirmed.
 pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> {
-    let mut request = plan::prepare(client, &args.asked).await?;
+    let mut request = plan::prepare(client, &args.asked, args.confirm).await?;
     request.break_glass.clone_from(&args.break_glass);
     request.incident_id = super::incident::for_run(client, &args.incident).await?;
     super::lists::show(&request.notes);

@@ -18,9 +18,12 @@ client::view! {
 pub async fn send_command(out: Output, client: &mut Client, command: RunCommand) -> Result<u8> {
     let request_id = request_id();
     let (id, status) = match command {
-        RunCommand::Rollback { id, reason, confirm } => {
-            return rollback::rollback(out, client, id, reason, confirm).await;
-        }
+        RunCommand::Rollback {
+            id,
+            reason,
+            confirm,
+            watch,
+        } => return rollback::rollback(out, client, id, reason, confirm, watch).await,
         RunCommand::Cancel {
             id,
             reason,
@@ -68,11 +71,19 @@ pub async fn send_command(out: Output, client: &mut Client, command: RunCommand)
             reason,
         } => return settle(out, client, id, task, outcome, reason).await,
     };
-    out.one(
-        &format!("Run {} is {}.\n", clean(&id), clean(&status)),
-        &NewStatus::new(id, status),
-    )?;
+    out.one(&status_text(&id, &status), &NewStatus::new(id, status))?;
     Ok(exit_codes::OK)
+}
+
+/// The answer to an accepted command. The work that it has started can still fail.
+pub(super) fn status_text(id: &str, status: &str) -> String {
+    let (id, status) = (clean(id), clean(status));
+    match ["running", "cancelling", "rolling_back"].contains(&&*status) {
+        true => {
+            format!("Run {id} is {status}.\nIt is NOT DONE YET. To see how it ends: cordon run watch {id}\n")
+        }
+        false => format!("Run {id} is {status}.\n"),
+    }
 }
 
 /// Settles a task. The output names the task's subject as well as its number, so that a mistake is obvious.

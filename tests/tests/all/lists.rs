@@ -157,12 +157,22 @@ fn short_ids_filters_and_completion_find_their_objects() {
     }
     computer.refused(&format!("run show {}", &runs[0][..2]), 7, &runs[1]);
     computer.refused("run show ffffffffff", 3, "no run that you may see begins");
-    computer.refused("agent show web", 7, HOSTS[1]);
+    computer.refused("agent show web", 3, HOSTS[1]);
     computer.refused("agent show web-1", 3, "there is no agent");
-    computer.refused("agent revoke web-20 --reason test", 3, "give the whole id");
+    for line in [
+        "agent revoke web-20 --reason test",
+        "agent label web-20 a=b",
+        "isolate web-20 --confirm",
+        "block 192.0.2.1 last --confirm",
+    ] {
+        computer.refused(line, 3, "give the whole id");
+    }
+    computer.refused("agent isolate web-20 --reason only-a-test --confirm", 7, "web-20");
+    computer.ok("isolate web-20 --dry-run");
     computer.refused("incident show last", 3, "there is no incident");
     computer.refused("approval show last", 3, "there is no approval");
-    assert_eq!(json(&computer, "agent label web-20 a=b")["id"], HOSTS[1]);
+    assert_eq!(json(&computer, "agent show web-20")["id"], HOSTS[1]);
+    assert_eq!(ids("agent show web-10 web-20"), HOSTS);
     assert_eq!(json(&computer, "run retry last")["id"], runs[0]);
     let token = &ids("enroll-token list")[0];
     assert_eq!(

@@ -166,7 +166,9 @@ fn installer_is_a_private_script_with_a_labelled_token() {
     std::fs::write(file("agent.deb"), "<html>not found</html>").unwrap();
     computer.refused("agent installer --include agent.deb", 7, "not a deb package");
     std::fs::write(file("agent.deb"), "!<arch>\ndebian-binary and the rest").unwrap();
-    computer.ok("agent installer --include agent.deb --label site=berlin");
+    let written = computer.run("agent installer --include agent.deb --label site=berlin");
+    let warns = String::from_utf8_lossy(&written.stderr).contains("on the loopback");
+    assert!(written.status.success() && warns, "{written:?}");
 
     assert!(computer.ok("enroll-token list").contains("site=berlin"));
     let script = file("cordon-install.sh");

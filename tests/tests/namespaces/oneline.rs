@@ -134,7 +134,7 @@ fn oneline_examples_of_the_guide_run() {
             "Done: succeeded on 1 of 1 host",
             "To undo it",
             "203.0.113.9",
-            "net.unblock",
+            "rolled back",
             "1 row from 2 of 2 hosts",
             "Done: succeeded on 1 of 1 host",
             "web-1, web-2",
@@ -456,6 +456,14 @@ fn oneline_flags_choose_hosts_in_old_commands() {
         );
         desk.check("agent show --select sit!=berlin", 0, "leaves out no host");
         desk.check("hunt iocs.txt --host @empty.txt", 7, "names no host");
+        fs::write(desk.folder().join("excel.csv"), b"Host;Owner\r\nb;J\xfcrgen\r\n")?;
+        assert_eq!(column(&desk.json("agent show @excel.csv"), "id"), json!(["b"]));
+        desk.check(
+            "do file.find a -- roots=/ globs=@iocs.txt",
+            2,
+            "not read from a file",
+        );
+        desk.check("get a:/x --to -", 2, "cordon cat");
         desk.check(
             "agent isolate --select role=db --reason only-a-test --confirm",
             0,
@@ -466,8 +474,12 @@ fn oneline_flags_choose_hosts_in_old_commands() {
         let bob = desk.appoint("bob", "responder --scope role=db");
         bob.check("query mounts --all", 0, "from 1 of 1 host");
         desk.ok("policy test bob query mounts --all");
-        for line in ["hunt iocs.txt --host a", "ps c,a"] {
-            bob.check(line, 5, "");
+        for (line, code) in [
+            ("hunt iocs.txt --host a", 3),
+            ("hunt iocs.txt --host a --label role=web", 3),
+            ("ps c,a", 5),
+        ] {
+            bob.check(line, code, "not within the scope");
             desk.check(&format!("policy test bob {line}"), 5, "no: ");
         }
         desk.check("agent revoke --select role=web --reason sold", 6, "a, b");

@@ -112,8 +112,8 @@ pub async fn host(client: &mut Client, name: &mut String) -> Result<()> {
     Ok(())
 }
 
-/// For a change that cannot be taken back. A script that names a host which is gone must not hit another one.
-pub async fn host_for_good(client: &mut Client, name: &mut String) -> Result<()> {
+/// For a change of the host. A script that names a host which is gone must not hit another one.
+pub async fn host_to_change(client: &mut Client, name: &mut String) -> Result<()> {
     let typed = name.clone();
     host(client, name).await?;
     match (*name == typed, can_ask()) {
@@ -123,7 +123,7 @@ pub async fn host_for_good(client: &mut Client, name: &mut String) -> Result<()>
             exit_codes::NOT_FOUND,
             format!("there is no agent {typed:?}, and no terminal to confirm that it means {name}"),
         )
-        .with_hint("this cannot be taken back, so give the whole id")),
+        .with_hint("this changes the host, so give the whole id")),
     }
 }
 
@@ -218,7 +218,12 @@ fn ambiguous(kind: &str, text: &str, reply: &FindIdsReply) -> CliError {
         (rest, false) => what += &format!("\n  and {rest} more"),
         (rest, true) => what += &format!("\n  and over {rest} more"),
     }
-    CliError::invalid(what).with_hint("type more of it")
+    // Scripts tell by this code that no host has a name, whatever other names begin with it.
+    let code = match kind {
+        "host" => exit_codes::NOT_FOUND,
+        _ => exit_codes::INVALID,
+    };
+    CliError::new(code, what).with_hint("type more of it")
 }
 
 fn confirm(what: &str) -> Result<()> {

@@ -6,6 +6,7 @@ use std::{
     collections::BTreeMap,
     fs::File,
     io::Read as _,
+    net::SocketAddr,
     path::{Path, PathBuf},
 };
 
@@ -112,6 +113,15 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
         until = moment(written.expires_at_ms),
     );
     out.one(&text, &written)?;
+    let is_local = |endpoint: &String| {
+        endpoint
+            .parse::<SocketAddr>()
+            .is_ok_and(|at| at.ip().is_loopback())
+    };
+    if token.enroll_endpoints.iter().all(is_local) {
+        let hint = "the cluster's address is on the loopback, so the script works only on the coordinator's computer";
+        super::warn(&[hint.to_owned()]);
+    }
     if required > 0 && !client.identity().leaf().is_approver {
         let hint = "your certificate cannot sign: make sure that the approvers have theirs from `cordon operator sign --approver`";
         super::warn(&[hint.to_owned()]);

@@ -187,7 +187,7 @@ async fn save(client: &mut Client, row: &Row, path: &Path) -> Result<()> {
     Ok(())
 }
 
-/// A file named `-` must not mean standard output.
+/// A file named `-` on the host must not mean standard output.
 fn single_destination(to: &Path, name: &Path) -> PathBuf {
     match to.is_dir() || to.as_os_str().as_encoded_bytes().ends_with(b"/") {
         true => to.join(name),

@@ -1,10 +1,13 @@
 //! The run that a command line asks for.
 
+use std::path::Path;
+
 use adhoc::{
     job::{Job, WAIT_MS_DEFAULT},
     parameters,
     view::View,
 };
+use catalogue::Impact;
 use client::Client;
 use serde_json::{Map, Value, json};
 
@@ -76,6 +79,10 @@ impl Order {
                     json!({"paths": paths, "max_bytes": CAT_BYTES_MAX, "secrets": secrets.then_some(true)});
                 Order::new(action("cat", "file.collect", with)?, &hosts, run)
             }
+            OneLine::Get { to, .. } if to == Path::new("-") => {
+                Err(usage("`get` saves files, and cannot write to standard output")
+                    .with_hint("use `cordon cat`"))
+            }
             OneLine::Get {
                 places, limits, run, ..
             } => {
@@ -141,7 +148,12 @@ impl Order {
         let chosen = flags.chosen.with(named.iter().cloned());
         let choice = if job.is_on_hosts() {
             let mut choice = hosts::require(&chosen)?;
-            choice.is_for_good = job.is_for_good();
+            choice.confirms_short_names = match job.impact() {
+                Impact::Observe | Impact::Collect => false,
+                // Otherwise the person confirms the plan, which names the hosts.
+                Impact::Contain => flags.confirm && !flags.dry_run,
+                Impact::Destroy | Impact::Configure => true,
+            };
             Some(choice)
         } else if chosen.is_given() || flags.until.is_some() {
             return Err(usage(
@@ -258,6 +270,17 @@ fn any_action(name: &str, named: &[String], words: &[String], flags: &RunFlags) 
         return Err(usage("both `--reason` and `reason=` are given").with_hint("give one of them"));
     }
     let files = Inputs::of_action(action.name, parameters::parse(action, &pairs)?)?;
+    for (key, text) in &pairs {
+        let is_read = ["rules", "indicators"].contains(key);
+        if !is_read
+            && text
+                .strip_prefix('@')
+                .is_some_and(|path| Path::new(path).is_file())
+        {
+            return Err(usage(format!("`{key}` is not read from a file"))
+                .with_hint(format!("give the value itself, as in {key}=\"$(cat FILE)\"")));
+        }
+    }
     let job = Job::action(&format!("do-{name}"), action, files.values.clone())?;
     Ok(Order {
         files,

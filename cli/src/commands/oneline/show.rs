@@ -162,10 +162,10 @@ fn table(out: Output, columns: &[String], rows: &[Row]) -> String {
     out.table(&names, &rows.iter().map(cells).collect::<Vec<Vec<String>>>())
 }
 
-/// What people type into the next command is never cut.
+/// What people type into the next command or a condition is never cut.
 fn heading(name: &str) -> Column<'_> {
     match name {
-        AGENT | "pid" | "port" => column::name(name),
+        AGENT | "pid" | "port" | "address" | "remote_address" | "state" => column::name(name),
         _ if name.ends_with("sha256") => column::hash(name),
         _ if name.ends_with("_ms") => column::time(name),
         _ => column::text(name),
@@ -200,6 +200,7 @@ pub(super) fn cell(name: &str, value: Option<&Value>) -> String {
         Some(Value::Array(items)) => Vec::from_iter(items.iter().map(|item| cell("", Some(item)))).join(" "),
         Some(value) => match value.as_u64() {
             Some(at_ms) if name.ends_with("_ms") => moment(at_ms),
+            Some(mode) if name == "mode" => format!("{:04o}", mode & 0o7777),
             _ => value.to_string(),
         },
     }
@@ -216,7 +217,10 @@ pub(super) fn conclude(results: &Results) -> u8 {
             run.id
         ));
     } else if run.rollback.is_empty() && can_be_undone(results) {
-        lines.push(format!("To undo it: cordon run rollback {} --reason ...", run.id));
+        lines.push(format!(
+            "To undo it: cordon run rollback {} --watch --reason ...",
+            run.id
+        ));
     }
     let is_unexplained = results.answers().all(|answer| answer.outcome >= Outcome::Partial);
     if verdict == Verdict::Failed && is_unexplained {
@@ -294,7 +298,10 @@ pub(super) fn print_problems(results: &Results) {
         }
         let gaps = by_reason.iter().map(|(why, places)| match places.is_empty() {
             true => (Outcome::Partial, (*why).to_owned()),
-            false => (Outcome::Partial, format!("{}: {why}", named(places))),
+            false => (
+                Outcome::Partial,
+                format!("{}: {why}{}", named(places), advice(why)),
+            ),
         });
         // The gaps say better why an answer is partial.
         let is_said =
@@ -327,5 +334,28 @@ pub(super) fn print_problems(results: &Results) {
     }
     for gap in &results.gaps {
         print_stderr(clean(&format!("GAP: {gap}")));
+    }
+}
+
+/// What to do about a gap whose code does not say it.
+fn advice(code: &str) -> &'static str {
+    match code {
+        "symlink" => " (links are not followed; `cordon ls -o wide` shows the target)",
+        "not_regular" => " (a folder, device or pipe; `cordon collect` takes a folder that ends in `/`)",
+        _ => "",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn cell_shows_a_mode_in_octal() {
+        assert_eq!(cell("mode", Some(&json!(0o104_755))), "4755");
+        assert_eq!(cell("mode", Some(&json!("network"))), "network");
+        assert_eq!(cell("size", Some(&json!(420))), "420");
     }
 }

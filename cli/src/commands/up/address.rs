@@ -34,8 +34,8 @@ pub fn of_this_computer() -> Result<String> {
     let address = choose(addresses.collect(), &routes)?;
     if address.is_loopback() {
         crate::commands::warn(&[format!(
-            "this computer has no network address, so the cluster is made at {address}, where no other host reaches \
-             it: for a fleet, connect it and run `cordon up --context NAME` with another folder"
+            "no IPv4 address of this computer was found, so the cluster is made at {address}, where no other host \
+             reaches it: for a fleet, run `cordon up --address HOST --context NAME` with another folder"
         )]);
     }
     Ok(address.to_string())

@@ -120,11 +120,11 @@ impl Job {
         self.playbook.get("targets").is_some()
     }
 
-    /// Whether it does something that cannot be undone.
-    pub fn is_for_good(&self) -> bool {
+    /// The greatest impact of its actions.
+    pub fn impact(&self) -> Impact {
         let steps = self.playbook["steps"].as_object().into_iter().flatten();
-        let mut actions = steps.filter_map(|(_, step)| catalogue::find(step["do"].as_str()?));
-        actions.any(|action| action.impact >= Impact::Destroy)
+        let actions = steps.filter_map(|(_, step)| catalogue::find(step["do"].as_str()?));
+        actions.fold(Impact::Observe, |impact, action| impact.max(action.impact))
     }
 
     /// Makes exactly these hosts the targets. The cluster refuses one that is unknown or outside the scope.
@@ -141,6 +141,14 @@ impl Job {
             self.playbook["inputs"][name] = json!({"type": kind});
         }
         self.inputs.insert(name.to_owned(), value);
+    }
+
+    /// Gives each host its own value of a parameter. The keys of `values` are the ids of the hosts.
+    pub fn set_for_each_host(&mut self, name: &str, values: Map<String, Value>) {
+        self.set_input(name, values.into());
+        for (_, step) in self.playbook["steps"].as_object_mut().into_iter().flatten() {
+            step["with"][name] = format!("${{inputs.{name}[target.id]}}").into();
+        }
     }
 
     /// Lets each task wait this long for its host. The limits that include the wait grow by it.
