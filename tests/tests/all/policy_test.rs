@@ -9,16 +9,20 @@ use serde_json::{Value, json};
 use testbed::World;
 
 use crate::harness::Cordon;
-use crate::support::{desk::Desk, on_loopback};
+use crate::support::{
+    desk::{Desk, Shell},
+    on_loopback,
+};
 
 /// Each command that calls the cluster, with the arguments that change the answer.
 const LINES: &str = include_str!("policy_test.txt");
 /// Codes and words of refusals that `policy test` foresees, but that do not exit with 5.
-const REFUSALS: [&str; 4] = [
+const REFUSALS: [&str; 5] = [
     "own_role",
     "approval_late",
     "approval_repeated",
     "does not allow `--break-glass`",
+    "cannot search: host web-1 is not within the scope",
 ];
 const LOOK: &str = "playbook: look\nversion: 1\ntargets: {all: {hosts: [web-1]}}\nsteps: {info: {do: host.info, targets: all}}\n";
 const INCIDENT: &str = r#"
@@ -81,17 +85,21 @@ fn policy_test_agrees_with_each_command() {
         }
         first.appoint("bob", "");
 
+        let (mut tester, mut callers) = (first.shell()?, Vec::new());
+        for (name, desk) in people {
+            callers.push((name, desk.shell()?, desk));
+        }
         let mut wrong = Vec::new();
         for line in lines() {
             // These two differ from the responder and the viewer only in what they may answer.
             let is_asked = |name: &str| line.starts_with("approval") || !["bot", "approver"].contains(&name);
-            for (name, desk) in people.iter().filter(|(name, _)| is_asked(name)) {
+            for (name, shell, desk) in callers.iter_mut().filter(|(name, ..)| is_asked(name)) {
                 let line = line.replace("$SELF", name);
                 let line = objects
                     .iter()
                     .fold(line, |line, (variable, value)| line.replace(variable, value));
-                let tested = first.run(&format!("policy test {name} {line}"));
-                let done = run(desk, &line, tested.status.success())?;
+                let tested = tester.run(&format!("policy test {name} {line}"))?;
+                let done = run(desk, shell, &line, tested.status.success())?;
                 let agrees = match tested.status.code() {
                     Some(0) => !is_refused(&done) && done.status.code() != Some(2),
                     Some(5) => is_refused(&done),
@@ -135,9 +143,9 @@ fn is_refused(output: &Output) -> bool {
 }
 
 /// `approval watch` never ends where it is allowed, so it is stopped then.
-fn run(desk: &Desk, line: &str, is_allowed: bool) -> Result<Output> {
+fn run(desk: &Desk, shell: &mut Shell, line: &str, is_allowed: bool) -> Result<Output> {
     if line != "approval watch" || !is_allowed {
-        return Ok(desk.run(line));
+        return Ok(shell.run(line)?);
     }
     let mut watch = desk
         .command(line)

@@ -1,7 +1,10 @@
 //! `cordon` as one person or program runs it: with its own configuration, in a folder that all of a test share.
 
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::process::{Child, ChildStderr, Command, ExitStatus, Output, Stdio};
 
 use serde_json::Value;
 use testbed::{Cluster, Roles, World};
@@ -95,6 +98,22 @@ impl Desk {
         self.command(line).output().unwrap()
     }
 
+    /// One process for many commands, which is several times faster.
+    pub fn shell(&self) -> io::Result<Shell> {
+        let printed = tempfile::NamedTempFile::new()?;
+        let mut process = self
+            .command("__lines")
+            .stdin(Stdio::piped())
+            .stdout(File::options().append(true).open(&printed)?)
+            .stderr(Stdio::piped())
+            .spawn()?;
+        Ok(Shell {
+            errors: BufReader::new(process.stderr.take().unwrap()),
+            process,
+            printed,
+        })
+    }
+
     /// The command must end with this code, and print these words. Returns all that it printed.
     #[track_caller]
     pub fn check(&self, line: &str, code: i32, words: &str) -> String {
@@ -129,5 +148,38 @@ impl Desk {
             .duration_since(std::time::SystemTime::now())
             .unwrap();
         (left.as_secs() + 1_800) / 3_600
+    }
+}
+
+/// Runs the commands of a desk in one process. They must not read standard input.
+pub struct Shell {
+    process: Child,
+    errors: BufReader<ChildStderr>,
+    printed: tempfile::NamedTempFile,
+}
+
+impl Shell {
+    pub fn run(&mut self, line: &str) -> io::Result<Output> {
+        self.printed.as_file().set_len(0)?;
+        writeln!(self.process.stdin.as_mut().unwrap(), "{line}")?;
+        let (mut stderr, mut code) = (Vec::new(), [0]);
+        self.errors.read_until(0, &mut stderr)?;
+        if self.errors.read_exact(&mut code).is_err() {
+            let errors = String::from_utf8_lossy(&stderr);
+            return Err(io::Error::other(format!("{line}: the process ended\n{errors}")));
+        }
+        stderr.pop();
+        Ok(Output {
+            status: ExitStatus::from_raw(i32::from(code[0]) << 8),
+            stdout: fs::read(&self.printed)?,
+            stderr,
+        })
+    }
+}
+
+impl Drop for Shell {
+    fn drop(&mut self) {
+        // `wait` closes standard input, which ends the process.
+        self.process.wait().unwrap();
     }
 }
