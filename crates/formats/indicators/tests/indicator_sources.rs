@@ -956,6 +956,39 @@ fn json_keys_are_read_or_unread() {
 }
 
 #[test]
+fn further_pages_are_unread() {
+    check(&[
+        (
+            r#"{"hits": {"total": {"value": 2}, "hits": [{"ip": "192.0.2.1"}]}}"#,
+            "192.0.2.1 !top level",
+        ),
+        (
+            r#"{"hits": {"total": 1, "hits": [{"ip": "192.0.2.1"}]}}"#,
+            "192.0.2.1",
+        ),
+        (
+            r#"{"meta": {"pagination": {"total": 2}}, "resources": [{"ip": "192.0.2.1"}]}"#,
+            "192.0.2.1 !top level",
+        ),
+        (
+            r#"{"links": {"next": "https://www.virustotal.com/2"}, "data": [{"ip": "192.0.2.1"}]}"#,
+            "192.0.2.1 !top level",
+        ),
+    ]);
+}
+
+#[test]
+fn addresses_that_became_numbers_are_unread() {
+    check(&[
+        (
+            "192.0.2.1\n192168100200\n\"192,168,100,201\"",
+            "192.0.2.1 !line 2 !line 3",
+        ),
+        ("20260131\n2026-01-31 10:00\n192.0.2.1", "192.0.2.1"),
+    ]);
+}
+
+#[test]
 fn a_part_of_a_name_is_not_taken_for_the_name() {
     check(&[
         (
@@ -1007,6 +1040,13 @@ fn a_network_in_two_pieces_is_joined_or_unread() {
             "192.0.2.0 203.0.113.0/24 !line 1",
         ),
         ("ip,port\n192.0.2.128,25", "192.0.2.128"),
+        ("192.0.2.128,25", "192.0.2.128 !line 1"),
+        (
+            "192.0.2.128,25\n192.0.2.7,32\n203.0.113.64,26",
+            "192.0.2.128 192.0.2.7 203.0.113.64 !line 1 !line 3",
+        ),
+        ("192.0.2.128,25\n203.0.113.7,443", "192.0.2.128 203.0.113.7"),
+        ("192.0.2.128,192.0.2.191", "192.0.2.128 192.0.2.191 !line 1"),
         (
             r#"[{"prefix_length": 24, "network": "192.0.2.0"}]"#,
             "192.0.2.0/24",

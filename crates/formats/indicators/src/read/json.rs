@@ -171,6 +171,28 @@ fn inspect_key(place: &str, name: &str, out: &mut Collector<'_>) {
     out.inspect(&place, name, suspicion, FIELD_NAME);
 }
 
+/// The field by which a server's answer says that it is only a part of the result.
+fn further_pages(fields: &Map<String, Value>) -> Option<&'static str> {
+    let field = |name| fields.get(name).unwrap_or(&Value::Null);
+    let is_set = |value: &Value| value == true || value.as_str().is_some_and(|next| next.starts_with("http"));
+    let exceeds = |total: &Value, items: &Value| {
+        items
+            .as_array()
+            .is_some_and(|items| total.as_u64() > Some(items.len() as u64))
+    };
+    // Elasticsearch and Falcon count the results instead of linking to them.
+    let (hits, total) = (&field("hits")["hits"], &field("hits")["total"]);
+    if exceeds(total.get("value").unwrap_or(total), hits) {
+        Some("hits.total")
+    } else if exceeds(&field("meta")["pagination"]["total"], field("resources")) {
+        Some("meta.pagination")
+    } else if is_set(&field("links")["next"]) {
+        Some("links.next")
+    } else {
+        NEXT_PAGE.into_iter().find(|name| is_set(field(name)))
+    }
+}
+
 /// Whether an object names a network or its owner, and no file.
 fn describes_hosting(fields: &Map<String, Value>) -> bool {
     let kinds = || {
@@ -236,12 +258,7 @@ impl Reader<'_> {
         if !is_automatic {
             self.fields.extend(fields.keys().cloned());
         }
-        let is_set =
-            |value: &Value| value == true || value.as_str().is_some_and(|next| next.starts_with("http"));
-        if let Some(name) = NEXT_PAGE
-            .iter()
-            .find(|name| fields.get(**name).is_some_and(is_set))
-        {
+        if let Some(name) = further_pages(fields) {
             let reason = format_args!("the server has more; fetch all pages, and remove `{name}`");
             out.mark_unread(&place, "further pages", reason);
         }

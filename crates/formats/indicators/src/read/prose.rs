@@ -61,7 +61,7 @@ impl Reader {
         let is_end = line.is_empty() || line.starts_with("PS") || line.starts_with("P.S");
         self.is_signature = begins_signature(line) || (self.is_signature && !is_end);
         // The longest lists have one bare value a line, which needs none of the steps below.
-        if !line.contains([' ', '\t', '/', '@'])
+        if (!line.contains([' ', '\t', '/', '@']) || is_bare_link(line))
             && let Ok(value) = classify(line, Hint::Any)
             && (value.is_unmistakable() || self.level() == SuspicionLevel::Prose)
             && !value.may_name_file()
@@ -139,7 +139,13 @@ impl Reader {
             && (!rest().any(char::is_uppercase) || !rest().any(char::is_lowercase));
         let is_plural = name.starts_with(char::is_uppercase) && name.ends_with(['s', 'S']);
         let is_heading = is_plural || (is_title && !self.lists_files && self.value_indent.is_none());
-        if !is_name || is_heading || self.is_signature {
+        if is_long_number(name) && !self.is_signature {
+            out.mark_unread(
+                &place,
+                name,
+                "if it is an address, write it as 192.0.2.1; spreadsheets make numbers of them",
+            );
+        } else if !is_name || is_heading || self.is_signature {
             if line.split_whitespace().count() <= LABEL_WORDS_MAX {
                 self.set_heading(line);
             }
@@ -301,6 +307,20 @@ fn names_other_kind(before: &str, word: &str) -> bool {
             && !word.contains('.')
             && names::role(before) == Role::Unsupported
             && names::suspicion(before) == SuspicionLevel::Exempt)
+}
+
+/// Whether a line is one link, without a character that could end it or begin another value.
+fn is_bare_link(line: &str) -> bool {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._/:[]%?=&".contains(&byte);
+    (line.starts_with("http") || line.starts_with("hxxp"))
+        && line.ends_with(|c: char| c.is_ascii_alphanumeric() || c == '/')
+        && line.bytes().all(is_plain)
+        && line.matches("//").count() == 1
+}
+
+/// Whether a text has only digits, more than a date has, and what spreadsheets put between them.
+fn is_long_number(text: &str) -> bool {
+    text.chars().all(|c| c.is_numeric() || ".,'’．".contains(c)) && text.matches(char::is_numeric).count() > 8
 }
 
 /// Whether a short text such as `Invoice March.exe` may be the name of a file as a whole.

@@ -23,6 +23,8 @@ pub(super) struct Layout {
     pub(super) roles: Vec<Role>,
     /// The fields to read, in groups. The first group that has a value is read, and the others describe that value.
     pub(super) groups: Vec<Vec<(usize, Hint)>>,
+    /// The numbers behind the addresses may be the lengths of prefixes.
+    pub(super) has_lengths: bool,
     /// The user chose no columns, so none is excluded on purpose.
     is_automatic: bool,
     /// For each field that is not read. It is worked out once, at the first possible suspect.
@@ -61,6 +63,7 @@ impl Layout {
             names,
             roles,
             groups,
+            has_lengths: false,
             is_automatic: columns.is_empty(),
         }
     }
@@ -72,7 +75,8 @@ impl Layout {
         cells: &mut [Cow<'_, str>],
         out: &mut Collector<'_>,
     ) -> bool {
-        let network = network::join_fields(place, &self.names, cells, out).filter(|_| self.is_automatic);
+        let network = network::join_fields(place, &self.names, self.has_lengths, cells, out)
+            .filter(|_| self.is_automatic);
         let cell = |index: usize| {
             cells
                 .get(index)

@@ -6,9 +6,9 @@ use std::cmp::Reverse;
 use super::cells::{Row, rows};
 use super::classify::{Candidate, Hint, classify};
 use super::names::{self, Role};
-use super::prose;
 use super::record::{Layout, is_column};
 use super::suspects::{self, SuspicionLevel};
+use super::{network, prose};
 use crate::collector::Collector;
 use crate::{Kind, ReadError};
 
@@ -191,6 +191,8 @@ fn first_layout(sample: &[Row<'_>], header: Option<usize>, columns: &[String]) -
     if columns.is_empty() {
         find_type_column(&mut layout, &data);
         choose_by_content(&mut layout, &data);
+        // One row proves too little against a header that names no prefix.
+        layout.has_lengths = (header.is_none() || data.len() > 1) && network::has_lengths(&data);
     }
     Ok(layout)
 }
