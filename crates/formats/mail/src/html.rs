@@ -138,7 +138,7 @@ impl Page {
                 .chain(refresh_target(tag))
                 .map(|target| (target, String::new())),
         );
-        for text in ["style", "srcset"]
+        for text in ["style", "srcset", "srcdoc"]
             .into_iter()
             .filter_map(|name| attribute(tag, name))
         {

@@ -224,9 +224,11 @@ fn split_head(part: &[u8]) -> (&[u8], &[u8]) {
     part.split_at(lines(part).take_while(is_header).map(<[u8]>::len).sum())
 }
 
-/// The text before the next delimiter, and the text after it unless it closes the multipart.
+/// The text before the next delimiter, and the text from the next part on, if there is one.
+///
+/// Some mail programs also show parts that follow the closing delimiter.
 fn next_delimiter<'a>(text: &'a [u8], boundary: &str) -> Option<(&'a [u8], Option<&'a [u8]>)> {
-    let mut start = 0;
+    let (mut start, mut part) = (0, None);
     for line in lines(text) {
         let tail = line
             .strip_prefix(b"--")
@@ -234,11 +236,14 @@ fn next_delimiter<'a>(text: &'a [u8], boundary: &str) -> Option<(&'a [u8], Optio
         if let Some(tail @ (b"" | b"--")) = tail.map(<[u8]>::trim_ascii) {
             // The line end before a delimiter belongs to the delimiter.
             let ([before @ .., b'\r', b'\n'] | [before @ .., b'\n'] | before) = &text[..start];
-            return Some((before, tail.is_empty().then(|| &text[start + line.len()..])));
+            let part = *part.get_or_insert(before);
+            if tail.is_empty() {
+                return Some((part, Some(&text[start + line.len()..])));
+            }
         }
         start += line.len();
     }
-    None
+    part.map(|part| (part, None))
 }
 
 /// Characters outside the alphabet are ignored (RFC 2045, 6.8). Senders add them to defeat strict scanners.

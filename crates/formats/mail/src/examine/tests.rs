@@ -16,6 +16,22 @@ fn multipart(head: &str, parts: &[&str]) -> String {
 }
 
 #[test]
+fn links_in_frames_behind_amp_and_after_the_last_part_are_found() {
+    let frame = "Content-Type: text/html\r\n\r\n<iframe srcdoc='<a href=\"https://a.example/1\">'></iframe>";
+    let late = "\r\nhttps://www.google.com/amp/s/b.example/2\r\n--b--\r\n--b\r\n\r\nhttps://c.example/3";
+    let mut urls = read(&multipart(HEAD, &[frame, late]), false).urls;
+    urls.sort();
+    assert_eq!(
+        urls,
+        [
+            "https://a.example/1",
+            "https://b.example/2",
+            "https://c.example/3"
+        ]
+    );
+}
+
+#[test]
 fn a_link_is_found_however_it_is_written() {
     for (media, body) in [
         ("plain", "See (https://EVIL.example/a?b#c)."),

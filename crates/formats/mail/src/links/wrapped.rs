@@ -29,6 +29,13 @@ fn unwrap(url: &Url) -> Option<String> {
         ("www.google.com" | "google.com", "/url") => parameter("q")
             .filter(|q| q.contains("://"))
             .or_else(|| parameter("url")),
+        ("www.google.com" | "google.com", path) => {
+            let link = path.strip_prefix("/amp/")?;
+            let (scheme, link) = link
+                .strip_prefix("s/")
+                .map_or(("http", link), |link| ("https", link));
+            Some(format!("{scheme}://{link}"))
+        }
         ("linkprotect.cudasvc.com", "/url") => parameter("a"),
         ("secure-web.cisco.com", path) => Some(decoded(path.rsplit('/').next()?)),
         ("urldefense.proofpoint.com" | "urldefense.com" | "urldefense.us", path) => match path {
