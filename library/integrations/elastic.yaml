@@ -41,8 +41,8 @@ actions:
       ecs:
         result:
           fields:  # Wherever the mapping may find a value.
-            src_endpoint.ip: [source.ip, client.ip, &counted kibana.alert.threshold_result.terms.value]
-            dst_endpoint.ip: [destination.ip, server.ip, *counted]
+            src_endpoint.ip: [source.ip, client.ip, source.address, &counted kibana.alert.threshold_result.terms.value]
+            dst_endpoint.ip: [destination.ip, server.ip, destination.address, *counted]
             user.name: [user.name, user.target.name, *counted]
           outcomes: {success: 1, failure: 2}
       host_fields: {result: [host.name, host.hostname]}
@@ -118,7 +118,7 @@ examples:
                 filter:
                   - {}
                   - {}
-                  - bool: {should: [{terms: {source.ip: [192.0.2.66]}}, {}, {}]}
+                  - bool: {should: [{terms: {source.ip: [192.0.2.66]}}, {}, {}, {}]}
                   - terms: {event.outcome: [success]}
                   - bool: {should: [{term: {host.name: {value: db-1, case_insensitive: true}}}, {}]}
         response:

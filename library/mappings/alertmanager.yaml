@@ -2,6 +2,7 @@ mapping: alertmanager
 summary: Notifications of Alertmanager's webhook receiver; one event for each alert
 relayed: true
 each: record.alerts
+incomplete: "coalesce(record.truncatedAlerts, 0) != 0 ? 'Alertmanager left alerts of this group out: raise `max_alerts` of its receiver' : null"
 rules:
   - when: has(item.labels) && has(item.startsAt)
     let:
@@ -37,9 +38,7 @@ rules:
         desc: ${item.annotations.description}
         src_url: "${canonical('url', coalesce(item.generatorURL))}"
       device: {ip: "${ip}", hostname: "${ip == null ? address : null}"}
-      metadata:
-        product: {name: Alertmanager}
-        debug: "${coalesce(record.truncatedAlerts, 0) != 0 ? ['Alertmanager left alerts of this group out: raise `max_alerts` of its receiver'] : null}"
+      metadata: {product: {name: Alertmanager}}
       unmapped: {labels: "${item.labels}", annotations: "${item.annotations}"}
 
 examples:

@@ -2,6 +2,9 @@ mapping: defender
 summary: Alerts of Microsoft Defender, from Graph (alerts_v2) or the APIs of Defender for Endpoint and XDR; alone, in a page or in an incident
 relayed: true
 each: coalesce(record.value, [record]).map(entry, coalesce(entry.alerts, [entry])).flatten()
+incomplete: >-
+  '@odata.nextLink' in record || coalesce(record.value, [record]).exists(entry, 'alerts@odata.nextLink' in entry)
+  ? 'the list has further pages: fetch and send them too' : null
 rules:
   - when: has(item.title) && has(item.severity) && (has(item.createdDateTime) || has(item.alertCreationTime) || has(item.creationTime))
     let:
@@ -18,7 +21,9 @@ rules:
       - >-
         ${found.map(e, {
         'device': {'hostname': coalesce(e.deviceDnsName)},
-        'src_endpoint': {'ip': coalesce(e.ipAddress, e.senderIp)},
+        'src_endpoint': {'ip': coalesce(e.ipAddress, e.senderIp, e.sourceAddress.ipAddress, e.hostIpAddress.ipAddress), 'port': coalesce(e.sourcePort)},
+        'dst_endpoint': {'ip': coalesce(e.destinationAddress.ipAddress), 'port': coalesce(e.destinationPort)},
+        'query': {'hostname': coalesce(e['@odata.type'], '').endsWith('.dnsEvidence') ? coalesce(e.domainName) : null},
         'url': {'url_string': coalesce(e.url)},
         'user': {'name': coalesce(e.userAccount.userPrincipalName, e.userAccount.accountName, e.userPrincipalName, e.accountName, e.primaryAddress, e.mailboxAddress)},
         'email': {'from': coalesce(e.p2Sender.emailAddress, e.sender), 'to': has(e.recipientEmailAddress) || has(e.recipient) ? [coalesce(e.recipientEmailAddress, e.recipient)] : null,
@@ -26,7 +31,7 @@ rules:
         'process': {'pid': coalesce(e.processId), 'cmd_line': coalesce(e.processCommandLine),
         'parent_process': {'pid': coalesce(e.parentProcessId), 'name': coalesce(e.parentProcessImageFile.fileName, e.parentProcessFileName)}},
         'file': [coalesce(e.fileDetails, e.imageFile, e)].map(f, {'name': coalesce(f.fileName), 'parent_folder': coalesce(f.filePath),
-        'hashes': [coalesce(f.sha256), coalesce(f.sha1), coalesce(f.md5)]})[0]})}
+        'hashes': [coalesce(f.sha256), coalesce(f.sha1), coalesce(f.md5), has(f.algorithm) ? coalesce(f.value) : null]})[0]})}
       - url: {url_string: "${found.map(e, coalesce(e.urls, [])).flatten()}"}
       - user: {name: "${item.relatedUser.userName}"}
     event:
@@ -42,9 +47,7 @@ rules:
         src_url: ${item.alertWebUrl}
       # Of several devices, one may be the target and another the source. They are all in `evidences`.
       device: {hostname: "${size(hosts) == 1 ? hosts[0] : null}"}
-      metadata:
-        product: {name: Microsoft Defender}
-        debug: "${'@odata.nextLink' in record ? ['the list has further pages: fetch and send them too'] : null}"
+      metadata: {product: {name: Microsoft Defender}}
       unmapped:
         evidence: ${found}
         incidentId: ${item.incidentId}
@@ -91,3 +94,19 @@ examples:
           - file: {path: 'C:\Temp\a.exe', hashes: [{algorithm_id: 2}]}
           - {src_endpoint: {ip: 203.0.113.9}, email: {from: ceo@evil.example}}
           - url: {url_string: "https://evil.example/a"}
+  - name: an empty page that is not the last
+    origin: model-written
+    input: {"@odata.nextLink": "https://api.example/alerts?$skip=100", value: []}
+    refused: further pages
+  - name: a connection, a hash and a name on their own
+    origin: model-written after the types of evidence in Microsoft Graph 1.0
+    input:
+      {id: da5, title: Beacon, severity: high, createdDateTime: "2026-03-02T09:00:00Z", evidence: [
+        {sourceAddress: {ipAddress: 10.0.4.17}, destinationAddress: {ipAddress: 203.0.113.9}, destinationPort: 443},
+        {algorithm: md5, value: 0cc175b9c0f1b6a831c399e269772661},
+        {"@odata.type": "#microsoft.graph.security.dnsEvidence", domainName: evil.example}]}
+    events:
+      - evidences:
+          - {src_endpoint: {ip: 10.0.4.17}, dst_endpoint: {ip: 203.0.113.9, port: 443}}
+          - file: {hashes: [{algorithm_id: 1}]}
+          - query: {hostname: evil.example}

@@ -3,6 +3,10 @@ summary: Alerts of Elastic Security 8 and newer, as documents, as search hits or
 expand_dots: true
 relayed: true
 each: coalesce(record.alerts, record.hits.hits, [record]).map(hit, coalesce(hit._source, hit))
+incomplete: >-
+  coalesce(record.timed_out, false) || coalesce(record._shards.failed, 0) > 0 ? 'the search failed in part: repeat it'
+  : has(record.hits.hits) && coalesce(record.hits.total.value, record.hits.total, 0) > size(record.hits.hits)
+  ? 'the search has further hits: fetch and send them too' : null
 rules:
   - when: has(item.kibana.alert.rule)
     let:
@@ -23,17 +27,17 @@ rules:
       coalesce(alert.rule.threat, []).map(threat, coalesce(threat.technique, [])).flatten()
       .map(t, size(coalesce(t.subtechnique, [])) > 0 ? t.subtechnique : [t]).flatten().map(t, coalesce(t.id))
     evidences:
-      - src_endpoint: {ip: "${coalesce(item.source.ip, item.client.ip)}", port: "${item.source.port}"}
-        dst_endpoint: {ip: "${coalesce(item.destination.ip, item.server.ip)}", port: "${item.destination.port}"}
+      - src_endpoint: {ip: "${coalesce(item.source.ip, item.client.ip, canonical('ip', coalesce(item.source.address)))}", port: "${item.source.port}"}
+        dst_endpoint: {ip: "${coalesce(item.destination.ip, item.server.ip, canonical('ip', coalesce(item.destination.address)))}", port: "${item.destination.port}"}
         user: {name: "${item.user.name}"}
         process:
           name: ${item.process.name}
           pid: ${item.process.pid}
-          cmd_line: ${item.process.command_line}
+          cmd_line: "${coalesce(item.process.command_line, has(item.process.args) ? [item.process.args].flatten().map(a, string(a)).join(' ') : null)}"
           file: {path: "${item.process.executable}", hashes: ["${item.process.hash.sha256}", "${item.process.hash.sha1}", "${item.process.hash.md5}"]}
           parent_process: {name: "${item.process.parent.name}", pid: "${item.process.parent.pid}"}
         file: {path: "${item.file.path}", name: "${item.file.name}", hashes: ["${item.file.hash.sha256}", "${item.file.hash.sha1}", "${item.file.hash.md5}"]}
-        url: {url_string: "${item.url.full}"}
+        url: {url_string: "${coalesce(item.url.full, canonical('url', coalesce(item.url.original)))}", hostname: "${item.url.domain}"}
         query: {hostname: "${item.dns.question.name}"}
       - user: {name: "${item.user.target.name}"}
       - file: {path: "${item.dll.path}", hashes: ["${item.dll.hash.sha256}", "${item.dll.hash.sha1}", "${item.dll.hash.md5}"]}
@@ -56,11 +60,7 @@ rules:
         src_url: ${alert.url}
         analytic: {type_id: 1, uid: "${coalesce(alert.rule.rule_id, alert.rule.uuid)}"}
       device: {hostname: "${size(hosts) == 1 && !is_relayed ? hosts[0] : null}"}
-      metadata:
-        product: {name: Elastic Security}
-        debug: >-
-          ${has(record.hits.hits) && coalesce(record.hits.total.value, 0) > size(record.hits.hits)
-          ? ['the search has further hits: fetch and send them too'] : null}
+      metadata: {product: {name: Elastic Security}}
       unmapped: {host: "${item.host}", event: "${item.event}", tags: "${alert.rule.tags}", threshold_result: "${alert.threshold_result}"}
 
 examples:
@@ -102,3 +102,15 @@ examples:
     origin: model-written
     input: {hits: {total: {value: 11}, hits: [{_source: {kibana.alert.rule.name: Miner}}]}}
     events: [{metadata: {debug: ["the search has further hits: fetch and send them too"]}}]
+  - name: a search without hits that timed out
+    origin: model-written
+    input: {timed_out: true, hits: {total: 0, hits: []}}
+    refused: failed in part
+  - name: the other fields for a command line, an address and a link
+    origin: model-written
+    input:
+      kibana.alert.rule.name: Download
+      process.args: [curl, -O]
+      destination.address: 203.0.113.9
+      url: {original: "https://evil.example/a", domain: evil.example}
+    events: [{evidences: [{process: {cmd_line: curl -O}, dst_endpoint: {ip: 203.0.113.9}, url: {url_string: "https://evil.example/a"}}]}]

@@ -2,6 +2,7 @@ mapping: sentinel
 summary: Incidents and alerts of Microsoft Sentinel, from a Logic App, its API or the table SecurityAlert
 relayed: true
 each: coalesce(record.value, record.records, [coalesce(record.object, record)])
+incomplete: "has(record.nextLink) || '@odata.nextLink' in record ? 'the list has further pages: fetch and send them too' : null"
 let:
   # `High` is the top of Microsoft's scale, and ransomware has it.
   levels: "{'high': 5, 'medium': 3, 'low': 2, 'informational': 1}"
@@ -20,12 +21,10 @@ rules:
         lists[0].map(e, [coalesce(e.properties, e), coalesce(e.Host), coalesce(e.Account), coalesce(e.ImageFile), coalesce(e.ParentProcess)]
         + coalesce(e.FileHashes, e.ImageFile.FileHashes, [])).flatten().filter(e, e != null && coalesce(e['$ref']) == null)
       is_unread: size(lists[0]) == 0 && !(toJson(given) in ['[]', '"[]"', '""'])
-      issues: >-
-        (is_unread ? ['the entities are not a list, so they are only in `unmapped`'] : [])
-        + (has(record.nextLink) || '@odata.nextLink' in record ? ['the list has further pages: fetch and send them too'] : [])
+      # A rule's author chooses the columns, so the name may have its domain already.
       hosts: >-
-        entities.filter(e, has(e.hostName) || has(e.HostName))
-        .map(e, [coalesce(e.hostName, e.HostName), coalesce(e.dnsDomain, e.DnsDomain, '')].filter(part, part != '').join('.').lowerAscii()).distinct()
+        entities.map(e, [coalesce(e.hostName, e.HostName, e.netBiosName, e.NetBiosName, ''), coalesce(e.dnsDomain, e.DnsDomain, '')])
+        .filter(h, h[0] != '').map(h, (h[1] == '' || h[0].contains('.') ? h[0] : h.join('.')).lowerAscii()).distinct()
       severity: string(coalesce(about.severity, about.AlertSeverity, about.Severity, ''))
       level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
@@ -55,7 +54,9 @@ rules:
         src_url: "${coalesce(about.incidentUrl, about.IncidentUrl, about.alertLink, about.AlertLink)}"
       # Of several hosts, one may be the target and another the source. They are all in `evidences`.
       device: {hostname: "${size(hosts) == 1 ? hosts[0] : null}"}
-      metadata: {product: {name: Microsoft Sentinel}, debug: "${size(issues) > 0 ? issues : null}"}
+      metadata:
+        product: {name: Microsoft Sentinel}
+        debug: "${is_unread ? ['the entities are not a list, so they are only in `unmapped`'] : null}"
       unmapped: {incidentNumber: "${coalesce(about.incidentNumber, about.IncidentNumber)}", entities: "${is_unread ? given : lists[0]}"}
 
 examples:
@@ -92,3 +93,13 @@ examples:
     origin: model-written
     input: {nextLink: "https://api.example/incidents?$skipToken=1", value: [{properties: {incidentNumber: 32}}]}
     events: [{metadata: {debug: ["the list has further pages: fetch and send them too"]}}]
+  - name: an empty page that is not the last
+    origin: model-written
+    input: {nextLink: "https://api.example/incidents?$skipToken=1", value: []}
+    refused: further pages
+  - name: a name with its domain, and a name of NetBIOS
+    origin: model-written
+    input: |
+      {"SystemAlertId":"b1","Entities":[{"Type":"host","HostName":"web-1.corp.example","DnsDomain":"corp.example"}]}
+      {"SystemAlertId":"b2","Entities":[{"Type":"host","NetBiosName":"PC-7"}]}
+    events: [{device: {hostname: web-1.corp.example}}, {device: {hostname: pc-7}}]

@@ -18,7 +18,8 @@ rules:
         writer != null && (is_manager || !(location in ['journald', '/var/log/auth.log', '/var/log/secure']))
         || is_manager && canonical('ip', location) != null || has(record.agentless) || location == 'Azure'
         || coalesce(record.data.integration) in ['aws', 'gcp', 'github', 'ms-graph', 'office365']
-        || has(record.data.alert.signature_id) || coalesce(record.rule.groups, []).exists(g, g in ['ids', 'suricata', 'snort', 'zeek'])
+        || has(record.data.alert.signature_id) || coalesce(record.rule.groups, []).exists(g, g in ['ids', 'suricata', 'snort', 'zeek',
+        'cisco', 'cisco_ios', 'fortigate', 'paloalto', 'sonicwall'])
       # Wazuh doubles the backslashes of Windows.
       win: |-
         has(record.data.win.eventdata) ? fromJson(toJson(record.data.win.eventdata).replace('\\\\\\\\', '\\\\')) : null
@@ -137,3 +138,7 @@ examples:
     events:
       - evidences: [{user: {name: zoe}, src_endpoint: null, dst_endpoint: null}]
         metadata: {debug: ['"gate.example" is not a valid `src_endpoint.ip`', 'the time of receipt replaces "yesterday", which is not a valid time']}
+  - name: the manager that reads a firewall's log is not the host
+    origin: model-written
+    input: {rule: {level: 12, groups: [fortigate]}, agent: {id: "000", name: manager}, location: /var/log/firewall.log}
+    events: [{device: null}]

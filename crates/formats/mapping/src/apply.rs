@@ -40,6 +40,9 @@ pub enum MapError {
     /// `each` gave something else than a list.
     #[error("the mapping cannot read it: `each` does not give a list")]
     NoList,
+    /// The record has no items, and says that some are missing.
+    #[error("it holds no event, and {0}")]
+    Incomplete(String),
     /// The record holds more than [`LINE_EVENTS_MAX`] events.
     #[error("it holds more than {LINE_EVENTS_MAX} events")]
     TooMany,
@@ -103,9 +106,17 @@ impl Mapping {
         };
         let mut scope = Scope::new();
         scope.bind("record", &record);
+        let missing = match self.incomplete.as_ref().map(|sentence| scope.eval(sentence)) {
+            None | Some(Ok(Value::Null)) => None,
+            Some(Ok(Value::String(sentence))) => Some(sentence),
+            Some(Ok(other)) => Some(other.to_string()),
+            Some(Err(error)) => Some(format!("the mapping cannot tell whether it is complete: {error}")),
+        };
         let items = match self.each.as_ref().map(|each| scope.eval(each)) {
             None => vec![Value::Null],
-            Some(Ok(Value::Array(items))) if items.is_empty() => return take(Ok(None)),
+            Some(Ok(Value::Array(items))) if items.is_empty() => {
+                return take(missing.map_or(Ok(None), |sentence| Err(MapError::Incomplete(sentence))));
+            }
             Some(Ok(Value::Array(items))) => items,
             Some(Ok(_)) => return take(Err(MapError::NoList)),
             Some(Err(error)) => return take(Err(error.into())),
@@ -114,7 +125,7 @@ impl Mapping {
         for item in items {
             let mut scope = scope.child();
             scope.bind("item", &item);
-            let mapped = self.map_item(scope, message, received, recent);
+            let mapped = self.map_item(scope, message, missing.as_deref(), received, recent);
             let copies = if matches!(mapped, Ok(Some(_))) { repeats } else { 1 };
             std::iter::repeat_n(mapped, copies).try_for_each(&mut *take)?;
         }
@@ -162,6 +173,7 @@ impl Mapping {
         &self,
         mut scope: Scope<'_>,
         message: &str,
+        missing: Option<&str>,
         received: Received,
         recent: &mut Recent,
     ) -> Mapped {
@@ -169,7 +181,7 @@ impl Mapping {
         for rule in &self.rules {
             if rule.fits(&mut scope, message)? {
                 let output = rule.output.as_ref();
-                return output.map_or(Ok(None), |output| output.render(scope, received, recent));
+                return output.map_or(Ok(None), |output| output.render(scope, missing, received, recent));
             }
         }
         // Most lines of a log are of no interest. JSON that fits no rule was sent to the wrong mapping.
@@ -203,14 +215,21 @@ impl Rule {
 }
 
 impl Output {
-    fn render(&self, mut scope: Scope<'_>, received: Received, recent: &mut Recent) -> Mapped {
+    fn render(
+        &self,
+        mut scope: Scope<'_>,
+        missing: Option<&str>,
+        received: Received,
+        recent: &mut Recent,
+    ) -> Mapped {
         bind(&mut scope, &self.bindings)?;
         if let Some(key) = &self.unless_remembered
             && recent.has(&scope.eval(key)?)
         {
             return Ok(None);
         }
-        let (mut event, mut unread) = (scope.render(&self.event)?, Vec::new());
+        let mut event = scope.render(&self.event)?;
+        let mut unread = Vec::from_iter(missing.map(str::to_owned));
         let techniques = self.techniques.as_ref().map(|ids| {
             scope.eval(ids).unwrap_or_else(|error| {
                 unread.push(format!("the techniques cannot be read: {error}"));

@@ -19,6 +19,7 @@ const MAPPING_FIELDS: &[&str] = &[
     "repeated_names",
     "relayed",
     "each",
+    "incomplete",
     "let",
     "rules",
     "examples",
@@ -66,6 +67,9 @@ fn mapping(reader: &mut Reader, root: &Node) -> Option<Mapping> {
     let each = fields
         .get("each")
         .and_then(|node| reader.list_expression(node, &variables));
+    let incomplete = fields
+        .get("incomplete")
+        .and_then(|node| reader.expression(node, &variables));
     if fields.get("each").is_some() {
         variables = variables.with("item");
     }
@@ -95,6 +99,7 @@ fn mapping(reader: &mut Reader, root: &Node) -> Option<Mapping> {
         name: name?,
         format,
         each,
+        incomplete,
         bindings,
     })
 }

@@ -49,6 +49,8 @@ pub struct Mapping {
     allows_repeated_names: bool,
     /// Gives the items of a record that holds several.
     each: Option<Expression>,
+    /// Gives a sentence if the record says that it lacks items, and otherwise null.
+    incomplete: Option<Expression>,
     bindings: Bindings,
     /// The first rule that fits decides.
     rules: Vec<Rule>,
