@@ -1,10 +1,18 @@
 # `url_file` holds the URL of a workflow that starts on a Teams webhook request.
-# There is no preflight: every request starts the workflow.
 integration: teams
 summary: Messages to a Microsoft Teams channel, by the webhook of a workflow
-tried_against: No real server. The examples are model-written after the page "Create Incoming Webhooks" of Teams.
+tried_against: No real server. The examples are model-written after the page "Create Incoming Webhooks" of Teams; the errors are second-hand.
 calls_per_minute: 60
 error_message: ${response.json.error.message}
+
+preflight:
+  steps:
+    wrong_method:  # Only POST starts the workflow. The URL's signature is checked before the method.
+      method: GET
+      answer: text
+      accept: response.status == 405 || response.status == 400 && response.text.contains("TriggerRequestMethodNotValid")
+      errors: [{when: response.status < 300, code: bad_answer, message: this is not a webhook of Teams}]
+  output: {detail: the webhook exists; no message was sent}
 
 actions:
   notify:
@@ -46,3 +54,14 @@ examples:
     with: {text: hello}
     exchanges: [{request: {method: POST}, response: {body: Microsoft Teams endpoint returned HTTP error 429}}]
     error: rate_limited
+  the webhook exists:
+    action: preflight
+    exchanges: [{request: {method: GET}, response: {status: 400, json: {error: {code: TriggerRequestMethodNotValid}}}}]
+  the workflow is switched off:
+    action: preflight
+    exchanges: [{request: {method: GET}, response: {status: 400, json: {error: {code: WorkflowTriggerIsNotEnabled, message: not enabled}}}}]
+    error: {code: refused, message: not enabled}
+  the signature is wrong:
+    action: preflight
+    exchanges: [{request: {method: GET}, response: {status: 401, json: {error: {code: AuthorizationFailed}}}}]
+    error: unauthorized
