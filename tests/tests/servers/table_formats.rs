@@ -5,6 +5,7 @@ mod system;
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Write};
+use std::os::unix::fs::FileExt;
 use std::process::{Command, Stdio};
 
 use host::table::{logins, package_changes, packages, ssh_keys};
@@ -191,9 +192,10 @@ fn rpm_changes_are_the_same_in_ndb() {
     check_damage_is_survived(&system, "/var/lib/rpm/Packages.db");
 }
 
-/// A database that is cut short is a gap. One with wrong bytes must neither crash nor hang the reader.
+/// A database that is cut short or has lost a page is a gap. One with wrong bytes must neither crash nor hang the reader.
 fn check_damage_is_survived(system: &System, path: &str) {
     let whole = std::fs::read(system.at(path)).unwrap();
+    let count = system.rows(packages::read).len();
     system.write(path, &whole[..5000]);
     assert_eq!(
         ask(packages::read, &system.query()).1,
@@ -211,7 +213,26 @@ fn check_damage_is_survived(system: &System, path: &str) {
         system.write(path, damaged);
         ask(package_changes::read, &query);
     }
-    system.write(path, whole);
+    let file = std::fs::File::create(system.at(path)).unwrap();
+    file.write_all_at(&whole, 0).unwrap();
+    query.equals = [("kind".to_owned(), vec!["rpm".into()])].into();
+    let with = |at: usize, bytes: &[u8]| {
+        file.write_all_at(bytes, at as u64).unwrap();
+        let answer = ask(packages::read, &query);
+        file.write_all_at(&whole[at..at + bytes.len()], at as u64)
+            .unwrap();
+        answer
+    };
+    for (number, page) in whole.chunks(4096).enumerate() {
+        let start = number * 4096;
+        let (rows, gaps) = with(start, &vec![0; page.len()]);
+        assert!(rows.len() == count || !gaps.is_empty(), "page {number} of {path}");
+        // The structure is at the ends of a page.
+        let is_structure = |at: &usize| *at < 32 || (number < 3 && (*at < 128 || at + 64 >= page.len()));
+        for at in (0..page.len()).filter(is_structure) {
+            with(start + at, &[if page[at] == 0 { 0xff } else { 0 }]);
+        }
+    }
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The sockets of the host, and the processes that hold them.
 //!
 //! They are read from the tables in `/proc/PID/net`, which need no module of the kernel and no entry into the
-//! namespace. In the namespace of the calling thread, [`diag`] is asked first for TCP.
+//! namespace. If the agent may enter it, [`diag`] is asked first for TCP.
 
 pub(crate) mod diag;
 mod holders;

@@ -54,11 +54,8 @@ impl Namespaces {
             return Vec::new();
         }
         let name = mount.point.to_string_lossy();
-        // The thread ends at once, so nothing else runs in the namespace.
-        let opened = std::thread::scope(|scope| {
-            let work = || enter(&mount.point).and_then(|()| self.open(OWN_FOLDER, &name, gaps));
-            let thread = std::thread::Builder::new().spawn_scoped(scope, work);
-            thread.map_err(|_| "limit")?.join().unwrap_or(Err("internal"))
+        let opened = within(&mount.point, OFlags::NOFOLLOW, || {
+            self.open(OWN_FOLDER, &name, gaps)
         });
         opened.unwrap_or_else(|code| {
             if code != "not_found" {
@@ -79,12 +76,19 @@ impl Namespaces {
             return Ok(Vec::new());
         }
         let namespace = rustix::fs::stat(format!("{folder}/ns/net")).ok();
+        // Reading `tcp` and `tcp6` takes milliseconds even where there is no socket, and each container has them.
+        let open_diags = || Ok([Diag::open().ok(), Diag::open().ok()]);
+        let diags = match folder {
+            OWN_FOLDER => open_diags(),
+            _ => within(format!("{folder}/ns/net").as_ref(), OFlags::empty(), open_diags),
+        };
+        let [mut ipv4, mut ipv6] = diags.unwrap_or_default();
         let mut tables = Vec::new();
         for (file, protocol) in &self.tables {
             let path = format!("{name}/net/{file}");
-            let diag = match (folder, *file) {
-                (OWN_FOLDER, "tcp") => Diag::open().ok().zip(Some(IPV4)),
-                (OWN_FOLDER, "tcp6") => Diag::open().ok().zip(Some(IPV6)),
+            let diag = match *file {
+                "tcp" => ipv4.take().zip(Some(IPV4)),
+                "tcp6" => ipv6.take().zip(Some(IPV6)),
                 _ => None,
             };
             match File::open(format!("{folder}/net/{file}")) {
@@ -109,8 +113,20 @@ impl Namespaces {
     }
 }
 
-fn enter(namespace: &Path) -> Result<(), Refusal> {
-    let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-    let file = rustix::fs::open(namespace, flags, Mode::empty()).map_err(code)?;
-    move_into_link_name_space(file.as_fd(), Some(LinkNameSpaceType::Network)).map_err(code)
+/// Does `work` in a network namespace. Its thread ends at once, so nothing else runs there.
+fn within<T: Send>(
+    namespace: &Path,
+    flags: OFlags,
+    work: impl FnOnce() -> Result<T, Refusal> + Send,
+) -> Result<T, Refusal> {
+    let enter = || {
+        let flags = flags | OFlags::RDONLY | OFlags::NONBLOCK | OFlags::CLOEXEC;
+        let file = rustix::fs::open(namespace, flags, Mode::empty()).map_err(code)?;
+        move_into_link_name_space(file.as_fd(), Some(LinkNameSpaceType::Network)).map_err(code)?;
+        work()
+    };
+    std::thread::scope(|scope| {
+        let thread = std::thread::Builder::new().spawn_scoped(scope, enter);
+        thread.map_err(|_| "limit")?.join().unwrap_or(Err("internal"))
+    })
 }

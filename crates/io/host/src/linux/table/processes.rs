@@ -27,6 +27,7 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Row>) -> Result<(), Stop> {
         owners: Owners::read(),
         hashes: ProgramHashes::default(),
         parents: HashMap::new(),
+        groups: HashMap::new(),
     };
     let mut unread = Vec::new();
     let wanted = running::all()?
@@ -55,6 +56,8 @@ struct Reader<'a> {
     hashes: ProgramHashes,
     /// The name and the parent of each process that was read.
     parents: HashMap<i32, Option<(String, i32)>>,
+    /// The container and the path for each text of control groups. Many processes have the same.
+    groups: HashMap<String, (String, String)>,
 }
 
 impl Reader<'_> {
@@ -118,8 +121,11 @@ impl Reader<'_> {
             row.cmdline = text(&command);
         }
         if let Some(cgroups) = cells.read("cgroup", running.cgroups()) {
-            row.container = containers::short_id(&cgroups).to_owned();
-            row.cgroup_path = containers::cgroup_path(&cgroups).to_owned();
+            let parsed = self.groups.entry(cgroups).or_insert_with_key(|cgroups| {
+                let (id, path) = (containers::short_id(cgroups), containers::cgroup_path(cgroups));
+                (id.to_owned(), path.to_owned())
+            });
+            (row.container, row.cgroup_path) = parsed.clone();
         }
         if !query.wants("container", row.container.as_str()) {
             return;

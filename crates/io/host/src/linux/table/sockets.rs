@@ -16,12 +16,12 @@ use crate::sockets::{Holders, Namespaces, OWN_FOLDER, Table};
 /// # Errors
 /// See [`Stop`].
 pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Socket>) -> Result<(), Stop> {
-    let (mut holders, mut folders) = (Holders::new(), vec![OWN_FOLDER.to_owned()]);
+    let (mut holders, mut folders) = (Holders::new(), vec![(OWN_FOLDER.to_owned(), None)]);
     for running in running::all()? {
         match running {
             Ok(running) if running.runs_a_program() => {
                 holders.add(&running, |_| true, rows.gaps());
-                folders.push(running.path());
+                folders.push((running.path(), running.link("ns/net").ok()));
             }
             Ok(_) => {}
             Err((pid, code)) => rows.gaps().add_of_process(pid, "stat", code),
@@ -33,8 +33,16 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Socket>) -> Result<(), Stop> 
         holders: &holders,
         unlisted: holders.inodes().collect(),
     };
-    for folder in folders {
+    // The name of a namespace costs less than a look at its tables. Without the right to read it, each process is asked.
+    let mut listed = HashSet::new();
+    for (folder, name) in folders {
+        if name.as_ref().is_some_and(|name| listed.contains(name)) {
+            continue;
+        }
         listing.add(namespaces.of_folder(&folder, rows.gaps()), rows)?;
+        // A process that has ended or moved meanwhile gave nothing of that namespace.
+        let now = rustix::fs::readlink(format!("{folder}/ns/net"), Vec::new());
+        listed.extend(name.filter(|name| now.is_ok_and(|now| now.as_bytes() == name)));
     }
     for mount in query.fence.mounts().all() {
         listing.add(namespaces.of_mount(mount, rows.gaps()), rows)?;
