@@ -323,6 +323,10 @@ fn effect(approval: &view::Approval, say: &mut impl FnMut(String)) {
     if more > 0 {
         say(format!("  and {more} more, which this coordinator does not list"));
     }
+    let mut parameters = approval.tasks.iter().map(|task| task.parameters.value());
+    if approval.action == "backup.restore" && parameters.any(|with| with.get("snapshots").is_none()) {
+        say("Warning: the request names no backup. The last one before `point` is restored, however old it is.".to_owned());
+    }
 }
 
 fn question(approval: &view::Approval, say: &mut impl FnMut(String)) {
@@ -393,6 +397,19 @@ mod tests {
             ],
             ..v1::Approval::default()
         })
+    }
+
+    #[test]
+    fn restore_without_snapshots_gets_a_warning() {
+        let mut restore = view::Approval {
+            action: "backup.restore".into(),
+            ..gate()
+        };
+        assert!(in_words(&restore).contains("names no backup"));
+        for task in &mut restore.tasks {
+            task.parameters.text = r#"{"snapshots":[{"id":"a1"}]}"#.into();
+        }
+        assert!(!in_words(&restore).contains("names no backup"));
     }
 
     #[test]

@@ -5,6 +5,7 @@ mod files;
 mod kill;
 mod order;
 mod places;
+mod restore;
 mod show;
 
 use std::{
@@ -37,6 +38,9 @@ pub(super) fn run(out: Output, global: &Global, command: &OneLine) -> Result<u8>
         let hosts = order.choose_hosts(client).await?;
         let order = match command {
             OneLine::Kill(args) => Box::pin(kill::aim(out, client, args, &hosts)).await?,
+            OneLine::Do { action, .. } if action == restore::ACTION => {
+                Box::pin(restore::aim(out, client, order, &hosts)).await?
+            }
             OneLine::Get { to, .. } => {
                 files::check_destination(&order, &hosts, to)?;
                 order

@@ -191,6 +191,37 @@ fn each_path_comes_from_the_newest_snapshot_of_any_job() {
 }
 
 #[test]
+fn restore_in_one_line_names_its_snapshots_first() {
+    in_real_world(async |mut world| {
+        let host = with_local_repository(&mut world).await?;
+        let jobs = "mkdir /home/www; cd /home/www; echo good >index; backup 03-01 $PWD; echo ruined >index";
+        host.shell(&format!("{RESTIC}; {jobs}")).await?;
+        let restore = |point| {
+            host.cordon
+                .try_cli(&["do", "backup.restore", "web-1", "--confirm", "--", point])
+        };
+
+        let early = restore("point=2026-02-01T00:00:00Z")?;
+        let said = String::from_utf8_lossy(&early.stderr);
+        assert!(
+            !early.status.success() && said.contains("nothing was restored"),
+            "{said}"
+        );
+
+        let done = restore("point=2026-04-01T00:00:00Z")?;
+        let said = String::from_utf8_lossy(&done.stderr);
+        assert!(done.status.success(), "{said}");
+        assert!(
+            said.contains(" of 2026-03-01T03:00:00Z, ") && said.contains(" old: /home/www"),
+            "{said}"
+        );
+        assert!(!said.contains("does not name its snapshots"), "{said}");
+        assert_eq!(host.shell("cat /home/www/index").await?.trim(), "good");
+        Ok(())
+    });
+}
+
+#[test]
 fn a_restore_asks_about_a_stopped_job_and_fails_for_a_folder_without_backup() {
     in_real_world(async |mut world| {
         let host = with_local_repository(&mut world).await?;
