@@ -161,10 +161,10 @@ fn table(out: Output, columns: &[String], rows: &[Row]) -> String {
     out.table(&names, &rows.iter().map(cells).collect::<Vec<Vec<String>>>())
 }
 
-/// What people type into the next command is never cut.
+/// What people type into the next command or a condition is never cut.
 fn heading(name: &str) -> Column<'_> {
     match name {
-        AGENT | "pid" | "port" => column::name(name),
+        AGENT | "pid" | "port" | "address" | "remote_address" | "state" => column::name(name),
         _ if name.ends_with("sha256") => column::hash(name),
         _ if name.ends_with("_ms") => column::time(name),
         _ => column::text(name),
@@ -202,7 +202,10 @@ pub(super) fn conclude(results: &Results) -> u8 {
             run.id
         ));
     } else if run.rollback.is_empty() && can_be_undone(results) {
-        lines.push(format!("To undo it: cordon run rollback {} --reason ...", run.id));
+        lines.push(format!(
+            "To undo it: cordon run rollback {} --watch --reason ...",
+            run.id
+        ));
     }
     let is_unexplained = results.answers().all(|answer| answer.outcome >= Outcome::Partial);
     if verdict == Verdict::Failed && is_unexplained {

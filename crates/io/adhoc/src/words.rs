@@ -39,7 +39,10 @@ pub fn problems(results: &Results) -> Vec<Problem<'_>> {
         }
         let gaps = by_reason.iter().map(|(why, places)| match places.is_empty() {
             true => (Outcome::Partial, (*why).to_owned()),
-            false => (Outcome::Partial, format!("{}: {why}", named(places))),
+            false => (
+                Outcome::Partial,
+                format!("{}: {why}{}", named(places), advice(why)),
+            ),
         });
         // The gaps say better why an answer is partial.
         let is_said =
@@ -106,7 +109,31 @@ pub fn cell(name: &str, value: Option<&Value>) -> String {
         Some(Value::Array(items)) => Vec::from_iter(items.iter().map(|item| cell("", Some(item)))).join(" "),
         Some(value) => match value.as_u64() {
             Some(at_ms) if name.ends_with("_ms") => moment(at_ms),
+            Some(mode) if name == "mode" => format!("{:04o}", mode & 0o7777),
             _ => value.to_string(),
         },
+    }
+}
+
+/// What to do about a gap whose code does not say it.
+fn advice(code: &str) -> &'static str {
+    match code {
+        "symlink" => " (links are not followed; `cordon ls -o wide` shows the target)",
+        "not_regular" => " (a folder, device or pipe; `cordon collect` takes a folder that ends in `/`)",
+        _ => "",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn cell_shows_a_mode_in_octal() {
+        assert_eq!(cell("mode", Some(&json!(0o104_755))), "4755");
+        assert_eq!(cell("mode", Some(&json!("network"))), "network");
+        assert_eq!(cell("size", Some(&json!(420))), "420");
     }
 }
