@@ -100,7 +100,8 @@ impl CoordinatorProbe for NoProbe {
 /// Surroundings whose policy allows these roots.
 pub fn environment(roots: &[&Path], shelf: &Arc<Shelf>) -> Environment {
     Environment {
-        state_dir: PathBuf::from("/nonexistent"),
+        // Not even root can make this folder, so a test leaves nothing on the machine.
+        state_dir: PathBuf::from("/proc/nonexistent"),
         coordinators: Vec::new(),
         addresses: Addresses::default(),
         enrolment: EnrolmentEndpoints::in_memory(&[]),
