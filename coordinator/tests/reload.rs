@@ -309,6 +309,6 @@ fn manual_and_completions_need_no_configuration() {
     };
     assert!(run(["completions", "bash"]).contains("--config"));
     run(["manual", "man"]);
-    let page = std::fs::read_to_string(folder.path().join("man/cordon-coordinator.1")).unwrap();
+    let page = std::fs::read_to_string(folder.path().join("man/cordon-coordinator.8")).unwrap();
     assert!(page.contains("/etc/cordon/coordinator.toml") && !page.contains("completions"));
 }

@@ -506,10 +506,10 @@ async fn agent_is_ready_without_a_coordinator() {
 #[tokio::test]
 async fn manual_and_completions_name_the_commands_and_the_default_file() {
     let folder = tempfile::tempdir().unwrap();
-    let pages = folder.path().join("man1");
+    let pages = folder.path().join("man8");
     assert_eq!(output(&["manual", pages.to_str().unwrap()]).await.0, Some(0));
     for command in ["run", "enroll", "journal", "check", "check-config"] {
-        let page = std::fs::read_to_string(pages.join(format!("cordon-agent-{command}.1"))).unwrap();
+        let page = std::fs::read_to_string(pages.join(format!("cordon-agent-{command}.8"))).unwrap();
         assert!(page.contains("/etc/cordon/agent.toml"), "{page}");
     }
     assert!(output(&["completions", "bash"]).await.1.contains("check-config"));

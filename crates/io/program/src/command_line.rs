@@ -76,7 +76,11 @@ impl Packaging {
     pub fn run<A: Parser>(self) -> Result<(), String> {
         match self {
             Packaging::Manual { dir } => std::fs::create_dir_all(&dir)
-                .and_then(|()| clap_mangen::generate_to(A::command(), &dir))
+                .and_then(|()| {
+                    let mut command = A::command().disable_help_subcommand(true);
+                    command.build();
+                    write_man_pages(&command, &dir)
+                })
                 .map_err(|error| format!("cannot write man pages to {}: {error}", dir.display())),
             Packaging::Completions { shell } => {
                 // Not straight to the output: the generator panics on a closed pipe.
@@ -86,4 +90,13 @@ impl Packaging {
             }
         }
     }
+}
+
+/// Daemons belong in section 8. In section 1, `cordon-agent release` and `cordon agent release` would share a file.
+fn write_man_pages(command: &clap::Command, dir: &std::path::Path) -> std::io::Result<()> {
+    clap_mangen::Man::new(command.clone())
+        .section("8")
+        .generate_to(dir)?;
+    let mut shown = command.get_subcommands().filter(|command| !command.is_hide_set());
+    shown.try_for_each(|command| write_man_pages(command, dir))
 }
