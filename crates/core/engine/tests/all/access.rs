@@ -306,7 +306,7 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
             )
         }
         ["pruned-report", name, record] => pruned_report(state, run(name), record == "stored"),
-        ["active", hosts @ ..] => {
+        ["active", ref hosts @ ..] => {
             let all = engine::active::active(state, view, state.now()).measures;
             let chosen = Vec::from_iter(state.agents().filter(|one| hosts.contains(&one.id.as_str())));
             joined(
