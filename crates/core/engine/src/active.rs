@@ -84,6 +84,10 @@ pub struct Active {
     pub forgotten_runs: usize,
 }
 
+/// The measures behind connections. They are gathered run by run, so the caller need not hold the state throughout.
+#[derive(Default)]
+pub struct ConnectionMeasures(Vec<Change>);
+
 /// A task that began or ended a measure.
 struct Change {
     /// The order of changes: the task's end and its token.
@@ -111,6 +115,23 @@ impl Key {
     }
 }
 
+impl ConnectionMeasures {
+    /// Notes what a run began and ended. The order of the runs does not matter.
+    pub fn add(&mut self, run: &Run) {
+        if steps_of(run).any(|(step, ..)| run.steps[usize::from(step)].is_call()) {
+            let is_remote = |change: &Change| matches!(change.key.place, Place::Connection(_));
+            self.0.extend(changes_of(run).into_iter().filter(is_remote));
+        }
+    }
+
+    /// The measures that were asked for, and have neither been ended nor run out.
+    pub fn in_force(self, now: Timestamp) -> impl Iterator<Item = Key> {
+        let lasts = move |order: &Order| order.until.is_none_or(|until| until > now);
+        let measures = asked(self.0).into_iter();
+        measures.filter_map(move |(key, measure)| measure.asked.values().any(lasts).then_some(key))
+    }
+}
+
 impl Observation {
     /// The name in the operators' API.
     pub fn as_str(self) -> &'static str {
@@ -124,7 +145,7 @@ impl Observation {
 
 /// The measures within a person's scope. It walks all runs and agents.
 pub fn active(state: &State, view: View<'_>, now: Timestamp) -> Active {
-    let mut measures = asked(state);
+    let mut measures = asked(state.runs_newest_first().flat_map(changes_of).collect());
     measures.retain(|key, measure| {
         measure.asked.retain(|run, order| {
             let is_visible = match &key.place {
@@ -165,9 +186,15 @@ pub fn active(state: &State, view: View<'_>, now: Timestamp) -> Active {
     }
 }
 
+/// What one agent last said about the measures on its host.
+pub fn observed(agent: &Agent, now: Timestamp) -> BTreeMap<Key, Measure> {
+    let mut measures = BTreeMap::new();
+    add_observed(agent, now, &mut measures);
+    measures
+}
+
 /// Replays the tasks that began and ended measures.
-fn asked(state: &State) -> BTreeMap<Key, Measure> {
-    let mut changes: Vec<Change> = state.runs_newest_first().flat_map(changes_of).collect();
+fn asked(mut changes: Vec<Change>) -> BTreeMap<Key, Measure> {
     changes.sort_by_key(|change| change.when);
     let mut measures = BTreeMap::<Key, Measure>::new();
     let mut spellings = BTreeMap::<Key, Vec<Key>>::new();
