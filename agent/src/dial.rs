@@ -1,5 +1,6 @@
-//! Connecting to a coordinator, by whichever of its addresses answers first.
+//! Connecting to a coordinator, by whichever of its addresses answers first, or to the first of several coordinators.
 
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -13,6 +14,50 @@ use crate::addresses::{Addresses, DNS_TIMEOUT_IF_CACHED};
 
 /// The delay before the next address is tried while the previous one has not responded.
 const NEXT_ADDRESS_DELAY: Duration = Duration::from_millis(300);
+/// The same for the next coordinator. It is longer, because each try costs a busy cluster a handshake.
+const NEXT_COORDINATOR_DELAY: Duration = Duration::from_secs(1);
+
+/// Connects to the first of `endpoints`, and returns the position of the one that answered. While the first is silent,
+/// the others are tried in turn, again and again, so that a site that drops packets keeps nobody from the rest.
+///
+/// # Errors
+/// Why the first did not answer.
+pub async fn dial_any(
+    endpoints: &[&str],
+    addresses: &Addresses,
+    tls: &ClientTls,
+    options: ConnectOptions,
+) -> Result<(usize, Channel), String> {
+    race(endpoints.len(), |at| {
+        dial(endpoints[at], addresses, tls, options.clone())
+    })
+    .await
+}
+
+async fn race<T, F>(count: usize, connect: impl Fn(usize) -> F) -> Result<(usize, T), String>
+where
+    F: Future<Output = Result<T, String>>,
+{
+    let attempt = |at: usize| {
+        let connecting = connect(at);
+        async move { (at, connecting.await) }
+    };
+    let mut idle: VecDeque<usize> = (0..count).collect();
+    let mut attempts: FuturesUnordered<_> = idle.pop_front().map(attempt).into_iter().collect();
+    loop {
+        tokio::select! {
+            ended = attempts.next() => match ended {
+                Some((at, Ok(channel))) => return Ok((at, channel)),
+                Some((0, Err(problem))) => return Err(problem),
+                Some((at, Err(_))) => idle.push_back(at),
+                None => return Err("no coordinator is known".to_owned()),
+            },
+            () = tokio::time::sleep(NEXT_COORDINATOR_DELAY), if !idle.is_empty() => {
+                attempts.extend(idle.pop_front().map(attempt));
+            }
+        }
+    }
+}
 
 /// Connects to the coordinator at `host:port` within `options.connect_timeout`, and remembers by which address.
 ///
@@ -70,5 +115,32 @@ async fn dial_patiently(
                 attempts.extend(left.next().map(attempt));
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn race_returns_to_a_coordinator_that_refused_while_the_first_is_silent() {
+        let tries = &Cell::new(0);
+        let connect = |at| async move {
+            match at {
+                0 => std::future::pending().await,
+                _ if tries.replace(tries.get() + 1) == 0 => Err("refused".to_owned()),
+                _ => Ok(()),
+            }
+        };
+        assert_eq!(race(2, connect).await, Ok((1, ())));
+        assert_eq!(tries.get(), 2);
+    }
+
+    #[tokio::test]
+    async fn race_ends_when_the_first_coordinator_fails() {
+        let connect = |at: usize| async move { Err::<(), _>(format!("{at} refused")) };
+        assert_eq!(race(3, connect).await, Err("0 refused".to_owned()));
     }
 }

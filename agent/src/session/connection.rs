@@ -8,13 +8,14 @@ use proto::v1::agent_service_client::AgentServiceClient;
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::StreamExt as _;
 use tokio_stream::wrappers::ReceiverStream;
+use tonic::Code;
 use tonic::transport::Channel;
 
 use super::event::Outcome;
-use super::expired_renewal::PendingRenewal;
+use super::expired_renewal::{PendingRenewal, Refused};
 use crate::addresses::Addresses;
 use crate::attempt::AttemptKey;
-use crate::dial::dial;
+use crate::dial::dial_any;
 
 /// The capacity of the send queue. The connection is dropped if it overflows.
 const OUTGOING_MAX: usize = 256;
@@ -28,6 +29,8 @@ pub enum Event {
     /// The stream is about to open. Messages put into `outgoing` are sent on it.
     Connected {
         connection: u64,
+        /// Index into the list of coordinators.
+        endpoint: usize,
         outgoing: mpsc::Sender<Box<v1::AgentMessage>>,
         channel: Channel,
     },
@@ -53,6 +56,8 @@ pub struct Ended {
     pub reason: String,
     /// Whether the coordinator rejected the agent's identity.
     pub is_identity_refused: bool,
+    /// Whether the cluster has decided against this agent, so that trying again soon is useless.
+    pub is_turned_away: bool,
 }
 
 impl From<String> for Ended {
@@ -60,25 +65,32 @@ impl From<String> for Ended {
         Ended {
             reason,
             is_identity_refused: false,
+            is_turned_away: false,
         }
     }
 }
 
-/// Runs one session and returns why it ended. With `lapsed`, renews the identity first.
+/// Runs one session with one of the coordinators, each given with its index, and returns why it ended. With `lapsed`,
+/// renews the identity first.
 pub(crate) async fn run_session(
     connection: u64,
-    endpoint: &str,
+    candidates: &[(usize, String)],
     within: Duration,
     addresses: &Addresses,
     tls: &ClientTls,
     lapsed: Option<PendingRenewal>,
     events: &mpsc::Sender<Event>,
 ) -> Ended {
+    let (mut is_renewal_denied, mut renewal_problem) = (false, String::new());
     if let Some(lapsed) = lapsed
-        && let Err(problem) = Box::pin(renew(&lapsed, addresses, tls, events)).await
+        && let Err(refused) = Box::pin(renew(&lapsed, addresses, tls, events)).await
     {
         // The certificate may still be valid: the local clock may be ahead, or the coordinator may have lagged.
-        tracing::warn!(problem, "cannot renew the agent's identity");
+        is_renewal_denied = refused.is_final;
+        match is_renewal_denied {
+            true => tracing::warn!(problem = refused.reason, "cannot renew the agent's identity"),
+            false => renewal_problem = format!("; cannot renew the agent's identity: {}", refused.reason),
+        }
     }
     let options = ConnectOptions {
         connect_timeout: within,
@@ -86,12 +98,14 @@ pub(crate) async fn run_session(
         connection_window_bytes: Some(WINDOW_BYTES),
         ..ConnectOptions::default()
     };
-    let channel = match dial(endpoint, addresses, tls, options).await {
-        Ok(channel) => channel,
+    let endpoints = Vec::from_iter(candidates.iter().map(|(_, endpoint)| endpoint.as_str()));
+    let ((index, endpoint), channel) = match dial_any(&endpoints, addresses, tls, options).await {
+        Ok((at, channel)) => (&candidates[at], channel),
         Err(reason) => {
             return Ended {
-                reason,
+                reason: reason + &renewal_problem,
                 is_identity_refused: tls.is_certificate_out_of_date(),
+                is_turned_away: is_renewal_denied,
             };
         }
     };
@@ -99,6 +113,7 @@ pub(crate) async fn run_session(
     // Queue Hello before the call, because a coordinator may not respond until it has read it.
     let connected = Event::Connected {
         connection,
+        endpoint: *index,
         outgoing,
         channel: channel.clone(),
     };
@@ -106,8 +121,10 @@ pub(crate) async fn run_session(
         return "the agent has ended".to_owned().into();
     }
     let failed = |status: &tonic::Status| Ended {
-        reason: explain(endpoint, status),
+        reason: explain(endpoint, status) + &renewal_problem,
         is_identity_refused: is_not_enrolled(status) || tls.is_certificate_out_of_date(),
+        is_turned_away: is_renewal_denied
+            || matches!(status.code(), Code::PermissionDenied | Code::Unauthenticated),
     };
     let mut client = AgentServiceClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX);
     let messages = ReceiverStream::new(messages).map(|message| *message);
@@ -139,7 +156,7 @@ async fn renew(
     addresses: &Addresses,
     tls: &ClientTls,
     events: &mpsc::Sender<Event>,
-) -> Result<(), String> {
+) -> Result<(), Refused> {
     let reply = lapsed.renew(addresses, tls).await?;
     let (kept, is_kept) = oneshot::channel();
     let ended = "the agent has ended";
@@ -147,7 +164,7 @@ async fn renew(
         .send(Event::Renewed { reply, kept })
         .await
         .map_err(|_| ended.to_owned())?;
-    is_kept.await.map_err(|_| ended.to_owned())?
+    Ok(is_kept.await.map_err(|_| ended.to_owned())??)
 }
 
 /// The coordinator's record does not have this certificate's key.

@@ -158,6 +158,8 @@ struct Driver {
     events: mpsc::Receiver<Event>,
     events_in: mpsc::Sender<Event>,
     connection: Option<Connection>,
+    /// The reasons for having no session that were logged lately.
+    logged: BTreeMap<String, Instant>,
     running: BTreeMap<AttemptKey, CancellationToken>,
 
     /// None while a batch is being written.
@@ -270,6 +272,7 @@ impl Driver {
             events,
             events_in,
             connection: None,
+            logged: BTreeMap::new(),
             running: BTreeMap::new(),
             journal: Some(journal),
             writer,
@@ -391,12 +394,14 @@ impl Driver {
         match event {
             Event::Connected {
                 connection,
+                endpoint,
                 outgoing,
                 channel,
             } => {
                 if let Some(own) = self.connection.as_mut().filter(|own| own.number == connection) {
                     own.outgoing = Some(outgoing);
                     self.current.set(Some(channel));
+                    self.input(Input::Reached { connection, endpoint });
                     self.input(Input::Connected { connection });
                 }
             }
@@ -406,7 +411,7 @@ impl Driver {
             }
             Event::Lost { connection, ended } => {
                 self.is_identity_refused |= ended.is_identity_refused;
-                self.lost(connection, ended.reason);
+                self.lost(connection, ended);
             }
             Event::Received { connection, message } => {
                 self.learn(&message);
@@ -438,7 +443,7 @@ impl Driver {
 
     fn output(&mut self, output: Output) {
         match output {
-            Output::Connect { connection, endpoint } => self.connect(connection, endpoint),
+            Output::Connect { connection, .. } => self.connect(connection),
             Output::Disconnect { connection, .. } => {
                 if self
                     .connection
@@ -490,10 +495,11 @@ impl Driver {
                     tracing::info!(coordinator = endpoint, "attached");
                     self.last.attached(endpoint);
                 }
+                self.logged.clear();
                 // Cache the other coordinators' addresses too, in case DNS fails later.
                 self.addresses.refresh(&self.endpoints);
             }
-            Notice::Detached { reason, retry_in_ms } => tracing::info!(reason, retry_in_ms, "not attached"),
+            Notice::Detached { reason, retry_in_ms } => self.log_detached(reason, retry_in_ms),
             Notice::Fenced { key, newest } => tracing::warn!(?key, newest, "an old assignment was dropped"),
             Notice::ReportRefused { key, reason } => tracing::warn!(?key, reason, "a report was refused"),
             Notice::Interrupted { key, status } => {

@@ -21,6 +21,20 @@ pub enum Input {
         /// The connection id. Abandoned connections are ignored.
         connection: u64,
     },
+    /// Says before `Connected` which coordinator has answered. Without it, it is the one that `Output::Connect` named.
+    Reached {
+        /// The connection id. Abandoned connections are ignored.
+        connection: u64,
+        /// Index into the list of coordinators.
+        endpoint: usize,
+    },
+    /// As `Lost`, but the cluster has answered that it does not accept this agent.
+    Refused {
+        /// The connection id. Abandoned connections are ignored.
+        connection: u64,
+        /// For the log.
+        reason: String,
+    },
     /// The connection could not be made, or ended.
     Lost {
         /// The connection id. Abandoned connections are ignored.

@@ -23,16 +23,13 @@ pub(crate) struct PendingRenewal {
 }
 
 impl PendingRenewal {
-    /// Tries the listeners in order until one succeeds or refuses definitively. The error is for the log.
-    pub async fn renew(&self, addresses: &Addresses, tls: &ClientTls) -> Result<v1::EnrollReply, String> {
+    /// Tries the listeners in order until one succeeds or refuses definitively.
+    pub async fn renew(&self, addresses: &Addresses, tls: &ClientTls) -> Result<v1::EnrollReply, Refused> {
         let mut problem = "no enrolment listener is known".to_owned();
         for endpoint in &self.endpoints {
             match tokio::time::timeout(LISTENER_TIMEOUT, self.ask(endpoint, addresses, tls)).await {
                 Ok(Ok(reply)) => return Ok(reply),
-                Ok(Err(Refused {
-                    reason,
-                    is_final: true,
-                })) => return Err(reason),
+                Ok(Err(refused)) if refused.is_final => return Err(refused),
                 Ok(Err(Refused { reason, .. })) => problem = reason,
                 Err(_) => {
                     problem = format!(
@@ -42,7 +39,7 @@ impl PendingRenewal {
                 }
             }
         }
-        Err(problem)
+        Err(problem.into())
     }
 
     async fn ask(
@@ -55,12 +52,7 @@ impl PendingRenewal {
             connect_timeout: LISTENER_TIMEOUT,
             ..ConnectOptions::default()
         };
-        let channel = dial(endpoint, addresses, tls, options)
-            .await
-            .map_err(|reason| Refused {
-                reason,
-                is_final: false,
-            })?;
+        let channel = dial(endpoint, addresses, tls, options).await?;
         let reply = EnrollServiceClient::new(channel)
             .renew(self.request.clone())
             .await;
@@ -75,7 +67,19 @@ impl PendingRenewal {
     }
 }
 
-struct Refused {
-    reason: String,
-    is_final: bool,
+/// Why the identity was not renewed.
+pub(crate) struct Refused {
+    /// For the log.
+    pub reason: String,
+    /// Whether the cluster has decided so.
+    pub is_final: bool,
+}
+
+impl From<String> for Refused {
+    fn from(reason: String) -> Refused {
+        Refused {
+            reason,
+            is_final: false,
+        }
+    }
 }

@@ -1,4 +1,7 @@
 //! The connection's state: coordinator selection, backoff and liveness.
+//!
+//! A round tries each coordinator once. The backoff lies between rounds, and stays short, so that a host is back within
+//! seconds of its cluster. Only an agent that the cluster has turned away waits longer.
 
 use super::jitter::Jitter;
 
@@ -19,10 +22,15 @@ pub struct LinkTimes {
     /// The maximum random delay after an established session ends. It keeps a dead node's agents from all reconnecting
     /// at once.
     pub spread_ms: u64,
-    /// The backoff after the first failure. It doubles with each further failure, and half of it is jitter.
+    /// The maximum random delay between two tries of a round.
+    pub next_ms_max: u64,
+    /// The first backoff. It doubles with each further round or refusal, and half of it is jitter.
     pub backoff_ms_min: u64,
-    /// Longest pause.
+    /// The longest backoff between rounds. The time that a round took counts towards it.
     pub backoff_ms_max: u64,
+    /// The longest backoff after a refusal. Coordinators throttle an address with many refusals, which other hosts may
+    /// share.
+    pub refused_ms_max: u64,
     /// A session shorter than this counts as a failure.
     pub proven_ms: u64,
     /// If a session breaks after lasting this long, the same coordinator is tried first.
@@ -36,8 +44,10 @@ impl Default for LinkTimes {
             return_ms_max: 2_000,
             greeting_ms_max: 10_000,
             spread_ms: 1_000,
+            next_ms_max: 100,
             backoff_ms_min: 500,
-            backoff_ms_max: 30_000,
+            backoff_ms_max: 2_000,
+            refused_ms_max: 30_000,
             proven_ms: 1_000,
             settled_ms: 10_000,
         }
@@ -52,7 +62,10 @@ pub struct Link {
     order: Vec<usize>,
     cursor: usize,
     connection: u64,
+    /// The failed tries since the last good session, without refusals.
     failures: u32,
+    refusals: u32,
+    round_began_ms: u64,
     /// A session broke here, and its coordinator is tried once more before the others.
     returning: bool,
     phase: Phase,
@@ -76,6 +89,17 @@ struct Live {
     next_heartbeat_ms: u64,
     sequence: u64,
     message_bytes_max: usize,
+}
+
+/// Why there is no session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Loss {
+    /// The coordinator did not answer, or cannot serve now.
+    Failed,
+    /// The cluster does not accept this agent.
+    Refused,
+    /// The coordinator ended the session, and wants the next one itself.
+    Dismissed,
 }
 
 /// An action triggered by a timer.
@@ -119,6 +143,8 @@ impl Link {
             cursor: 0,
             connection: 0,
             failures: 0,
+            refusals: 0,
+            round_began_ms: now_ms,
             returning: false,
             phase: Phase::Waiting {
                 until_ms: now_ms + jitter.between(0, times.spread_ms / 4),
@@ -140,6 +166,20 @@ impl Link {
     /// The index of the current coordinator.
     pub fn endpoint(&self) -> usize {
         self.order.get(self.cursor).copied().unwrap_or(0)
+    }
+
+    /// The coordinators that the current try may connect to, the preferred one first.
+    pub(crate) fn candidates(&self) -> Vec<usize> {
+        let count = if self.returning { 1 } else { self.order.len() };
+        let from_cursor = self.order.iter().cycle().skip(self.cursor);
+        from_cursor.take(count).copied().collect()
+    }
+
+    /// Records which of the candidates has answered.
+    pub(crate) fn reached(&mut self, endpoint: usize) {
+        if let Some(at) = self.order.iter().position(|known| *known == endpoint) {
+            self.cursor = at;
+        }
     }
 
     /// Whether Welcome has been received.
@@ -228,35 +268,58 @@ impl Link {
     /// coordinator gets one quick retry, because it may hold a partial upload.
     pub fn broken(&mut self, now_ms: u64, jitter: &mut Jitter) -> u64 {
         if !self.has_lasted(now_ms, self.times.settled_ms) {
-            return self.lost(now_ms, true, jitter);
+            return self.lost(now_ms, Loss::Failed, jitter);
         }
-        self.failures = 0;
+        (self.failures, self.refusals) = (0, 0);
         self.returning = true;
         self.wait(now_ms, jitter.between(0, self.times.spread_ms / 4))
     }
 
-    /// Handles a lost or abandoned connection, and returns the retry delay in ms. `elsewhere` selects the next
-    /// coordinator.
-    pub fn lost(&mut self, now_ms: u64, elsewhere: bool, jitter: &mut Jitter) -> u64 {
+    /// Handles a lost or abandoned connection, and returns the retry delay in ms.
+    pub fn lost(&mut self, now_ms: u64, loss: Loss, jitter: &mut Jitter) -> u64 {
         // A failed return to the previous coordinator does not count towards the backoff.
         let returned = std::mem::take(&mut self.returning);
         let pause_ms = if returned || self.has_lasted(now_ms, self.times.proven_ms) {
-            self.failures = 0;
+            (self.failures, self.refusals) = (0, 0);
             jitter.between(0, self.times.spread_ms)
-        } else {
+        } else if loss == Loss::Failed {
             self.failures = self.failures.saturating_add(1);
-            let doublings = (self.failures - 1).min(16);
-            let whole = self
-                .times
-                .backoff_ms_min
-                .saturating_mul(1 << doublings)
-                .min(self.times.backoff_ms_max);
-            jitter.between(whole / 2, whole)
+            let next_ms = jitter.between(self.times.next_ms_max / 2, self.times.next_ms_max);
+            match self.is_between_rounds() {
+                false => next_ms,
+                true => {
+                    let rounds = self.failures / self.round_length();
+                    let backoff_ms = self.backoff_ms(rounds, self.times.backoff_ms_max, jitter);
+                    let took_ms = now_ms.saturating_sub(self.round_began_ms);
+                    backoff_ms.saturating_sub(took_ms).max(next_ms)
+                }
+            }
+        } else {
+            self.refusals = self.refusals.saturating_add(1);
+            self.backoff_ms(self.refusals, self.times.refused_ms_max, jitter)
         };
-        if elsewhere && !self.order.is_empty() {
+        if loss != Loss::Dismissed && !self.order.is_empty() {
             self.cursor = (self.cursor + 1) % self.order.len();
         }
         self.wait(now_ms, pause_ms)
+    }
+
+    fn round_length(&self) -> u32 {
+        self.order.len().max(1) as u32
+    }
+
+    fn is_between_rounds(&self) -> bool {
+        self.failures.is_multiple_of(self.round_length())
+    }
+
+    fn backoff_ms(&self, times: u32, max_ms: u64, jitter: &mut Jitter) -> u64 {
+        let doublings = times.saturating_sub(1).min(16);
+        let whole = self
+            .times
+            .backoff_ms_min
+            .saturating_mul(1 << doublings)
+            .min(max_ms);
+        jitter.between(whole / 2, whole)
     }
 
     fn wait(&mut self, now_ms: u64, pause_ms: u64) -> u64 {
@@ -276,6 +339,9 @@ impl Link {
         match &mut self.phase {
             Phase::Waiting { until_ms } if *until_ms <= now_ms && !self.order.is_empty() => {
                 self.connection += 1;
+                if self.is_between_rounds() {
+                    self.round_began_ms = now_ms;
+                }
                 let within_ms = match self.returning {
                     true => self.times.return_ms_max.min(self.times.connect_ms_max),
                     false => self.times.connect_ms_max,

@@ -45,7 +45,7 @@ use super::event::{
 };
 use super::jitter::Jitter;
 use super::lanes::{Lanes, Waiting};
-use super::link::{Link, LinkTimes, TimerAction};
+use super::link::{Link, LinkTimes, Loss, TimerAction};
 use super::outbox::Outbox;
 use super::tasks::{AttemptState, Judgement, Tasks};
 use crate::attempt::AttemptKey;
@@ -152,6 +152,16 @@ impl Machine {
                     self.notify_detached(reason, retry_in_ms);
                 }
             }
+            Input::Refused { connection, reason } => {
+                if connection == self.link.connection() && self.link.is_open() {
+                    self.detached(now, reason, Loss::Refused);
+                }
+            }
+            Input::Reached { connection, endpoint } => {
+                if connection == self.link.connection() && self.link.is_open() {
+                    self.link.reached(endpoint);
+                }
+            }
             Input::Received { connection, message } => {
                 if connection == self.link.connection() && self.link.is_open() {
                     self.link.renew_lease(now.monotonic_ms);
@@ -203,6 +213,11 @@ impl Machine {
     /// A session is up.
     pub fn is_attached(&self) -> bool {
         self.link.is_live()
+    }
+
+    /// The coordinators that may answer the last `Output::Connect`, beginning with the one that it names.
+    pub(crate) fn candidates(&self) -> Vec<usize> {
+        self.link.candidates()
     }
 
     fn recover(&mut self, recovered: Recovered, now: Now) {
@@ -266,8 +281,8 @@ impl Machine {
         self.send(OutgoingMessage::Hello { running });
     }
 
-    fn detached(&mut self, now: Now, reason: String, elsewhere: bool) {
-        let retry_in_ms = self.link.lost(now.monotonic_ms, elsewhere, &mut self.jitter);
+    fn detached(&mut self, now: Now, reason: String, loss: Loss) {
+        let retry_in_ms = self.link.lost(now.monotonic_ms, loss, &mut self.jitter);
         self.notify_detached(reason, retry_in_ms);
     }
 
@@ -328,7 +343,12 @@ impl Machine {
                     connection,
                     reason: reason.clone(),
                 });
-                self.detached(now, reason, retry_elsewhere);
+                let loss = if retry_elsewhere {
+                    Loss::Failed
+                } else {
+                    Loss::Dismissed
+                };
+                self.detached(now, reason, loss);
             }
             Received::Other => {}
         }
@@ -674,7 +694,7 @@ impl Machine {
                         connection,
                         reason: reason.clone(),
                     });
-                    self.detached(now, reason, true);
+                    self.detached(now, reason, Loss::Failed);
                 }
                 TimerAction::Heartbeat { sequence } => self.send(OutgoingMessage::Heartbeat { sequence }),
             }

@@ -627,20 +627,35 @@ fn a_coordinator_that_does_not_answer_any_more_is_not_waited_for_long() {
 }
 
 #[test]
-fn failures_back_off_and_every_coordinator_has_its_turn() {
+fn failures_back_off_between_rounds_over_all_coordinators() {
+    let tries = tries_in_two_minutes(|connection, reason| Input::Lost { connection, reason });
+    assert!((180..360).contains(&tries.len()), "{} tries", tries.len());
+    for round in tries.windows(4) {
+        let mut coordinators = Vec::from_iter(round[..3].iter().map(|(_, endpoint)| *endpoint));
+        coordinators.sort_unstable();
+        assert_eq!(coordinators, [0, 1, 2]);
+        assert!(round[3].0 - round[0].0 <= 2_500, "{round:?}");
+    }
+}
+
+#[test]
+fn refusals_back_off_for_longer() {
+    let tries = tries_in_two_minutes(|connection, reason| Input::Refused { connection, reason }).len();
+    assert!((8..16).contains(&tries), "{tries} tries");
+}
+
+/// The time and the coordinator of each try, if all end with this input.
+fn tries_in_two_minutes(end: fn(u64, String) -> Input) -> Vec<(u64, usize)> {
     let mut world = World::new(Settings::new(3));
-    let mut tries = 0;
+    let mut tries = Vec::new();
     while world.now_ms < 120_000 {
-        world.pass(100);
+        world.pass(10);
         if let Some(connection) = world.connection.take() {
-            tries += 1;
-            world.input(Input::Lost {
-                connection,
-                reason: "refused".into(),
-            });
+            tries.push((world.now_ms, *world.tried.last().unwrap()));
+            world.input(end(connection, "no".into()));
         }
     }
-    assert!((8..16).contains(&tries), "{tries} tries in two minutes");
+    tries
 }
 
 #[test]

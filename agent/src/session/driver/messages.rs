@@ -1,5 +1,6 @@
 //! Opens and closes the connection to a coordinator, and builds the messages for it.
 
+use std::collections::btree_map::Entry;
 use std::time::{Duration, Instant};
 
 use proto::v1;
@@ -7,7 +8,7 @@ use proto::v1::agent_message::Body;
 use proto::v1::coordinator_message::Body as CoordinatorBody;
 
 use super::{Connection, Driver};
-use crate::session::connection::{self, Event};
+use crate::session::connection::{self, Ended, Event};
 use crate::session::event::{Input, OutgoingMessage};
 use crate::session::wire;
 
@@ -15,18 +16,19 @@ use crate::session::wire;
 const PROTOCOL: u32 = 1;
 /// How often the host's facts are read again.
 const FACTS_EVERY: Duration = Duration::from_secs(600);
+/// How long the same reason for having no session is not logged again.
+const LOG_AGAIN_AFTER: Duration = Duration::from_secs(60);
 
 impl Driver {
-    pub(super) fn connect(&mut self, connection: u64, endpoint: usize) {
+    pub(super) fn connect(&mut self, connection: u64) {
         self.disconnect();
-        let Some(endpoint) = self.endpoints.get(endpoint).cloned() else {
-            return;
-        };
+        let named = |index: usize| Some((index, self.endpoints.get(index)?.clone()));
+        let candidates = Vec::from_iter(self.machine.candidates().into_iter().filter_map(named));
         let (tls, events, within) = (self.tls.clone(), self.events_in.clone(), self.connect_within);
         let (addresses, lapsed) = (self.addresses.clone(), self.lapsed(connection));
         let task = tokio::spawn(Box::pin(async move {
             let ended =
-                connection::run_session(connection, &endpoint, within, &addresses, &tls, lapsed, &events)
+                connection::run_session(connection, &candidates, within, &addresses, &tls, lapsed, &events)
                     .await;
             // The receiver is gone only when the agent has ended.
             let _ = events.send(Event::Lost { connection, ended }).await;
@@ -38,7 +40,7 @@ impl Driver {
         });
     }
 
-    pub(super) fn lost(&mut self, connection: u64, reason: String) {
+    pub(super) fn lost(&mut self, connection: u64, ended: Ended) {
         if self
             .connection
             .as_ref()
@@ -46,7 +48,20 @@ impl Driver {
         {
             self.disconnect();
         }
-        self.input(Input::Lost { connection, reason });
+        let reason = ended.reason;
+        self.input(match ended.is_turned_away {
+            true => Input::Refused { connection, reason },
+            false => Input::Lost { connection, reason },
+        });
+    }
+
+    /// Logs why there is no session. A long outage would otherwise fill the host's log with the same lines.
+    pub(super) fn log_detached(&mut self, reason: String, retry_in_ms: u64) {
+        self.logged.retain(|_, at| at.elapsed() < LOG_AGAIN_AFTER);
+        if let Entry::Vacant(new) = self.logged.entry(reason) {
+            tracing::info!(reason = new.key(), retry_in_ms, "not attached");
+            new.insert(Instant::now());
+        }
     }
 
     pub(super) fn disconnect(&mut self) {
@@ -132,7 +147,7 @@ impl Driver {
             .is_err()
         {
             let reason = "the send queue to the coordinator is full or closed".to_owned();
-            self.lost(connection.number, reason);
+            self.lost(connection.number, reason.into());
         }
     }
 
