@@ -44,7 +44,7 @@ pub enum SubmitError {
     #[error("the cluster is busy: changes arrive faster than its disks can write them")]
     Busy,
     /// Too few members have room on their disks for new runs. Nothing was proposed.
-    #[error("new runs are refused: the disk of {nodes} is nearly full")]
+    #[error("runs that only observe or collect are refused: the disk of {nodes} is nearly full")]
     DiskFull {
         /// The names of the members that lack space.
         nodes: String,
@@ -228,14 +228,6 @@ impl Control {
             format!("the coordinators' clocks differ by {apart}, and no majority agrees: set them")
         });
         problem.into_iter().chain(disagreement).collect()
-    }
-
-    /// Fails if this node leads and too few members have disk space for new runs.
-    pub(crate) fn check_room_for_runs(&self) -> Result<(), SubmitError> {
-        match self.inner.raft.has_room_for_runs() {
-            true => Ok(()),
-            false => Err(self.disk_full(&self.inner.raft.status().voters_with_full_disks)),
-        }
     }
 
     fn slot(&self) -> Result<Slot<'_>, SubmitError> {

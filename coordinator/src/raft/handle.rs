@@ -19,6 +19,7 @@ use super::message::PeerMessage;
 use super::status::RaftStatus;
 use super::time::ahead_ms;
 use crate::clock::ClusterClock;
+use crate::metrics::METRICS;
 use crate::storage::{CheckpointMeta, CheckpointStore, DiskLimits, StorageError};
 
 /// Proposals of this node that wait for their outcome. More are refused as busy.
@@ -305,13 +306,15 @@ impl RaftHandle {
         if shared.is_halted() {
             return Err(ProposeError::Halted);
         }
-        let starts_run = matches!(envelope.command, Command::StartRun(_));
-        if starts_run && !self.has_room_for_runs() {
+        if !self.has_room_for_runs()
+            && matches!(&envelope.command, Command::StartRun(start) if start.needs_room())
+        {
             let nodes = self.status().voters_with_full_disks;
             return Err(ProposeError::DiskFull { nodes });
         }
         let _slot = Slot::take(&shared.proposals).ok_or(ProposeError::Busy)?;
         let (reply, outcome) = oneshot::channel();
+        let began = Instant::now();
         let event = Event::Propose {
             envelope: Box::new(envelope),
             reply,
@@ -321,7 +324,9 @@ impl RaftHandle {
             TrySendError::Disconnected(_) => ProposeError::Halted,
         })?;
         // The driver ended with the proposal under way: it may be in the log.
-        outcome.await.unwrap_or(Err(ProposeError::OutcomeUnknown))
+        let applied = outcome.await.unwrap_or(Err(ProposeError::OutcomeUnknown))?;
+        METRICS.commit.observe(began.elapsed().as_secs_f64());
+        Ok(applied)
     }
 
     /// Waits until this node has applied everything committed before the call, and returns the index. Works on any

@@ -3,11 +3,16 @@
 
 use std::time::Duration;
 
-use testbed::{Cluster, Launch};
+use serde_json::json;
+use testbed::{AgentProcess, Cluster, Launch, all_online, level};
 
 use crate::needs::{Test, tests};
+use crate::support::{RUN_MAX, cordon, one_step};
 
-pub const TESTS: &[Test] = tests![a_node_with_a_full_disk_loses_nothing_and_comes_back,];
+pub const TESTS: &[Test] = tests![
+    a_node_with_a_full_disk_loses_nothing_and_comes_back,
+    a_disk_that_fills_warns_first_and_never_stops_an_isolation,
+];
 
 /// The small disk: some segments of the log fit, the filler takes the rest.
 const DISK_BYTES: u64 = 320 << 20;
@@ -65,6 +70,70 @@ fn a_node_with_a_full_disk_loses_nothing_and_comes_back() {
             "an acknowledged write is lost"
         );
         cluster.nodes.clear();
+        Ok(())
+    });
+}
+
+fn a_disk_that_fills_warns_first_and_never_stops_an_isolation() {
+    crate::support::in_real_world(async |mut world| {
+        let cluster = Cluster::prepare(&mut world, 1).await?;
+        let node = &cluster.nodes[0];
+        let (data, file) = (node.home().join("data"), node.home().join("coordinator.toml"));
+        let with_defaults = std::fs::read_to_string(&file)?
+            .replace("evidence_free_percent_min = 0", "")
+            .replace("runs_free_percent_min = 0", "");
+        std::fs::write(&file, with_defaults)?;
+        std::fs::create_dir_all(&data)?;
+        node.machine.mount_tmpfs(&data, DISK_BYTES).await?;
+        cluster.launch().await?;
+        let operator = cluster.operator()?;
+        let agents = [AgentProcess::prepare(&mut world, &cluster, "host-1", "").await?];
+        agents[0].enroll(&cluster, &operator).await?;
+        agents[0].start().await?;
+        all_online(&operator, &agents).await?;
+
+        let config = cluster.operator_home().join("config.toml").display().to_string();
+        let fill_until = async |free_percent: u64, words: &str| {
+            let (folder, kept) = (data.display(), DISK_BYTES * free_percent / 100);
+            let fill = format!(
+                "fallocate -l $(($(stat -f -c '%a * %S' {folder}) - {kept})) {folder}/filler-{free_percent}"
+            );
+            let filled = node
+                .machine
+                .run(Launch::program("/bin/sh", ["-c", &fill]), RUN_MAX)
+                .await?;
+            assert_eq!(filled.exit.code, Some(0), "{}", filled.stderr);
+            level(words, RUN_MAX, async || {
+                let status = cordon(&config, &["status", "-o", "json"]).unwrap();
+                Ok(if status.contains(words) {
+                    Ok(status)
+                } else {
+                    Err(status)
+                })
+            })
+            .await
+        };
+        let start =
+            async |action: &str, with| operator.start_run(&one_step("p", action, with), &json!({})).await;
+        let status = fill_until(17, "c1: its disk is filling").await?;
+        assert_eq!(
+            serde_json::from_str::<serde_json::Value>(&status)?["problems"],
+            json!([])
+        );
+        fill_until(8, "it refuses evidence").await?;
+        start("host.info", json!({})).await?;
+        fill_until(0, "its disk is nearly full").await?;
+        let refused = start("host.info", json!({})).await.unwrap_err().to_string();
+        assert!(refused.contains("the disk of c1 is nearly full"), "{refused}");
+        for (action, with) in [
+            ("host.isolate", json!({"ttl": "1h"})),
+            ("host.release", json!({})),
+        ] {
+            let run = operator
+                .ended(&start(action, with).await?.run_id, RUN_MAX)
+                .await?;
+            assert_eq!(run.status, "succeeded", "{}", testbed::run_summary_line(&run));
+        }
         Ok(())
     });
 }

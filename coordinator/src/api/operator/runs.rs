@@ -21,8 +21,6 @@ impl Operators {
         operator: String,
         asked: v1::StartRunRequest,
     ) -> Result<v1::StartRunReply, ApiError> {
-        // Only new runs need free disk space. Results, cancellations and releases are always accepted.
-        self.control.check_room_for_runs()?;
         let expected: Option<Digest> = match asked.plan_sha256.as_str() {
             "" => None,
             hash => Some(parse("plan_sha256", hash)?),

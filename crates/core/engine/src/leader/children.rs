@@ -3,6 +3,8 @@
 //! Requests are in the state, so nothing is lost if a leader fails between drafting a run and proposing it. The state
 //! accepts one run per attempt, however many leaders propose one. If a run cannot be drafted, or is refused while still
 //! requested, its attempt fails with the reason.
+//!
+//! A nearly full disk holds no child back, because a later step of its parent may contain an attack.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -72,11 +74,6 @@ impl Children {
             match ChildRequest::of(ctx.state, attempt) {
                 None => {
                     self.known.remove(&attempt);
-                }
-                // A nearly full disk still accepts results and cancels, but no new runs.
-                Some(_) if !ctx.has_room => {
-                    let why = "the disk of the leading coordinator is nearly full: no run is started";
-                    calls.report(not_begun(attempt, *refused(&why)));
                 }
                 Some(Err(why)) => calls.report(not_begun(attempt, *why)),
                 Some(Ok(asked)) => {

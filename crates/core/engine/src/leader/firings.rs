@@ -1,7 +1,10 @@
 //! Turns trigger firings into runs.
 //!
 //! Firings are handled one at a time. Playbooks take turns, so a storm on one blocks no other. Each playbook's firings
-//! keep their order, because an earlier run may conflict with a later one.
+//! keep their order, because an earlier run may conflict with a later one. While the disks are nearly full, playbooks
+//! that only observe or collect miss their turns.
+
+use std::collections::BTreeSet;
 
 use values::first_bytes;
 
@@ -12,6 +15,8 @@ use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::limits::{ACTIVE_RUNS_MAX, MESSAGE_BYTES_MAX, RUNS_FOR_PEOPLE};
 use crate::plan::firing::FiringRequest;
+use crate::state::State;
+use crate::state::triggers::Firing;
 
 /// The most drafts of a run that the state refuses. A retry helps if the state changed during the draft.
 const TRIES_MAX: u32 = 3;
@@ -23,6 +28,8 @@ pub(super) struct Firings {
     may_be_more: bool,
     /// The playbook that had the last turn.
     last: String,
+    /// The playbooks whose next run waits for room on the disks.
+    without_room: BTreeSet<String>,
     current: Option<Current>,
 }
 
@@ -55,9 +62,13 @@ impl Firings {
 
     pub fn step(&mut self, ctx: &mut StepContext<'_>) {
         let now_ms = ctx.now.monotonic_ms;
+        if ctx.has_room && !self.without_room.is_empty() {
+            self.without_room.clear();
+            self.may_be_more = true;
+        }
         loop {
             let Some(current) = &mut self.current else {
-                let next = ctx.state.triggers().next_firing(&self.last);
+                let next = self.next_in_turn(ctx.state);
                 let Some(next) = next.filter(|_| self.may_be_more) else {
                     self.may_be_more = false;
                     return;
@@ -75,7 +86,7 @@ impl Firings {
                 Stage::Draft(at) if at <= now_ms => {
                     // Unlike results and cancels, new runs wait for capacity. Some is reserved for operators.
                     let active = ctx.state.runs_active() + RUNS_FOR_PEOPLE;
-                    if !ctx.has_room || ctx.state.emergency_stop().is_some() || active >= ACTIVE_RUNS_MAX {
+                    if ctx.state.emergency_stop().is_some() || active >= ACTIVE_RUNS_MAX {
                         current.stage = Stage::Draft(now_ms + ROOM_PAUSE_MS);
                         return;
                     }
@@ -88,6 +99,10 @@ impl Firings {
                             return;
                         }
                     }
+                }
+                Stage::Drafted(start) if !ctx.has_room && start.needs_room() => {
+                    self.without_room.insert(current.playbook.clone());
+                    self.next();
                 }
                 Stage::Drafted(start) => {
                     current.stage = Stage::Proposed(None);
@@ -152,6 +167,15 @@ impl Firings {
             true => Stage::Draft(0),
             false => Stage::NoRun(refused, 0),
         };
+    }
+
+    /// The oldest firing of the next playbook that does not wait for room.
+    fn next_in_turn<'a>(&self, state: &'a State) -> Option<&'a Firing> {
+        let triggers = state.triggers();
+        let after = |firing: &&'a Firing| triggers.next_firing(&firing.trigger.playbook);
+        std::iter::successors(triggers.next_firing(&self.last), after)
+            .take(self.without_room.len() + 1)
+            .find(|firing| !self.without_room.contains(&firing.trigger.playbook))
     }
 
     fn next(&mut self) {

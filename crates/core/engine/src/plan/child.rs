@@ -274,6 +274,14 @@ pub(crate) fn worst(manifest: &Manifest) -> Impact {
         .unwrap_or(Impact::Observe)
 }
 
+impl crate::command::StartRun {
+    /// Whether the run is held back while the disks are nearly full. One that may do more than collect never is: the
+    /// space that is left is kept for containing an attack.
+    pub fn needs_room(&self) -> bool {
+        worst(&self.manifest) <= Impact::Collect
+    }
+}
+
 /// If hosts' results determine a child's inputs, it may act above `collect` only on hosts in the parent's plan. A host
 /// therefore cannot widen the targets through its results.
 fn stays_within(

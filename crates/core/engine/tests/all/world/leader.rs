@@ -156,6 +156,12 @@ impl World {
         self.tell_leader(Input::Drafted(Box::new(drafted)));
     }
 
+    /// room on|off: whether the disks have room for new runs.
+    pub(super) fn set_room(&mut self, has_room: bool) {
+        self.tell_leader(Input::Room(has_room));
+        self.settle();
+    }
+
     /// begins on|off: whether the runs that steps ask for are drawn at once.
     pub(super) fn begin_runs(&mut self, begins: bool) {
         self.begins = begins;

@@ -333,6 +333,7 @@ impl World {
         match verb {
             "as" => self.act_as(plain[0]),
             "leader" => self.lead(plain[0] == "on"),
+            "room" => self.set_room(plain[0] == "on"),
             "begins" => self.begin_runs(plain[0] == "on"),
             "draw" => self.draw_elsewhere(plain[0], plain[1]),
             "propose" => self.propose_drafted(),
