@@ -30,6 +30,8 @@ const FORWARD_TIMEOUT: Duration = Duration::from_secs(8);
 const FETCH_TIMEOUT: Duration = Duration::from_secs(20);
 /// The timeout for requests that transfer no content.
 const STAT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How slowly a peer may read a copy that it verifies.
+const READ_BYTES_PER_SECOND_MIN: u64 = 5 << 20;
 
 /// Clients for the other coordinators. Cheap to clone.
 #[derive(Clone)]
@@ -52,6 +54,16 @@ pub(crate) enum Delivery {
     None,
     UnderWay,
     Done,
+}
+
+/// What a peer says about its copy of an object.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum RemoteCopy {
+    Good,
+    Missing,
+    Damaged(String),
+    /// It is there, but the peer is too old to verify it.
+    Unverified,
 }
 
 /// Why a forwarded command was not carried out, as far as is known.
@@ -271,16 +283,27 @@ impl PeerClients {
         Ok(self.answered(node, answer)?.records)
     }
 
-    /// The size of an object on a peer, if the peer has it.
-    pub async fn stat_blob(&self, node: NodeId, digest: &Digest) -> Result<Option<u64>, PeerError> {
+    /// Has a peer read its copy of an object and compare the hash.
+    pub(crate) async fn verify_blob(
+        &self,
+        node: NodeId,
+        digest: &Digest,
+        size_bytes: u64,
+    ) -> Result<RemoteCopy, PeerError> {
         let mut client = self.client(node).await?;
         let mut request = tonic::Request::new(v1::StatBlobRequest {
             cluster_id: self.inner.cluster.to_string(),
             sha256: digest.to_string(),
+            verify: true,
         });
-        request.set_timeout(STAT_TIMEOUT);
+        request.set_timeout(STAT_TIMEOUT + Duration::from_secs(size_bytes / READ_BYTES_PER_SECOND_MIN));
         let answer = self.answered(node, client.stat_blob(request).await)?;
-        Ok(answer.present.then_some(answer.size_bytes))
+        Ok(match answer.damage {
+            _ if !answer.present => RemoteCopy::Missing,
+            None => RemoteCopy::Unverified,
+            Some(damage) if damage.is_empty() => RemoteCopy::Good,
+            Some(damage) => RemoteCopy::Damaged(damage),
+        })
     }
 
     /// Streams an object from a peer, starting at an offset. The content is not verified.

@@ -45,7 +45,7 @@ pub enum Evidence {
     Export(ExportEvidence),
     /// Read every copy again and compare its hash.
     ///
-    /// The exit code is 1 if a copy is missing or damaged.
+    /// The exit code is 1 if a copy is missing or damaged, or if there are too few. A bad copy is then replaced from a good one.
     Verify {
         #[arg(value_parser = sha256)]
         sha256: String,

@@ -7,6 +7,7 @@ use std::{
     io::{self, Write},
     os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 use adhoc::export::zip::{PASSWORD, Zip};
@@ -21,6 +22,9 @@ use crate::{
     exit_codes,
     output::{Output, column, moment, size},
 };
+
+/// How long the coordinators may take to read their copies.
+const VERIFY_MAX: Duration = Duration::from_secs(3_600);
 
 client::view! {
     struct Written(sha256: &str, size_bytes: u64, to: &Path) {
@@ -86,7 +90,9 @@ async fn list(out: Output, client: &mut Client, run: &str, hosts: Option<Vec<Str
 
 async fn verify(out: Output, client: &mut Client, sha256: String) -> Result<u8> {
     let request = VerifyEvidenceRequest { sha256 };
-    let reply = client.call(Api::verify_evidence, &request).await?;
+    let reply = client
+        .call_within(VERIFY_MAX, Api::verify_evidence, &request)
+        .await?;
     let found = view::Verification::new(&reply, request.sha256);
     let table = out.wrapped(
         &found.copies,
@@ -101,8 +107,12 @@ async fn verify(out: Output, client: &mut Client, sha256: String) -> Result<u8> 
         },
     );
     let (verdict, exit_code) = match found.ok {
-        true => ("Every copy verifies.", exit_codes::OK),
-        false => ("NOT every copy verifies.", exit_codes::FAILED),
+        true => ("Every copy verifies.".to_owned(), exit_codes::OK),
+        false if found.copies.iter().all(|copy| copy.verified) => {
+            let (has, wanted) = (found.copies.len(), found.copies_wanted.max(1));
+            (format!("TOO FEW copies: {has} of {wanted}."), exit_codes::FAILED)
+        }
+        false => ("NOT every copy verifies.".to_owned(), exit_codes::FAILED),
     };
     out.one(&format!("{table}{verdict}\n"), &found)?;
     Ok(exit_code)

@@ -1,4 +1,4 @@
-//! Replicates evidence to another node before it is acknowledged, and repairs lost copies.
+//! Replicates evidence to another node before it is acknowledged, and replaces missing and damaged copies.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -6,16 +6,24 @@ use std::time::{Duration, Instant};
 use engine::Command;
 use engine::command::{Custody, SubmittedEvidence};
 use engine::id::{Digest, NodeId};
+use futures::{StreamExt, TryStreamExt};
 
 use super::partial::partial_name;
+use super::scrub::Fault;
 use super::{Evidence, EvidenceError};
+use crate::peers::PeerError;
 
-/// The interval between checks for membership changes.
+/// The interval between checks for membership changes and new faults.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// The interval between repair passes while membership is unchanged.
-const REPAIR_EVERY: Duration = Duration::from_secs(60);
-/// The maximum number of repairs per pass, so that a replaced disk fills gradually.
-const REPAIRS_MAX: usize = 64;
+/// The interval between two searches for missing copies while membership is unchanged.
+const SURVEY_EVERY: Duration = Duration::from_secs(60);
+/// The longest pause after repairs that failed. It doubles up to this, because each try may transfer whole files.
+const RETRY_PAUSE_MAX: Duration = Duration::from_secs(300);
+/// How many copies are made at once, so that small files are not limited by round trips.
+const REPAIRS_MAX: usize = 16;
+
+/// Objects with all their recorded holders.
+type Held = BTreeMap<Digest, BTreeSet<NodeId>>;
 
 impl Evidence {
     /// Copies a local object to one other node and returns the holders, this node first. A single-node cluster makes no
@@ -36,15 +44,7 @@ impl Evidence {
         }
         let mut problems = Vec::new();
         for node in others {
-            let held = match inner.peers.stat_blob(node, digest).await {
-                Ok(Some(_)) => Ok(()),
-                Ok(None) => {
-                    let data = inner.store.read(digest, 0, size_bytes);
-                    inner.peers.put_blob(node, digest, size_bytes, data).await
-                }
-                Err(error) => Err(error),
-            };
-            match held {
+            match self.copy_to(node, digest, size_bytes).await {
                 Ok(()) => return Ok(vec![inner.node, node]),
                 Err(error) => problems.push(format!("node {}: {error}", node.0)),
             }
@@ -52,6 +52,16 @@ impl Evidence {
         let problems = problems.join("; ");
         tracing::warn!(%digest, problems, "evidence waits for a second copy: no other node takes it");
         Err(EvidenceError::NoSecondCopy(problems))
+    }
+
+    async fn copy_to(&self, node: NodeId, digest: &Digest, size_bytes: u64) -> Result<(), PeerError> {
+        let inner = &self.inner;
+        // A copy from an earlier upload counts only if it is still good.
+        if self.check_remote(node, *digest, size_bytes).await?.is_ok() {
+            return Ok(());
+        }
+        let data = inner.store.read(digest, 0, size_bytes);
+        inner.peers.put_blob(node, digest, size_bytes, data).await
     }
 
     /// Fetches an object of the right hash from whichever of these nodes has it.
@@ -62,7 +72,7 @@ impl Evidence {
             match self.fetch_from(digest, *node).await {
                 Ok(()) => return Ok(()),
                 Err(error) => {
-                    tracing::info!(%digest, node = node.0, %error, "could not fetch evidence from a node");
+                    tracing::debug!(%digest, node = node.0, %error, "could not fetch evidence from a node");
                 }
             }
         }
@@ -70,7 +80,6 @@ impl Evidence {
     }
 
     async fn fetch_from(&self, digest: &Digest, node: NodeId) -> Result<(), EvidenceError> {
-        use futures::TryStreamExt;
         let inner = &self.inner;
         let name = partial_name(&["fetch", &digest.to_string()]);
         let mut partial = inner.store.partials().open_partial(&name).await?;
@@ -105,24 +114,36 @@ impl Evidence {
         }
     }
 
-    /// Repairs missing copies every minute and after each membership change. Never returns.
+    /// Replaces bad copies as soon as they are found. Looks for missing ones every minute and after each membership
+    /// change. Never returns.
     pub(crate) async fn run_repairs(self) {
-        let mut every = tokio::time::interval(LOOK_EVERY);
-        every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut members = BTreeSet::new();
-        let mut looked: Option<Instant> = None;
+        let mut surveyed: Option<Instant> = None;
+        let (mut pause, mut retry_at) = (LOOK_EVERY, Instant::now());
         loop {
-            every.tick().await;
+            tokio::time::sleep(LOOK_EVERY).await;
             let now = self.members();
-            if now == members && looked.is_some_and(|at| at.elapsed() < REPAIR_EVERY) {
+            if self.inner.findings.take_news() || now != members {
+                (pause, retry_at) = (LOOK_EVERY, Instant::now());
+            }
+            let is_survey_due = now != members || surveyed.is_none_or(|at| at.elapsed() >= SURVEY_EVERY);
+            let is_repair_due = self.copy_figures().bad > 0 && retry_at <= Instant::now();
+            if !is_survey_due && !is_repair_due {
                 continue;
             }
-            members = now;
-            looked = Some(Instant::now());
-            if let Err(error) = self.inner.store.partials().sweep().await {
-                tracing::warn!(%error, "cannot sweep partial uploads");
+            // Without a leader, the records of this node may be incomplete.
+            let Ok(held) = self.held_here().await else {
+                continue;
+            };
+            if is_repair_due {
+                self.replace_bad(&held).await;
+                pause = (pause * 2).min(RETRY_PAUSE_MAX);
+                retry_at = Instant::now() + pause;
             }
-            self.repair(&members).await;
+            if is_survey_due {
+                self.survey(&held, &now).await;
+                (members, surveyed) = (now, Some(Instant::now()));
+            }
         }
     }
 
@@ -136,70 +157,69 @@ impl Evidence {
         })
     }
 
-    /// Fetches objects that this node should hold, and replicates those that no other member holds. A failure is logged
-    /// and retried on the next pass, without blocking other repairs.
-    async fn repair(&self, members: &BTreeSet<NodeId>) {
-        let mut mended = 0;
-        for (digest, holders) in self.held_here() {
-            if mended == REPAIRS_MAX {
-                tracing::info!(
-                    mended,
-                    "more copies of evidence are missing; the next repair continues"
-                );
-                break;
-            }
-            match self.repair_one(&digest, &holders, members).await {
-                Ok(false) => {}
-                Ok(true) => mended += 1,
-                Err(error) => {
-                    tracing::warn!(%digest, %error, "a copy of evidence is missing and could not be made");
-                }
-            }
-        }
-    }
-
-    /// The objects that custody records place on this node, each with all holders in those records.
-    fn held_here(&self) -> BTreeMap<Digest, BTreeSet<NodeId>> {
-        let mine: Vec<(Digest, Vec<NodeId>)> = self.inner.control.local(|state| {
+    /// The objects that custody records place on this node, from a linearizable read.
+    pub(super) async fn held_here(&self) -> Result<Held, EvidenceError> {
+        let mine = |state: &engine::State| -> Vec<(Digest, Vec<NodeId>)> {
             let mine = state
                 .held()
                 .filter(|(.., nodes)| nodes.contains(&self.inner.node));
             mine.map(|(sha256, _, nodes)| (*sha256, nodes.to_vec())).collect()
-        });
-        let mut held: BTreeMap<Digest, BTreeSet<NodeId>> = BTreeMap::new();
-        for (digest, nodes) in mine {
+        };
+        let mut held = Held::new();
+        for (digest, nodes) in self.inner.control.query(mine).await? {
             held.entry(digest).or_default().extend(nodes);
         }
-        held
+        Ok(held)
     }
 
-    /// Repairs one object. Returns whether it needed repair.
-    async fn repair_one(
-        &self,
-        digest: &Digest,
-        holders: &BTreeSet<NodeId>,
-        members: &BTreeSet<NodeId>,
-    ) -> Result<bool, EvidenceError> {
+    /// Notes the copies that are missing here, and replicates those that no other member holds.
+    async fn survey(&self, held: &Held, members: &BTreeSet<NodeId>) {
         let inner = &self.inner;
-        let mut mended = false;
-        let size_bytes = match inner.store.size(digest).await? {
-            Some(size_bytes) => size_bytes,
-            None => {
-                let holders: Vec<_> = holders.iter().copied().collect();
-                self.fetch(digest, &holders).await?;
-                tracing::info!(%digest, "fetched evidence that was missing on this node");
-                mended = true;
-                inner
-                    .store
-                    .size(digest)
-                    .await?
-                    .ok_or(EvidenceError::Unreachable(*digest))?
-            }
-        };
-        let alone = holders.intersection(members).eq([&inner.node]);
-        if !alone || members.len() < 2 {
-            return Ok(mended);
+        if let Err(error) = inner.store.partials().sweep().await {
+            tracing::warn!(%error, "cannot sweep partial uploads");
         }
+        let mut alone = Vec::new();
+        for (digest, holders) in held {
+            let fault = match inner.store.size(digest).await {
+                Ok(Some(_)) => {
+                    let is_alone = members.len() > 1 && holders.intersection(members).eq([&inner.node]);
+                    alone.extend(is_alone.then_some(*digest));
+                    continue;
+                }
+                Ok(None) => Fault::Missing,
+                Err(error) => Fault::Damaged(error.to_string()),
+            };
+            inner.findings.note(*digest, Some(&fault));
+        }
+        repair_all("a second copy", alone, |digest| self.add_holder(digest)).await;
+    }
+
+    async fn replace_bad(&self, held: &Held) {
+        let findings = &self.inner.findings;
+        // Damage that cannot be repaired must still be known after a restart.
+        findings.save().await;
+        let bad = self.bad_copies(usize::MAX);
+        repair_all("a good copy here", bad, |digest| self.replace(digest, held)).await;
+        findings.save().await;
+    }
+
+    /// A damaged copy stays until a good one takes its place, because it may be all that is left.
+    async fn replace(&self, digest: Digest, held: &Held) -> Result<(), EvidenceError> {
+        if self.inspect(digest).await.is_ok() {
+            return Ok(());
+        }
+        // A record that is newer than `held` has its turn in the next round.
+        let holders = Vec::from_iter(held.get(&digest).into_iter().flatten().copied());
+        self.fetch(&digest, &holders).await?;
+        self.inner.findings.note(digest, None);
+        Ok(())
+    }
+
+    /// Copies an object whose other holder has left the cluster, and adds the new holder to its records.
+    async fn add_holder(&self, digest: Digest) -> Result<(), EvidenceError> {
+        let (inner, digest) = (&self.inner, &digest);
+        let size = inner.store.size(digest).await?;
+        let size_bytes = size.ok_or(EvidenceError::Unreachable(*digest))?;
         let nodes = self.make_copy(digest, size_bytes).await?;
         let (collected, handed_in) = inner.control.local(|state| {
             let handed_in = state.handed_in().filter(|record| record.sha256 == *digest);
@@ -218,7 +238,30 @@ impl Evidence {
             self.record_custody(Command::SubmitEvidence(Box::new(handed_in)))
                 .await?;
         }
-        tracing::info!(%digest, ?nodes, "copied evidence whose other holder has left the cluster");
-        Ok(true)
+        Ok(())
+    }
+}
+
+/// Tries every repair, whatever becomes of the others, and logs one line for all.
+async fn repair_all<F>(needs: &'static str, digests: Vec<Digest>, repair: impl Fn(Digest) -> F)
+where
+    F: Future<Output = Result<(), EvidenceError>>,
+{
+    let mut repairs = futures::stream::iter(digests)
+        .map(repair)
+        .buffer_unordered(REPAIRS_MAX);
+    let (mut repaired, mut failed, mut last_error) = (0u64, 0u64, None);
+    while let Some(result) = repairs.next().await {
+        match result {
+            Ok(()) => repaired += 1,
+            Err(error) => (failed, last_error) = (failed + 1, Some(error)),
+        }
+    }
+    match last_error {
+        Some(error) => {
+            tracing::warn!(needs, repaired, failed, %error, "cannot repair all copies of evidence")
+        }
+        None if repaired > 0 => tracing::info!(needs, repaired, "repaired copies of evidence"),
+        None => {}
     }
 }

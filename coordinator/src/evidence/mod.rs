@@ -4,12 +4,16 @@
 //! content-addressed store (`store`), is copied to one more node (`copies`), and only then gets its
 //! custody record in the log and its receipt (`upload`). Reading (`read`) verifies while it streams.
 //! What an operator hands in (`submitted`) goes the same way. `lists` loads long lists for expressions.
+//! `scrub` finds bad copies, `copies` replaces them, and `shortfall` counts what has too few.
 //! What an agent sends never becomes a path: partial files are named by hashes, objects by digests.
 
+mod backup;
 pub mod copies;
 mod lists;
 pub mod partial;
 pub mod read;
+pub mod scrub;
+pub mod shortfall;
 pub mod store;
 pub mod submitted;
 pub mod upload;
@@ -36,6 +40,7 @@ struct Inner {
     peers: PeerClients,
     size_bytes_max: u64,
     lists: lists::ListPermits,
+    findings: scrub::Findings,
 }
 
 impl Evidence {
@@ -50,6 +55,7 @@ impl Evidence {
         Evidence {
             inner: Arc::new(Inner {
                 node,
+                findings: scrub::Findings::load(store.folder()),
                 store,
                 control,
                 peers,

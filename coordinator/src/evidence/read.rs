@@ -1,15 +1,23 @@
-//! Reading evidence back through any node, verified while it streams.
+//! Reading evidence back through any node, from any good copy, verified while it streams.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use bytes::Bytes;
 use engine::id::{AgentId, Digest, NodeId};
 use futures::stream::BoxStream;
-use futures::{StreamExt, TryStreamExt};
+use futures::{FutureExt, Stream, StreamExt, TryStreamExt};
 use sha2::{Digest as _, Sha256};
 
+use super::scrub::Fault;
+use super::shortfall::copies_wanted;
 use super::{Evidence, EvidenceError};
 use crate::attempt::NamedAttempt;
+use crate::peers::{PeerError, RemoteCopy};
+
+/// How long a reader waits for the choice of a copy before it gets its stream. A large copy takes longer to verify
+/// than callers wait for an answer.
+const CHOICE_PATIENCE: Duration = Duration::from_secs(3);
 
 /// An object's size and content. The stream ends with an error if the digest does not match. The caller must then
 /// discard the bytes that it has read.
@@ -33,37 +41,73 @@ pub(crate) struct CopyCheck {
     pub problem: Option<String>,
 }
 
+/// The result of verifying all copies.
+pub(crate) struct Verification {
+    pub copies: Vec<CopyCheck>,
+    /// How many copies there should be.
+    pub copies_wanted: usize,
+}
+
+impl Verification {
+    /// Whether all copies are good, and there are enough.
+    pub fn is_ok(&self) -> bool {
+        self.copies.len() >= self.copies_wanted && self.copies.iter().all(|copy| copy.verified)
+    }
+}
+
 impl Evidence {
-    /// The content of recorded evidence, from this node's copy or another's.
+    /// The content of recorded evidence, from the first good copy.
     pub async fn read(&self, digest: Digest, offset: u64) -> Result<Content, EvidenceError> {
-        let inner = &self.inner;
         let (size_bytes, holders) = self.holders(&digest).await?;
-        if inner.store.size(&digest).await? == Some(size_bytes) {
-            let data = inner.store.read(&digest, 0, size_bytes).boxed();
-            return Ok(Content {
-                size_bytes,
-                data: verified(digest, inner.node, offset, data),
-            });
-        }
-        for node in holders.into_iter().filter(|node| *node != inner.node) {
-            match inner.peers.get_blob(node, &digest, 0).await {
-                Ok(data) => {
-                    let data = data.map_err(move |error| EvidenceError::Damaged {
-                        digest,
-                        node: node.0.to_string(),
-                        problem: error.to_string(),
-                    });
-                    return Ok(Content {
-                        size_bytes,
-                        data: verified(digest, node, offset, data.boxed()),
-                    });
+        let mut opening = self
+            .clone()
+            .open_good_copy(digest, size_bytes, holders, offset)
+            .boxed();
+        let data = match tokio::time::timeout(CHOICE_PATIENCE, &mut opening).await {
+            Ok(opened) => opened?,
+            Err(_) => futures::stream::once(opening).try_flatten().boxed(),
+        };
+        Ok(Content { size_bytes, data })
+    }
+
+    /// Verifies a copy before it sends a byte of it, because a reader cannot take bytes back.
+    async fn open_good_copy(
+        self,
+        digest: Digest,
+        size_bytes: u64,
+        mut holders: Vec<NodeId>,
+        offset: u64,
+    ) -> Result<BoxStream<'static, Result<Bytes, EvidenceError>>, EvidenceError> {
+        let inner = &self.inner;
+        holders.sort_by_key(|node| *node != inner.node);
+        let mut failure = EvidenceError::Unreachable(digest);
+        for node in holders {
+            let damaged = move |problem: String| EvidenceError::Damaged {
+                digest,
+                node: node.0.to_string(),
+                problem,
+            };
+            let opened = match self.check(node, digest, size_bytes).await {
+                Ok(Ok(())) if node == inner.node => Ok(inner.store.read(&digest, 0, size_bytes).boxed()),
+                Ok(Ok(())) => {
+                    let data = inner.peers.get_blob(node, &digest, 0).await;
+                    data.map(|data| data.map_err(move |error| damaged(error.to_string())).boxed())
                 }
+                Ok(Err(Fault::Damaged(problem))) => {
+                    failure = damaged(problem);
+                    continue;
+                }
+                Ok(Err(Fault::Missing)) => continue,
+                Err(error) => Err(error),
+            };
+            match opened {
+                Ok(data) => return Ok(verified(digest, node, offset, data)),
                 Err(error) => {
-                    tracing::info!(%digest, node = node.0, %error, "could not read evidence from a node");
+                    tracing::info!(%digest, node = node.0, %error, "could not read evidence from a node")
                 }
             }
         }
-        Err(EvidenceError::Unreachable(digest))
+        Err(failure)
     }
 
     /// Reads an operator-submitted file that the parameters of this agent's attempt name. Agents can read nothing else,
@@ -94,55 +138,56 @@ impl Evidence {
         self.read(digest, 0).await
     }
 
-    /// Verifies every copy against the digest.
-    pub async fn verify(&self, digest: Digest) -> Result<Vec<CopyCheck>, EvidenceError> {
-        let inner = &self.inner;
+    /// Verifies every copy against the digest. The holder of a bad copy then replaces it.
+    pub(crate) async fn verify(&self, digest: Digest) -> Result<Verification, EvidenceError> {
         let (size_bytes, holders) = self.holders(&digest).await?;
-        let mut checks = Vec::new();
-        for node in holders {
-            let data = if node == inner.node {
-                match inner.store.size(&digest).await? {
-                    Some(found) if found == size_bytes => {
-                        Ok(inner.store.read(&digest, 0, size_bytes).boxed())
-                    }
-                    Some(found) => Err((true, format!("it has {found} bytes, not {size_bytes}"))),
-                    None => Err((false, "it is not there".to_owned())),
-                }
-            } else {
-                match inner.peers.stat_blob(node, &digest).await {
-                    Ok(None) => Err((false, "it is not there".to_owned())),
-                    Err(error) => Err((false, error.to_string())),
-                    Ok(Some(_)) => match inner.peers.get_blob(node, &digest, 0).await {
-                        Err(error) => Err((true, error.to_string())),
-                        Ok(data) => Ok(data
-                            .map_err(move |error| EvidenceError::Damaged {
-                                digest,
-                                node: node.0.to_string(),
-                                problem: error.to_string(),
-                            })
-                            .boxed()),
-                    },
-                }
+        let check = |node: NodeId| async move {
+            let (present, problem) = match self.check(node, digest, size_bytes).await {
+                Ok(Ok(())) => (true, None),
+                Ok(Err(fault)) => (fault != Fault::Missing, Some(fault.to_string())),
+                Err(error) => (false, Some(error.to_string())),
             };
-            let (present, problem) = match data {
-                Err((present, problem)) => (present, Some(problem)),
-                Ok(data) => {
-                    let mut data = verified(digest, node, u64::MAX, data);
-                    let read = async {
-                        while data.try_next().await?.is_some() {}
-                        Ok::<_, EvidenceError>(())
-                    };
-                    (true, read.await.err().map(|error| error.to_string()))
-                }
-            };
-            checks.push(CopyCheck {
+            CopyCheck {
                 node,
                 present,
                 verified: problem.is_none(),
                 problem,
-            });
+            }
+        };
+        Ok(Verification {
+            copies: futures::future::join_all(holders.into_iter().map(check)).await,
+            copies_wanted: self.inner.control.local(copies_wanted),
+        })
+    }
+
+    /// Has a node read its copy. The outer error says that the node did not answer.
+    async fn check(
+        &self,
+        node: NodeId,
+        digest: Digest,
+        size_bytes: u64,
+    ) -> Result<Result<(), Fault>, PeerError> {
+        match node == self.inner.node {
+            true => Ok(self.inspect(digest).await.map(drop)),
+            false => self.check_remote(node, digest, size_bytes).await,
         }
-        Ok(checks)
+    }
+
+    pub(super) async fn check_remote(
+        &self,
+        node: NodeId,
+        digest: Digest,
+        size_bytes: u64,
+    ) -> Result<Result<(), Fault>, PeerError> {
+        let peers = &self.inner.peers;
+        Ok(match peers.verify_blob(node, &digest, size_bytes).await? {
+            RemoteCopy::Good => Ok(()),
+            RemoteCopy::Missing => Err(Fault::Missing),
+            RemoteCopy::Damaged(problem) => Err(Fault::Damaged(problem)),
+            RemoteCopy::Unverified => {
+                compare(digest, hash_of(peers.get_blob(node, &digest, 0).await?).await?)
+            }
+        })
     }
 
     /// Returns the size and the recorded holders that are still members, from a linearizable read.
@@ -179,6 +224,21 @@ fn names(parameters: &str, digest: &Digest) -> bool {
         .values()
         .filter_map(|value| value.as_str())
         .any(|text| text == name || is_pinned(text))
+}
+
+pub(super) async fn hash_of<E>(data: impl Stream<Item = Result<Bytes, E>>) -> Result<Digest, E> {
+    let (mut data, mut hasher) = (std::pin::pin!(data), Sha256::new());
+    while let Some(chunk) = data.try_next().await? {
+        hasher.update(&chunk);
+    }
+    Ok(Digest(hasher.finalize().into()))
+}
+
+pub(super) fn compare(expected: Digest, found: Digest) -> Result<(), Fault> {
+    match found == expected {
+        true => Ok(()),
+        false => Err(Fault::Damaged(format!("its content hashes to {found}"))),
+    }
 }
 
 /// Yields the bytes from `offset` while hashing the whole stream. Fails at the end if the digest differs.

@@ -42,6 +42,11 @@ impl Store {
         })
     }
 
+    /// The folder that holds everything.
+    pub(super) fn folder(&self) -> &Path {
+        &self.folder
+    }
+
     /// Uploads under way.
     pub(crate) fn partials(&self) -> &Partials {
         &self.partials

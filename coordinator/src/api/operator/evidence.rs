@@ -88,8 +88,8 @@ impl Operators {
         _: String,
         asked: v1::VerifyEvidenceRequest,
     ) -> Result<v1::VerifyEvidenceReply, ApiError> {
-        let checks = self.evidence.verify(parse("sha256", &asked.sha256)?).await?;
-        let ok = !checks.is_empty() && checks.iter().all(|check| check.verified);
+        let found = self.evidence.verify(parse("sha256", &asked.sha256)?).await?;
+        let (ok, copies_wanted) = (found.is_ok(), found.copies_wanted as u32);
         let copies = self.control.local(|state| {
             let copy = |check: crate::evidence::read::CopyCheck| v1::EvidenceCopy {
                 node_id: state
@@ -99,8 +99,12 @@ impl Operators {
                 verified: check.verified,
                 problem: check.problem.unwrap_or_default(),
             };
-            checks.into_iter().map(copy).collect()
+            found.copies.into_iter().map(copy).collect()
         });
-        Ok(v1::VerifyEvidenceReply { copies, ok })
+        Ok(v1::VerifyEvidenceReply {
+            copies,
+            ok,
+            copies_wanted,
+        })
     }
 }

@@ -20,7 +20,7 @@ crate::view! {
     }
 
     pub struct Verification(reply: &v1::VerifyEvidenceReply, sha256: String) {
-        sha256: String = sha256, ok: bool, copies: Vec<EvidenceCopy>,
+        sha256: String = sha256, ok: bool, copies: Vec<EvidenceCopy>, copies_wanted: u32,
     }
 
     pub struct EvidenceCopy(copy: &v1::EvidenceCopy) {

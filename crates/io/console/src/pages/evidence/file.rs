@@ -156,6 +156,7 @@ pub(super) async fn verify(State(console): State<Console>, Path(sha256): Path<St
     let found = Verification::new(&reply, request.sha256);
     let (title, state) = match found.ok {
         true => ("Every copy verifies", ui::badge(Tone::Good, "verified")),
+        false if found.copies.iter().all(|copy| copy.verified) => ("Too few copies", ui::status("failed")),
         false => ("Not every copy verifies", ui::status("failed")),
     };
     let body = ui::table(
