@@ -159,6 +159,19 @@ pub enum LeafError {
     Purpose,
 }
 
+/// The dates of any certificate, also of a CA's or a foreign one. Nothing is verified.
+///
+/// # Errors
+/// When it is not well-formed.
+pub fn validity_of(der: &[u8]) -> Result<crate::Validity, LeafError> {
+    let der = CertificateDer::from(der);
+    let certificate = parse_x509(&der)?;
+    Ok(crate::Validity {
+        not_before: from_unix(certificate.validity().not_before.timestamp()),
+        not_after: from_unix(certificate.validity().not_after.timestamp()),
+    })
+}
+
 /// Parses a certificate, trailing bytes refused.
 pub(crate) fn parse_x509<'a>(der: &'a CertificateDer<'_>) -> Result<X509Certificate<'a>, LeafError> {
     match X509Certificate::from_der(der) {

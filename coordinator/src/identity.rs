@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime};
 
+use aws_lc_rs::hmac;
 use certs::issue::{BACK_DATED, Validity};
 use certs::tls::{ClientTls, DenialHook, ServerTls};
 use certs::{Identity, IssuingCa, Leaf, Role, Roots, SpiffeId};
@@ -12,6 +13,7 @@ use engine::id::Digest;
 use parking_lot::Mutex;
 
 use crate::config::Config;
+use crate::expiry::{CertificateDates, CertificateKind, first_to_end};
 use crate::hooks::credentials::Sealer;
 use crate::hooks::tls::ListenerCertificate;
 use crate::raft::RaftHandle;
@@ -201,6 +203,36 @@ impl Credentials {
     /// The cipher for the HMAC keys of hooks.
     pub(crate) fn hook_sealer(&self) -> Sealer {
         Sealer::new(&self.coordinator_issuer)
+    }
+
+    /// The key by which coordinators compare their settings.
+    pub(crate) fn settings_key(&self) -> hmac::Key {
+        let key = self.coordinator_issuer.derive_key("cordon: the tags of settings");
+        hmac::Key::new(hmac::HMAC_SHA256, &key)
+    }
+
+    /// All certificates that this node depends on. The CAs of logins and programs are made anew at each start.
+    pub(crate) fn certificate_dates(&self, config: &Config) -> Vec<CertificateDates> {
+        use CertificateKind::{Ca, Coordinator, File};
+        let own = Validity {
+            not_before: self.identity.not_before(),
+            not_after: self.identity.not_after(),
+        };
+        let all = [
+            (Ca, "coordinator", first_to_end(self.coordinator_roots.der())),
+            (Ca, "agent", first_to_end(self.agent_roots.der())),
+            (Ca, "operator", first_to_end(self.offline_roots.der())),
+            (Coordinator, config.name.as_str(), Some(own)),
+            (File, "hooks.cert_file", self.hooks.configured_validity()),
+        ];
+        let all = all.into_iter().filter_map(|(kind, name, validity)| {
+            Some(CertificateDates {
+                kind,
+                name: name.to_owned(),
+                validity: validity?,
+            })
+        });
+        all.chain(config.inventory.certificates.iter().cloned()).collect()
     }
 
     /// Sets the certificate of the listener for hooks. An error changes nothing.

@@ -138,7 +138,7 @@ async fn examine_fleet(checks: &mut Checks, client: &mut Client) {
     };
     match fleet.await {
         Ok((cluster, agents)) => {
-            checks.members(&cluster.members);
+            checks.cluster(&cluster);
             checks.agents(&agents);
         }
         Err(error) if error.exit_code == exit_codes::DENIED => {
@@ -284,9 +284,10 @@ impl Checks {
         );
     }
 
-    fn members(&mut self, members: &[view::Member]) {
+    fn cluster(&mut self, cluster: &view::Cluster) {
+        let members = &cluster.members;
         let problems = health::member_problems(members);
-        if problems.is_empty() {
+        if problems.is_empty() && cluster.problems.is_empty() {
             let finding = format!(
                 "{}, without problems",
                 plural(members.len() as u32, "coordinator")
@@ -296,6 +297,14 @@ impl Checks {
         for problem in problems {
             let fix = "on that coordinator, check the service, the disk and the clock: see docs/guides/operations.md";
             self.add("cluster", Verdict::Failed, problem, fix);
+        }
+        for problem in &cluster.problems {
+            self.add(
+                "cluster",
+                Verdict::Failed,
+                problem,
+                "see docs/guides/operations.md",
+            );
         }
     }
 

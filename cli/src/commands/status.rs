@@ -54,6 +54,7 @@ pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
         ),
         ("leader", leader),
         ("problems", status.problems.join("; ")),
+        ("warnings", status.warnings.join("; ")),
         (
             "unoptimised",
             cluster::unoptimised(&status.unoptimised).unwrap_or_default(),

@@ -7,6 +7,7 @@ pub mod convert;
 pub(crate) mod credentials;
 pub mod enroll;
 mod event_store;
+pub(crate) mod health;
 pub mod limits;
 pub mod operator;
 pub mod peers;

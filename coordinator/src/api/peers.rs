@@ -10,13 +10,15 @@ use proto::v1::forward_reply::Result as Forwarded;
 use proto::v1::peer_service_server::PeerService;
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::actions::{self, announcements};
+use crate::actions;
 use crate::api::auth::{self, Caller};
+use crate::api::health::Health;
 use crate::control::{Control, SubmitError};
 use crate::error::{ApiError, invalid};
 use crate::evidence::Evidence;
 use crate::evidence::EvidenceError;
 use crate::evidence::partial::partial_name;
+use crate::evidence::scrub::Fault;
 use crate::membership_change::{MembershipChange, MembershipError};
 use crate::peers::Delivery;
 use crate::raft::ProposeError;
@@ -27,38 +29,19 @@ pub(crate) struct Peers {
     pub(super) control: Control,
     evidence: Evidence,
     actions: actions::Context,
+    health: Health,
     size_bytes_max: u64,
-}
-
-/// What this node says about itself.
-pub(super) fn health(actions: &actions::Context) -> v1::HealthReply {
-    let mut problems = actions.control.problems();
-    if actions.config.borrow().has_failed_reload {
-        problems
-            .push("it could not reload its configuration: run `cordon-coordinator check` there".to_owned());
-    }
-    problems.extend(announcements::unreachable_recipients(actions));
-    let failing = actions.connection_tests.failing().into_iter();
-    let failing = failing.map(|failing| v1::FailingConnection {
-        name: failing.name,
-        error_code: failing.code,
-        tested_at_ms: failing.tested_at.0,
-    });
-    v1::HealthReply {
-        problems,
-        version: env!("CORDON_VERSION").into(),
-        failing_connections: failing.collect(),
-    }
 }
 
 impl Peers {
     /// Creates the service.
-    pub fn new(cluster: uuid::Uuid, actions: actions::Context, size_bytes_max: u64) -> Peers {
+    pub fn new(cluster: uuid::Uuid, actions: actions::Context, health: Health, size_bytes_max: u64) -> Peers {
         Peers {
             cluster,
             control: actions.control.clone(),
             evidence: actions.evidence.clone(),
             actions,
+            health,
             size_bytes_max,
         }
     }
@@ -129,6 +112,7 @@ impl Peers {
             true => Ok(v1::StatBlobReply {
                 present: true,
                 size_bytes,
+                damage: None,
             }),
             false => Err(EvidenceError::Mismatch {
                 what: "the SHA-256",
@@ -179,7 +163,7 @@ impl PeerService for Peers {
 
     async fn health(&self, request: Request<v1::HealthRequest>) -> Result<Response<v1::HealthReply>, Status> {
         self.check(&request, &request.get_ref().cluster_id)?;
-        Ok(Response::new(health(&self.actions)))
+        Ok(Response::new(self.health.own()))
     }
 
     async fn get_delivery(
@@ -200,15 +184,26 @@ impl PeerService for Peers {
         request: Request<v1::StatBlobRequest>,
     ) -> Result<Response<v1::StatBlobReply>, Status> {
         self.check(&request, &request.get_ref().cluster_id)?;
-        let size = self
-            .evidence
-            .store()
-            .size(&digest(&request.get_ref().sha256)?)
-            .await
-            .map_err(ApiError::from)?;
+        let digest = digest(&request.get_ref().sha256)?;
+        let (size, damage) = match request.get_ref().verify {
+            false => (
+                self.evidence
+                    .store()
+                    .size(&digest)
+                    .await
+                    .map_err(ApiError::from)?,
+                None,
+            ),
+            true => match self.evidence.inspect(digest).await {
+                Ok(size_bytes) => (Some(size_bytes), Some(String::new())),
+                Err(Fault::Missing) => (None, None),
+                Err(Fault::Damaged(problem)) => (Some(0), Some(problem)),
+            },
+        };
         Ok(Response::new(v1::StatBlobReply {
             present: size.is_some(),
             size_bytes: size.unwrap_or(0),
+            damage,
         }))
     }
 

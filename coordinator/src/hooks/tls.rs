@@ -68,6 +68,12 @@ impl ListenerCertificate {
         *self.issued.write() = Some(identity.certified().clone());
     }
 
+    /// The dates of the configured chain, as it is served now.
+    pub(crate) fn configured_validity(&self) -> Option<certs::Validity> {
+        let certified = self.configured.read().as_ref()?.certified.clone();
+        crate::expiry::first_to_end(certified.cert.iter().map(|der| &der[..]))
+    }
+
     /// Reads the configured files again. After an error the previous certificate stays in use.
     pub(super) fn reload(&self) -> Result<(), String> {
         let configured = self.configured.upgradable_read();
@@ -109,7 +115,7 @@ pub(super) fn provider() -> Arc<CryptoProvider> {
 }
 
 /// The certificates of a PEM text: at least one.
-pub(super) fn certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, &'static str> {
+pub(crate) fn certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, &'static str> {
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
     found
         .ok()

@@ -4,7 +4,8 @@ use std::path::Path;
 
 use super::error::{StorageError, io_error};
 
-/// The minimum free space for new work. Results, cancellations, releases and revocations are always accepted.
+/// The minimum free space for new work. Results, cancellations, revocations and runs that may do more than collect
+/// are always accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DiskLimits {
     /// The minimum for new evidence, in percent. 0 disables the check.
@@ -32,18 +33,52 @@ impl DiskLimits {
     pub(crate) fn has_room_for_runs(&self, free_percent: u64) -> bool {
         free_percent >= self.runs_free_percent_min
     }
+
+    /// The percentage below which the first work is refused.
+    pub(crate) fn first_refusal_percent(&self) -> u64 {
+        self.evidence_free_percent_min.max(self.runs_free_percent_min)
+    }
+
+    /// Whether it is time to warn: less than twice the minimum is free.
+    pub(crate) fn is_filling(&self, free_percent: u64) -> bool {
+        free_percent < 2 * self.first_refusal_percent()
+    }
 }
 
-/// The share of the file system of `folder` that is free for an ordinary user, in whole percent, rounded down.
+/// The space of a file system.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DiskSpace {
+    /// What an ordinary user can still write.
+    pub free_bytes: u64,
+    /// Its size. 0: it does not say.
+    pub total_bytes: u64,
+}
+
+impl DiskSpace {
+    /// Measures the file system of `folder`.
+    pub fn of(folder: &Path) -> Result<DiskSpace, StorageError> {
+        let stat = rustix::fs::statvfs(folder)
+            .map_err(|e| io_error("measure the free space of", folder)(e.into()))?;
+        Ok(DiskSpace {
+            free_bytes: stat.f_bavail.saturating_mul(stat.f_frsize),
+            total_bytes: stat.f_blocks.saturating_mul(stat.f_frsize),
+        })
+    }
+
+    /// The free share, in whole percent, rounded down.
+    pub fn free_percent(self) -> u64 {
+        percent(self.free_bytes, self.total_bytes)
+    }
+}
+
+/// The free share of the file system of `folder`.
 pub(crate) fn free_percent(folder: &Path) -> Result<u64, StorageError> {
-    let stat =
-        rustix::fs::statvfs(folder).map_err(|e| io_error("measure the free space of", folder)(e.into()))?;
-    Ok(percent(stat.f_bavail, stat.f_blocks))
+    DiskSpace::of(folder).map(DiskSpace::free_percent)
 }
 
-fn percent(free_blocks: u64, blocks: u64) -> u64 {
+fn percent(free: u64, total: u64) -> u64 {
     // A file system that does not say how large it is counts as empty.
-    let share = (u128::from(free_blocks) * 100).checked_div(u128::from(blocks));
+    let share = (u128::from(free) * 100).checked_div(u128::from(total));
     share.map_or(100, |share| share.min(100) as u64)
 }
 
@@ -68,6 +103,7 @@ mod tests {
             (true, true),
             "a file system that does not say"
         );
+        assert_eq!([20, 19].map(|free| limits.is_filling(free)), [false, true]);
         let never_evidence = DiskLimits {
             evidence_free_percent_min: 0,
             runs_free_percent_min: 60,

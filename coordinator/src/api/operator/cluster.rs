@@ -49,18 +49,16 @@ impl Operators {
             .is_ok()
     }
 
-    pub(super) async fn cluster_status(&self) -> Result<v1::ClusterStatusReply, ApiError> {
+    pub(super) async fn cluster_status(&self, operator: &str) -> Result<v1::ClusterStatusReply, ApiError> {
         if self.control.raft().status().leader.is_some() {
             // Without a quorum this fails or times out, and the reply shows local state.
             self.catch_up().await;
         }
         let this = self.control.node().0;
-        let mut health = self.peers.health(self.control.raft().peer_patience()).await;
-        let own = crate::api::peers::health(&self.actions);
-        health.insert(NodeId(this), own);
+        let mut health = self.health.ask_all().await;
         let raft = self.control.raft().status();
         let leads = raft.leader == Some(this);
-        let members = self.control.local(|state| {
+        let members: Vec<v1::Member> = self.control.local(|state| {
             let member = |node: &NodeInfo| {
                 let id = node.node.0;
                 let peer = raft.peers.iter().find(|peer| peer.id == id);
@@ -109,6 +107,9 @@ impl Operators {
             };
             state.nodes().map(member).collect()
         });
+        let unreachable = members.iter().filter(|member| member.role == "unreachable");
+        let unreachable = unreachable.map(|member| NodeId(member.raft_id)).collect();
+        let diagnosis = self.health.diagnose(operator, &health, &unreachable).await?;
         Ok(v1::ClusterStatusReply {
             cluster_id: self.about.cluster.to_string(),
             members,
@@ -119,6 +120,9 @@ impl Operators {
                 .and_then(|leader| health.remove(&NodeId(leader)))
                 .map(|leader| leader.failing_connections)
                 .unwrap_or_default(),
+            problems: diagnosis.problems,
+            warnings: diagnosis.warnings,
+            short_evidence: diagnosis.short_evidence,
         })
     }
 

@@ -90,6 +90,8 @@ impl Operators {
                 "only hosts within the scope of {operator} are selected: {scope}"
             ));
         }
+        // Any coordinator may come to lead, and then makes the calls of this run with its own settings.
+        warnings.extend(self.health.differences());
         let connections = self.actions.connections_for(&operator);
         permit
             .run(move || {

@@ -48,7 +48,11 @@ impl Operators {
 
     /// A revocation cannot be taken back, so the members that are left must be a majority that answers now.
     async fn check_majority_answers(&self, without: &str) -> Result<(), ApiError> {
-        let answers = self.peers.health(self.control.raft().peer_patience()).await;
+        let answers = self
+            .control
+            .peers()
+            .health(self.control.raft().peer_patience())
+            .await;
         let members: Vec<_> = self.control.local(|state| state.nodes().cloned().collect());
         let others = members.iter().filter(|member| member.name != without);
         let (up, down): (Vec<_>, Vec<_>) = others

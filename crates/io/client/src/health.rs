@@ -27,6 +27,7 @@ pub async fn check(client: &mut Client) -> Result<Health> {
         Ok(cluster) => {
             problems.extend(member_problems(&cluster.members));
             problems.extend(connection_problems(cluster));
+            problems.extend(cluster.problems.iter().cloned());
             match client.call(Api::check_playbooks, &CheckPlaybooksRequest {}).await {
                 Ok(reply) => unready = view::list(&reply.playbooks),
                 Err(error) => problems.push(format!("cannot check the armed playbooks: {error}")),
@@ -48,8 +49,14 @@ pub async fn check(client: &mut Client) -> Result<Health> {
     }
     let cluster = cluster.ok();
     let unoptimised = cluster.as_ref().map(|cluster| cluster.unoptimised.clone());
+    let warnings = cluster.as_ref().map(|cluster| cluster.warnings.clone());
     Ok(Health {
-        status: view::Status::new(&status, problems, unoptimised.unwrap_or_default()),
+        status: view::Status::new(
+            &status,
+            problems,
+            warnings.unwrap_or_default(),
+            unoptimised.unwrap_or_default(),
+        ),
         cluster,
         unready,
     })

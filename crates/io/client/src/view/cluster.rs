@@ -5,11 +5,13 @@ use proto::v1;
 use super::{Approval, Json};
 
 crate::view! {
-    pub struct Status(status: &v1::StatusReply, problems: Vec<String>, unoptimised: Unoptimised) {
+    pub struct Status(status: &v1::StatusReply, problems: Vec<String>, warnings: Vec<String>, unoptimised: Unoptimised) {
         cluster_id: String, trust_domain: String, node_id: String, leader_id: String, term: u64, applied_index: u64,
         agents_total: u32, agents_online: u32, runs_active: u32, version: String, operator_id: String,
         /// The problems of all members, for people.
         problems: Vec<String> = problems,
+        /// What will become a problem, for people.
+        warnings: Vec<String> = warnings,
         team_warnings: Vec<String>, reviews: Vec<Approval>,
         time_ahead_ms: u64, roles_off: bool, stop: Option<Stop>, tasks_stopping: u32,
         unoptimised: Unoptimised = unoptimised,
@@ -20,6 +22,9 @@ crate::view! {
         cluster_id: String, committed_index: u64, members: Vec<Member>,
         unoptimised: Unoptimised = Unoptimised::new(reply),
         failing_connections: Vec<FailingConnection>,
+        /// Besides those of each member.
+        problems: Vec<String>,
+        warnings: Vec<String>, short_evidence: Vec<String>,
     }
 
     pub struct FailingConnection(failing: &v1::FailingConnection) { name: String, error_code: String, tested_at_ms: u64 }

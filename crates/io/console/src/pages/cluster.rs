@@ -30,7 +30,7 @@ async fn show(State(console): State<Console>) -> Result<Page> {
         (false, false) => ui::badge(Tone::Bad, "has problems"),
         (false, true) => ui::status("healthy"),
     };
-    let mut warnings = status.team_warnings.clone();
+    let mut warnings = [status.warnings.clone(), status.team_warnings.clone()].concat();
     if status.roles_off {
         warnings.push(
             "roles are off, so every operator may do everything: name an admin with `cordon user grant`"

@@ -135,7 +135,7 @@ fn problems(Health { status, unready, .. }: &Health) -> Markup {
             .iter()
             .map(|one| format!("the playbook {} is not ready: {}", one.name, one.lacks.join("; "))),
     );
-    problems.extend(status.team_warnings.iter().cloned());
+    problems.extend(status.warnings.iter().chain(&status.team_warnings).cloned());
     if status.roles_off {
         problems.push(
             "roles are off, so every operator may do everything: `cordon user grant` turns them on"
