@@ -14,6 +14,7 @@ use toml::Table;
 
 use crate::config::{ConnectionConfig, Keys, missing_files};
 use crate::http::{self, Account};
+use crate::meter::{Meter, Reading};
 use crate::{Call, CallError, ConfigError, Connector, Setup, codes};
 
 /// Published integrations by name: each compiled, or why this version cannot compile it. They hide those of the library.
@@ -28,6 +29,7 @@ pub struct Connections {
     denied: Arc<BTreeMap<String, String>>,
     /// Published mappings by name, each compiled or with its problems. They hide those of the library.
     mappings: Arc<BTreeMap<String, Result<Mapping, String>>>,
+    meter: Option<Meter>,
 }
 
 /// One connection, ready for use.
@@ -174,6 +176,14 @@ impl Connections {
         Connections { denied, ..self }
     }
 
+    /// The same connections, whose calls are reported to `meter`.
+    pub fn metered(self, meter: Meter) -> Connections {
+        Connections {
+            meter: Some(meter),
+            ..self
+        }
+    }
+
     /// Fails if the connection is [denied](Connections::denying).
     pub(crate) fn check_allowed(&self, name: &str) -> Result<(), CallError> {
         let denial = self.denied.get(name);
@@ -254,7 +264,22 @@ impl Connections {
 
     /// Carries out an action over a connection of any kind.
     pub async fn call(&self, name: &str, call: &Call<'_>) -> Result<Value, CallError> {
-        self.provider(name, call.action)?.call(call).await
+        self.measure(name, self.provider(name, call.action)?.call(call))
+            .await
+    }
+
+    /// Awaits a call to a [module](Connections::module), and reports it to the meter.
+    pub async fn measure<T>(
+        &self,
+        name: &str,
+        call: impl Future<Output = Result<T, CallError>>,
+    ) -> Result<T, CallError> {
+        let reading = self.meter.map(|meter| Reading::begin(meter, name));
+        let result = call.await;
+        if let Some(reading) = reading {
+            reading.end(result.as_ref().err());
+        }
+        result
     }
 
     fn find(&self, name: &str) -> Result<&Connection, CallError> {

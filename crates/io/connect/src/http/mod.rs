@@ -8,6 +8,7 @@ mod driver;
 mod endpoint;
 mod oauth;
 pub mod oidc;
+pub mod otlp;
 mod path;
 mod rate;
 mod response;
