@@ -5,13 +5,14 @@
 //! ```
 //! - `cli`, `app`, `config`, `identity`: the process. Config -> App -> run; SIGHUP reloads the Config.
 //! - `control`: proposals, reads and watches. `peers`: clients for other nodes. `attempt`, `clock`,
-//!   `protocol`: shared types and limits. `compat`: what older versions need.
+//!   `protocol`: shared types and limits. `expiry`: when certificates end. `compat`: what older versions need.
 //! - `api`: operators, agents, enrolment, peers; who may call (`api::auth`); conversion at the edge.
 //! - `intake`: the one way in for events. `hooks`: the HTTPS listener for other products.
 //! - `hub`: the sessions of this node's agents. `leader`: the IO of [`engine::leader::Leader`], on the leader only.
 //! - `actions`: what the leader does for a task without a host, by itself or over a connection of [`connect`].
 //! - `evidence`: content-addressed bytes, on two nodes before they are acknowledged.
 //! - `events`: the event store and searches. `sources`: the logs that hosts send.
+//! - `metrics`: the counters, for all layers. `monitor`: serves them with the probes, and sends traces.
 //! - `raft`, `storage`: replication and the disk.
 //!
 //! Invariants: only `raft` names raft's types; only `api`, `hub` and `raft` name the wire's; only `storage`
@@ -30,12 +31,15 @@ pub mod control;
 pub mod error;
 pub mod events;
 mod evidence;
+mod expiry;
 mod hooks;
 pub mod hub;
 mod identity;
 mod intake;
 mod leader;
 mod membership_change;
+mod metrics;
+mod monitor;
 mod peers;
 mod protocol;
 pub mod raft;

@@ -134,7 +134,8 @@ impl Context {
         let connections = config
             .connections
             .with_published(compiled.collect())
-            .with_mappings(texts);
+            .with_mappings(texts)
+            .metered(crate::metrics::count_call);
         cached
             .insert(CachedConnections {
                 config,

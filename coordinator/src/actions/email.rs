@@ -58,16 +58,16 @@ pub(super) async fn authenticate(context: &Context, task: &Task<'_>) -> Result<V
     let parameters: Parameters = task.parse()?;
     artifact::require_access(context, task, parameters.message)?;
     let connections = context.connections();
-    let dns = connections.module::<Dns>(&connections.choose(
-        task.parameters[catalogue::CONNECTION].as_str(),
-        "email.authenticate",
-    )?)?;
+    let named = task.parameters[catalogue::CONNECTION].as_str();
+    let connection = connections.choose(named, "email.authenticate")?;
+    let dns = connections.module::<Dns>(&connection)?;
     let (loaded, is_report) = load(context, &parameters).await?;
     let delivery = parser::mail::delivery(&loaded.content, is_report).await;
     let delivery = delivery.map_err(|error| about(parameters.message, error))?;
     // The sender decides how slow its DNS is. Only a large mail keeps others waiting meanwhile.
     let loaded = (loaded.content.len() > LARGE_MAIL_BYTES).then_some(loaded);
-    let mut checks = Box::pin(dns.authenticate(&delivery)).await?;
+    let checking = Box::pin(dns.authenticate(&delivery));
+    let mut checks = connections.measure(&connection, checking).await?;
     drop((delivery, loaded));
     let age = tokio::time::timeout(
         DOMAIN_AGE_MAX,

@@ -106,11 +106,10 @@ impl Output {
 }
 
 async fn with_clamd(context: &Context, connection: &str, file: &Loaded) -> Result<Vec<Match>, CallError> {
-    let found = context
-        .connections()
-        .module::<Clamd>(connection)?
-        .scan(&file.content)
-        .await?;
+    let connections = context.connections();
+    let clamd = connections.module::<Clamd>(connection)?;
+    let scanning = Box::pin(clamd.scan(&file.content));
+    let found = connections.measure(connection, scanning).await?;
     Ok(found
         .into_iter()
         .map(|name| Match {

@@ -117,7 +117,12 @@ pub(super) fn is_report(state: &State, mail: Digest) -> bool {
 impl Poller<'_> {
     /// `stuck` is by UID. Those mails come last, so that none can hold back a new one.
     async fn poll(&self, stuck: &mut BTreeMap<u32, Stuck>) -> Result<(), PollError> {
-        let mut inbox = self.imap.open_inbox(self.settings).await?;
+        let opening = Box::pin(self.imap.open_inbox(self.settings));
+        let mut inbox = self
+            .context
+            .connections()
+            .measure(self.connection, opening)
+            .await?;
         let mut waiting = inbox.waiting().await?;
         stuck.retain(|uid, _| waiting.binary_search(uid).is_ok());
         waiting.retain(|uid| stuck.get(uid).is_none_or(|mail| mail.retry_at <= Instant::now()));

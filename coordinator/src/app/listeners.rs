@@ -14,6 +14,7 @@ pub(super) struct Listeners {
     pub(super) peer: TcpListener,
     pub(super) enroll: TcpListener,
     pub(super) hooks: Option<TcpListener>,
+    pub(super) metrics: Option<TcpListener>,
 }
 
 impl Listeners {
@@ -25,6 +26,7 @@ impl Listeners {
             peer: bind("peer", "listen.peer", config.listen.peer)?,
             enroll: bind("enrolment", "listen.enroll", config.listen.enroll)?,
             hooks: bind_hooks(config)?,
+            metrics: (config.metrics.map(|addr| bind("scrape", "metrics.listen", addr))).transpose()?,
         })
     }
 

@@ -7,6 +7,7 @@ mod error;
 mod listeners;
 mod members;
 mod node;
+pub(crate) mod offline_backup;
 mod reload;
 mod servers;
 
@@ -24,6 +25,8 @@ use self::listeners::Listeners;
 use self::node::Node;
 use crate::config::Config;
 use crate::identity::CredentialsError;
+use crate::monitor::Monitor;
+use crate::monitor::listener::Endpoints;
 use crate::raft::{Halted, RaftHandle};
 
 /// How long sessions get to say goodbye when a node stops.
@@ -44,10 +47,17 @@ impl App {
     pub async fn start(config: Config) -> Result<App, StartError> {
         let (config, mut tasks) = (Arc::new(config), Tasks::default());
         let signals = Signals::watch().map_err(StartError::internal)?;
-        let listeners = Listeners::bind(&config)?;
+        let mut listeners = Listeners::bind(&config)?;
         let addresses = listeners.addresses().map_err(StartError::internal)?;
+        let endpoints = Endpoints::new();
+        if let Some(listener) = listeners.metrics.take() {
+            tasks.spawn("the listener for metrics", endpoints.clone().serve(listener));
+        }
         let (node, replication) = Node::start(&config, &mut tasks).await?;
+        let monitor = Monitor::new(node.actions.clone(), node.hub.clone(), node.credentials.clone());
+        tasks.spawn("the monitor", monitor.clone().run());
         let closing = servers::start(&node, &config, replication, listeners, &mut tasks)?;
+        endpoints.attach(monitor);
         Ok(App {
             node,
             addresses,

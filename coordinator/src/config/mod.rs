@@ -9,15 +9,18 @@ use std::sync::Arc;
 
 use connect::Connections;
 use connect::http::oidc::Provider;
+use connect::http::otlp::Collector;
 use engine::command::NodeInfo;
 use engine::id::NodeId;
 use program::config::Problem;
 
 pub use self::hooks::HookListener;
+pub(crate) use self::inventory::Settings;
 pub(crate) use self::reload::LiveConfig;
 use crate::storage::DiskLimits;
 
 mod hooks;
+mod inventory;
 mod read;
 mod reload;
 
@@ -55,6 +58,10 @@ pub struct Config {
     pub hooks: Option<HookListener>,
     /// The identity provider at which people sign in, if there is one.
     pub login: Option<Arc<Provider>>,
+    /// Where metrics and probes are served, if they are.
+    pub metrics: Option<SocketAddr>,
+    /// The receiver of traces, if there is one.
+    pub traces: Option<Collector>,
     /// Raft timing.
     pub raft: Raft,
     /// Timing of agent sessions and certificate renewal.
@@ -71,6 +78,8 @@ pub struct Config {
     pub approvals: Approvals,
     /// Other systems, by the names that playbooks use.
     pub connections: Connections,
+    /// What `login` and `connections` were made of.
+    pub(crate) inventory: inventory::Inventory,
 }
 
 /// The gRPC listeners, one per role.
@@ -115,6 +124,8 @@ pub struct Agents {
 pub struct Evidence {
     /// The size limit of one object, even if a task allows more.
     pub size_bytes_max: u64,
+    /// The pause between two scrubs, which read every copy on this node.
+    pub scrub_every_ms: u64,
 }
 
 /// The bounds of this node's event store.
@@ -414,6 +425,15 @@ enroll = "0.0.0.0:7403"
         assert_eq!(waiting, ["hooks.listen", "[raft]"]);
         assert_eq!(config.hook_address(), running.hook_address());
         assert_eq!((config.raft.tick_ms, config.events.retention_days), (50, 9));
+    }
+
+    #[test]
+    fn problems_of_metrics_and_traces_are_shown_with_their_lines() {
+        let sections = "[metrics]\nlisten = '7405'\n[traces]\nurl = 'otel:4317'\ntokn = 1\n[node]";
+        let text = problems(&[("[node]", sections)]);
+        for expected in [":3: metrics.listen: ", ":5: traces.url: ", ":6: traces.tokn: "] {
+            assert!(text.contains(expected), "{text}");
+        }
     }
 
     #[test]

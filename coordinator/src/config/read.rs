@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use connect::http::oidc::{self, Provider};
+use connect::http::otlp::Collector;
 use connect::{Connection, Connections};
 use engine::access::APPROVERS_DEFAULT;
 use engine::command::NodeInfo;
@@ -16,11 +17,13 @@ use program::config::Table;
 use serde::Deserialize as _;
 use values::config::{bytes, days, milliseconds, single_entry};
 
+use super::inventory::Inventory;
 use super::{Agents, Approvals, Config, EventLimits, Evidence, Leader, Listen, Raft, STORE_BYTES_MIN};
 use crate::actions::notify::CHANNELS;
 use crate::storage::DiskLimits;
 
 const HOUR_MS: u64 = 3_600_000;
+const DAY_MS: u64 = 24 * HOUR_MS;
 
 /// `folder` holds the file.
 pub(super) fn config(top: &mut Table<'_>, folder: &Path) -> Config {
@@ -46,6 +49,7 @@ pub(super) fn config(top: &mut Table<'_>, folder: &Path) -> Config {
         check_membership(table, node, &name, &members);
         (node, name, table.optional("join").unwrap_or_default())
     });
+    let mut inventory = Inventory::default();
     Config {
         has_failed_reload: false,
         data,
@@ -61,13 +65,27 @@ pub(super) fn config(top: &mut Table<'_>, folder: &Path) -> Config {
         hooks: top
             .optional_table("hooks", |table| super::hooks::read(table, &home))
             .flatten(),
-        login: top.optional_table("login", |table| login(table, &home)).flatten(),
+        login: top
+            .optional_table("login", |table| login(table, &home, &mut inventory))
+            .flatten(),
+        metrics: top
+            .optional_table("metrics", |table| table.required_with("listen", address))
+            .flatten(),
+        traces: top
+            .optional_table("traces", |table| traces(table, &home))
+            .flatten(),
         raft: top.table("raft", raft),
         agents: top.table("agents", agents),
         evidence: top.table("evidence", |table| {
             crate::compat::refuse_moved_evidence_key(table);
             Evidence {
                 size_bytes_max: table.number("size_bytes_max", bytes, 1..=1 << 50, 16 << 30),
+                scrub_every_ms: table.number(
+                    "scrub_every_ms",
+                    milliseconds,
+                    1_000..=365 * DAY_MS,
+                    7 * DAY_MS,
+                ),
             }
         }),
         events: top.table("events", |table| EventLimits {
@@ -86,7 +104,8 @@ pub(super) fn config(top: &mut Table<'_>, folder: &Path) -> Config {
             ),
         }),
         approvals: top.table("approvals", approvals),
-        connections: top.table("connections", |table| connections(table, &home)),
+        connections: top.table("connections", |table| connections(table, &home, &mut inventory)),
+        inventory,
         home,
     }
 }
@@ -228,7 +247,7 @@ fn approvals(table: &mut Table<'_>) -> Approvals {
     Approvals { notify }
 }
 
-fn login(table: &mut Table<'_>, home: &Path) -> Option<Arc<Provider>> {
+fn login(table: &mut Table<'_>, home: &Path, inventory: &mut Inventory) -> Option<Arc<Provider>> {
     let config = oidc::Config {
         issuer: table.required("issuer"),
         client_id: table.required("client_id"),
@@ -238,6 +257,7 @@ fn login(table: &mut Table<'_>, home: &Path) -> Option<Arc<Provider>> {
         ca_file: table.optional("ca_file"),
         proxy: table.optional("proxy"),
     };
+    inventory.add_login(home, &config);
     let opened = Provider::open(home, config);
     opened
         .map_err(|error| table.refuse_key(&error.key, &error.problem))
@@ -245,14 +265,26 @@ fn login(table: &mut Table<'_>, home: &Path) -> Option<Arc<Provider>> {
         .map(Arc::new)
 }
 
-fn connections(all: &mut Table<'_>, home: &Path) -> Connections {
-    let open = |name: &str, table: &mut Table<'_>| {
+fn traces(table: &mut Table<'_>, home: &Path) -> Option<Collector> {
+    let keys = table.keys().into_iter();
+    let keys = keys.filter_map(|key| table.optional(&key).map(|value| (key, value)));
+    let opened = Collector::open(home, keys.collect());
+    for error in opened.as_ref().err().into_iter().flatten() {
+        table.refuse_key(&error.key, &error.problem);
+    }
+    opened.ok()
+}
+
+fn connections(all: &mut Table<'_>, home: &Path, inventory: &mut Inventory) -> Connections {
+    let mut open = |name: &str, table: &mut Table<'_>| {
         if let Err(problem) = self::name(name.to_owned()) {
             table.refuse(&problem);
         }
         let keys = table.keys().into_iter();
         let keys = keys.filter_map(|key| table.optional(&key).map(|value| (key, value)));
-        let opened = Connection::open(name, home, keys.collect());
+        let keys: toml::Table = keys.collect();
+        inventory.add_connection(name, home, &keys);
+        let opened = Connection::open(name, home, keys);
         for error in opened.as_ref().err().into_iter().flatten() {
             table.refuse_key(&error.key, &error.problem);
         }

@@ -29,6 +29,8 @@ impl Config {
             listen,
             mut hooks,
             login,
+            metrics,
+            traces,
             raft,
             agents,
             evidence,
@@ -37,6 +39,7 @@ impl Config {
             leader,
             approvals,
             connections,
+            inventory,
         } = new;
         // The old listener holds its port, so the new one could not be bound beside it.
         let mut is_port_held = false;
@@ -56,6 +59,7 @@ impl Config {
             ("[[cluster.member]]", members != self.members),
             ("[listen]", listen != self.listen),
             ("hooks.listen", is_port_held),
+            ("[metrics]", metrics != self.metrics),
             ("[raft]", raft != self.raft),
             ("[agents]", agents != self.agents),
             ("[evidence]", evidence != self.evidence),
@@ -69,9 +73,11 @@ impl Config {
             has_failed_reload,
             hooks,
             login,
+            traces,
             events,
             approvals,
             connections: connections.keeping_unchanged(&self.connections),
+            inventory,
             ..self.clone()
         };
         (config, waiting.collect())

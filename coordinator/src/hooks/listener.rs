@@ -23,6 +23,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Hooks;
 use super::tls::ListenerCertificate;
+use crate::metrics::METRICS;
 
 /// Open connections.
 const HOOK_CONNECTIONS_MAX: usize = 512;
@@ -139,7 +140,11 @@ impl Hooks {
         let caller = client.clone();
         let service = hyper::service::service_fn(move |request| {
             let (hooks, client) = (self.clone(), caller.clone());
-            async move { Ok::<_, Infallible>(Box::pin(hooks.answer(&client, request)).await) }
+            async move {
+                let response = Box::pin(hooks.answer(&client, request)).await;
+                count_request(response.status());
+                Ok::<_, Infallible>(response)
+            }
         });
         if is_http2 {
             let serving = http2::Builder::new(TokioExecutor::new())
@@ -154,6 +159,16 @@ impl Hooks {
             until_idle(pin!(serving), &client, http1::Connection::graceful_shutdown).await
         }
     }
+}
+
+fn count_request(status: http::StatusCode) {
+    let outcome = match status.as_u16() {
+        ..400 => "accepted",
+        429 => "throttled",
+        400..500 => "refused",
+        500.. => "failed",
+    };
+    METRICS.hook_requests.with([outcome]).inc();
 }
 
 /// Closes one connection if all places are taken. Unauthenticated and authenticated connections are each sure of half

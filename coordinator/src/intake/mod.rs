@@ -20,8 +20,9 @@ mod stopwatch;
 use std::sync::Arc;
 
 use engine::command::{Delivery, SourceProgress, TakeEvents};
-use engine::events::{Event, Listeners, Matched, MatchedEvents};
+use engine::events::{Event, Listeners, Matched, MatchedEvents, time_ms};
 use engine::id::{AgentId, Digest, RequestId};
+use engine::state::restore::Restored;
 use engine::time::Timestamp;
 use engine::{Actor, Command, Envelope, Refusal, Reply, State};
 use tokio::sync::Semaphore;
@@ -29,6 +30,7 @@ use tokio::sync::Semaphore;
 use self::stopwatch::{Stopwatch, TooLong};
 use crate::control::Control;
 use crate::error::ApiError;
+use crate::metrics::METRICS;
 
 /// The maximum number of evaluations of one request. Events are evaluated again if the listeners change meanwhile.
 const EVALUATION_TRIES_MAX: usize = 20;
@@ -115,20 +117,21 @@ impl Intake {
             Sender::Operator { request, .. } | Sender::Node { request } => request,
             Sender::Hook { .. } | Sender::Host { .. } => RequestId(uuid::Uuid::now_v7()),
         };
+        let heard = batch.for_listeners(self.control.local(State::restored));
         for _ in 0..EVALUATION_TRIES_MAX {
             let now = self.control.raft().now();
             let read = |state: &State| {
                 (
-                    Listeners::to(state, &batch.events, batch.host()),
+                    Listeners::to(state, &heard.events, batch.host()),
                     state.triggers().revision(),
                     batch.earlier(state, request, now),
                 )
             };
             let (listeners, revision, earlier) = self.control.query(read).await?;
-            let shared = batch.clone();
+            let (shared, heard) = (batch.clone(), heard.clone());
             let evaluate = move || {
                 let mut time = Stopwatch::new();
-                let asked = listeners.ask(&shared.events, |next| time.switch_to(next));
+                let asked = listeners.ask(&heard.events, |next| time.switch_to(next));
                 (asked, crate::events::block_of(&shared.events, shared.host()))
             };
             let (asked, block) = self.compute(evaluate).await?;
@@ -156,7 +159,11 @@ impl Intake {
             };
             match self.commit(batch, request, command).await? {
                 Reply::Refused(Refusal::Stale | Refusal::RequestReused) => {}
-                reply => return CommittedBatch::new(request, reply, matched, None),
+                reply => {
+                    let committed = CommittedBatch::new(request, reply, matched, None)?;
+                    batch.count(&committed);
+                    return Ok(committed);
+                }
             }
         }
         Err(Refusal::Full("the triggers and waits for events keep changing".to_owned()).into())
@@ -228,10 +235,45 @@ impl Intake {
 }
 
 impl Batch {
+    /// The events that triggers and waits get. After a restore, hosts send their logs again from the positions in the
+    /// backup. Those lines are only stored, because the lost cluster may have acted on them.
+    fn for_listeners(self: &Arc<Batch>, restored: Option<Restored>) -> Arc<Batch> {
+        let (Sender::Host { agent, progress }, Some(restored)) = (&self.sender, restored) else {
+            return self.clone();
+        };
+        let is_new = |event: &&Event| time_ms(&event.value).is_none_or(|at_ms| at_ms >= restored.at.0);
+        if self.events.iter().all(|event| is_new(&event)) {
+            return self.clone();
+        }
+        Arc::new(Batch {
+            sender: Sender::Host {
+                agent: agent.clone(),
+                progress: progress.clone(),
+            },
+            events: self.events.iter().filter(is_new).cloned().collect(),
+        })
+    }
+
     fn host(&self) -> Option<&AgentId> {
         match &self.sender {
             Sender::Host { agent, .. } => Some(agent),
             _ => None,
+        }
+    }
+
+    fn count(&self, committed: &CommittedBatch) {
+        let source = match self.sender {
+            Sender::Operator { .. } => "operator",
+            Sender::Node { .. } => "mailbox",
+            Sender::Hook { .. } => "hook",
+            Sender::Host { .. } => "host",
+        };
+        METRICS.events.with([source]).inc_by(self.events.len() as u64);
+        for (outcome, matches) in [
+            ("fired", committed.fired),
+            ("deduplicated", committed.deduplicated),
+        ] {
+            METRICS.trigger_matches.with([outcome]).inc_by(matches.into());
         }
     }
 

@@ -7,10 +7,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, TrySendError, channel, sync_channel};
 use std::thread::JoinHandle;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::handle::{Event, Shared};
 use super::io::{CheckpointJob, Halted, Write};
+use crate::metrics::METRICS;
 use crate::storage::{CheckpointStore, DiskLimits, LogStore, StorageError, Wal};
 
 /// The capacity of the log thread's queue. The driver blocks when it is full. A leader has at most 256 messages in
@@ -138,8 +139,10 @@ fn write_log(
                 LogJob::Compact(index) => wal.compact(index)?,
             }
         }
+        let began = Instant::now();
         wal.sync()?;
         if let Some(number) = last {
+            METRICS.log_sync.observe(began.elapsed().as_secs_f64());
             persisted.store(number, Ordering::Release);
             // If the queue is full the driver is awake, and looks at the number anyway.
             let _ = shared.send(Event::Wake);

@@ -1,0 +1,183 @@
+//! Counts what the replicated state holds. A scrape only reads the latest result.
+//!
+//! Apply waits while the state is read, so the census reads it a page at a time. The pages may differ in age by a moment.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use catalogue::measure::Kind;
+use engine::Timestamp;
+use engine::active::{ConnectionMeasures, Observation, observed};
+use engine::id::{AgentId, ApprovalId, RunId};
+use engine::state::{Agent, Approval, Run};
+
+use super::counting::announce_playbook;
+use super::endings::kind_of;
+use crate::control::Control;
+use crate::metrics::{LABEL_VALUES_MAX, METRICS};
+
+/// Hosts, runs or requests that are read while the state is held.
+const PAGE: usize = 256;
+/// The least pause between two censuses.
+const CENSUS_PAUSE: Duration = Duration::from_secs(5);
+/// A pause is at least this many times as long as the work before it, so that a large state is counted less often.
+const PAUSE_PER_WORK: u32 = 50;
+
+#[derive(Default)]
+pub(super) struct Census {
+    pub taken_at: Timestamp,
+    pub agents_online: u64,
+    pub agents_offline: u64,
+    pub agents_revoked: u64,
+    pub agents_in_trouble: u64,
+    pub tasks_of_offline_hosts: u64,
+    /// By the playbook's label.
+    pub runs_active: BTreeMap<String, u64>,
+    pub runs_paused: u64,
+    pub tasks_waiting: u64,
+    pub tasks_gated: u64,
+    pub tasks_in_flight: u64,
+    /// By kind: the number of open requests, and when the oldest was opened.
+    pub approvals: BTreeMap<&'static str, (u64, Timestamp)>,
+    pub measures_on_hosts: BTreeMap<Kind, u64>,
+    pub measures_behind_connections: BTreeMap<Kind, u64>,
+    pub firings_pending: u64,
+}
+
+/// Takes one census after the other. Returns only if a count panics.
+pub(super) async fn take_regularly(control: &Control, publish: impl Fn(Census)) {
+    // This part reads finished runs too, so it has a pace of its own.
+    let (mut remote, mut remote_due_at) = (BTreeMap::new(), Instant::now());
+    loop {
+        if remote_due_at <= Instant::now() {
+            let Some((counts, pause)) = paced(control, count_behind_connections).await else {
+                return;
+            };
+            (remote, remote_due_at) = (counts, Instant::now() + pause);
+        }
+        let Some((census, pause)) = paced(control, Census::take).await else {
+            return;
+        };
+        publish(Census {
+            measures_behind_connections: remote.clone(),
+            ..census
+        });
+        tokio::time::sleep(pause).await;
+    }
+}
+
+/// Counts on another thread. Returns the result, and the pause until it is due again.
+async fn paced<T: Send + 'static>(control: &Control, count: fn(&Control) -> T) -> Option<(T, Duration)> {
+    let (control, began) = (control.clone(), Instant::now());
+    let counted = tokio::task::spawn_blocking(move || count(&control)).await.ok()?;
+    Some((counted, CENSUS_PAUSE.max(began.elapsed() * PAUSE_PER_WORK)))
+}
+
+impl Census {
+    fn take(control: &Control) -> Census {
+        let mut census = Census {
+            taken_at: control.raft().now(),
+            ..Census::default()
+        };
+        let mut after: Option<AgentId> = None;
+        loop {
+            after = control.local(|state| match &after {
+                Some(id) => census.add_agents(state.agents_after(id)),
+                None => census.add_agents(state.agents()),
+            });
+            if after.is_none() {
+                break;
+            }
+        }
+        let mut before = Some(ApprovalId(u64::MAX));
+        while let Some(id) = before {
+            before = control.local(|state| census.add_approvals(state.approvals_before(id)));
+        }
+        let active: Vec<RunId> = control.local(|state| state.active_runs().map(|run| run.id).collect());
+        for page in active.chunks(PAGE) {
+            control.local(|state| {
+                let runs = page.iter().filter_map(|id| state.run(id));
+                runs.filter(|run| !run.status.is_end())
+                    .for_each(|run| census.add_run(run));
+            });
+        }
+        census.firings_pending = control.local(|state| state.triggers().firings().count() as u64);
+        // Half of the labels stay free for playbooks that really run.
+        let published: Vec<String> = control.local(|state| {
+            let newest = state.playbooks().newest().take(LABEL_VALUES_MAX / 2);
+            newest.map(|published| published.name.clone()).collect()
+        });
+        published.iter().for_each(|name| announce_playbook(name));
+        census
+    }
+
+    /// Adds one page, and returns its last id.
+    fn add_agents<'a>(&mut self, agents: impl Iterator<Item = &'a Agent>) -> Option<AgentId> {
+        let mut last = None;
+        for agent in agents.take(PAGE) {
+            last = Some(&agent.id);
+            if agent.revoked.is_some() {
+                self.agents_revoked += 1;
+                continue;
+            }
+            if agent.is_online() {
+                self.agents_online += 1;
+            } else {
+                self.agents_offline += 1;
+                self.tasks_of_offline_hosts += u64::from(agent.tasks_open());
+            }
+            let is_well = agent.observed.problems.is_empty() && agent.alarms(self.taken_at).is_empty();
+            self.agents_in_trouble += u64::from(!is_well);
+            for (key, measure) in observed(agent, self.taken_at) {
+                let is_in_force = measure.observed == Observation::InForce;
+                *self.measures_on_hosts.entry(key.kind).or_default() += u64::from(is_in_force);
+            }
+        }
+        last.cloned()
+    }
+
+    /// Adds one page, and returns its last id.
+    fn add_approvals<'a>(&mut self, approvals: impl Iterator<Item = &'a Approval>) -> Option<ApprovalId> {
+        let mut last = None;
+        for approval in approvals.take(PAGE) {
+            last = Some(approval.id);
+            if !approval.status.is_end() {
+                let kind = self.approvals.entry(kind_of(approval));
+                let (count, oldest) = kind.or_insert((0, approval.created_at));
+                *count += 1;
+                *oldest = approval.created_at.min(*oldest);
+            }
+        }
+        last
+    }
+
+    fn add_run(&mut self, run: &Run) {
+        let playbook = METRICS.playbooks.label(&run.manifest().playbook);
+        *self.runs_active.entry(playbook.to_owned()).or_default() += 1;
+        self.runs_paused += u64::from(run.paused_at.is_some());
+        for (number, step) in (0u16..).zip(&run.steps) {
+            // The tasks of other steps stand for child runs, questions or waits.
+            if matches!(run.kind(number).0, "do" | "notify") {
+                self.tasks_waiting += u64::from(step.counts.waiting);
+                self.tasks_gated += u64::from(step.counts.gated);
+                self.tasks_in_flight += u64::from(step.counts.assigned + step.counts.running);
+            }
+        }
+    }
+}
+
+fn count_behind_connections(control: &Control) -> BTreeMap<Kind, u64> {
+    let (mut measures, mut before) = (ConnectionMeasures::default(), Some(RunId(uuid::Uuid::max())));
+    while let Some(id) = before {
+        before = control.local(|state| {
+            let page = Vec::from_iter(state.runs_before(&id).take(PAGE));
+            page.iter().for_each(|run| measures.add(run));
+            page.last().map(|run| run.id)
+        });
+    }
+    let mut counts = BTreeMap::new();
+    for key in measures.in_force(control.raft().now()) {
+        *counts.entry(key.kind).or_default() += 1;
+    }
+    counts
+}
