@@ -138,6 +138,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("hub", &["control"]),
     ("actions", &["control", "events", "evidence", "intake", "peers"]),
     ("leader", &["actions", "control", "raft"]),
+    ("monitor", &["actions", "control", "hub", "raft", "storage"]),
 ];
 
 #[test]

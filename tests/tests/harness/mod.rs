@@ -2,6 +2,8 @@
 
 #![allow(dead_code, reason = "each test binary uses its own part of this")]
 
+pub mod metrics;
+
 use std::process::{Command, Output};
 use std::time::{Duration, Instant};
 

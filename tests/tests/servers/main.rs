@@ -19,6 +19,7 @@ mod mail_files;
 mod mail_servers;
 mod mailboxes;
 mod mcp;
+mod monitoring;
 mod shells;
 mod stories;
 mod table_formats;
