@@ -153,6 +153,8 @@ pub(super) enum FirstStart<'a> {
     Found { admin: &'a str, approvers: Option<u32> },
     /// It waits to be added, and learns the roles from the others.
     Join,
+    /// It takes its state from its data folder, which a restore fills.
+    Restore,
 }
 
 pub(super) fn make_coordinator_folder(
@@ -200,9 +202,13 @@ fn coordinator_config(cluster: &Cluster, me: &Member, start: FirstStart<'_>) -> 
          [node]\nname = \"{}\"\nraft_id = {}\n",
         me.name, me.raft_id
     );
-    if matches!(start, FirstStart::Join) {
-        text.push_str("# Starts empty and waits for `cordon cluster add`.\njoin = true\n");
-    }
+    text.push_str(match start {
+        FirstStart::Found { .. } => "",
+        FirstStart::Join => "# Starts empty and waits for `cordon cluster add`.\njoin = true\n",
+        FirstStart::Restore => {
+            "# Never founds an empty cluster: its state comes from a backup.\njoin = true\n"
+        }
+    });
     // Writing into a String cannot fail.
     let _ = write!(
         text,

@@ -16,6 +16,7 @@ mod coordinator;
 mod error;
 mod member;
 mod operator;
+mod successor;
 
 use std::{fs, io, path::Path, time::Duration};
 
@@ -30,6 +31,7 @@ pub use self::{
     error::InitError,
     member::Member,
     operator::{issue_operator, issue_operator_for, sign_operator},
+    successor::create_successor,
 };
 use crate::{
     csr,

@@ -162,6 +162,10 @@ pub(crate) const STOP_GRACE_MS: u64 = 15 * 1000;
 pub(crate) const SUPERSEDED_MAX: u32 = 4;
 /// See [`SUPERSEDED_MAX`].
 pub(crate) const SUPERSEDED_WITHIN_MS: u64 = 60 * 1000;
+/// After a restore: how far the date of an agent's certificate may differ from the cluster's time.
+pub(crate) const REJOIN_CLOCK_SKEW_MS: u64 = 60 * 1000;
+/// After a restore: how long hosts that were enrolled after the backup are accepted.
+pub(crate) const REJOIN_UNKNOWN_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 
 /// The JSON text of one event.
 pub(crate) const EVENT_BYTES_MAX: usize = 64 * 1024;

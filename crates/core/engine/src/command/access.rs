@@ -80,6 +80,8 @@ pub enum AccessCommand {
         /// The hash of the evidence.
         sha256: Digest,
     },
+    /// The actor is about to read a backup. No byte is sent before this is committed.
+    ReadBackup,
     /// A coordinator refused calls before they became commands.
     Refused(Vec<RefusedCall>),
 }
@@ -187,6 +189,7 @@ impl AccessCommand {
             AccessCommand::StopAll { .. } => ("cluster.stop", String::new()),
             AccessCommand::LiftStop { .. } => ("cluster.lift", String::new()),
             AccessCommand::ReadEvidence { sha256 } => ("evidence.read", sha256.to_string()),
+            AccessCommand::ReadBackup => ("cluster.backup", String::new()),
             AccessCommand::Refused(_) => ("refused", String::new()),
         }
     }

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::id::{AgentId, AttemptKey, Digest};
+use crate::time::Timestamp;
 
 /// An agent attached to a node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -66,6 +67,9 @@ pub struct RenewIdentity {
     pub next: Digest,
     /// The machine that asks.
     pub machine: ShownMachine,
+    /// When the old certificate was issued. It counts only after a restore. None in entries that predate this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub issued_at: Option<Timestamp>,
 }
 
 /// What an agent observes on its host, as opposed to what it was asked to do.

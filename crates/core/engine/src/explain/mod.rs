@@ -194,6 +194,10 @@ impl<'a> Explainer<'a> {
     }
 
     fn run(&self) -> String {
+        if self.run.was_interrupted() {
+            let (id, reason) = (self.run.id, &self.run.reason);
+            return format!("run {id} was ended: {reason}; `cordon active` shows what is in force");
+        }
         let what = match self.run.status {
             RunStatus::Running if self.run.paused_at.is_some() => {
                 format!("waits: {}", self.paused())

@@ -336,6 +336,9 @@ impl Explainer<'_> {
             StepStatus::Failed if state.reason == OUT_OF_TIME => {
                 (format!("failed{when}: {}", self.out_of_time()), None)
             }
+            StepStatus::Unknown if self.run.was_interrupted() => {
+                (format!("has an unknown outcome: {}", self.run.reason), None)
+            }
             StepStatus::Unknown if counts.unknown == 0 => {
                 let so_far = format!(
                     "ended{when} with an unknown outcome; it is now known that {} of {} succeeded",

@@ -12,6 +12,7 @@ use crate::id::{AgentId, Digest, NodeId, TaskKey};
 use crate::limits::{ALLOWED_MAX, KEYS_MAX, MESSAGE_BYTES_MAX, PROBLEMS_MAX};
 use crate::state::former_keys::FormerKey;
 use crate::state::machines::Machines;
+use crate::state::restore::Rejoin;
 use crate::state::sessions::continuity::Continuity;
 use crate::time::Timestamp;
 
@@ -78,6 +79,9 @@ pub struct Agent {
     /// The newest sessions that used one journal. None: the agent keeps no marks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) continuity: Option<Continuity>,
+    /// Set from a restore of the cluster until the agent is back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) rejoin: Option<Rejoin>,
     /// Derived: its tasks that have not ended.
     #[serde(skip)]
     pub(crate) open: BTreeSet<TaskKey>,
@@ -219,6 +223,7 @@ impl Agent {
             denied_keys: Vec::new(),
             lost_isolation_until: None,
             continuity: None,
+            rejoin: None,
             open: BTreeSet::new(),
         }
     }
@@ -247,7 +252,8 @@ impl Agent {
 
     /// Whether a certificate with this key may open a session.
     pub fn accepts_key(&self, key: &Digest) -> bool {
-        self.revoked.is_none() && self.good_keys().any(|good| good == *key)
+        let needs_new_key = self.rejoin.is_some_and(|rejoin| rejoin.needs_new_key);
+        self.revoked.is_none() && !needs_new_key && self.good_keys().any(|good| good == *key)
     }
 
     pub(crate) fn good_keys(&self) -> impl Iterator<Item = Digest> {
@@ -347,6 +353,7 @@ impl Agents {
             Some(_) => {
                 agent.last_attached_at = Some(now);
                 agent.detached_at = None;
+                agent.rejoin = None;
             }
             None if agent.session.is_some() => agent.detached_at = Some(now),
             None => {}
@@ -376,6 +383,16 @@ impl Agents {
         });
     }
 
+    /// Accepts the key with which an agent comes back after a restore.
+    pub(crate) fn rejoin(&mut self, id: &AgentId, key: Digest) {
+        self.change_keys(id, |agent| {
+            agent.rejoin = None;
+            if agent.good_keys().all(|good| good != key) {
+                agent.other_keys.push(key);
+            }
+        });
+    }
+
     /// Invalidates the older keys, once a session has presented the new one.
     pub(crate) fn confirm_key(&mut self, id: &AgentId) {
         let is_settled = |agent: &Agent| agent.previous_key.is_none() && agent.other_keys.is_empty();
@@ -399,6 +416,7 @@ impl Agents {
             denied = agent.good_keys().collect();
             agent.denied_keys.splice(0..0, denied.iter().copied());
             agent.denied_keys.truncate(KEYS_MAX);
+            agent.rejoin = None;
             agent.previous_key = None;
             agent.other_keys.clear();
             agent.key = key;

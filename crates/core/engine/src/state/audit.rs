@@ -23,11 +23,11 @@ use crate::time::Timestamp;
 /// The verbs of all records.
 #[rustfmt::skip]
 pub const VERBS: &[&str] = &[
-    "agent.alarm", "agent.alarm_over", "agent.confirm", "agent.enroll", "agent.labels", "agent.renew",
+    "agent.alarm", "agent.alarm_over", "agent.confirm", "agent.enroll", "agent.labels", "agent.rejoin", "agent.renew",
     "agent.replace", "agent.revoke", "agent.split", "allowlist.add", "allowlist.remove", "approval.announce", "approval.answer",
     "approval.approve", "approval.ask", "approval.deny", "approval.end", "approval.escalate", "approval.void",
     "approval.withdraw",
-    "certificate.revoke", "cluster.bootstrap", "cluster.lift", "cluster.stop", "cluster.time", "constant.set",
+    "certificate.revoke", "cluster.backup", "cluster.bootstrap", "cluster.lift", "cluster.restore", "cluster.stop", "cluster.time", "constant.set",
     "constant.unset", "document.publish", "document.remove",
     "evidence.custody", "evidence.handed_in", "evidence.quarantine", "evidence.read",
     "evidence.release", "hook.create", "hook.delete", "hook.rotate",

@@ -254,7 +254,7 @@ impl State {
             .map(|child| (child.id, child.status))
             .collect();
         for (child, status) in children {
-            let untouched = |run: &Run| run.undo.asked_by.is_none() && !run.trimmed;
+            let untouched = |run: &Run| run.undo.asked_by.is_none() && !run.trimmed && !run.was_interrupted();
             if !status.is_end() {
                 self.cancel_child(child, &reason, Some(by.clone()), ctx);
             } else if self.runs.get(&child).is_some_and(untouched) {
@@ -281,6 +281,9 @@ impl State {
         let left = self.children_of_task(task).find_map(|child| {
             let (id, left) = (child.id, child.not_undone().join(", "));
             match child.rollback_status() {
+                _ if child.was_interrupted() => {
+                    Some(format!("run {id} is not rolled back: {}", child.reason))
+                }
                 "succeeded" | "nothing" => None,
                 "incomplete" => Some(format!(
                     "run {id} was rolled back, but for what nothing undoes: {left}"

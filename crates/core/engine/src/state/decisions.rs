@@ -59,7 +59,7 @@ impl State {
         self.record(ctx, "step.end", id.to_string(), &detail);
     }
 
-    fn run_ended(&mut self, id: RunId, ctx: &mut ApplyContext<'_>) {
+    pub(super) fn run_ended(&mut self, id: RunId, ctx: &mut ApplyContext<'_>) {
         self.runs.finish(id);
         let Some(run) = self.runs.get(&id) else { return };
         let mut detail = json!({"status": run.status.as_str(), "reason": run.reason});

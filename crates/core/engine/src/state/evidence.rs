@@ -99,6 +99,16 @@ impl Evidence {
         }
     }
 
+    /// Replaces the holders in every record.
+    pub(crate) fn move_to(&mut self, holders: &dyn Fn(&Digest) -> Vec<NodeId>) {
+        let collected = self.records.iter_mut().map(|one| (&one.sha256, &mut one.nodes));
+        let handed_in = self.handed_in.iter_mut().map(|one| (&one.sha256, &mut one.nodes));
+        for (sha256, nodes) in collected.chain(handed_in) {
+            nodes.clear();
+            merge_nodes(nodes, &holders(sha256));
+        }
+    }
+
     pub(crate) fn push_submitted(&mut self, handed_in: SubmittedEvidence) {
         let i = self.handed_in.len() as u32;
         self.same_handed_in.insert(key_of(&handed_in), i);

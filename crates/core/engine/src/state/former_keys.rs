@@ -46,6 +46,8 @@ impl Agent {
             former.address == shown.address && former.shown_at.plus_ms(FORMER_KEY_GONE_MS / 4) > now
         };
         self.revoked.is_none()
+            // After a restore, every agent is refused once.
+            && self.rejoin.is_none()
             && !self.accepts_key(key)
             && self.machines.leaving(shown, key).is_none()
             && !self.former_keys.iter().any(is_known)

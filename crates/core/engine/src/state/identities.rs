@@ -132,7 +132,9 @@ impl State {
             current,
             next,
             machine,
+            ..
         } = renewal;
+        self.rejoin(renewal, ctx);
         let agent = self.replaceable(id)?;
         if let Some(split) = agent.machines.leaving(machine, current).cloned() {
             return self.take_own_identity(id, split, renewal, ctx);

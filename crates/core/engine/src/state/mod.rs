@@ -35,6 +35,7 @@ pub(crate) mod quarantine;
 mod questions;
 mod read;
 mod reports;
+pub mod restore;
 mod rewind;
 pub mod roles;
 mod rulesets;

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::command::NodeInfo;
 use crate::id::NodeId;
+use crate::state::restore::Restored;
 
 /// The cluster's identity.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,4 +27,7 @@ pub struct Nodes {
     /// Members that are about to be removed. Their copies of evidence no longer count.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub leaving: BTreeSet<NodeId>,
+    /// Set if the members were founded from a backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored: Option<Restored>,
 }

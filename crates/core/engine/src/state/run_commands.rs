@@ -92,6 +92,7 @@ impl State {
                 "the tasks of run {id} were dropped to make room: start a new run"
             )));
         }
+        self.check_retry_after_restore(run)?;
         if run.undo.wanted {
             return Err(Refusal::State(format!(
                 "run {id} is about to be rolled back: try again what undoes it, if that fails"

@@ -120,6 +120,13 @@ impl Triggers {
             (trigger.next_at, trigger.scheduled) = (None, false);
         }
     }
+
+    /// Forgets the events that thresholds have counted.
+    pub(crate) fn forget_windows(&mut self) {
+        for trigger in self.by_id.values_mut() {
+            trigger.windows = Windows::default();
+        }
+    }
 }
 
 impl Firing {

@@ -107,6 +107,7 @@ impl State {
                 run.status_name()
             )));
         }
+        run.check_rollback_after_restore()?;
         if run.revision != revision {
             return Err(Refusal::State(format!(
                 "run {id} has changed since its rollback was looked at: look again"

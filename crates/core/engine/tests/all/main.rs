@@ -13,6 +13,7 @@ mod long_lists;
 mod plan_metadata;
 mod properties;
 mod replay;
+mod restore;
 mod rollback;
 mod scale;
 mod scripts;

@@ -145,6 +145,7 @@ impl State {
             AccessCommand::StopAll { reason } => self.stop_all(reason, ctx)?,
             AccessCommand::LiftStop { reason } => self.lift_stop(reason, ctx)?,
             AccessCommand::ReadEvidence { sha256 } => self.record_read(sha256, ctx)?,
+            AccessCommand::ReadBackup => self.record(ctx, "cluster.backup", String::new(), &json!({})),
             AccessCommand::Refused(calls) => self.record_refused(calls, ctx),
         }
         Ok(Reply::Done)

@@ -86,6 +86,18 @@ impl State {
         Ok(())
     }
 
+    /// Stops a restored cluster, so that an admin can repeat lost revocations before anything starts.
+    pub(in crate::state) fn stop_after_restore(&mut self, backup_at: Timestamp, ctx: &ApplyContext<'_>) {
+        let reason = format!("every change after {backup_at} is lost: repeat the revocations since then");
+        self.record(ctx, "cluster.stop", String::new(), &json!({"reason": reason}));
+        self.access.stop = Some(EmergencyStop {
+            by: "restore".to_owned(),
+            reason,
+            at: self.now,
+            paused: BTreeSet::new(),
+        });
+    }
+
     /// Runs at the end of every apply. During a stop, pauses each active run that the apply changed. A run cancelled
     /// during the stop is thus paused again, and its `finally` neither starts nor times out.
     pub(in crate::state) fn pause_for_stop(&mut self, ctx: &mut ApplyContext<'_>) {

@@ -78,7 +78,7 @@ pub struct IncidentTask {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TimelineEntry {
     pub at: Timestamp,
-    /// `operator/NAME` or `run/ID`.
+    /// `operator/NAME`, `run/ID` or `restore`.
     pub by: String,
     pub text: String,
 }

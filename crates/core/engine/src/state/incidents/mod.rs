@@ -108,6 +108,35 @@ impl Incidents {
         self
     }
 
+    /// After a restore, gives up what tickets still lack, because the lost cluster may have sent it. Returns how many
+    /// incidents that concerns.
+    pub(in crate::state) fn skip_unsent(&mut self, at: crate::Timestamp) -> usize {
+        let behind: Vec<Incident> = self.with_ticket_behind().cloned().collect();
+        let count = behind.len();
+        for mut incident in behind {
+            incident.mirror.take_if(|mirror| mirror.ticket.is_none());
+            let text = match incident.mirror {
+                Some(_) => "the cluster was restored: the ticket may lack the last entries before this one",
+                None => "the cluster was restored: a ticket may have been made, and is not linked",
+            };
+            incident.timeline.push(TimelineEntry {
+                at,
+                by: "restore".to_owned(),
+                text: text.to_owned(),
+            });
+            if let Some(Mirror {
+                ticket: Some(ticket),
+                error,
+                ..
+            }) = &mut incident.mirror
+            {
+                (ticket.entries, *error) = (incident.timeline.len(), None);
+            }
+            self.put(incident);
+        }
+        count
+    }
+
     fn open_with<'a>(&'a self, category: &str, key: &str) -> impl Iterator<Item = &'a Incident> + use<'a> {
         let bound = |number| (category.to_owned(), key.to_owned(), IncidentId(number));
         let newest_first = self.index.open.range(bound(0)..=bound(u64::MAX)).rev();

@@ -97,13 +97,14 @@ impl World {
                 };
                 self.ask(self.actor.clone(), command);
             }
-            // come-back AGENT current=KEY next=KEY life=LIFE [mark=MARK]
+            // come-back AGENT current=KEY next=KEY life=LIFE [mark=MARK] [issued=MS]
             "come-back" => {
                 let renewal = RenewIdentity {
                     agent: agent(plain[0]),
                     current: digest(named["current"]),
                     next: digest(named["next"]),
                     machine: machine(words).expect("a life"),
+                    issued_at: named.get("issued").map(|ms| Timestamp(ms.parse().expect("a time"))),
                 };
                 self.ask(Actor::Node(NodeId(1)), Command::RenewIdentity(Box::new(renewal)));
             }
