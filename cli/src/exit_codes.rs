@@ -20,7 +20,7 @@ pub const INVALID: u8 = 7;
 pub(crate) const OUTPUT: u8 = 8;
 /// A hunt found an indicator.
 pub const FOUND: u8 = 9;
-/// A hunt found nothing, but did not search everything. Also an incomplete search for events, or result of a run.
+/// A hunt found nothing, but did not search everything. Also an incomplete search for events, result of a run, or backup.
 pub const INCOMPLETE: u8 = 10;
 /// Something that should not happen. Please report it.
 pub const INTERNAL: u8 = 70;

@@ -116,6 +116,7 @@ macro_rules! unasked {
             type WatchRunStream = Answers<RunEvent>;
             type WatchApprovalsStream = Answers<Approval>;
             type GetEvidenceStream = Answers<EvidenceData>;
+            type BackupStream = Answers<proto::v1::BackupChunk>;
 
             async fn status(&self, _: Request<StatusRequest>) -> Result<Response<StatusReply>, Status> {
                 if let Some(refusal) = self.script.refusal.clone().filter(|refusal| refusal.code() != Code::Unavailable) {
@@ -166,6 +167,11 @@ macro_rules! unasked {
                 let events = self.script.runs.clone().into_iter().map(|run| Ok(RunEvent { run: Some(run) }));
                 let end = (!over).then(|| Err(self.script.watch_end.clone().unwrap_or_else(|| Status::unavailable("stopping"))));
                 Ok(Response::new(Box::pin(tokio_stream::iter(events.chain(end)))))
+            }
+
+            async fn backup(&self, _: Request<proto::v1::BackupRequest>) -> Result<Response<Self::BackupStream>, Status> {
+                let begun = Ok(proto::v1::BackupChunk { data: b"CORDONBK".to_vec().into() });
+                Ok(Response::new(Box::pin(tokio_stream::iter([begun]))))
             }
 
             async fn get_evidence(&self, request: Request<GetEvidenceRequest>) -> Result<Response<Answers<EvidenceData>>, Status> {

@@ -7,6 +7,7 @@
 //! | 3 | the data folder is refused: of another cluster or node, damaged, in use |
 //! | 4 | a port is in use, or an address cannot be listened on |
 //! | 5 | the identity is refused: missing, somebody else's, expired, or its keys are readable by others |
+//! | 10 | `backup` wrote its file, which lacks evidence or events |
 //! | 70 | an internal error: the log says which |
 
 use std::ffi::OsString;
@@ -30,6 +31,8 @@ pub(crate) const EXIT_DATA: u8 = 3;
 pub(crate) const EXIT_PORT: u8 = 4;
 /// The identity is refused.
 pub const EXIT_IDENTITY: u8 = 5;
+/// A backup was written, and lacks something.
+const EXIT_INCOMPLETE: u8 = 10;
 /// An internal error.
 pub(crate) const EXIT_INTERNAL: u8 = 70;
 
@@ -64,6 +67,17 @@ enum Verb {
     Run,
     /// Checks the configuration, the secrets and certificates that it names, and the identity. Starts nothing.
     Check,
+    /// Writes a backup from the disk of this coordinator, which must be stopped.
+    ///
+    /// This is for a cluster that has lost its majority: `cordon cluster restore` founds a new one from the file. While
+    /// the cluster works, use `cordon cluster backup`.
+    Backup {
+        /// The file to write. It must not exist.
+        file: PathBuf,
+        /// Encrypts the backup with the passphrase in the first line of this file.
+        #[arg(long, value_name = "FILE")]
+        passphrase_file: Option<PathBuf>,
+    },
     #[command(flatten)]
     Packaging(Packaging),
 }
@@ -74,6 +88,10 @@ pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
         match arguments.command.unwrap_or(Verb::Run) {
             Verb::Run => run(&arguments.config, &arguments.log),
             Verb::Check => check(&arguments.config),
+            Verb::Backup {
+                file,
+                passphrase_file,
+            } => back_up(&arguments.config, &file, passphrase_file.as_deref()),
             Verb::Packaging(command) => command
                 .run::<Arguments>()
                 .map_err(|error| Failed::new(EXIT_USAGE, error)),
@@ -124,6 +142,23 @@ fn check(file: &Path) -> Result<(), Failed> {
         node.0
     );
     command_line::print(line.as_bytes()).map_err(|error| Failed::new(EXIT_INTERNAL, error))
+}
+
+fn back_up(config: &Path, file: &Path, passphrase_file: Option<&Path>) -> Result<(), Failed> {
+    let written = app::offline_backup::write(&Config::load(config)?, file, passphrase_file)?;
+    let backup::About { index, at, .. } = written.about;
+    let line = format!(
+        "Wrote {}: the cluster as of {at}, log index {index}.\n",
+        file.display()
+    );
+    command_line::print(line.as_bytes()).map_err(|error| Failed::new(EXIT_INTERNAL, error))?;
+    match written.contents.gaps().join("; ") {
+        gaps if gaps.is_empty() => Ok(()),
+        gaps => Err(Failed::new(
+            EXIT_INCOMPLETE,
+            format!("{gaps}\n  help: the file can be restored all the same"),
+        )),
+    }
 }
 
 fn start_logging(filter: &str) -> Result<(), String> {

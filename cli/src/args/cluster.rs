@@ -1,12 +1,61 @@
 //! The arguments of `cluster` and `constant`.
 
-use clap::Subcommand;
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
 use playbook::manifest::Type;
 
 use super::example;
 
 #[derive(Debug, Subcommand)]
 pub enum Cluster {
+    #[command(flatten)]
+    Members(Members),
+    /// Save the cluster's state, stored events and evidence in one file.
+    ///
+    /// The cluster keeps working. The file is verified before it gets its name. It holds no private key, so keep the
+    /// folder of `cordon init` too. The exit code is 10 if the file was written, and lacks evidence or events. See
+    /// docs/guides/backup.md.
+    #[command(after_help = example("cordon cluster backup monday.backup --passphrase-file passphrase.txt"))]
+    Backup(Backup),
+    /// Make the folders of a new cluster from a backup, offline.
+    ///
+    /// Enrolled hosts join it by themselves. Runs that were active in the backup are ended, and the cluster begins
+    /// under an emergency stop. This command starts nothing, and changes neither the backup nor the old folder. See
+    /// docs/guides/backup.md.
+    #[command(after_help = example("cordon cluster restore monday.backup --from cluster --to restored"))]
+    Restore(Restore),
+}
+
+#[derive(Debug, Args)]
+pub struct Backup {
+    /// The file to write. It must not exist.
+    pub file: PathBuf,
+    /// Encrypt the backup with the passphrase in the first line of this file. `age --decrypt` reads the result too.
+    #[arg(long, value_name = "FILE")]
+    pub passphrase_file: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+pub struct Restore {
+    /// A file of `cordon cluster backup`, or of `cordon-coordinator backup`.
+    pub file: PathBuf,
+    /// The folder of the lost cluster, with its CAs, as `cordon init` made it.
+    #[arg(long, value_name = "DIR")]
+    pub from: PathBuf,
+    /// The folder to make for the new cluster. It must not exist.
+    #[arg(long, value_name = "DIR")]
+    pub to: PathBuf,
+    /// A coordinator of the new cluster, as for `cordon init`. Default: those of the old folder.
+    #[arg(long = "member", value_name = "NAME=HOST")]
+    pub members: Vec<String>,
+    /// Decrypt the backup with the passphrase in the first line of this file.
+    #[arg(long, value_name = "FILE")]
+    pub passphrase_file: Option<PathBuf>,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum Members {
     /// Show the members and whether each one responds.
     ///
     /// `asked` marks the coordinator that answered. An empty index or version is one that it does not know. `clock`

@@ -175,7 +175,7 @@ pub enum Command {
     /// Publish the rules and artifacts that playbooks name as `ruleset://NAME`.
     #[command(subcommand)]
     Ruleset(Ruleset),
-    /// See and change the cluster's members.
+    /// See and change the cluster's members, back it up, or restore it.
     #[command(subcommand)]
     Cluster(Cluster),
     /// Read the audit record.

@@ -8,7 +8,7 @@ use super::{
     yes,
 };
 use crate::{
-    args::Cluster,
+    args::Members,
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean, column, plural},
@@ -24,10 +24,10 @@ client::view! {
     struct Transferred(raft_id: u64) { raft_id: u64 = raft_id, asked: bool = true }
 }
 
-pub async fn run(out: Output, client: &mut Client, command: Cluster) -> Result<u8> {
+pub async fn run(out: Output, client: &mut Client, command: Members) -> Result<u8> {
     match command {
-        Cluster::Status => status(out, client).await?,
-        Cluster::Add {
+        Members::Status => status(out, client).await?,
+        Members::Add {
             name,
             raft_id,
             peer,
@@ -48,7 +48,7 @@ pub async fn run(out: Output, client: &mut Client, command: Cluster) -> Result<u
             let text = format!("Added {name} as a learner; it votes once it has caught up.\n");
             out.one(&text, &Added::new(&request))?;
         }
-        Cluster::Remove {
+        Members::Remove {
             raft_id,
             confirm,
             lose_evidence,
@@ -65,7 +65,7 @@ pub async fn run(out: Output, client: &mut Client, command: Cluster) -> Result<u
             let text = format!("Removed member {raft_id}; its Raft id is never used again.\n");
             out.one(&text, &Removed::new(&request))?;
         }
-        Cluster::Transfer { raft_id } => {
+        Members::Transfer { raft_id } => {
             client
                 .call(Api::transfer_leader, &TransferLeaderRequest { raft_id })
                 .await?;
@@ -141,6 +141,7 @@ async fn status(out: Output, client: &mut Client) -> Result<()> {
     });
     let mut notes = health::member_problems(&cluster.members);
     notes.extend(health::connection_problems(&cluster));
+    notes.extend(cluster.problems.iter().chain(&cluster.warnings).cloned());
     notes.extend(unoptimised(&cluster.unoptimised).map(|who| format!("unoptimised (*): {who}")));
     let notes: String = notes.iter().map(|line| clean(line) + "\n").collect();
     out.list_within(&format!("{head}\n"), &table, &notes, &cluster)

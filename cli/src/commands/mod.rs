@@ -8,6 +8,7 @@ mod allowlist;
 mod approval;
 mod audit;
 mod backtest;
+mod backup;
 mod cacao;
 mod certificate;
 mod cluster;
@@ -74,7 +75,7 @@ use client::{Client, Context, view::Labels};
 
 pub use self::completion::run_if_asked as complete_if_asked;
 use crate::{
-    args::{Cli, Command, Global},
+    args::{Cli, Cluster, Command, Global},
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean, print_stderr},
@@ -122,7 +123,9 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Trigger(command) => online_with_ids(global, trigger::run, command),
         Command::Evidence(command) => online_with_ids(global, evidence::run, command),
         Command::Ruleset(command) => online(global, ruleset::run, command),
-        Command::Cluster(command) => online(global, cluster::run, command),
+        Command::Cluster(Cluster::Members(command)) => online(global, cluster::run, command),
+        Command::Cluster(Cluster::Backup(args)) => online(global, backup::save, args),
+        Command::Cluster(Cluster::Restore(args)) => backup::restore(out, &args),
         Command::Audit(command) => online_with_ids(global, audit::run, command),
         Command::Approval(command) => online_with_ids(global, approval::run, command),
         Command::Role(command) => online(global, role::run, command),

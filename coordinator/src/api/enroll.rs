@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use certs::expired_renewal::{LapsedError, LapsedVerifier};
-use certs::issue::Validity;
+use certs::issue::{BACK_DATED, Validity};
 use certs::{IssuingCa, Roots};
 use engine::command::RenewIdentity;
 use engine::id::{Digest, InvalidId};
@@ -137,6 +137,7 @@ impl Enroll {
             current: Digest(leaf.key_sha256),
             next: Digest(next),
             machine: wire::machine(asked.machine.unwrap_or_default(), "", addr, ""),
+            issued_at: Some(engine::Timestamp(program::unix_ms(leaf.not_before + BACK_DATED))),
         }));
         let reply = self.certify(command, &asked.csr_der).await?;
         tracing::info!(

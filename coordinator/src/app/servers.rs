@@ -85,6 +85,7 @@ fn operator_routes(
         offline_roots: credentials.offline_roots.clone(),
         host_roots_pem: credentials.agent_roots.to_pem(),
         operator_roots_pem,
+        backup_key: backup::SealKey::load(&config.home.join("issuers")).map_err(StartError::internal)?,
         programs: Issuer {
             ca: credentials.program_issuer.clone(),
             coordinator_roots: credentials.coordinator_roots.clone(),
@@ -93,7 +94,7 @@ fn operator_routes(
     let operators = Operators::new(
         node.control.clone(),
         node.evidence.clone(),
-        node.control.peers().clone(),
+        node.health.clone(),
         node.actions.clone(),
         node.hooks.clone(),
         node.authorizer.clone(),
@@ -118,6 +119,7 @@ fn peer_routes(node: &Node, config: &Config, replication: RaftService) -> Routes
     let peers = Arc::new(Peers::new(
         config.cluster,
         node.actions.clone(),
+        node.health.clone(),
         config.evidence.size_bytes_max,
     ));
     let events = EventStoreServiceServer::from_arc(peers.clone());

@@ -7,8 +7,10 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use tokio::time::sleep;
 
+use super::search::REPAIR_WAIT;
 use super::{Events, head_of};
 use crate::config::STORE_BYTES_MIN;
+use crate::error::ApiError;
 
 const WRITE_EVERY: Duration = Duration::from_millis(500);
 const REPAIR_EVERY: Duration = Duration::from_secs(2);
@@ -95,6 +97,17 @@ impl Events {
             self.with_store(eventstore::Store::write_all).await?;
         }
         Ok(())
+    }
+
+    /// Fills the gaps up to a state that was just read, for a backup. Returns which events the store should have.
+    pub(crate) async fn complete_for(&self, state: &engine::State) -> Result<Retention, ApiError> {
+        // The state shows a block just before the store has it. A second read waits for that.
+        self.control.query(|_| ()).await?;
+        let repaired = tokio::time::timeout(REPAIR_WAIT, self.repair(head_of(state), 0)).await;
+        tracing::debug!(?repaired, "asked for the events that a backup lacks");
+        let events = self.clone();
+        let retention = self.with_store(move |_| Ok(events.retention())).await;
+        retention.map_err(|error| ApiError::Internal(error.to_string()))
     }
 
     /// Some blocks of a gap, from the first peer that has any.

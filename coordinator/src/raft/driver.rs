@@ -136,6 +136,7 @@ fn open(config: &RaftConfig) -> Result<(Replica, Wal, CheckpointStore, eventstor
     };
     let mut wal = Wal::open(&config.data_dir, owner, layout)?;
     let store = CheckpointStore::open(&config.data_dir, owner)?;
+    crate::storage::adopt_restored(&config.data_dir, &store)?;
     let mut checkpoint = store.load()?;
     if let (None, true, Some(voters)) = (&checkpoint, wal.is_new(), &config.bootstrap_voters) {
         let founding = Checkpoint::founding(voters.clone());

@@ -368,7 +368,7 @@ fn corrupt(path: &Path, at: usize, what: &str) -> StorageError {
 
 /// Whether `folder` holds a log segment or a checkpoint. The lock and the spares do not count, because they are created
 /// earlier and hold no data.
-pub(super) fn has_stored_data(folder: &Path) -> Result<bool, StorageError> {
+pub fn has_stored_data(folder: &Path) -> Result<bool, StorageError> {
     match std::fs::exists(folder).map_err(io_error("look for", folder))? {
         true => Ok(!segments(folder)?.is_empty() || folder.join(checkpoint::FILE_NAME).exists()),
         false => Ok(false),

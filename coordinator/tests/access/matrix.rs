@@ -66,7 +66,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         (_, "LiftStop") => "responder admin",
         (
             _,
-            "AddMember" | "RemoveMember" | "TransferLeader" | "SetAgentLabels" | "ConfirmAgent"
+            "Backup" | "AddMember" | "RemoveMember" | "TransferLeader" | "SetAgentLabels" | "ConfirmAgent"
             | "RevokeAgent" | "SplitAgent" | "CreateEnrollToken" | "ListEnrollTokens" | "RevokeEnrollToken"
             | "GrantRole" | "RevokeRole" | "SetConstant" | "SetAllowed" | "PublishDocument"
             | "RemoveDocument" | "TestConnection" | "GrantUser" | "RevokeUser" | "SetUserScope" | "SetPolicy"

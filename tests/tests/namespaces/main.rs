@@ -14,6 +14,7 @@ mod isolation;
 mod library;
 mod library_runs;
 mod oneline;
+mod restore;
 mod rollback;
 mod teams;
 
@@ -29,6 +30,7 @@ fn main() -> std::process::ExitCode {
         library::TESTS,
         library_runs::TESTS,
         oneline::TESTS,
+        restore::TESTS,
         rollback::TESTS,
         teams::TESTS,
     ];

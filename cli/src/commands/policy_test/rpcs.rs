@@ -109,6 +109,8 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("cluster add", Some("AddMember")),
     ("cluster remove", Some("RemoveMember")),
     ("cluster transfer", Some("TransferLeader")),
+    ("cluster backup", Some("Backup")),
+    ("cluster restore", None),
     ("audit list", Some("ListAudit")),
     ("approval list", Some("ListApprovals")),
     ("approval show", Some("GetApproval")),

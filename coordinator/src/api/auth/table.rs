@@ -26,6 +26,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/AddMember", Person(Administer)),
     ("/cordon.v1.OperatorService/RemoveMember", Person(Administer)),
     ("/cordon.v1.OperatorService/TransferLeader", Person(Administer)),
+    ("/cordon.v1.OperatorService/Backup", Person(Administer)),
     // The handler asks for more to find tokens.
     ("/cordon.v1.OperatorService/FindIds", Person(View)),
     ("/cordon.v1.OperatorService/ListAgents", Person(View)),

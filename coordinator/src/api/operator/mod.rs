@@ -7,6 +7,7 @@ mod approvals;
 mod armed;
 mod audit;
 mod backtest;
+mod backup;
 mod board;
 mod cluster;
 mod connections;
@@ -58,13 +59,13 @@ use tokio::sync::Semaphore;
 
 use super::auth::Authorizer;
 use super::credentials::Issuer;
+use super::health::Health;
 use crate::actions;
 use crate::control::Control;
 use crate::error::{ApiError, invalid};
 use crate::evidence::Evidence;
 use crate::hooks::Hooks;
 use crate::intake::Intake;
-use crate::peers::PeerClients;
 
 /// The size limit of a page, regardless of the requested limit.
 const PAGE_BYTES_MAX: usize = 1 << 20;
@@ -82,7 +83,7 @@ const CONCURRENT_EVALUATIONS_MAX: usize = 2;
 pub(crate) struct Operators {
     control: Control,
     evidence: Evidence,
-    peers: PeerClients,
+    health: Health,
     actions: actions::Context,
     intake: Intake,
     hooks: Arc<Hooks>,
@@ -100,6 +101,8 @@ pub(crate) struct Operators {
     replaying: Arc<Semaphore>,
     /// A large report takes much memory: one at a time.
     reporting: Semaphore,
+    /// A backup takes a second copy of the state: one at a time.
+    backing_up: Arc<Semaphore>,
 }
 
 /// Node information that is constant for the life of the process.
@@ -120,6 +123,8 @@ pub(crate) struct NodeMetadata {
     pub operator_roots_pem: String,
     /// Issues the certificates of programs.
     pub programs: Issuer,
+    /// Seals backups.
+    pub backup_key: ::backup::SealKey,
 }
 
 impl Operators {
@@ -127,7 +132,7 @@ impl Operators {
     pub fn new(
         control: Control,
         evidence: Evidence,
-        peers: PeerClients,
+        health: Health,
         actions: actions::Context,
         hooks: Arc<Hooks>,
         authorizer: Authorizer,
@@ -136,7 +141,7 @@ impl Operators {
         Operators {
             control,
             evidence,
-            peers,
+            health,
             actions,
             intake: hooks.intake.clone(),
             hooks,
@@ -148,6 +153,7 @@ impl Operators {
             rules: rules::Checked::default(),
             replaying: Arc::new(Semaphore::new(1)),
             reporting: Semaphore::new(1),
+            backing_up: Arc::new(Semaphore::new(1)),
         }
     }
 

@@ -23,6 +23,7 @@ impl Operators {
         asked: v1::PlanRollbackRequest,
     ) -> Result<v1::PlanRollbackReply, ApiError> {
         let run: RunId = parse("run_id", &asked.run_id)?;
+        self.check_rollback_is_known(run).await?;
         let plan = |state: &engine::State| {
             let run = state.run(&run)?;
             let plan = undo_plan(state, run);
@@ -71,6 +72,7 @@ impl Operators {
     ) -> Result<v1::ControlRunReply, ApiError> {
         let run: RunId = parse("run_id", &asked.run_id)?;
         let request = super::request(&asked.request_id)?;
+        self.check_rollback_is_known(run).await?;
         let now = self.control.raft().now();
         let plan = |state: &engine::State| {
             // A repeated request gets its first reply, even though the plan has changed since.
@@ -99,6 +101,12 @@ impl Operators {
         };
         self.submit_run_command(operator, &asked.request_id, run, command)
             .await
+    }
+
+    /// The plan for a run that a restore ended would lack what the run did after the backup.
+    async fn check_rollback_is_known(&self, run: RunId) -> Result<(), ApiError> {
+        let check = |state: &engine::State| state.run(&run).map(|run| run.check_rollback_after_restore());
+        Ok(self.control.query(check).await?.unwrap_or(Ok(()))?)
     }
 }
 

@@ -40,8 +40,8 @@ service! {
     }
 
     async fn cluster_status(&self, request: Request<v1::ClusterStatusRequest>) -> Result<Response<v1::ClusterStatusReply>, Status> {
-        auth::operator(&request)?;
-        Ok(Response::new(Operators::cluster_status(self).await?))
+        let operator = auth::operator(&request)?;
+        Ok(Response::new(Operators::cluster_status(self, &operator).await?))
     }
 
     async fn list_enroll_tokens(&self, request: Request<v1::ListEnrollTokensRequest>) -> Result<Response<v1::ListEnrollTokensReply>, Status> {
@@ -86,6 +86,13 @@ service! {
         let evidence = Object::Evidence(request.get_ref().sha256.clone());
         let guard = self.guard(&request, "GetEvidence", Some(evidence))?;
         Ok(Response::new(guard.around(Operators::get_evidence(self, operator, request.into_inner()).await?)))
+    }
+
+    type BackupStream = BoxStream<'static, Result<v1::BackupChunk, Status>>;
+
+    async fn backup(&self, request: Request<v1::BackupRequest>) -> Result<Response<Self::BackupStream>, Status> {
+        let guard = self.guard(&request, "Backup", None)?;
+        Ok(Response::new(guard.around(Operators::backup(self, auth::operator(&request)?).await?)))
     }
 
     async fn who_am_i(&self, request: Request<v1::WhoAmIRequest>) -> Result<Response<v1::WhoAmIReply>, Status> {

@@ -7,7 +7,8 @@ use std::time::{Duration, SystemTime};
 
 use certs::{Identity, Role, Roots, tls::ClientTls};
 use proto::v1::{
-    GetEvidenceRequest, StatusReply, StatusRequest, operator_service_client::OperatorServiceClient,
+    BackupRequest, GetEvidenceRequest, StatusReply, StatusRequest,
+    operator_service_client::OperatorServiceClient,
 };
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Response, Status, Streaming, transport::Channel};
@@ -27,6 +28,8 @@ const PATIENCE: Duration = Duration::from_secs(20);
 const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long a coordinator may take to open a stream.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
+/// The same for a backup, which copies the state first.
+const BACKUP_OPEN_TIMEOUT: Duration = Duration::from_secs(60);
 /// The most failovers in a row during which a download receives no data.
 const STALLS_MAX: u32 = 8;
 /// How long to wait after every endpoint was tried once.
@@ -250,6 +253,27 @@ impl Client {
             }
             self.move_on();
         }
+    }
+
+    /// Passes a backup to `write` piece by piece. A broken transfer is not resumed, because the state has moved on.
+    ///
+    /// # Errors
+    /// The cluster's answer, why no endpoint could be reached, or the error of `write`.
+    pub async fn backup<E: From<Error>>(
+        &mut self,
+        mut write: impl FnMut(&[u8]) -> std::result::Result<(), E>,
+    ) -> std::result::Result<(), E> {
+        let mut stream = self
+            .call_within(BACKUP_OPEN_TIMEOUT, Api::backup, &BackupRequest {})
+            .await?;
+        while let Some(chunk) = stream
+            .message()
+            .await
+            .map_err(|status| Error::of_call(&self.tls, status))?
+        {
+            write(&chunk.data)?;
+        }
+        Ok(())
     }
 
     /// Returns the open connection, or connects to the first member that can serve, from the current endpoint on.

@@ -1,0 +1,152 @@
+//! `cluster backup` and `cluster restore`.
+
+use std::{io::Write as _, path::Path, time::SystemTime};
+
+use backup::{Error, NewFile, Passphrase, Restored, Summary};
+use certs::init::Member;
+use client::Client;
+
+use super::warn;
+use crate::{
+    args::{Backup, Restore},
+    error::{CliError, Result},
+    exit_codes,
+    output::{Output, moment, plural},
+};
+
+client::view! {
+    struct Saved(saved: &Summary, file: &Path) {
+        file: String = file.display().to_string(), cluster_id: String = saved.about.cluster.to_string(),
+        at_ms: u64 = saved.about.at.0, index: u64 = saved.about.index, checksum: String = saved.checksum.to_string(),
+        evidence: u64 = saved.contents.evidence,
+        evidence_missing: Vec<String> = saved.contents.evidence_missing.iter().map(ToString::to_string).collect(),
+        event_blocks: u64 = saved.contents.event_blocks, event_blocks_missing: u64 = saved.contents.event_blocks_missing,
+    }
+
+    struct Founded(made: &Restored, args: &Restore) {
+        cluster_id: String = made.cluster.id.clone(), dir: String = args.to.display().to_string(),
+        members: Vec<Founder> = made.cluster.members.iter().map(Founder::new).collect(),
+        backup: Saved = Saved::new(&made.backup, &args.file), hosts: usize = made.hosts,
+        runs_ended: Vec<String> = made.interrupted.runs.iter().map(ToString::to_string).collect(),
+        firings_dropped: usize = made.interrupted.firings, tokens_revoked: usize = made.interrupted.tokens,
+        tickets_behind: usize = made.interrupted.tickets,
+    }
+
+    struct Founder(member: &Member) { name: String, raft_id: u64 }
+}
+
+pub async fn save(out: Output, client: &mut Client, args: Backup) -> Result<u8> {
+    let mut file = NewFile::create(&args.file, passphrase(args.passphrase_file.as_deref())?)?;
+    let write = |bytes: &[u8]| {
+        file.write_all(bytes)
+            .map_err(|error| CliError::file("write", &args.file, &error))
+    };
+    tokio::select! {
+        received = client.backup(write) => received?,
+        // Returning removes the partial file.
+        Ok(()) = tokio::signal::ctrl_c() => return Err(CliError::new(exit_codes::FAILED, "the backup was interrupted")),
+    }
+    let saved = file.finish().map_err(|error| match error {
+        Error::Cut => CliError::new(
+            exit_codes::CONNECTION,
+            "the coordinator stopped before the end of the backup",
+        )
+        .with_hint("run the command again"),
+        error => error.into(),
+    })?;
+    let text = format!(
+        "Wrote {}: the cluster as of {}, with its stored events and {} of evidence.\nChecksum: {}\n",
+        args.file.display(),
+        moment(saved.about.at.0),
+        plural(saved.contents.evidence as u32, "piece"),
+        saved.checksum,
+    );
+    out.one(&text, &Saved::new(&saved, &args.file))?;
+    let gaps = saved.contents.gaps();
+    warn(&gaps);
+    Ok(if gaps.is_empty() {
+        exit_codes::OK
+    } else {
+        exit_codes::INCOMPLETE
+    })
+}
+
+pub fn restore(out: Output, args: &Restore) -> Result<u8> {
+    let members = args.members.iter().map(|text| text.parse());
+    let made = backup::Restore {
+        file: &args.file,
+        passphrase: passphrase(args.passphrase_file.as_deref())?.as_ref(),
+        from: &args.from,
+        to: &args.to,
+        members: members.collect::<std::result::Result<_, _>>()?,
+        now: engine::Timestamp(program::unix_ms(SystemTime::now())),
+    }
+    .run()?;
+    out.one(&describe(&made, &args.to), &Founded::new(&made, args))?;
+    let mut warnings = made.backup.contents.gaps();
+    if !made.keeps_address {
+        warnings.push(
+            "no coordinator has an address of the old cluster, so no host finds this one by itself".into(),
+        );
+    }
+    warn(&warnings);
+    Ok(exit_codes::OK)
+}
+
+fn describe(made: &Restored, folder: &Path) -> String {
+    let names: Vec<&str> = made
+        .cluster
+        .members
+        .iter()
+        .map(|member| member.name.as_str())
+        .collect();
+    let ended = &made.interrupted;
+    let changes = [
+        (
+            ended.runs.len(),
+            "active run",
+            "ended as failed, with open tasks unknown",
+        ),
+        (ended.firings, "triggered run", "dropped before the start"),
+        (ended.tokens, "join token", "revoked"),
+        (
+            ended.tickets,
+            "ticket",
+            "may lack changes: see the incident's timeline",
+        ),
+    ];
+    let changes = changes.iter().filter(|(count, ..)| *count > 0);
+    let changes: Vec<String> = changes
+        .map(|(count, noun, what)| format!("  {}: {what}\n", plural(*count as u32, noun)))
+        .collect();
+    format!(
+        "Made cluster {id} in {dir}: {names}, for {hosts}.\n\
+         It is the old cluster as of {at}. Every later change is lost.\n\
+         {changes}\
+         Next:\n\
+         1. Make sure that no coordinator of the old cluster runs, or can start again.\n\
+         2. Copy {dir}/coordinators/NAME to each coordinator (keep the modes: `cp -a`, `rsync -a`) and start it.\n\
+         3. The cluster begins stopped. Repeat the revocations since the backup, then run `cordon stop --lift`.\n\
+         4. From now on use {dir} in place of the old folder, and keep {dir}/ca offline.\n",
+        id = made.cluster.id,
+        dir = folder.display(),
+        names = names.join(", "),
+        hosts = plural(made.hosts as u32, "host"),
+        at = moment(made.backup.about.at.0),
+        changes = changes.concat(),
+    )
+}
+
+fn passphrase(file: Option<&Path>) -> Result<Option<Passphrase>> {
+    Ok(file.map(Passphrase::read).transpose()?)
+}
+
+impl From<Error> for CliError {
+    fn from(error: Error) -> CliError {
+        match error {
+            Error::Folder(error) => error.into(),
+            Error::Exists(_) | Error::Refused(_) => CliError::new(exit_codes::REFUSED, error.to_string()),
+            _ => CliError::invalid(error.to_string()),
+        }
+    }
+}
