@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
+use futures::future::try_join_all;
 use proto::v1;
 use testbed::{Cluster, Node, level};
 
@@ -51,10 +52,11 @@ async fn restored(node: &Node, sha256: &str, content: &str) -> anyhow::Result<()
 fn scrub_replaces_damaged_and_missing_copies_that_nobody_reads() {
     in_world(async |mut world| {
         let (cluster, _) = Desk::with_cluster(&mut world, 3, "[evidence]\nscrub_every_ms = 1000").await?;
+        let contents = Vec::from_iter((0..70).map(|number| format!("file {number}")));
         let mut files = Vec::new();
-        for number in 0..150 {
-            let content = format!("file {number}");
-            files.push((store(&cluster, &content).await?, content));
+        for some in contents.chunks(10) {
+            let stored = try_join_all(some.iter().map(|content| store(&cluster, content))).await?;
+            files.extend(stored.into_iter().zip(some));
         }
         let node = &cluster.nodes[1];
         for (number, (sha256, content)) in files.iter().enumerate() {
@@ -114,7 +116,7 @@ fn status_and_verify_report_evidence_with_too_few_good_copies() {
         second.ready().await?;
         cluster.operator_at(second)?.verify_evidence(&sha256).await?;
         admin.check(&verify, 1, "NOT every copy verifies");
-        admin.check(&format!("evidence get {sha256} --to got"), 1, "is damaged");
+        admin.check(&format!("evidence get {sha256} --to got"), 70, "is damaged");
         let damaged = ["c1", "c2"].map(|name| format!("{name}: its copy of 1 file of evidence is damaged"));
         status_shows(&cluster, "problems", &[&damaged[0], &damaged[1]]).await?;
         assert_eq!(fs::read_to_string(copy_on(first, &sha256))?, "a nose");

@@ -47,7 +47,7 @@ fn status_and_plans_name_the_coordinator_whose_settings_differ() {
             "[hooks] is missing on c3",
         ];
         status_shows(&cluster, "problems", &differences).await?;
-        let plan = format!("run plan {}", world.write("call.yaml", PLAYBOOK)?.display());
+        let plan = format!("playbook plan {}", world.write("call.yaml", PLAYBOOK)?.display());
         let names_it = async |expected: bool| {
             testbed::level("the plan's warning", crate::support::RUN_MAX, async || {
                 let warnings = json(&cluster, &plan)["warnings"].to_string();
