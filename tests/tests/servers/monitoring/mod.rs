@@ -87,7 +87,7 @@ fn prometheus_follows_a_response_and_fires_an_alert() {
 
 /// Contains a host and an address, waits for a person and for a host, and rolls back. Returns the scrape of the wait.
 async fn respond(world: &mut World, cordon: &Cordon) -> Result<Scrape> {
-    let _online = cordon.agent(world, "web-1", "").await?;
+    let online = cordon.agent(world, "web-1", "").await?;
     let away = cordon.agent(world, "web-2", "").await?;
     away.kill().await?;
     expect(
@@ -95,7 +95,9 @@ async fn respond(world: &mut World, cordon: &Cordon) -> Result<Scrape> {
         &[("agents{state=online}", 1), ("agents{state=offline}", 1)],
     )
     .await?;
-    let file = json!({"path": world.write("implant", "harmless")?, "sha256": hex::encode(Sha256::digest("harmless"))});
+    let path = online.disk.join("implant");
+    std::fs::write(&path, "harmless")?;
+    let file = json!({"path": path, "sha256": hex::encode(Sha256::digest("harmless"))});
     let only = |host: &str| json!({"select": format!("agent.id == '{host}'"), "max": 1});
     let playbook = json!({
         "playbook": "contain", "version": 1,
