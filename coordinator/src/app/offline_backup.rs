@@ -4,26 +4,21 @@ use std::fs::File;
 use std::io::{self, BufWriter, Read};
 use std::path::Path;
 
-use backup::{NewFile, Passphrase, SealKey, Source, Summary};
+use backup::{SealKey, Source, Summary};
 use engine::id::{Digest, NodeId};
 use eventstore::Retention;
 use program::command_line::Failed;
 
 use crate::cli::{EXIT_DATA, EXIT_IDENTITY, EXIT_USAGE};
 use crate::config::Config;
-use crate::storage::{Owner, has_stored_data};
+use crate::storage::{Owner, begin_backup, has_stored_data};
 
 /// Writes all that this member knows into `file`.
 pub(crate) fn write(config: &Config, file: &Path, passphrase_file: Option<&Path>) -> Result<Summary, Failed> {
     // Only the owner can read the CA, so nobody else leaves files in the data folder.
     let key =
         SealKey::load(&config.home.join("issuers")).map_err(|error| Failed::new(EXIT_IDENTITY, error))?;
-    let unusable = |error| Failed::new(EXIT_USAGE, error);
-    let passphrase = passphrase_file
-        .map(Passphrase::read)
-        .transpose()
-        .map_err(unusable)?;
-    let mut output = NewFile::create(file, passphrase).map_err(unusable)?;
+    let mut output = begin_backup(file, passphrase_file).map_err(|error| Failed::new(EXIT_USAGE, error))?;
 
     let folder = config.data.join("raft");
     if !has_stored_data(&folder).map_err(|error| Failed::new(EXIT_DATA, error))? {

@@ -31,7 +31,7 @@ pub use error::StorageError;
 pub use first_start::{FirstStart, FirstStartError};
 pub use log::{LogStore, Recovered};
 pub use memory::MemoryLog;
-pub use restored::adopt_restored;
+pub use restored::{adopt_restored, begin_backup};
 pub use space::{DiskLimits, DiskSpace};
 pub(crate) use space::free_percent;
 pub use types::{Checkpoint, CheckpointMeta, ConfState, EntryKind, HardState, LogEntry};

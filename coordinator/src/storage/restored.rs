@@ -1,10 +1,17 @@
-//! The first checkpoint of a member that `cordon cluster restore` made.
+//! The files at both ends of a restore: the backup of a stopped member, and the first checkpoint of a restored one.
 
 use std::io::ErrorKind;
 use std::path::Path;
 
+use backup::{NewFile, Passphrase};
+
 use super::error::{StorageError, io_error};
 use super::{Checkpoint, CheckpointStore, ConfState};
+
+/// Begins the file of a backup, encrypted with the passphrase in `passphrase_file`, if any.
+pub fn begin_backup(file: &Path, passphrase_file: Option<&Path>) -> Result<NewFile, backup::Error> {
+    NewFile::create(file, passphrase_file.map(Passphrase::read).transpose()?)
+}
 
 /// Makes the state that a restore left in `folder` the first checkpoint, unless there is one. All members get the same
 /// checkpoint, and so found one cluster.

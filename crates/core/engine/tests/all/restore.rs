@@ -140,8 +140,8 @@ fn restore_ends_open_tasks_unknown_and_refuses_to_repeat_or_undo_them() {
             "run done p",
             "ended done/cut/0 succeeded",
             "ended done/cut/1 failed",
-            "revoke a1",
-            "token u uses=1 ttl=100000000",
+            "revoke-agent a1",
+            "token u uses=1 ttl=100000",
             "enroll u key=k2 host=away",
             "run r p",
         ],
@@ -210,7 +210,7 @@ fn restore_makes_agents_renew_their_keys_and_raises_no_alarm() {
 #[test]
 fn restore_accepts_a_key_from_after_the_backup_once() {
     let mut lost = fleet();
-    lost.line("revoke a1");
+    lost.line("revoke-agent a1");
     let (mut world, _) = restore(&lost);
     let (before, after) = (lost.now - 61_000, lost.now + 1);
     let renewal = |agent: &str, key: &str, at_ms: u64| {
@@ -243,12 +243,12 @@ fn restore_drops_firings_and_counted_events_and_revokes_tokens() {
     play(
         &mut lost,
         &[
-            "token spare uses=1 ttl=100000000",
+            "token spare uses=1 ttl=100000",
             "| playbook: logins",
             "| version: 1",
             "| triggers:",
             "|   - {event: authentication}",
-            "|   - threshold: {event: authentication, at_least: 2, within: 3h}",
+            "|   - threshold: {event: authentication, by: event.status_id, at_least: 2, within: 3h}",
             "| steps:",
             "|   sum: {decide: [{else: {n: 1}}]}",
             "publish",
