@@ -329,7 +329,7 @@ fn describe_submit(error: &SubmitError) -> (Code, &'static str, &'static str) {
         SubmitError::DiskFull { .. } => (
             Code::ResourceExhausted,
             "disk_full",
-            "free some space there: new runs need a majority of coordinators with more than [disk] runs_free_percent_min",
+            "free some space there: such runs need a majority of coordinators with more than [disk] runs_free_percent_min",
         ),
         SubmitError::NoLeader => NO_LEADER,
         SubmitError::OutcomeUnknown => (

@@ -9,6 +9,7 @@ use super::members::{raft_members, sync_address_book};
 use super::{StartError, Tasks};
 use crate::actions;
 use crate::api::auth::Authorizer;
+use crate::api::health::Health;
 use crate::config::{Config, LiveConfig};
 use crate::control::Control;
 use crate::evidence::Evidence;
@@ -37,6 +38,7 @@ pub(super) struct Node {
     pub sources: Sources,
     pub actions: actions::Context,
     pub hub: Hub,
+    pub health: Health,
 }
 
 impl Node {
@@ -50,9 +52,12 @@ impl Node {
         let (hooks, sources) = start_intake(&live, &control, &credentials, tasks);
         let actions = start_leader(&live, &control, &evidence, tasks);
         let hub = start_hub(config, &control, &credentials, tasks);
+        let credentials = start_renewal(credentials, &control, tasks);
+        let health = Health::new(actions.clone(), credentials.clone());
+        tasks.spawn("the comparison of settings", health.clone().keep_comparing());
         let node = Node {
             config: reloads,
-            credentials: start_renewal(credentials, &control, tasks),
+            credentials,
             control,
             authorizer,
             evidence,
@@ -60,6 +65,7 @@ impl Node {
             sources,
             actions,
             hub,
+            health,
         };
         Ok((node, replication))
     }
@@ -112,6 +118,10 @@ fn start_evidence(config: &Config, control: &Control, tasks: &mut Tasks) -> Resu
     let (peers, size_bytes_max) = (control.peers().clone(), config.evidence.size_bytes_max);
     let evidence = Evidence::new(config.node, store, control.clone(), peers, size_bytes_max);
     tasks.spawn("evidence upkeep", evidence.clone().run_repairs());
+    tasks.spawn(
+        "the scrub",
+        evidence.clone().run_scrubs(config.evidence.scrub_every_ms),
+    );
     Ok(evidence)
 }
 
