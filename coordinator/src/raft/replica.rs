@@ -654,7 +654,11 @@ impl Replica {
 }
 
 /// The block of a command that was just applied. A refused or repeated command leaves the last block as it was.
-pub(super) fn accepted_events(command: Command, before: LastBlock, state: &State) -> Option<eventstore::Record> {
+pub(super) fn accepted_events(
+    command: Command,
+    before: LastBlock,
+    state: &State,
+) -> Option<eventstore::Record> {
     let (Command::Events(taken), after) = (command, state.last_event_block()) else {
         return None;
     };

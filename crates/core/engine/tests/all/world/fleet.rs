@@ -104,7 +104,9 @@ impl World {
                     current: digest(named["current"]),
                     next: digest(named["next"]),
                     machine: machine(words).expect("a life"),
-                    issued_at: named.get("issued").map(|ms| Timestamp(ms.parse().expect("a time"))),
+                    issued_at: named
+                        .get("issued")
+                        .map(|ms| Timestamp(ms.parse().expect("a time"))),
                 };
                 self.ask(Actor::Node(NodeId(1)), Command::RenewIdentity(Box::new(renewal)));
             }
