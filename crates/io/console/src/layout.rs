@@ -98,7 +98,7 @@ fn content(page: &Page, status: Option<&StatusReply>) -> Markup {
                     p {
                         strong { "Emergency stop. " }
                         "Nothing starts or goes on. " (stop.by) " stopped the cluster " (ui::ago(stop.at_ms)) ": "
-                        (stop.reason) " " a href="active" { "See what is in force" }
+                        q { (stop.reason) } ". " a href="active" { "See what is in force" }
                     }
                 }))
             }

@@ -171,7 +171,7 @@ async fn confirm(State(console): State<Console>, Path(id): Path<String>, form: P
         false => Error::new(
             ErrorKind::Refused,
             "nothing was started",
-            "something else was typed",
+            "the confirmation was wrong: read the plan, and type what the form below asks for",
         ),
     };
     let page = page(&console, &planned, incident_id, Some(&error)).await;
@@ -196,7 +196,8 @@ async fn page(console: &Console, planned: &Planned, incident_id: &str, error: Op
     let incidents = incidents.map(|reply| reply.incidents).map_err(Error);
     let address = link::to("plans", &planned.id);
     let again = format!("{address}/again");
-    let waits = |step: &view::PlannedStep| step.gate.is_some() || step.policy_gate.is_some();
+    let waits =
+        |step: &view::PlannedStep| step.kind != "ask" && (step.gate.is_some() || step.policy_gate.is_some());
     let body = html! {
         @if let Some(error) = error { (error.notice()) }
         (ui::warnings(&[&proposal.warnings[..], &plan.warnings[..]].concat()))
@@ -230,7 +231,12 @@ async fn page(console: &Console, planned: &Planned, incident_id: &str, error: Op
             }
         }))
     };
-    Page::new(Section::Runs, &proposal.title, &proposal.command, body)
+    let glass = planned.start.break_glass.as_deref();
+    let command = glass.map_or_else(
+        || proposal.command.clone(),
+        |reason| ui::with_flag(&proposal.command, "--break-glass", reason),
+    );
+    Page::new(Section::Runs, &proposal.title, command, body)
         .state(ui::badge(Tone::Plain, "plan"))
         .actions(form::button(&again, "", "Plan again", &[]))
 }
@@ -266,14 +272,14 @@ fn steps(plan: &view::Plan) -> Markup {
     let rows = html! {
         @for [name, does, place, impact, waits, undo] in plan.steps.iter().map(words::step_cells) {
             tr {
-                td { strong { (name) } } td { (does) } td { (place) }
+                td { strong { (name) } } td { (does) } td data-label="On" { (place) }
                 td { @if !impact.is_empty() { (ui::status(&impact)) } }
-                td { (waits) } td { (undo) }
+                td data-label="Waits for" { (waits) } td data-label="Undone by" { (undo) }
             }
         }
     };
     html! {
-        (ui::table(&["Step", "Does", "On", "Impact", "Waits for", "Undone by"], rows))
+        div.wrapping { (ui::table(&["Step", "Does", "On", "Impact", "Waits for", "Undone by"], rows)) }
         @for step in &plan.steps {
             @for left_out in &step.left_out {
                 p { (step.name) " leaves out " (left_out.hosts) ", because " (left_out.reason) ": " (ui::hosts(&left_out.agent_ids)) }

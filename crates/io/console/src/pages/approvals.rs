@@ -26,19 +26,17 @@ pub fn table(approvals: &[view::Approval], me: &str) -> Markup {
                     a href=(link::approval(approval.id)) {
                         strong { (values::shorten(&words::describe_subject(approval), 120).as_ref()) }
                     }
-                    div.muted { (values::shorten(&approval.sentence, 160).as_ref()) }
+                    div.muted { "Approval " (approval.id) ": " (values::shorten(&approval.sentence, 160).as_ref()) }
                 }
                 td { (state(approval, me)) }
-                td { (approval.requester) }
-                td { (words::asks(approval)) }
-                td.nowrap { (words::left_ms(approval).map(ui::span).unwrap_or_default()) (words::paused(approval)) }
+                td data-label="Asked by" { (approval.requester) }
+                td data-label="Who answers" { (words::asks(approval)) }
+                td.nowrap data-label="Time left" { (words::left_ms(approval).map(ui::span).unwrap_or_default()) (words::paused(approval)) }
             }
         }
     };
-    ui::table(
-        &["Request", "Status", "Asked by", "Who answers", "Time left"],
-        rows,
-    )
+    let columns = ["Request", "Status", "Asked by", "Who answers", "Time left"];
+    html! { div.wrapping { (ui::table(&columns, rows)) } }
 }
 
 pub fn is_for(approval: &view::Approval, me: &str) -> bool {

@@ -91,9 +91,9 @@ pub(super) fn table(records: &[AuditRecord]) -> Markup {
         @for record in records {
             tr {
                 td { (ui::time(record.at_ms)) }
-                td.nowrap { (ui::short(&record.who().replace("operator/", ""), 80)) }
-                td.nowrap { span.mono { (record.verb) } @if !record.action.is_empty() { " " span.muted { (record.action) } } }
-                td.nowrap { (subject(record)) }
+                td { (ui::short(&record.who().replace("operator/", ""), 80)) }
+                td { span.mono { (record.verb) } @if !record.action.is_empty() { " " span.muted { (record.action) } } }
+                td { (subject(record)) }
                 td.wide.prose { (ui::short(&timeline::in_words(record), 300)) }
             }
         }
@@ -108,9 +108,9 @@ fn subject(record: &AuditRecord) -> Markup {
             && subject.matches('-').count() == 4
             && !record.verb.starts_with("cluster") =>
         {
-            html! { "run " (ui::run(subject)) }
+            html! { span.nowrap { "run " (ui::run(subject)) } }
         }
-        Some("incident") => html! { a href=(link::incident(subject)) { (subject) } },
+        Some("incident") => html! { a.nowrap href=(link::incident(subject)) { (subject) } },
         Some("agent") => ui::host(subject),
         Some("evidence") if subject.len() == 64 => super::evidence::link_to(subject),
         _ => html! { (ui::short(subject, 32)) },

@@ -45,11 +45,12 @@ async fn show(State(console): State<Console>) -> Result<Page> {
         ..v1::ListRunsRequest::default()
     };
     let running = client.call(Api::list_runs, &request).await?.runs;
-    let in_force = view::Active::new(
-        &client
-            .call(Api::list_active, &v1::ListActiveRequest::default())
-            .await?,
-    );
+    let mut in_force = client
+        .call(Api::list_active, &v1::ListActiveRequest::default())
+        .await?;
+    let measures = in_force.measures.len() + in_force.left_out as usize;
+    in_force.measures.truncate(ROWS);
+    let in_force = view::Active::new(&in_force);
     let health = health::check(&mut client).await?;
 
     let (status, me) = (&health.status, client.identity().spiffe().id());
@@ -58,7 +59,6 @@ async fn show(State(console): State<Console>) -> Result<Page> {
     let count = |count: usize, has_more: bool| format!("{count}{}", if has_more { "+" } else { "" });
     let one_or_more = |count: usize, one, more| if count == 1 { one } else { more };
     let tone = |tone, is_on: bool| if is_on { tone } else { Tone::Plain };
-    let measures = in_force.measures.len() + in_force.left_out as usize;
     let online = format!("{} of {}", status.agents_online, status.agents_total);
     let more = |address: &str, words: &str| html! { a href=(address) { (words) } };
     let body = html! {
@@ -71,7 +71,7 @@ async fn show(State(console): State<Console>) -> Result<Page> {
         }
         @if status.agents_total == 0 {
             div.card {
-                (ui::empty("No host has joined yet", ui::prose("`cordon enroll-token create` prints what to run on a host.")))
+                (ui::empty("No host has joined yet", ui::prose("`cordon agent installer` writes a script to run on each host.")))
             }
         }
         (ui::card_with("Waiting for you", more("approvals", "All approvals"), html! {
@@ -96,7 +96,7 @@ async fn show(State(console): State<Console>) -> Result<Page> {
             @if measures == 0 {
                 p.muted { "No host is isolated, and nothing is blocked or disabled." }
             } @else {
-                (active::table(first(&in_force.measures)))
+                (active::table(&in_force.measures))
             }
         }))
         (ui::card_with("Health", more("cluster", "The cluster"), problems(&health)))

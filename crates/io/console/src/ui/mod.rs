@@ -130,7 +130,7 @@ pub fn figure(tone: Tone, value: impl Render, words: &str, address: &str) -> Mar
 
 /// In place of an empty list: what is missing, and what to do next.
 pub fn empty(what: &str, next: Markup) -> Markup {
-    html! { div.empty { p { strong { (what) } } p { (next) } } }
+    html! { div.empty { p { strong { (what.trim_end_matches('.')) } } p { (next) } } }
 }
 
 /// Links to the first and the next page of a list, where there are any. [`crate::params::Params::link`] makes them.

@@ -101,6 +101,20 @@ pub fn shell<S: AsRef<str>>(words: impl IntoIterator<Item = S>) -> String {
     words.join(" ")
 }
 
+/// A line of [`shell`] with one more flag, which must stand before the words after `--`.
+pub fn with_flag(line: &str, flag: &str, value: &str) -> String {
+    let is_unquoted = |at: &usize| {
+        line[..*at]
+            .replace(r"'\''", "")
+            .matches('\'')
+            .count()
+            .is_multiple_of(2)
+    };
+    let end = line.match_indices(" -- ").map(|(at, _)| at).find(is_unquoted);
+    let (flags, rest) = line.split_at(end.unwrap_or(line.len()));
+    format!("{flags} {}{rest}", shell([flag, value]))
+}
+
 fn utc(at_ms: u64) -> String {
     let moment = i64::try_from(at_ms)
         .ok()
@@ -119,6 +133,16 @@ mod tests {
     fn command_can_be_pasted_whatever_its_words_hold() {
         let line = shell(["cordon", "role=web", "", "it's $(x); y"]);
         assert_eq!(line, r"cordon role=web '' 'it'\''s $(x); y'");
+    }
+
+    #[test]
+    fn flag_stands_before_the_parameters_and_not_in_a_quoted_word() {
+        let line = shell(["do", "it's -- so", "--", "user=bo"]);
+        assert_eq!(
+            with_flag(&line, "-x", "a b"),
+            r"do 'it'\''s -- so' -x 'a b' -- user=bo"
+        );
+        assert_eq!(with_flag("do", "-x", "a"), "do -x a");
     }
 
     #[test]

@@ -13,13 +13,16 @@ use proto::v1::{AnswerApprovalRequest, WithdrawApprovalRequest};
 use serde_json::{Map, Value};
 
 use crate::{
-    error::Result,
+    error::{Error, Result},
     link,
     page::SeeOther,
     params::Params,
     state::Console,
     ui::{self, Tone, form},
 };
+
+/// The most of a statement that stands in the form. A longer one has a page of its own.
+const STATEMENT_CHARS_MAX: usize = 8_000;
 
 /// `digest` is that of the request's tasks; empty if no host demands a signature.
 pub fn card(approval: &view::Approval, identity: &Identity, digest: &str, is_mine: bool) -> Result<Markup> {
@@ -39,7 +42,7 @@ pub fn card(approval: &view::Approval, identity: &Identity, digest: &str, is_min
             @for field in &approval.form { (control(field)) }
             @if let Some(statement) = &to_sign {
                 p { "Its hosts demand " (plural(approval.signatures, "signature")) "." }
-                pre tabindex="0" { (statement.in_words()) }
+                (statement_box(approval.id, digest, &statement.in_words()))
             } @else if !digest.is_empty() {
                 (ui::notice(Tone::Warn, html! { p { "Its hosts demand signatures, and your certificate cannot sign." } }))
             }
@@ -65,6 +68,37 @@ pub fn card(approval: &view::Approval, identity: &Identity, digest: &str, is_min
         @if is_mine || is_own { (form::post(&link::approval(approval.id), fields)) }
     };
     Ok(ui::card("Your answer", body))
+}
+
+fn statement_box(id: u64, digest: &str, statement: &str) -> Markup {
+    let shown = values::first_chars(statement, STATEMENT_CHARS_MAX);
+    let whole = link::with(
+        &format!("{}/statement", link::approval(id)),
+        &[("digest", digest)],
+    );
+    html! {
+        pre tabindex="0" { (shown) }
+        @if shown.len() < statement.len() {
+            (ui::notice(Tone::Warn, html! {
+                p { strong { "You sign more than this box shows." } }
+                p { a href=(whole) { "Read all of it" } " before you sign." }
+            }))
+        }
+    }
+}
+
+/// All that a signature of the tasks with this digest covers, as plain text.
+pub async fn statement(State(console): State<Console>, Path(id): Path<u64>, query: Params) -> Result<String> {
+    let mut client = console.client();
+    let whole = approvals::whole(&mut client, id).await?;
+    let statement = signing::prepare(&whole, client.identity(), Some(query.text("digest")))?;
+    let statement = statement.ok_or_else(|| {
+        Error::invalid(
+            "your certificate cannot sign",
+            "ask for one from `cordon operator sign --approver`",
+        )
+    })?;
+    Ok(statement.in_words())
 }
 
 fn control(field: &view::FormField) -> Markup {
@@ -136,4 +170,18 @@ fn filled_in(asked: &view::Approval, form: &Params) -> Result<Value> {
         }
     }
     Ok(Value::Object(fields))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn statement_over_a_large_fleet_is_cut_and_leads_to_all_of_it() {
+        let short = statement_box(7, "ab", "process.kill on web-1").0;
+        assert!(short.contains("web-1") && !short.contains("href"), "{short}");
+        let long = statement_box(7, "ab", &"web-00001, ".repeat(10_000)).0;
+        assert!(long.len() < 10_000);
+        assert!(long.contains(r#"href="approvals/7/statement?digest=ab""#));
+    }
 }

@@ -76,7 +76,6 @@ fn cause(run: &v1::Run, first: Option<&v1::Run>) -> Markup {
     let event = view::Json::new(&root.event_json).value();
     let alert = event.pointer("/finding_info/title").or(event.get("message"));
     let inputs = view::Json::new(&run.inputs_json).value();
-    let inputs = inputs.as_object().into_iter().flatten();
     let mut facts = vec![(
         "Started by",
         html! { (run.requester) ", " (ui::time(run.created_at_ms)) },
@@ -88,14 +87,25 @@ fn cause(run: &v1::Run, first: Option<&v1::Run>) -> Markup {
             html! { a href=(link::run(&first.id)) { (first.playbook) } },
         )
     }));
-    let given = inputs.filter(|(_, value)| !value.as_array().is_some_and(Vec::is_empty));
     facts.extend(
-        given
-            .take(LISTED_MAX)
-            .map(|(name, value)| (name.as_str(), html! { (ui::value(value, 300)) })),
+        inputs
+            .get("reason")
+            .map(|reason| ("Reason", html! { (ui::value(reason, 1000)) })),
+    );
+    let given = inputs.as_object().into_iter().flatten();
+    let given =
+        given.filter(|(name, value)| *name != "reason" && !value.as_array().is_some_and(Vec::is_empty));
+    let given = Vec::from_iter(
+        given.map(|(name, value)| (name.as_str(), html! { span.mono { (ui::value(value, 300)) } })),
     );
     html! {
         (ui::facts(&facts))
+        @if !given.is_empty() {
+            (ui::folded("The inputs of the run", html! {
+                (ui::facts(&given[..given.len().min(LISTED_MAX)]))
+                p { a href={ (link::run(&run.id)) "/data" } { "All inputs in full" } }
+            }))
+        }
         @for json in [&root.event_json, &root.group_json] {
             @if !json.is_empty() { (ui::folded("The alert that started the run", ui::json(json))) }
         }

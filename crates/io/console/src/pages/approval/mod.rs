@@ -28,9 +28,13 @@ use crate::{
 
 /// A request about more hosts is too costly to read again and again.
 const LIVE_HOSTS_MAX: usize = 1_000;
+/// A page of tasks ends after this much HTML. No task is cut, because approvers must see all of it.
+const TASKS_BYTES_MAX: usize = 32 << 10;
 
 pub fn routes() -> Router<Console> {
-    Router::new().route("/approvals/{id}", get(show).post(answer::send))
+    Router::new()
+        .route("/approvals/{id}", get(show).post(answer::send))
+        .route("/approvals/{id}/statement", get(answer::statement))
 }
 
 async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Params) -> Result<Page> {
@@ -56,7 +60,7 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
         .iter()
         .any(|answer| answer.yes && answer.operator_id == me);
     let body = html! {
-        @if !approval.sentence.is_empty() { p.lead { (ui::prose(&approval.sentence)) } }
+        @if !approval.sentence.is_empty() { p.lead { (lead(&approval)) } }
         @if has_approved { (ui::warnings(&signing::shortfalls(&approval, identity))) }
         div.columns {
             (ui::card("Request", facts(&approval)))
@@ -82,6 +86,14 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
         true => page.live_at(params.link(&link::approval(id), "seen", &seen)),
         false => page,
     })
+}
+
+/// The request in one sentence. A person's name keeps its spelling.
+fn lead(approval: &view::Approval) -> Markup {
+    match approval.sentence.starts_with(&format!("{} ", approval.requester)) {
+        true => ui::prose(&approval.sentence),
+        false => ui::sentence(&approval.sentence),
+    }
 }
 
 fn facts(approval: &view::Approval) -> Markup {
@@ -143,30 +155,8 @@ fn subject(approval: &view::Approval, from_item: u32) -> Markup {
         );
     }
     let tasks = &approval.tasks[approval.tasks.partition_point(|task| task.item < from_item)..];
-    let shown = &tasks[..tasks.len().min(ui::ROWS as usize)];
-    let rows = html! {
-        @for (at, task) in shown.iter().enumerate() {
-            tr {
-                td.nowrap {
-                    @if task.agent_id.is_empty() { "the coordinator" } @else {
-                        (ui::host(&task.agent_id)) @if !task.online { " " (ui::status("offline")) }
-                    }
-                }
-                td { (ui::labels(&task.labels)) }
-                td.wide {
-                    @if !task.item_value.text.is_empty() { div.mono { span.muted { "for " } (task.item_value.text) } }
-                    @if at > 0 && shown[at - 1].parameters == task.parameters {
-                        span.muted { "the same" }
-                    } @else {
-                        @let parameters = task.parameters.value();
-                        @for (name, value) in parameters.as_object().into_iter().flatten() {
-                            div.mono { span.muted { (name) ": " } (value.to_string()) }
-                        }
-                    }
-                }
-            }
-        }
-    };
+    let (rows, count) = task_rows(tasks);
+    let shown = &tasks[..count];
     // A coordinator sends fewer tasks than a page holds if their parameters are long.
     let may_go_on =
         tasks.len() > shown.len() || (from_item == 0 && tasks.len() < approval.tasks_total as usize);
@@ -186,6 +176,40 @@ fn subject(approval: &view::Approval, from_item: u32) -> Markup {
     )
 }
 
+/// The rows of the first tasks, and their number.
+fn task_rows(tasks: &[view::GatedTask]) -> (Markup, usize) {
+    let (mut rows, mut count) = (html! {}, 0);
+    while let Some(task) = tasks.get(count)
+        && count < ui::ROWS as usize
+        && rows.0.len() < TASKS_BYTES_MAX
+    {
+        let row = html! {
+            tr {
+                td.nowrap {
+                    @if task.agent_id.is_empty() { "the coordinator" } @else {
+                        (ui::host(&task.agent_id)) @if !task.online { " " (ui::status("offline")) }
+                    }
+                }
+                td { (ui::labels(&task.labels)) }
+                td.wide.prose {
+                    @if !task.item_value.text.is_empty() { div.mono { span.muted { "for " } (task.item_value.text) } }
+                    @if count > 0 && tasks[count - 1].parameters == task.parameters {
+                        span.muted { "the same" }
+                    } @else {
+                        @let parameters = task.parameters.value();
+                        @for (name, value) in parameters.as_object().into_iter().flatten() {
+                            div.mono { span.muted { (name) ": " } (value.to_string()) }
+                        }
+                    }
+                }
+            }
+        };
+        rows.0 += &row.0;
+        count += 1;
+    }
+    (rows, count)
+}
+
 fn answers(approval: &view::Approval) -> Markup {
     let rows = html! {
         @for answer in &approval.answers {
@@ -198,4 +222,34 @@ fn answers(approval: &view::Approval) -> Markup {
         }
     };
     html! { @if !approval.answers.is_empty() { (ui::card("Answers", ui::table(&["Who", "Answer", "Reason", "When"], rows))) } }
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::v1;
+
+    use super::*;
+
+    #[test]
+    fn tasks_with_long_parameters_are_whole_and_go_on_on_the_next_page() {
+        let task = |item| v1::ApprovalTask {
+            item,
+            parameters_json: format!(r#"{{"path":"{}end{item}"}}"#, "x".repeat(10_000)),
+            ..v1::ApprovalTask::default()
+        };
+        let approval = view::Approval::new(&v1::Approval {
+            id: 7,
+            kind: "gate".into(),
+            tasks: (0..50).map(task).collect(),
+            tasks_total: 50,
+            ..v1::Approval::default()
+        });
+        let page = subject(&approval, 4).0;
+        assert!(page.len() < 50_000);
+        let parts = ["end3", "end4", "end7", "end8", "approvals/7?from=8"];
+        assert_eq!(
+            parts.map(|part| page.contains(part)),
+            [false, true, true, false, true]
+        );
+    }
 }

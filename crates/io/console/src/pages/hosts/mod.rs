@@ -75,7 +75,7 @@ async fn found(client: &mut Client, query: &Params) -> Result<Markup> {
         } @else if is_filtered {
             (ui::empty("No host fits.", html! { "Change the filter, or " a href=(PATH) { "show all hosts" } "." }))
         } @else {
-            (ui::empty("There is no host yet.", html! { code { "cordon enroll-token create" } " makes the token with which a host joins." }))
+            (ui::empty("There is no host yet.", html! { code { "cordon agent installer" } " writes a script to run on each host." }))
         }
         (ui::cursor(PATH, query, "after", &next))
     })

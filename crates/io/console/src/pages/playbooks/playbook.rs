@@ -225,7 +225,7 @@ async fn versions(client: &mut Client, source: &Source, query: &Params) -> Resul
 fn text(text: &str, tone: impl Fn(&str) -> Option<Tone>) -> Markup {
     let shown = values::first_chars(text, TEXT_CHARS_MAX);
     html! {
-        pre.whole tabindex="0" {
+        pre.whole.unwrapped tabindex="0" {
             @for line in shown.lines() {
                 @if let Some(tone) = tone(line) { span class={ "changed " (tone.class()) } { (line) } } @else { (line) }
                 "\n"

@@ -187,8 +187,8 @@ fn undone(plan: &view::Rollback) -> Markup {
             @for task in undo.tasks.iter().take(UNDONE_MAX) {
                 tr {
                     td.nowrap { (undo.step) "/" (task.item) }
-                    td { (by) }
-                    td { @if !task.agent_id.is_empty() { (ui::host(&task.agent_id)) } }
+                    td data-label="By" { (by) }
+                    td data-label="On" { @if !task.agent_id.is_empty() { (ui::host(&task.agent_id)) } }
                     td.wide.mono { (undo.with(task)) }
                 }
             }
@@ -202,7 +202,7 @@ fn undone(plan: &view::Rollback) -> Markup {
             }
         }
     };
-    ui::table(&["Undoes", "By", "Host", "With"], rows)
+    html! { div.wrapping { (ui::table(&["Undoes", "By", "Host", "With"], rows)) } }
 }
 
 async fn rollback(
