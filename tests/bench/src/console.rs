@@ -16,8 +16,9 @@ const PAGE_BYTES_MAX: usize = 100_000;
 /// How long the swarm may take to reach the run's last step.
 const SPREAD_MAX: Duration = Duration::from_secs(300);
 /// `RUN` stands for the run's id.
-const PAGES: [&str; 16] = [
+const PAGES: [&str; 17] = [
     "",
+    "approvals/1",
     "runs",
     "runs/RUN",
     "runs/RUN/steps/info",
@@ -35,6 +36,12 @@ const PAGES: [&str; 16] = [
     "cluster",
 ];
 
+/// It leaves one measure in force on each host.
+const DISABLE: &str = "{playbook: bench-disable, version: 1, targets: {all: {select: agent.online}}, \
+    steps: {disable: {do: account.disable, targets: all, with: {user: guest}}}}";
+/// The pages that read all measures.
+const PAGES_OF_MEASURES: [&str; 2] = ["", "active"];
+
 /// A browser's session.
 struct Browser {
     http: reqwest::Client,
@@ -47,6 +54,7 @@ pub async fn run(agents: &[usize], rounds: usize) -> anyhow::Result<()> {
     let playbook = format!(
         "playbook: bench-console\nversion: 1\ntargets: {{all: {{select: agent.online}}}}\nsteps:\n  \
          info: {{do: host.info, targets: all}}\n  \
+         held: {{do: host.info, targets: all, gate: {{approve: {{roles: [lead], expires: 1h}}}}}}\n  \
          work: {{do: {ENDLESS}, targets: all, needs: [info], timeout: {{attempt: 30m}}}}\n"
     );
     let mut largest = 0;
@@ -66,7 +74,13 @@ pub async fn run(agents: &[usize], rounds: usize) -> anyhow::Result<()> {
         let updates = tokio::time::timeout(SPREAD_MAX, browser.follow(&run, agents, is_spread));
         largest = largest.max(updates.await.context("the run did not reach every agent")??);
         for page in PAGES {
-            largest = largest.max(browser.measure(page, &run, agents, rounds).await?);
+            largest = largest.max(browser.measure(page, &run, agents, 0, rounds).await?);
+        }
+        let mut api = deployment.api(0).await?;
+        let disabling = deployment::start(&mut api, DISABLE, &json!({})).await?;
+        deployment::succeeded(&mut api, &disabling).await?;
+        for page in PAGES_OF_MEASURES {
+            largest = largest.max(browser.measure(page, &run, agents, agents, rounds).await?);
         }
         let status = deployment.operator.run(&run).await?.status;
         ensure!(
@@ -115,7 +129,14 @@ impl Browser {
     }
 
     /// Returns the size of the page.
-    async fn measure(&self, page: &str, run: &str, agents: usize, rounds: usize) -> anyhow::Result<usize> {
+    async fn measure(
+        &self,
+        page: &str,
+        run: &str,
+        agents: usize,
+        measures: usize,
+        rounds: usize,
+    ) -> anyhow::Result<usize> {
         let (mut bytes, mut took_us) = (0, Vec::new());
         for _ in 0..rounds {
             let began = Instant::now();
@@ -124,7 +145,8 @@ impl Browser {
         }
         took_us.sort_unstable();
         let line = json!({
-            "bench": "console", "agents": agents, "page": format!("/{page}"), "bytes": bytes, "n": rounds,
+            "bench": "console", "agents": agents, "measures": measures, "page": format!("/{page}"),
+            "bytes": bytes, "n": rounds,
             "p50_ms": percentile(&took_us, 50) as f64 / 1e3, "max_ms": percentile(&took_us, 100) as f64 / 1e3,
         });
         println!("{line}");

@@ -262,6 +262,7 @@ impl Executor for Noop {
                     "boot_id": "", "uptime_s": 1, "cpus": 1, "memory_bytes": 1, "interfaces": [], "disks": [],
                 })),
                 "host.query" => Ok(crate::query::answer(&context.parameters)),
+                "account.disable" => Ok(json!({"user": "guest", "disabled": true})),
                 ENDLESS => {
                     context.cancel.cancelled().await;
                     Err(ActionError::cancelled())
